@@ -15,11 +15,13 @@ use contract::{Client, Clients, World};
 use histories::journal::{Header, Journal};
 use histories::{Completion, Invocation, Outcome, Process};
 use nemesis::{Cluster, Roster, Schedule};
+use record::quantity::Count;
 use record::results::OpCounts;
 use systems::NodeId;
-use trials::faults::Faults;
+use trials::Case;
+use trials::faults::{Faults, Stage};
 use trials::generator::Until;
-use trials::interpreter::{Interpreter, Recovered, Recovery};
+use trials::interpreter::Interpreter;
 use trials::progress::{Phase, Progress};
 use trials::test::{Test, WorldKind};
 use trials::workload::Workload;
@@ -124,8 +126,9 @@ fn main() {
 /// Operations recorded within [`LOAD`].
 fn record(workload: Workload) -> std::io::Result<f64> {
     let file = tempfile::tempfile()?;
-    let journal = Journal::create(BufWriter::new(file), &Header::default())?;
-    let test = Test::new("pb".parse().expect("it is one of ours"), workload, WorldKind::Real);
+    let recorder = &mut Journal::create(BufWriter::new(file), &Header::default())?;
+    let test = Test::new("pb".parse().expect("it is one of ours"), workload, WorldKind::Sim);
+    let test = Test { concurrency: Count::new(CONCURRENCY), recovery: Duration::ZERO, ..test };
     let roster = Roster {
         replicas: Vec::new(),
         reserve: Vec::new(),
@@ -140,9 +143,8 @@ fn record(workload: Workload) -> std::io::Result<f64> {
     };
     let mut load = Until::new((workload.definition().generator)(&test, stream(1, Purpose::Operations)), LOAD);
     let mut counter = Counter(0);
-    let interpreter = Interpreter::new(&mut world, journal, CONCURRENCY, &Schedule::default());
-    let recovery = Recovery { within: Duration::ZERO, until: Recovered::Readable };
-    interpreter.run(&mut load, recovery, &mut counter)?;
+    let case = Case { test, schedule: Schedule::default() };
+    Interpreter::new(&case, Stage { world: &mut world, recorder }, &mut counter).run(&mut load)?;
     Ok(counter.0 as f64)
 }
 

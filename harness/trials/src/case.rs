@@ -154,12 +154,10 @@ fn invalid(error: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> io::Er
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::workload::Workload;
 
     /// A test that another build wrote, with `line` instead of the line of the same field, or in addition.
     fn read(line: &str) -> Result<Test, String> {
-        let test = Test::new("pb".parse().expect("a system"), Workload::Append, WorldKind::Real);
-        let test = Test { commit: "another".to_owned(), ..test };
+        let test = Test { commit: "another".to_owned(), ..crate::fixtures::test("pb") };
         let field = line.split(' ').next().expect("a line has a field");
         let text = toml::to_string(&test).expect("a test can be written");
         let others: Vec<&str> = text.lines().filter(|other| !other.starts_with(field)).collect();

@@ -1,7 +1,5 @@
 //! The consistency that a system must provide. Many systems promise less than linearizability.
 
-use std::fmt;
-
 use contract::Delivery;
 use histories::checker::delivery::{AtLeastOnce, Sequence};
 use histories::checker::eventual::Eventual;
@@ -9,13 +7,23 @@ use histories::checker::sequential::Sequential;
 use histories::{Checker, Linearizable, ModelName};
 use isolation::{Level, Start};
 use serde::{Deserialize, Serialize};
-use strum::IntoStaticStr;
+use strum::{Display, IntoStaticStr};
 
 use crate::transactions::Transactions;
 
 /// A promise about answers.
 #[derive(
-    Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, clap::ValueEnum, IntoStaticStr,
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    Default,
+    Serialize,
+    Deserialize,
+    clap::ValueEnum,
+    Display,
+    IntoStaticStr,
 )]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
@@ -86,12 +94,6 @@ pub fn queue_checker(delivery: Delivery) -> Box<dyn Checker> {
         Delivery::InOrder | Delivery::ExactlyOnce => Box::new(Linearizable::new(delivery.model())),
         Delivery::AtLeastOnce => Box::new(AtLeastOnce { sequence: Sequence::Any }),
         Delivery::AtLeastOnceInOrder => Box::new(AtLeastOnce { sequence: Sequence::Kept }),
-    }
-}
-
-impl fmt::Display for Consistency {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad((*self).into())
     }
 }
 

@@ -4,19 +4,18 @@ use std::io;
 use std::ops::RangeInclusive;
 use std::sync::atomic::AtomicBool;
 
-use contract::World;
 use contract::examination::Examination;
 use contract::testimony::Testimony;
+use histories::History;
 use histories::checker::progress::Window;
-use histories::{History, Recorder};
 use record::{Message, Traces};
 
+use crate::faults::Stage;
 use crate::interpreter::Interpreter;
 use crate::judge::judge;
 use crate::judgement::Record;
-use crate::operations::operations;
 use crate::progress::Progress;
-use crate::{Case, Judgement};
+use crate::{Case, Judgement, generator};
 
 /// What a world has left when the run is over.
 pub(crate) trait Remains {
@@ -31,16 +30,12 @@ pub(crate) trait Remains {
 }
 
 /// Lets clients work while the faults happen, heals everything, and reads every object.
-pub(crate) fn play(
-    Case { test, schedule }: &Case,
-    world: &mut impl World,
-    recorder: impl Recorder,
-    progress: &mut dyn Progress,
+pub(crate) fn play<'a>(
+    case: &'a Case,
+    stage: Stage<'a>,
+    progress: &'a mut dyn Progress,
 ) -> io::Result<Testimony> {
-    Interpreter::new(world, recorder, test.concurrency.get(), schedule)
-        .with_last_write(test.last_write())
-        .with_own_end(test.own_end())
-        .run(&mut operations(test), test.recovery(), progress)
+    Interpreter::new(case, stage, progress).run(&mut generator::of(&case.test))
 }
 
 /// Judges the run, and explains what went wrong.
@@ -51,8 +46,8 @@ pub(crate) fn conclude(
     remains: &mut impl Remains,
     interrupted: &AtomicBool,
 ) -> Judgement {
-    let mut inside = |history: &History, quiet| remains.examine(history, quiet);
-    let mut judgement = judge(case, testimony, record, &mut inside, interrupted);
+    let results = judge(&case.test, &record.history, testimony, remains, interrupted);
+    let mut judgement = Judgement::new(case, record, results);
     if let Some(traces) = remains.traces() {
         judgement.explain(traces, |times| remains.messages(times));
     }

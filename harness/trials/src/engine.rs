@@ -18,6 +18,7 @@ use record::{Message, Traces, files};
 use worlds::real::{Clocks, Disks, NetworkLog, RealConfig, RealWorld, machine_time};
 
 use crate::course::{Remains, conclude, play};
+use crate::faults::Stage;
 use crate::judgement::Record;
 use crate::progress::ProgressLine;
 use crate::{Case, Judgement, RunOptions, Test, interrupt};
@@ -70,9 +71,9 @@ impl Engine {
         let mut world = RealWorld::open(&*test.system, &config(case, folder))?;
         let setup = since(Duration::from_nanos(self.started_ns));
         let began_ns = nanos(machine_time().saturating_sub(world.now()));
-        let journal = Journal::create(journal, &test.header(began_ns))?;
-        let testimony =
-            play(case, &mut world, journal, &mut ProgressLine::new(self.options.progress, test.time_limit))?;
+        let recorder = &mut Journal::create(journal, &test.header(began_ns))?;
+        let mut progress = ProgressLine::new(self.options.progress, test.time_limit);
+        let testimony = play(case, Stage { world: &mut world, recorder }, &mut progress)?;
 
         let ended = machine_time();
         let (network, teardown) = (world.close(), since(ended));

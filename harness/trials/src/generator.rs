@@ -1,17 +1,20 @@
 //! Generators of operations. Each operation is drawn on demand from the random seed of the run.
 
-pub mod pace;
-pub mod phases;
-pub mod until;
+mod pace;
+mod phases;
+mod until;
 
 use std::time::Duration;
 
+use contract::chance::{Purpose, stream};
 use histories::{Completion, Function, Invocation, Key, Process};
 use serde_json::Value;
 
-pub use pace::Pace;
-pub use phases::{Load, Phases};
-pub use until::Until;
+use self::pace::Pace;
+pub use self::phases::Load;
+use self::phases::Phases;
+pub use self::until::Until;
+use crate::Test;
 
 /// An operation for a free process.
 #[derive(Debug, Clone, PartialEq)]
@@ -40,7 +43,7 @@ pub trait Generator {
     fn next(&mut self, now: Duration, process: Process) -> Next;
 
     /// Receives the outcome of an operation that this generator drew.
-    fn learn(&mut self, invocation: &Invocation, completion: &Completion);
+    fn learn(&mut self, _invocation: &Invocation, _completion: &Completion) {}
 
     /// What `process` still has to do when the time is up.
     fn end(&mut self, _now: Duration, _process: Process) -> Next {
@@ -61,20 +64,17 @@ impl Op {
     }
 }
 
-impl Generator for Box<dyn Generator> {
-    fn next(&mut self, now: Duration, process: Process) -> Next {
-        self.as_mut().next(now, process)
+/// A function that draws an operation for any process, whatever became of the earlier ones.
+impl<F: FnMut(Process) -> Op> Generator for F {
+    fn next(&mut self, _: Duration, process: Process) -> Next {
+        Next::Op(self(process))
     }
+}
 
-    fn learn(&mut self, invocation: &Invocation, completion: &Completion) {
-        self.as_mut().learn(invocation, completion);
-    }
-
-    fn end(&mut self, now: Duration, process: Process) -> Next {
-        self.as_mut().end(now, process)
-    }
-
-    fn failure(&self) -> Option<String> {
-        self.as_ref().failure()
-    }
+/// The operations of the workload of `test`, at its rate, until its time limit.
+pub(crate) fn of(test: &Test) -> Until {
+    let operations = (test.workload.definition().generator)(test, stream(test.seed, Purpose::Operations));
+    let phases = (test.load == Load::Varied).then(|| Phases::new(stream(test.seed, Purpose::Phases)));
+    let pace = Pace::new(operations, test.rate, phases, stream(test.seed, Purpose::Pace));
+    Until::new(Box::new(pace), test.time_limit)
 }

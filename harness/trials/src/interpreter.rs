@@ -2,27 +2,30 @@
 //!
 //! Completions are recorded before new operations are drawn. Otherwise the harness itself would make intervals longer and hide anomalies.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use contract::World;
+use contract::Copies;
 use contract::copies::COPIES;
 use contract::testimony::{Aftermath, LastReads, LastWrite, Level, PrimaryKill, Testimony};
-use histories::{Completion, Function, Invocation, Key, Outcome, Process, Recorder};
-use nemesis::Schedule;
+use histories::{Completion, Function, Invocation, Key, Outcome, Process};
 use record::duration::nanos;
 use record::results::OpCounts;
 use serde_json::Value;
 
-use crate::faults::Faults;
+use crate::faults::{Faults, Stage};
 use crate::generator::{Generator, Next, Op};
 use crate::last_reads::Reads;
+use crate::own::File;
 use crate::primary_watch::PrimaryWatch;
 use crate::process_pool::ProcessPool;
 use crate::progress::{Phase, Progress};
+use crate::test::WorldKind;
 use crate::workload::Attempt;
+use crate::{Case, Test};
 
 /// The longest wait. It ensures that the progress line is updated.
 const TICK: Duration = Duration::from_millis(100);
@@ -43,37 +46,22 @@ pub const LAST_KEY: &str = "after-faults";
 /// Number of keys that are read after a change of primary.
 const RECENT_KEYS: usize = 5;
 
-/// What must happen after the last fault has ended, and how soon.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Recovery {
-    pub within: Duration,
-    pub until: Recovered,
-}
-
 /// When a system counts as recovered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Recovered {
-    /// Every key can be read.
-    Readable,
-    /// Every string can be got.
-    Gettable,
-    /// Every queue has been emptied.
-    Empty,
-    /// Every lock was given out and given back, or is taken.
-    Free,
+    /// This operation has succeeded on every key. Queues are emptied, and locks are given back.
+    Answers(Function),
     /// Every key can be read, and all nodes have applied the same number of log positions.
     Level,
-    /// A transaction can read every object.
-    Transactional,
     /// Every client has done the last operations of a workload of the user's own.
     Settled,
 }
 
 /// Runs a trial in a world.
-#[derive(Debug)]
-pub struct Interpreter<'run, W: World, R: Recorder> {
-    world: &'run mut W,
-    recorder: R,
+pub struct Interpreter<'run> {
+    test: &'run Test,
+    stage: Stage<'run>,
+    progress: &'run mut dyn Progress,
     processes: ProcessPool,
     faults: Faults,
     tally: OpCounts,
@@ -84,48 +72,29 @@ pub struct Interpreter<'run, W: World, R: Recorder> {
     testimony: Testimony,
     /// Outcomes that clients have not received, because they are paused.
     unnoticed: Vec<Completion>,
-    last_write: Option<Attempt>,
-    own_end: OwnEnd,
 }
 
-/// How a run of a workload of the user's own ends.
-#[derive(Debug, Clone, Default)]
-pub struct OwnEnd {
-    /// Time between the end of the last fault and the last operations.
-    pub settle: Duration,
-    /// The last operations, by name and argument.
-    pub operations: Vec<(Key, Value)>,
-}
-
-impl<'run, W: World, R: Recorder> Interpreter<'run, W, R> {
-    /// An interpreter with `concurrency` processes in `world`. It records to `recorder` and injects the faults of `schedule`.
-    pub fn new(world: &'run mut W, recorder: R, concurrency: u64, schedule: &Schedule) -> Self {
+impl<'run> Interpreter<'run> {
+    /// An interpreter with the clients and the faults of a case.
+    pub fn new(
+        Case { test, schedule }: &'run Case,
+        stage: Stage<'run>,
+        progress: &'run mut dyn Progress,
+    ) -> Self {
+        let reads = test.workload.definition().recovered == Recovered::Answers(Function::Read);
         Self {
-            world,
-            recorder,
-            processes: ProcessPool::new(concurrency),
-            faults: Faults::new(schedule, concurrency),
+            test,
+            stage,
+            progress,
+            processes: ProcessPool::new(test.concurrency.get()),
+            faults: Faults::new(schedule, test.concurrency.get()),
             tally: OpCounts::default(),
             phase: Phase::Load,
             touched: UsedKeys::default(),
-            primaries: None,
+            primaries: reads.then(PrimaryWatch::default),
             testimony: Testimony::default(),
             unnoticed: Vec::new(),
-            last_write: None,
-            own_end: OwnEnd::default(),
         }
-    }
-
-    /// The same with a write that the system has to accept after the last fault.
-    #[must_use]
-    pub fn with_last_write(self, last_write: Option<Attempt>) -> Self {
-        Self { last_write, ..self }
-    }
-
-    /// The same with the last operations of a workload of the user's own.
-    #[must_use]
-    pub fn with_own_end(self, own_end: Option<OwnEnd>) -> Self {
-        Self { own_end: own_end.unwrap_or_default(), ..self }
     }
 
     /// Runs the whole trial: operations and faults, healing, last reads, the final kill of the primary, and the same reads again.
@@ -133,65 +102,69 @@ impl<'run, W: World, R: Recorder> Interpreter<'run, W, R> {
     /// # Errors
     /// When an event cannot be recorded, a fault cannot be injected or healed, or a client never reports an outcome. What was recorded
     /// until then stays recorded.
-    pub fn run(
-        mut self,
-        load: &mut dyn Generator,
-        recovery: Recovery,
-        progress: &mut dyn Progress,
-    ) -> io::Result<Testimony> {
-        self.primaries = (recovery.until == Recovered::Readable).then(PrimaryWatch::default);
-        self.load(load, progress)?;
-        self.testimony.load = self.world.now();
+    pub fn run(mut self, load: &mut dyn Generator) -> io::Result<Testimony> {
+        self.load(load)?;
+        self.testimony.load = self.now();
         if !self.testimony.interrupted {
-            self.aftermath(recovery, progress)?;
+            self.testimony.aftermath = self.aftermath()?;
+            self.faults.heal_all(&mut self.stage)?;
         }
-        self.testimony.recover = self.world.now().saturating_sub(self.testimony.load);
-        self.testimony.departures.extend(self.world.departures());
-        self.testimony.starvations = self.world.starvations();
-        self.testimony.notes = self.world.notes();
+        self.testimony.recover = self.since(self.testimony.load);
+        self.testimony.departures.extend(self.stage.world.departures());
+        self.testimony.starvations = self.stage.world.starvations();
+        self.testimony.notes = self.stage.world.notes();
         self.testimony.faults = self.faults.into_records();
-        self.recorder.flush()?;
+        self.stage.recorder.flush()?;
         Ok(self.testimony)
     }
 
-    fn load(&mut self, load: &mut dyn Generator, progress: &mut dyn Progress) -> io::Result<()> {
+    fn now(&self) -> Duration {
+        self.stage.world.now()
+    }
+
+    fn since(&self, begin: Duration) -> Duration {
+        self.now().saturating_sub(begin)
+    }
+
+    fn load(&mut self, load: &mut dyn Generator) -> io::Result<()> {
         loop {
-            self.faults.due(self.world, &mut self.recorder)?;
+            self.faults.due(&mut self.stage)?;
             if let Some(primaries) = &mut self.primaries {
-                primaries.look(self.world, self.processes.size());
+                primaries.look(self.stage.world, self.processes.size());
             }
             let draw = if self.is_interrupted() { Draw::Done } else { self.draw(load)? };
+            let learn = |invocation: &_, completion: &_| load.learn(invocation, completion);
             match draw {
-                Draw::Drawn => self.take(self.world.now(), load)?,
-                Draw::Later(until) => self.wait(until, load, progress)?,
+                Draw::Drawn => self.take(self.now(), learn)?,
+                Draw::Later(until) => self.wait(until, learn)?,
                 Draw::Done if !self.awaits_clients() => break,
-                Draw::Done => self.wait(self.world.now() + TICK, load, progress)?,
+                Draw::Done => self.wait(self.now() + TICK, learn)?,
             }
         }
         if let Some(failure) = load.failure() {
             return Err(io::Error::other(failure));
         }
-        self.faults.skip_remaining(self.world.now());
-        self.faults.heal_all(self.world, &mut self.recorder)
+        self.faults.skip_remaining(self.now());
+        self.faults.heal_all(&mut self.stage)
     }
 
-    /// Waits for completions or the next fault, at most until `until`, and records the completions.
-    fn wait(
-        &mut self,
-        until: Duration,
-        load: &mut dyn Generator,
-        progress: &mut dyn Progress,
-    ) -> io::Result<()> {
-        self.recorder.flush()?;
-        progress.tick(self.phase, self.world.now(), self.tally, &self.faults);
-        let glance = self.world.now() + TICK;
+    /// Waits for completions or the next fault, at most until `until`. Records the completions, and passes them to `learn`.
+    fn wait(&mut self, until: Duration, learn: impl FnMut(&Invocation, &Completion)) -> io::Result<()> {
+        self.stage.recorder.flush()?;
+        self.progress.tick(self.phase, self.now(), self.tally, &self.faults);
+        let glance = self.now() + TICK;
         let due = self.faults.next_due().map_or(glance, |due| due.min(glance));
-        self.take(until.min(due), load)
+        self.take(until.min(due), learn)
+    }
+
+    /// Lets time pass while no operation is in progress.
+    fn idle(&mut self, until: Duration) {
+        self.stage.world.wait(until.min(self.now() + TICK));
     }
 
     /// Whether the run was interrupted at any time.
     fn is_interrupted(&mut self) -> bool {
-        self.testimony.interrupted |= self.world.interrupted();
+        self.testimony.interrupted |= self.stage.world.interrupted();
         self.testimony.interrupted
     }
 
@@ -201,27 +174,24 @@ impl<'run, W: World, R: Recorder> Interpreter<'run, W, R> {
     }
 
     fn draw(&mut self, load: &mut dyn Generator) -> io::Result<Draw> {
-        let now = self.world.now();
+        let now = self.now();
         let Some(process) = self.processes.free(now) else {
             let rested = self.processes.next_rested().unwrap_or(Duration::MAX);
             return Ok(Draw::Later(rested.min(now + TICK)));
         };
-        if self.is_paused(process) {
+        if self.faults.pause().includes(process) {
             self.processes.rest(process, now + GLANCE);
-            return Ok(Draw::Drawn);
-        }
-        if let Some(op) = self.read_by_new_client(process) {
-            return self.invoke(op).map(|()| Draw::Drawn);
-        }
-        match load.next(now, process) {
-            Next::Op(op) => self.invoke(op.by(process)).map(|()| Draw::Drawn),
-            Next::Pending(until) => Ok(Draw::Later(until)),
-            Next::Rest(until) => {
-                self.processes.rest(process, until);
-                Ok(Draw::Drawn)
+        } else if let Some(read) = self.read_by_new_client(process) {
+            self.invoke(read)?;
+        } else {
+            match load.next(now, process) {
+                Next::Op(op) => self.invoke(op.by(process))?,
+                Next::Rest(until) => self.processes.rest(process, until),
+                Next::Pending(until) => return Ok(Draw::Later(until)),
+                Next::Done => return Ok(Draw::Done),
             }
-            Next::Done => Ok(Draw::Done),
         }
+        Ok(Draw::Drawn)
     }
 
     /// After a change of primary: the first read of the client that replaces `process`.
@@ -231,207 +201,165 @@ impl<'run, W: World, R: Recorder> Interpreter<'run, W, R> {
             return None;
         }
         let key = self.touched.recent(place)?.clone();
-        self.world.retire(process);
+        self.stage.world.retire(process);
         let op = Op { f: Function::Read, key, value: Value::Null };
         Some(op.by(self.processes.replace(process)))
     }
 
     fn invoke(&mut self, invocation: Invocation) -> io::Result<()> {
-        self.recorder.invoke(nanos(self.world.now()), &invocation)?;
+        self.stage.recorder.invoke(nanos(self.now()), &invocation)?;
         self.tally.invoked += 1;
         self.touched.note(&invocation.key);
-        self.world.invoke(&invocation);
-        self.processes.start(self.world.now(), invocation);
+        self.stage.world.invoke(&invocation);
+        self.processes.start(self.now(), invocation);
         Ok(())
     }
 
-    /// Whether the client of `process` is paused.
-    fn is_paused(&self, process: Process) -> bool {
-        self.faults.pause().includes(process)
-    }
-
-    fn take(&mut self, until: Duration, learner: &mut dyn Generator) -> io::Result<()> {
-        let completions = self.world.wait(until);
+    fn take(&mut self, until: Duration, mut learn: impl FnMut(&Invocation, &Completion)) -> io::Result<()> {
+        let completions = self.stage.world.wait(until);
         if completions.is_empty() {
             self.check_open_operations()?;
         }
         for completion in std::mem::take(&mut self.unnoticed).into_iter().chain(completions) {
-            if self.is_paused(completion.process) {
+            if self.faults.pause().includes(completion.process) {
                 self.unnoticed.push(completion);
-            } else if let Some(invocation) = self.complete(&completion)? {
-                learner.learn(&invocation, &completion);
+            } else if let Some(invocation) = self.processes.complete(&completion) {
+                self.complete(&invocation, &completion)?;
+                learn(&invocation, &completion);
             }
         }
-        self.testimony.departures.extend(self.world.departures());
+        self.testimony.departures.extend(self.stage.world.departures());
         Ok(())
     }
 
-    fn complete(&mut self, completion: &Completion) -> io::Result<Option<Invocation>> {
-        let Some(ended) = self.processes.complete(completion) else {
-            return Ok(None);
-        };
-        self.recorder.complete(nanos(self.world.now()), &ended.invocation, completion)?;
+    fn complete(&mut self, invocation: &Invocation, completion: &Completion) -> io::Result<()> {
+        self.stage.recorder.complete(nanos(self.now()), invocation, completion)?;
         self.tally.count(&completion.outcome);
-        if matches!(completion.outcome, Outcome::Ok(_)) {
-            self.faults.acknowledged();
+        match completion.outcome {
+            Outcome::Ok(_) => self.faults.acknowledged(),
+            Outcome::Fail { .. } => {}
+            Outcome::Info { .. } => self.stage.world.retire(completion.process),
         }
-        if ended.retired {
-            self.world.retire(completion.process);
-        }
-        Ok(Some(ended.invocation))
+        Ok(())
     }
 
     fn check_open_operations(&self) -> io::Result<()> {
-        let now = self.world.now();
-        match self.processes.oldest() {
-            Some((since, invocation)) if since + OPERATION_TIME_MAX < now => Err(io::Error::other(format!(
-                "the client of process {} has not reported the outcome of its {} of {} within {OPERATION_TIME_MAX:?}",
-                invocation.process, invocation.f, invocation.key
+        match self.processes.oldest().filter(|(since, _)| OPERATION_TIME_MAX < self.since(*since)) {
+            Some((_, Invocation { process, f, key, .. })) => Err(io::Error::other(format!(
+                "the client of process {process} has not reported the outcome of its {f} of {key} within {OPERATION_TIME_MAX:?}"
             ))),
-            _ => Ok(()),
+            None => Ok(()),
         }
     }
 
-    fn aftermath(&mut self, recovery: Recovery, progress: &mut dyn Progress) -> io::Result<()> {
+    fn aftermath(&mut self) -> io::Result<Aftermath> {
         self.phase = Phase::LastReads;
-        let Recovery { within, until } = recovery;
-        let written =
-            self.last_write.map(|attempt| self.write_once(attempt, within, progress)).transpose()?;
+        let definition = self.test.workload.definition();
+        // Simulated runs stay as they were recorded.
+        let write = definition.last_write.filter(|_| self.test.world == WorldKind::Real);
+        let written = write.map(|attempt| self.write_once(attempt)).transpose()?;
         let keys = std::mem::take(&mut self.touched).keys;
-        let reads = match until {
-            Recovered::Readable | Recovered::Level => Reads::of(&keys, Function::Read),
-            Recovered::Gettable => Reads::of(&keys, Function::Get),
-            Recovered::Empty => Reads::of(&keys, Function::Dequeue),
-            Recovered::Free => Reads::of(&keys, Function::Acquire),
-            Recovered::Transactional => Reads::of(&keys, Function::Txn),
-            Recovered::Settled => self.settled(progress),
+        let reads = match definition.recovered {
+            Recovered::Answers(f) => Reads::of(&keys, f),
+            Recovered::Level => Reads::of(&keys, Function::Read),
+            Recovered::Settled => self.settled(crate::own::of(self.test).file()),
         };
-        let healed = self.read_all(reads.clone(), within, progress)?;
-        let level = match until {
-            Recovered::Readable
-            | Recovered::Gettable
-            | Recovered::Empty
-            | Recovered::Free
-            | Recovered::Transactional
-            | Recovered::Settled => None,
-            Recovered::Level => Some(self.await_level(within)),
-        };
-        let is_comparable = !matches!(until, Recovered::Free | Recovered::Transactional | Recovered::Settled)
-            && self.world.excuse().is_none();
-        let copies = if is_comparable { self.world.copies(&keys, within) } else { None };
+        let healed = self.read_all(reads.clone())?;
+        let level = (definition.recovered == Recovered::Level).then(|| self.await_level());
+        let copies = if reads.show_whole_objects() { self.copies(&keys)? } else { None };
+        let primary_killed = self.kill_primary(reads)?;
+        Ok(Aftermath { written, healed, primary_killed, level, copies, excuse: self.stage.world.excuse() })
+    }
+
+    /// Reads what each replica holds by itself, and records where they differ.
+    fn copies(&mut self, keys: &[Key]) -> io::Result<Option<Copies>> {
+        let Stage { world, recorder } = &mut self.stage;
+        let copies = world.excuse().is_none().then(|| world.copies(keys, self.test.recovery)).flatten();
         if let Some(copies) = &copies {
-            let value = serde_json::to_value(copies.only_differing())?;
-            self.recorder.note(nanos(self.world.now()), COPIES, &value)?;
+            recorder.note(nanos(world.now()), COPIES, &serde_json::to_value(copies.only_differing())?)?;
         }
-        let primary_killed = self.kill_primary(reads, within, progress)?;
-        let excuse = self.world.excuse();
-        self.testimony.aftermath = Aftermath { written, healed, primary_killed, level, copies, excuse };
-        self.faults.heal_all(self.world, &mut self.recorder)
+        Ok(copies)
     }
 
     /// Waits until a system may have caught up. Returns the last operations of a workload of the user's own.
-    fn settled(&mut self, progress: &mut dyn Progress) -> Reads {
-        let until = self.world.now() + self.own_end.settle;
-        while self.world.now() < until && !self.is_interrupted() {
-            progress.tick(self.phase, self.world.now(), self.tally, &self.faults);
-            // No operation is in progress, so this returns no completions.
-            self.world.wait(until.min(self.world.now() + TICK));
+    fn settled(&mut self, File { settle, last, .. }: &File) -> Reads {
+        let until = self.now() + *settle;
+        while self.now() < until && !self.is_interrupted() {
+            self.progress.tick(self.phase, self.now(), self.tally, &self.faults);
+            self.idle(until);
         }
-        self.processes.align().into_iter().for_each(|retired| self.world.retire(retired));
-        Reads::by_each(self.processes.size(), &self.own_end.operations)
+        self.processes.align().into_iter().for_each(|retired| self.stage.world.retire(retired));
+        Reads::by_each(self.processes.size(), last)
     }
 
-    /// Repeats a write until it succeeds, at most for `bound`. A system can answer reads and never accept a write again.
-    fn write_once(
-        &mut self,
-        attempt: Attempt,
-        bound: Duration,
-        progress: &mut dyn Progress,
-    ) -> io::Result<LastWrite> {
-        let begin = self.world.now();
-        let mut write = Write { attempt, tries: 0, accepted: false };
-        while !write.accepted
-            && self.world.now() < begin + bound
-            && !self.is_hopeless(begin, bound)
-            && !self.is_interrupted()
-        {
-            if self.processes.busy() == 0
-                && let Some(process) = self.processes.free(self.world.now())
-            {
-                self.invoke(write.again().by(process))?;
+    /// Repeats a write until it succeeds, each time with another value. A system can answer reads and never accept a write again.
+    fn write_once(&mut self, Attempt { f, value }: Attempt) -> io::Result<LastWrite> {
+        let (begin, mut tries, accepted) = (self.now(), 0, Cell::new(false));
+        let learn =
+            |_: &_, end: &Completion| accepted.set(accepted.get() || matches!(end.outcome, Outcome::Ok(_)));
+        while !accepted.get() && self.keeps_asking(begin) {
+            if let Some(process) = self.processes.free(self.now()).filter(|_| self.processes.busy() == 0) {
+                tries += 1;
+                self.invoke(Op { f, key: LAST_KEY.into(), value: value(LAST_KEY, tries) }.by(process))?;
             }
-            self.wait(begin + bound, &mut write, progress)?;
-            if !write.accepted && self.processes.busy() == 0 {
-                // No operation is in progress, so this returns no completions.
-                self.world.wait(self.world.now() + TICK);
+            self.wait(begin + self.test.recovery, learn)?;
+            if !accepted.get() && self.processes.busy() == 0 {
+                self.idle(Duration::MAX);
             }
         }
         while self.awaits_clients() {
-            self.wait(self.world.now() + TICK, &mut write, progress)?;
+            self.wait(Duration::MAX, learn)?;
         }
-        Ok(LastWrite { begin, took: self.world.now().saturating_sub(begin), accepted: write.accepted })
+        Ok(LastWrite { begin, took: self.since(begin), accepted: accepted.get() })
     }
 
-    /// Waits until all nodes have applied the same number of log positions, at most for `bound`.
-    fn await_level(&mut self, bound: Duration) -> Level {
-        let begin = self.world.now();
+    /// Waits until all nodes have applied the same number of log positions, at most for the time of recovery.
+    fn await_level(&mut self) -> Level {
+        let begin = self.now();
         loop {
-            let level =
-                Level { applied: self.world.applied(), waited: self.world.now().saturating_sub(begin) };
-            if level.is_even() || bound <= level.waited || self.is_interrupted() {
+            let level = Level { applied: self.stage.world.applied(), waited: self.since(begin) };
+            if level.is_even() || self.test.recovery <= level.waited || self.is_interrupted() {
                 return level;
             }
-            // No operation is in progress, so this returns no completions.
-            self.world.wait(self.world.now() + TICK);
+            self.idle(Duration::MAX);
         }
     }
 
-    fn kill_primary(
-        &mut self,
-        reads: Reads,
-        recovery: Duration,
-        progress: &mut dyn Progress,
-    ) -> io::Result<PrimaryKill> {
+    fn kill_primary(&mut self, reads: Reads) -> io::Result<PrimaryKill> {
         // Without a read afterwards the kill would show nothing.
-        if reads.are_answered() || self.world.cluster().roster().spares == 0 {
+        if reads.are_answered() || self.stage.world.cluster().roster().spares == 0 {
             return Ok(PrimaryKill::Spared);
         }
         if self.is_interrupted() {
             return Ok(PrimaryKill::NotReached);
         }
         self.phase = Phase::AfterPrimary;
-        if self.faults.kill_primary(self.world, &mut self.recorder, recovery)? {
-            self.read_all(reads, recovery, progress).map(PrimaryKill::Killed)
+        if self.faults.kill_primary(&mut self.stage, self.test.recovery)? {
+            self.read_all(reads).map(PrimaryKill::Killed)
         } else {
             Ok(PrimaryKill::NoneExpendable)
         }
     }
 
-    /// Whether a silence since `begin` has shown enough: the system says that it can never answer again, and did not for a share of `bound`.
-    /// Some bugs let it answer with an empty state.
-    fn is_hopeless(&mut self, begin: Duration, bound: Duration) -> bool {
-        begin + bound / HOPELESS_SHARE <= self.world.now() && self.world.excuse().is_some()
+    /// Whether a system that has been silent since `begin` gets more time. One that says that it can never answer again gets a share of the
+    /// time of recovery, because some bugs let it answer with an empty state.
+    fn keeps_asking(&mut self, begin: Duration) -> bool {
+        let (silence, bound) = (self.since(begin), self.test.recovery);
+        silence < bound
+            && (silence < bound / HOPELESS_SHARE || self.stage.world.excuse().is_none())
+            && !self.is_interrupted()
     }
 
-    /// Repeats `reads` until all are answered, at most for `bound`.
-    fn read_all(
-        &mut self,
-        mut reads: Reads,
-        bound: Duration,
-        progress: &mut dyn Progress,
-    ) -> io::Result<LastReads> {
-        let begin = self.world.now();
-        while !reads.are_answered()
-            && self.world.now() < begin + bound
-            && !self.is_hopeless(begin, bound)
-            && !self.is_interrupted()
-        {
+    /// Repeats `reads` until all are answered, at most for the time of recovery.
+    fn read_all(&mut self, mut reads: Reads) -> io::Result<LastReads> {
+        let begin = self.now();
+        while !reads.are_answered() && self.keeps_asking(begin) {
             self.send_out(&mut reads)?;
-            self.wait(begin + bound, &mut reads, progress)?;
+            self.wait(begin + self.test.recovery, |read, end| reads.learn(read, end))?;
         }
-        let took = self.world.now().saturating_sub(begin);
+        let took = self.since(begin);
         while self.awaits_clients() {
-            self.wait(self.world.now() + TICK, &mut reads, progress)?;
+            self.wait(Duration::MAX, |read, end| reads.learn(read, end))?;
         }
         Ok(LastReads { begin, took, unread: reads.into_unread() })
     }
@@ -440,38 +368,12 @@ impl<'run, W: World, R: Recorder> Interpreter<'run, W, R> {
         for release in reads.take_releases() {
             self.invoke(release)?;
         }
-        for process in self.processes.all_free(self.world.now()) {
+        for process in self.processes.all_free(self.now()) {
             if let Some(read) = reads.take(process, self.processes.place(process)) {
                 self.invoke(read)?;
             }
         }
         Ok(())
-    }
-}
-
-/// A write that is repeated until it succeeds.
-struct Write {
-    attempt: Attempt,
-    tries: u64,
-    accepted: bool,
-}
-
-impl Write {
-    /// The next try, with a value of its own.
-    fn again(&mut self) -> Op {
-        self.tries += 1;
-        let Attempt { f, value } = self.attempt;
-        Op { f, key: LAST_KEY.into(), value: value(LAST_KEY, self.tries) }
-    }
-}
-
-impl Generator for Write {
-    fn next(&mut self, _: Duration, _: Process) -> Next {
-        Next::Done
-    }
-
-    fn learn(&mut self, _: &Invocation, completion: &Completion) {
-        self.accepted |= matches!(completion.outcome, Outcome::Ok(_));
     }
 }
 

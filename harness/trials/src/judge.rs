@@ -18,20 +18,16 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::AtomicBool;
 
-use contract::examination::Examination;
 use contract::testimony::Testimony;
-use histories::checker::progress::Window;
 use histories::history::Time;
 use histories::verify::Doubt;
 use histories::{Anomaly, AnomalyKind, History, Verdict};
-
-pub use self::copies::of_recorded_copies;
-
-use record::results::{Cause, Decision, OkCount, Results};
+use record::results::{Cause, Decision, Results};
 
 use self::budget::Budget;
-use crate::case::Case;
-use crate::judgement::{Judgement, Record};
+pub use self::copies::of_recorded_copies;
+use crate::Test;
+use crate::course::Remains;
 
 /// A verdict about one aspect of a run, and the cause to report if it is not valid.
 #[derive(Debug)]
@@ -40,43 +36,57 @@ struct Check {
     cause: Cause,
 }
 
-/// Examines the nodes' event logs, given the history and the time in which no fault was active. `None` if the system has no oracles.
-pub type Inside<'a> = dyn FnMut(&History, Option<Window>) -> Option<Examination> + 'a;
+impl Check {
+    /// Invalid if there are `anomalies`, valid otherwise.
+    fn found(cause: Cause, anomalies: impl IntoIterator<Item = Anomaly>) -> Self {
+        let anomalies: Vec<Anomaly> = anomalies.into_iter().collect();
+        Self {
+            verdict: if anomalies.is_empty() { Verdict::Valid } else { Verdict::Invalid(anomalies) },
+            cause,
+        }
+    }
 
-/// Judges a run of `case` from its `record` and from what else the interpreter noted. `interrupted` stops the checkers.
-#[must_use]
-pub fn judge(
-    case: &Case,
+    fn unknown(cause: Cause, reason: impl Into<String>) -> Self {
+        Self { verdict: Verdict::Unknown(reason.into()), cause }
+    }
+}
+
+/// What a run has left for its judge.
+#[derive(Clone, Copy)]
+struct Facts<'a> {
+    test: &'a Test,
+    history: &'a History,
+    testimony: &'a Testimony,
+}
+
+/// Judges a run of `test` by its `history`, by what else the interpreter noted, and by what is left of its world. `interrupted` stops the
+/// checkers.
+pub(crate) fn judge(
+    test: &Test,
+    history: &History,
     testimony: &Testimony,
-    record: Record,
-    inside: &mut Inside<'_>,
+    remains: &impl Remains,
     interrupted: &AtomicBool,
-) -> Judgement {
-    let test = &case.test;
-    let budget = Budget::of(test.world, interrupted);
-    let history = &record.history;
+) -> Results {
+    let (facts, budget) = (Facts { test, history, testimony }, Budget::of(test.world, interrupted));
     let mut results = test.results(testimony);
-    results.began_ns = record.began_ns;
     // First, because an interruption also stops the checkers: the interruption is the reason, not their result.
-    let mut checks = vec![evidence::not_interrupted(testimony)];
-    checks.extend(answers::check(history, test, interrupted, &mut results));
-    checks.extend(answers::run_oracles(history, testimony, &budget, inside, &mut results));
-    let progress = evidence::progress(test, testimony, history);
-    results.under_fault =
-        progress.under_any.iter().map(|(f, tally)| (f.name().to_owned(), OkCount { ok: tally.ok })).collect();
-    checks.push(Check { verdict: progress.verdict, cause: Cause::Vacuous });
-    checks.push(evidence::any_fault_happened(testimony));
-    checks.push(evidence::faults_took_effect(testimony));
-    checks.extend(availability::after_healing(test, testimony));
-    checks.extend(availability::level(test, testimony));
+    let mut checks = Vec::from_iter(evidence::interruption(testimony));
+    checks.extend(answers::check(facts, interrupted, &mut results));
+    checks.extend(answers::run_oracles(facts, &budget, remains, &mut results));
+    checks.push(evidence::progress(facts, &mut results));
+    checks.extend(evidence::no_fault(testimony));
+    checks.extend(evidence::faults_without_effect(testimony));
+    checks.extend(availability::after_healing(facts));
+    checks.extend(availability::level(facts));
     checks.extend(copies::agree(testimony));
     results.count(history);
     let outages = availability::Outages::of(history);
-    availability::measure(test, history, &outages, testimony, &mut results);
-    checks.extend(availability::under_faults(test, outages, testimony, &mut results));
+    availability::measure(facts, &outages, &mut results);
+    checks.extend(availability::under_faults(facts, outages, &mut results));
     match test.system.availability() {
         Some(share) => checks.extend(served::share(share, history, testimony)),
-        None => checks.push(forgotten::clients(test, history, testimony)),
+        None => checks.push(forgotten::clients(facts)),
     }
     if test.system.manifest().is_some() {
         clients::suspect(history, &mut checks);
@@ -84,7 +94,7 @@ pub fn judge(
     availability::excuse_killed_nodes(testimony, &mut checks);
     conclude(checks, &mut results);
     results.durations_ms.check = budget.ms();
-    Judgement::new(case, record, results)
+    results
 }
 
 /// The reason of a verdict whose certificate was refused by the verifier.
@@ -99,12 +109,10 @@ pub fn doubtful(doubt: &Doubt) -> String {
 /// found.
 fn conclude(mut checks: Vec<Check>, results: &mut Results) {
     checks.sort_by_key(|check| (Reverse(Decision::from(&check.verdict)), check.cause));
-    results.verdict = Decision::Valid;
-    if let Some(worst) = checks.first().filter(|worst| worst.verdict != Verdict::Valid) {
-        results.cause = Some(worst.cause);
-        results.reason = reason(&worst.verdict);
-        results.verdict = Decision::from(&worst.verdict);
-    }
+    let worst = checks.first().filter(|worst| worst.verdict != Verdict::Valid);
+    results.verdict = worst.map_or(Decision::Valid, |worst| Decision::from(&worst.verdict));
+    results.cause = worst.map(|worst| worst.cause);
+    results.reason = worst.and_then(|worst| reason(&worst.verdict));
     let anomalies = checks.into_iter().flat_map(|check| match check.verdict {
         Verdict::Invalid(anomalies) => anomalies,
         Verdict::Valid | Verdict::Unknown(_) => Vec::new(),
@@ -132,11 +140,6 @@ fn reason(verdict: &Verdict) -> Option<String> {
         Verdict::Unknown(reason) => Some(reason.clone()),
         Verdict::Invalid(anomalies) => anomalies.first().map(|anomaly| anomaly.sentence.clone()),
     }
-}
-
-/// Invalid if there are `anomalies`, valid otherwise.
-fn verdict_of(anomalies: Vec<Anomaly>) -> Verdict {
-    if anomalies.is_empty() { Verdict::Valid } else { Verdict::Invalid(anomalies) }
 }
 
 /// An anomaly that no particular operations prove.

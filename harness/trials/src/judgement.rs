@@ -1,6 +1,6 @@
 //! A run with everything that is known about it. The terminal, JSON and HTML show it; none of them reads the journal again.
 
-use std::io::{self, Write};
+use std::io;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
@@ -8,7 +8,6 @@ use contract::Message;
 use contract::testimony::Testimony;
 use histories::History;
 use histories::format::{certificate, edn};
-use record::duration::milliseconds;
 use record::latency::Latency;
 use record::quoting::shell;
 use record::results::{Cause, Decision, Results};
@@ -19,9 +18,6 @@ use serde_json::Value;
 
 use crate::case::Case;
 use crate::transactions;
-
-/// The reason of a run that was interrupted.
-const INTERRUPTED: &str = "the run was interrupted";
 
 /// What was recorded of a run.
 #[derive(Debug, Clone)]
@@ -70,27 +66,27 @@ impl Record {
 
 impl Judgement {
     /// A run of `case` that could not be judged because of `error`, with the `record` until then.
-    #[must_use]
-    pub fn failed(case: &Case, error: &io::Error, record: Record) -> Self {
+    pub(crate) fn failed(case: &Case, error: &io::Error, record: Record) -> Self {
         let (cause, reason) = match error.kind() {
-            io::ErrorKind::Interrupted => (Cause::Interrupted, INTERRUPTED.to_owned()),
+            io::ErrorKind::Interrupted => (Cause::Interrupted, "the run was interrupted".to_owned()),
             _ => (Cause::Harness, error.to_string()),
         };
-        let mut results = case.test.results(&Testimony::default());
-        results.began_ns = record.began_ns;
         // It lasted at least until the last call.
         let last = record.history.operations().iter().next_back().map_or(0, |operation| operation.call.0);
-        results.durations_ms.load = milliseconds(Duration::from_nanos(last));
+        let mut results =
+            case.test.results(&Testimony { load: Duration::from_nanos(last), ..Testimony::default() });
         results.count(&record.history);
-
-        results.cause = Some(cause);
-        results.reason = Some(reason);
-        Self::new(case, record, results)
+        Self::new(case, record, Results { cause: Some(cause), reason: Some(reason), ..results })
     }
 
     /// A run of `case` that was judged.
     pub(crate) fn new(case: &Case, record: Record, results: Results) -> Self {
-        Self { case: case.clone(), record, results, run: None }
+        Self {
+            case: case.clone(),
+            results: Results { began_ns: record.began_ns, ..results },
+            record,
+            run: None,
+        }
     }
 
     /// Adds to the results what people look for: latencies, and what went wrong as the `traces` of the nodes show it. `messages` finds those
@@ -128,11 +124,23 @@ impl Judgement {
     pub fn write(&self, folder: &RunFolder) -> io::Result<()> {
         // First the verdict, so that it is not lost if writing another file fails.
         files::write(&folder.results(), files::json(&self.results)?)?;
-        if !self.record.journal.is_empty() {
-            files::write_with(&folder.edn(), |out| self.write_edn(out))?;
+        let Self { case: Case { test, .. }, record: Record { journal, .. }, results, .. } = self;
+        if !journal.is_empty() {
+            // Warnings about the journal appear where it is judged.
+            files::write_with(&folder.edn(), |out| {
+                edn::export(&journal[..], "journal.jsonl", out).map(drop).map_err(io::Error::other)
+            })?;
         }
-        if !self.results.certificates.is_empty() {
-            files::write_with(&folder.certificate(), |out| self.write_certificates(out))?;
+        if !results.certificates.is_empty() {
+            files::write_with(&folder.certificate(), |out| {
+                certificate::write(
+                    out,
+                    test.model(),
+                    results.ops.invoked,
+                    &Value::Null,
+                    &results.certificates,
+                )
+            })?;
         }
         if self.results.verdict == Decision::Valid
             && let Some(level) = self.case.test.level()
@@ -148,25 +156,11 @@ impl Judgement {
 
     fn write_reports(&self, run: &Run, folder: &RunFolder) -> io::Result<()> {
         if !run.messages.is_empty() {
-            files::write_with(&folder.messages(), |out| {
-                for message in &run.messages {
-                    serde_json::to_writer(&mut *out, message)?;
-                    out.write_all(b"\n")?;
-                }
-                Ok(())
-            })?;
+            let lines =
+                run.messages.iter().map(|message| serde_json::to_string(message).map(|line| line + "\n"));
+            files::write(&folder.messages(), lines.collect::<Result<String, _>>()?)?;
         }
         write_page(folder, run, &self.results.story.clone().unwrap_or_else(|| run.story()))
-    }
-
-    fn write_edn(&self, out: impl Write) -> io::Result<()> {
-        // Warnings about the journal appear where it is judged.
-        edn::export(&self.record.journal[..], "journal.jsonl", out).map(drop).map_err(io::Error::other)
-    }
-
-    fn write_certificates(&self, out: impl Write) -> io::Result<()> {
-        let model = self.case.test.model();
-        certificate::write(out, model, self.results.ops.invoked, &Value::Null, &self.results.certificates)
     }
 }
 

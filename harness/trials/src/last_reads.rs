@@ -1,13 +1,13 @@
 //! The operations that show the state of a system after the last fault. One that fails is repeated.
 
 use std::collections::VecDeque;
-use std::time::Duration;
 
 use histories::history::PRECONDITION_FAILED;
 use histories::{Completion, Function, Invocation, Key, Outcome, Process};
 use serde_json::{Value, json};
 
-use crate::generator::{Generator, Next, Op};
+use crate::generator::Op;
+use crate::own::Step;
 use crate::workload::lock;
 
 /// The last reads that have not been answered yet.
@@ -36,9 +36,13 @@ impl Reads {
     }
 
     /// Each of so many `clients` does all `operations` of a user's workload, in their order.
-    pub(crate) fn by_each(clients: u64, operations: &[(Key, Value)]) -> Self {
-        let reads = operations.iter().flat_map(|(key, value)| {
-            (0..clients).map(|place| Read { key: key.clone(), value: value.clone(), client: Some(place) })
+    pub(crate) fn by_each(clients: u64, operations: &[Step]) -> Self {
+        let reads = operations.iter().flat_map(|Step { f, value }| {
+            (0..clients).map(|place| Read {
+                key: f.as_str().into(),
+                value: value.clone(),
+                client: Some(place),
+            })
         });
         Self::new(Function::Txn, reads)
     }
@@ -50,6 +54,11 @@ impl Reads {
 
     pub(crate) const fn are_answered(&self) -> bool {
         self.unanswered == 0
+    }
+
+    /// Whether they return what a replica holds, so that the replicas can be compared.
+    pub(crate) const fn show_whole_objects(&self) -> bool {
+        !matches!(self.f, Function::Acquire | Function::Txn)
     }
 
     pub(crate) fn take_releases(&mut self) -> Vec<Invocation> {
@@ -70,14 +79,8 @@ impl Reads {
     pub(crate) fn into_unread(self) -> Vec<Key> {
         self.waiting.into_iter().map(|read| read.key).collect()
     }
-}
 
-impl Generator for Reads {
-    fn next(&mut self, _now: Duration, _process: Process) -> Next {
-        Next::Done
-    }
-
-    fn learn(&mut self, invocation: &Invocation, completion: &Completion) {
+    pub(crate) fn learn(&mut self, invocation: &Invocation, completion: &Completion) {
         let Invocation { process, f, key, value } = invocation;
         // The node of this client may be dead, so any client may repeat it.
         let again = || Read { key: key.clone(), value: value.clone(), client: None };
@@ -106,7 +109,7 @@ mod tests {
 
     #[test]
     fn each_client_does_every_last_operation_with_its_own_argument() {
-        let mut reads = Reads::by_each(2, &[("poll".into(), json!("a")), ("poll".into(), json!("b"))]);
+        let mut reads = Reads::by_each(2, &["a", "b"].map(|it| Step { f: "poll".into(), value: json!(it) }));
         for place in [1, 0] {
             let taken = std::iter::from_fn(|| reads.take(Process(place + 2), place));
             assert_eq!(taken.map(|read| read.value).collect::<Vec<Value>>(), ["a", "b"]);

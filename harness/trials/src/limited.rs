@@ -13,14 +13,13 @@ const BYTES_MAX: usize = 256 << 20;
 const EVENT_BYTES: usize = 100;
 
 /// Passes events on to a recorder until their length as text reaches a limit.
-#[derive(Debug)]
-pub(crate) struct Limited<R> {
-    recorder: R,
+pub(crate) struct Limited<'a> {
+    recorder: &'a mut dyn Recorder,
     bytes_left: usize,
 }
 
-impl<R: Recorder> Limited<R> {
-    pub(crate) const fn new(recorder: R) -> Self {
+impl<'a> Limited<'a> {
+    pub(crate) const fn new(recorder: &'a mut dyn Recorder) -> Self {
         Self { recorder, bytes_left: BYTES_MAX }
     }
 
@@ -36,7 +35,7 @@ impl<R: Recorder> Limited<R> {
     }
 }
 
-impl<R: Recorder> Recorder for Limited<R> {
+impl Recorder for Limited<'_> {
     fn invoke(&mut self, t_ns: u64, invocation: &Invocation) -> io::Result<()> {
         self.take(&invocation.value)?;
         self.recorder.invoke(t_ns, invocation)
@@ -82,7 +81,7 @@ mod tests {
     #[test]
     fn a_record_ends_at_its_limit_with_advice() {
         let mut history = History::builder();
-        let mut limited = Limited { recorder: &mut history, bytes_left: 2 * EVENT_BYTES + 10 };
+        let mut limited = Limited { recorder: &mut &mut history, bytes_left: 2 * EVENT_BYTES + 10 };
         let (process, key) = (Process(0), "k".into());
         let read = Invocation { process, f: Function::Read, key, value: Value::Null };
         limited.invoke(1, &read).expect("there is room");

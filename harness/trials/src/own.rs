@@ -27,7 +27,7 @@ use crate::interpreter::Recovered;
 use crate::workload::register::REGISTER;
 use crate::workload::{Definition, Workload};
 
-pub use file::File;
+pub use file::{File, Step};
 pub use load::OwnLoad;
 pub use rules::Rules;
 pub use shipped::{SHIPPED, Shipped};
@@ -38,16 +38,16 @@ pub(crate) const OWN: Definition = Definition {
     model: ModelName::MultiRegister,
     functions: &[],
     can_show: |consistency| consistency.is_usual(),
-    checkers: |test| vec![Box::new(Rules(of(test)))],
-    generator: |test, rng| Box::new(OwnLoad::new(of(test), test.seed, rng)),
+    checkers: |test| vec![Box::new(Rules(of(test).clone()))],
+    generator: |test, rng| Box::new(OwnLoad::new(of(test).clone(), test.seed, rng)),
     last_write: None,
     recovered: Recovered::Settled,
     operation_bytes: 128,
     ..REGISTER
 };
 
-fn of(test: &Test) -> OwnWorkload {
-    test.own.clone().expect("a test that was checked has the file of its workload")
+pub(crate) fn of(test: &Test) -> &OwnWorkload {
+    test.own.as_ref().expect("a test that was checked has the file of its workload")
 }
 
 /// A workload and the files beside it that its commands name.

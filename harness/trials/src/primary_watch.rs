@@ -22,7 +22,7 @@ pub(crate) struct PrimaryWatch {
 
 impl PrimaryWatch {
     /// Looks who is primary, if it is time. There are `clients` at a time.
-    pub(crate) fn look(&mut self, world: &mut impl World, clients: u64) {
+    pub(crate) fn look(&mut self, world: &mut dyn World, clients: u64) {
         let now = world.now();
         if now < self.looked + LOOK_INTERVAL {
             return;

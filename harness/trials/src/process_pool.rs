@@ -8,7 +8,7 @@ use histories::{Completion, Invocation, Outcome, Process};
 
 /// The free processes, those that rest, and the operations of the busy ones.
 #[derive(Debug)]
-pub struct ProcessPool {
+pub(crate) struct ProcessPool {
     size: u64,
     free: VecDeque<Process>,
     /// Free from this time on.
@@ -17,23 +17,14 @@ pub struct ProcessPool {
     busy: VecDeque<(Duration, Invocation)>,
 }
 
-/// An operation that ended.
-#[derive(Debug)]
-pub struct Ended {
-    pub invocation: Invocation,
-    /// Whether its process retires.
-    pub retired: bool,
-}
-
 impl ProcessPool {
     /// Processes `0..size`, all free.
-    #[must_use]
-    pub fn new(size: u64) -> Self {
+    pub(crate) fn new(size: u64) -> Self {
         Self { size, free: (0..size).map(Process).collect(), resting: BTreeSet::new(), busy: VecDeque::new() }
     }
 
     /// The process that has been free for the longest time.
-    pub fn free(&mut self, now: Duration) -> Option<Process> {
+    pub(crate) fn free(&mut self, now: Duration) -> Option<Process> {
         while let Some(&(until, process)) = self.resting.first().filter(|(until, _)| *until <= now) {
             self.resting.remove(&(until, process));
             self.free.push_back(process);
@@ -42,14 +33,14 @@ impl ProcessPool {
     }
 
     /// All free processes, in the same order.
-    pub fn all_free(&mut self, now: Duration) -> Vec<Process> {
+    pub(crate) fn all_free(&mut self, now: Duration) -> Vec<Process> {
         self.free(now);
         self.free.iter().copied().collect()
     }
 
     /// Ends every rest, and replaces free processes until all have had equally many predecessors. A successor talks to another node, so
     /// they are then spread over the nodes as the first ones were. Returns the retired processes.
-    pub fn align(&mut self) -> Vec<Process> {
+    pub(crate) fn align(&mut self) -> Vec<Process> {
         let free = self.all_free(Duration::MAX);
         let first = free.iter().map(|process| process.0 - self.place(*process)).max().unwrap_or(0);
         self.free = free.iter().map(|process| Process(first + self.place(*process))).collect();
@@ -57,31 +48,28 @@ impl ProcessPool {
     }
 
     /// Lets a free process rest.
-    pub fn rest(&mut self, process: Process, until: Duration) {
+    pub(crate) fn rest(&mut self, process: Process, until: Duration) {
         self.free.retain(|free| *free != process);
         self.resting.insert((until, process));
     }
 
     /// When the next resting process becomes free.
-    #[must_use]
-    pub fn next_rested(&self) -> Option<Duration> {
+    pub(crate) fn next_rested(&self) -> Option<Duration> {
         self.resting.first().map(|(until, _)| *until)
     }
 
     /// Number of processes at a time.
-    #[must_use]
-    pub const fn size(&self) -> u64 {
+    pub(crate) const fn size(&self) -> u64 {
         self.size
     }
 
     /// The place of `process` among the clients. Its successors have the same.
-    #[must_use]
-    pub const fn place(&self, process: Process) -> u64 {
+    pub(crate) const fn place(&self, process: Process) -> u64 {
         process.0 % self.size
     }
 
     /// Retires a free process. Returns its successor.
-    pub fn replace(&mut self, process: Process) -> Process {
+    pub(crate) fn replace(&mut self, process: Process) -> Process {
         self.free.retain(|free| *free != process);
         let successor = Process(process.0 + self.size);
         self.free.push_front(successor);
@@ -89,32 +77,31 @@ impl ProcessPool {
     }
 
     /// Number of busy processes.
-    #[must_use]
-    pub fn busy(&self) -> usize {
+    pub(crate) fn busy(&self) -> usize {
         self.busy.len()
     }
 
     /// The operation that has been open for the longest time, and since when.
-    #[must_use]
-    pub fn oldest(&self) -> Option<(Duration, &Invocation)> {
+    pub(crate) fn oldest(&self) -> Option<(Duration, &Invocation)> {
         self.busy.front().map(|(since, invocation)| (*since, invocation))
     }
 
     /// Records that a free process started `invocation` at `now`, which is not before any other start.
-    pub fn start(&mut self, now: Duration, invocation: Invocation) {
+    pub(crate) fn start(&mut self, now: Duration, invocation: Invocation) {
         self.free.retain(|process| *process != invocation.process);
         self.busy.push_back((now, invocation));
     }
 
-    /// Records the end of an operation. The successor of a retired process has its number plus the size of the pool. `None` if the process
-    /// was not busy.
-    pub fn complete(&mut self, completion: &Completion) -> Option<Ended> {
-        let place = self.busy.iter().position(|(_, invocation)| invocation.process == completion.process)?;
-        let (_, invocation) = self.busy.remove(place)?;
-        let retired = matches!(completion.outcome, Outcome::Info { .. });
-        let Process(number) = completion.process;
-        self.free.push_back(Process(if retired { number + self.size } else { number }));
-        Some(Ended { invocation, retired })
+    /// Records the end of an operation, and returns its invocation. `None` if the process was not busy. After an unknown outcome the process
+    /// retires; its successor has its number plus the size of the pool.
+    pub(crate) fn complete(
+        &mut self,
+        Completion { process, outcome, .. }: &Completion,
+    ) -> Option<Invocation> {
+        let place = self.busy.iter().position(|(_, invocation)| invocation.process == *process)?;
+        let retires = matches!(outcome, Outcome::Info { .. });
+        self.free.push_back(if retires { Process(process.0 + self.size) } else { *process });
+        self.busy.remove(place).map(|(_, invocation)| invocation)
     }
 }
 
@@ -126,21 +113,15 @@ mod tests {
 
     #[test]
     fn an_unknown_outcome_retires_the_process_and_keeps_its_thread() {
+        let read = |process| Invocation { process, f: Function::Read, key: "k".into(), value: Value::Null };
         let mut pool = ProcessPool::new(2);
         let process = pool.free(Duration::ZERO).unwrap();
-        pool.start(
-            Duration::ZERO,
-            Invocation { process, f: Function::Read, key: "k".into(), value: Value::Null },
-        );
+        pool.start(Duration::ZERO, read(process));
         assert_eq!((pool.free(Duration::ZERO), pool.busy()), (Some(Process(1)), 1));
-        let completion =
-            Completion { process, outcome: Outcome::Info { error: "timeout".into() }, node: None };
-        assert!(pool.complete(&completion).unwrap().retired);
+        let completion = Completion { process, outcome: crate::fixtures::timeout(), node: None };
+        assert_eq!(pool.complete(&completion), Some(read(process)));
         assert!(pool.complete(&completion).is_none(), "an operation ends once");
-        pool.start(
-            Duration::ZERO,
-            Invocation { process: Process(1), f: Function::Read, key: "k".into(), value: Value::Null },
-        );
+        pool.start(Duration::ZERO, read(Process(1)));
         assert_eq!(pool.free(Duration::ZERO), Some(Process(2)), "0 is replaced by 0 + 2");
     }
 

@@ -13,7 +13,7 @@ use std::time::Duration;
 use record::failure::Failure;
 use record::results::Results;
 
-use self::reduction::{REDUCTIONS, until_shown};
+use self::reduction::smaller_than;
 use crate::case::Case;
 
 pub use tries::Tries;
@@ -89,49 +89,22 @@ impl<'a, C: Reproducer> Shrinker<'a, C> {
         mut results: Results,
         mut watch: impl FnMut(&Case, u64),
     ) -> io::Result<Shrunk> {
-        let mut end = End::LocalMinimum;
         let first_shown = results.anomalies.iter().filter_map(|anomaly| anomaly.at_ns).min();
-        if let Some(shown_at) = first_shown.map(Duration::from_nanos)
-            && let Step::Smaller(smaller) = self.reduce(&case, &|case| until_shown(case, shown_at))?
-        {
-            (case, results) = *smaller;
-            watch(&case, self.tried);
-        }
-        'again: loop {
-            for reduction in REDUCTIONS {
-                match self.reduce(&case, reduction)? {
-                    Step::Smaller(smaller) => {
-                        (case, results) = *smaller;
-                        watch(&case, self.tried);
-                        continue 'again;
-                    }
-                    Step::Nothing => {}
-                    Step::End(reason) => {
-                        end = reason;
-                        break 'again;
-                    }
-                }
+        let mut proposals = smaller_than(case.clone(), first_shown.map(Duration::from_nanos));
+        let end = loop {
+            let Some(smaller) = proposals.next() else { break End::LocalMinimum };
+            if let Some(end) =
+                self.reproducer.stop().or((self.tries_max <= self.tried).then_some(End::OutOfTries))
+            {
+                break end;
             }
-            break;
-        }
-        let tried = self.tried;
-        Ok(Shrunk { case, results, tried, end })
-    }
-
-    fn reduce(&mut self, case: &Case, reduction: &dyn Fn(&Case) -> Vec<Case>) -> io::Result<Step> {
-        for smaller in reduction(case) {
-            if let Some(end) = self.reproducer.stop() {
-                return Ok(Step::End(end));
+            if let Some(failing) = self.reproduce(&smaller)? {
+                (case, results) = failing;
+                watch(&case, self.tried);
+                proposals = smaller_than(case.clone(), None);
             }
-            if self.tries_max <= self.tried {
-                return Ok(Step::End(End::OutOfTries));
-            }
-            let reproduced = self.reproduce(&smaller)?;
-            if let Some(reproduced) = reproduced {
-                return Ok(Step::Smaller(Box::new(reproduced)));
-            }
-        }
-        Ok(Step::Nothing)
+        };
+        Ok(Shrunk { case, results, tried: self.tried, end })
     }
 
     fn reproduce(&mut self, case: &Case) -> io::Result<Option<(Case, Results)>> {
@@ -140,95 +113,28 @@ impl<'a, C: Reproducer> Shrinker<'a, C> {
     }
 }
 
-enum Step {
-    Smaller(Box<(Case, Results)>),
-    Nothing,
-    End(End),
-}
-
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-    use std::time::Duration;
-
-    use nemesis::{Episode, FaultId, Schedule};
+    use nemesis::{Episode, Fault, FaultId, Schedule, Triggers};
     use record::quantity::{Count, Rate};
     use record::results::Cause;
 
     use super::*;
     use crate::generator::Load;
-    use crate::judgement::{Judgement, Record};
-    use crate::test::{Test, WorldKind};
-    use crate::workload::Workload;
+    use crate::{Test, fixtures};
 
-    /// Fails whenever two certain faults overlap and there are at least two clients.
-    struct FailsOnOverlap;
+    const LOAD: Duration = Duration::from_secs(10);
+
+    /// Fails whenever a pause and a kill overlap and there are at least two clients. It is interrupted after this many calls.
+    struct FailsOnOverlap(u64);
 
     impl Reproducer for FailsOnOverlap {
         fn reproduce(&mut self, case: &Case, _: &Failure) -> io::Result<Option<(Case, Results)>> {
-            let find = |fault: &str| {
-                let mut episodes = case.schedule.episodes().iter();
-                episodes.find(|episode| episode.fault.to_string() == fault)
-            };
-            let overlap = |one: &Episode, other: &Episode| one.from < other.until && other.from < one.until;
-            let fails = match (find("pause"), find("kill")) {
-                (Some(one), Some(other)) => overlap(one, other) && 2 <= case.test.concurrency.get(),
-                _ => false,
-            };
-            let results = Judgement::failed(case, &io::Error::other("picky"), Record::default()).results;
-            Ok(fails.then(|| (case.clone(), results)))
-        }
-    }
-
-    fn case(episodes: Vec<Episode>) -> Case {
-        let test = Test {
-            concurrency: Count::new(9),
-            rate: Rate::new(100.0),
-            load: Load::Varied,
-            time_limit: Duration::from_secs(10),
-            ..Test::new("pb".parse().expect("pb is a system"), Workload::Append, WorldKind::Sim)
-        };
-        let schedule = Schedule::new(episodes, &test.roster()).expect("the episodes fit");
-        Case { test, schedule }
-    }
-
-    fn episode(id: u64, from_ms: u64, fault: &str) -> Episode {
-        let fault: nemesis::Fault = fault.parse().expect("a fault's name");
-        Episode {
-            id: FaultId(id),
-            from: Duration::from_millis(from_ms),
-            until: Duration::from_millis(from_ms + 2_000),
-            fault,
-            target: fault.target_default(),
-            seed: id,
-            triggers: nemesis::Triggers::default(),
-        }
-    }
-
-    #[test]
-    fn only_what_the_failure_needs_remains() {
-        let faults = ["one", "pause", "loss", "kill", "hold", "bridge", "pause", "slow"];
-        let episodes = (1..).zip(faults).map(|(id, fault)| episode(id, id * 900, fault)).collect();
-        let failure = Failure { cause: Cause::Violation, kinds: BTreeSet::new() };
-        let mut reproducer = FailsOnOverlap;
-        let shrinker = Shrinker::new(&mut reproducer, failure, 5_000);
-        let shrunk = shrinker.shrink(&case(episodes), |_, _| {}).unwrap().unwrap();
-        let left: BTreeSet<String> =
-            shrunk.case.schedule.episodes().iter().map(|episode| episode.fault.to_string()).collect();
-        assert_eq!(left, BTreeSet::from(["kill", "pause"].map(str::to_owned)));
-        assert_eq!((shrunk.case.test.concurrency.get(), shrunk.case.test.keys.get()), (2, 1));
-        assert!(shrunk.case.test.load.is_steady());
-        assert_eq!(shrunk.end, End::LocalMinimum);
-        assert!(shrunk.case.test.time_limit < Duration::from_secs(6), "{:?}", shrunk.case.test.time_limit);
-    }
-
-    /// Like [`FailsOnOverlap`], but interrupted after this many calls.
-    struct Interrupted(u64);
-
-    impl Reproducer for Interrupted {
-        fn reproduce(&mut self, case: &Case, failure: &Failure) -> io::Result<Option<(Case, Results)>> {
-            self.0 = self.0.saturating_sub(1);
-            FailsOnOverlap.reproduce(case, failure)
+            self.0 -= 1;
+            let find = |fault| case.schedule.episodes().iter().find(|episode| episode.fault == fault);
+            let both = find(Fault::Pause).zip(find(Fault::Kill));
+            let overlap = both.is_some_and(|(one, other)| one.from < other.until && other.from < one.until);
+            Ok((overlap && 2 <= case.test.concurrency.get()).then(|| (case.clone(), Results::default())))
         }
 
         fn stop(&self) -> Option<End> {
@@ -236,25 +142,42 @@ mod tests {
         }
     }
 
+    /// Shrinks a case with `faults` of 2 s, which begin 0.9 s after each other.
+    fn shrink(faults: &[&str], calls_max: u64) -> Option<Shrunk> {
+        let episode = |(id, fault): (u64, &&str)| {
+            let fault: Fault = fault.parse().expect("a fault's name");
+            let [from, until] = [id * 900, id * 900 + 2_000].map(Duration::from_millis);
+            let (target, triggers) = (fault.target_default(), Triggers::default());
+            Episode { id: FaultId(id), from, until, fault, target, seed: id, triggers }
+        };
+        let (concurrency, rate) = (Count::new(9), Rate::new(100.0));
+        let test = Test { concurrency, rate, load: Load::Varied, time_limit: LOAD, ..fixtures::test("pb") };
+        let schedule = Schedule::new((1..).zip(faults).map(episode).collect(), &test.roster()).unwrap();
+        let failure = Failure { cause: Cause::Violation, kinds: [].into() };
+        Shrinker::new(&mut FailsOnOverlap(calls_max), failure, 5_000)
+            .shrink(&Case { test, schedule }, |_, _| {})
+            .unwrap()
+    }
+
+    #[test]
+    fn only_what_the_failure_needs_remains() {
+        let faults = ["one", "pause", "loss", "kill", "hold", "bridge", "pause", "slow"];
+        let Shrunk { case: Case { test, schedule }, end, .. } = shrink(&faults, u64::MAX).unwrap();
+        let left: Vec<Fault> = schedule.episodes().iter().map(|episode| episode.fault).collect();
+        assert_eq!((left, end), (vec![Fault::Pause, Fault::Kill], End::LocalMinimum));
+        assert_eq!((test.concurrency.get(), test.keys.get(), test.load), (2, 1, Load::Steady));
+        assert!(test.time_limit < Duration::from_secs(6), "{:?}", test.time_limit);
+    }
+
     #[test]
     fn an_interrupted_search_keeps_the_smallest_case_so_far() {
-        let faults = ["pause", "kill", "one", "loss", "bridge"];
-        let episodes = (1..).zip(faults).map(|(id, fault)| episode(id, id * 900, fault)).collect();
-        let failure = Failure { cause: Cause::Violation, kinds: BTreeSet::new() };
-        let mut reproducer = Interrupted(8);
-        let shrinker = Shrinker::new(&mut reproducer, failure, 5_000);
-        let shrunk = shrinker.shrink(&case(episodes), |_, _| {}).unwrap().unwrap();
+        let shrunk = shrink(&["pause", "kill", "one", "loss", "bridge"], 8).unwrap();
         assert_eq!((shrunk.end, shrunk.tried), (End::Interrupted, 8));
-        let original = Duration::from_secs(10);
-        assert!(shrunk.case.test.time_limit < original, "{:?}", shrunk.case.test.time_limit);
+        assert!(shrunk.case.test.time_limit < LOAD, "{:?}", shrunk.case.test.time_limit);
     }
 
     #[test]
     fn a_case_that_does_not_fail_is_not_shrunk() {
-        let failure = Failure { cause: Cause::Violation, kinds: BTreeSet::new() };
-        let mut reproducer = FailsOnOverlap;
-        let shrinker = Shrinker::new(&mut reproducer, failure, 10);
-        let shrunk = shrinker.shrink(&case(Vec::new()), |_, _| {}).unwrap();
-        assert!(shrunk.is_none());
+        assert!(shrink(&[], u64::MAX).is_none());
     }
 }

@@ -81,6 +81,12 @@ pub enum Choice {
     Drawn,
 }
 
+impl Choice {
+    fn of<T>(self, given: T, drawn: T) -> T {
+        if self == Self::Drawn { drawn } else { given }
+    }
+}
+
 /// Returns `test` with its `free` settings drawn from its seed, and the nemeses drawn from `selection`. `redrawn` is the number of settings
 /// that were drawn from this seed before.
 #[must_use]
@@ -89,11 +95,7 @@ pub fn draw(test: &Test, free: Free, selection: &Selection, redrawn: u32) -> (Te
     rng.set_word_pos(u128::from(redrawn) * WORDS_PER_DRAW);
     // Everything is always drawn in the same order, even if it is not used, so that a given setting does not change the others.
     let conditions = Conditions::draw(&mut rng);
-    let drawn_nodes = Count::new(nodes(test.system.claims(), &mut rng) as u64);
-    let nodes = match free.nodes {
-        Choice::Drawn => drawn_nodes,
-        Choice::Given => test.nodes,
-    };
+    let nodes = free.nodes.of(test.nodes, Count::new(nodes(test.system.claims(), &mut rng) as u64));
     let roster = test.system.roster_with_reserve(nodes.size(), RESERVE);
     let mut nemeses = nemeses(selection, &roster, &mut rng);
     let interval_ms = one_of(&[700, 1_500, 3_000, 5_000], &mut rng);
@@ -105,29 +107,19 @@ pub fn draw(test: &Test, free: Free, selection: &Selection, redrawn: u32) -> (Te
     }
     let load = if rng.random_range(0..2) == 0 { Load::Varied } else { Load::Steady };
     let crowd = (rng.random_range(0..100) < CROWD_PERCENT).then(|| Count::new(rng.random_range(30..=200)));
-    let mut drawn = Test { nodes, ..test.clone() };
-    if free.nemesis_interval == Choice::Drawn {
-        drawn.nemesis_interval = Duration::from_millis(interval_ms);
-    }
-    if free.concurrency == Choice::Drawn {
-        drawn.concurrency = crowd.unwrap_or(concurrency);
-    }
-    if free.rate == Choice::Drawn {
-        drawn.rate = if crowd.is_some() { crowd_rate(test) } else { rate };
-    }
-    if free.load == Choice::Drawn {
-        drawn.load = load;
-    }
-    if free.keys == Choice::Drawn {
-        (drawn.keys, drawn.ops_per_key) = (Count::new(keys), Count::new(ops_per_key));
-    }
-    if free.conditions == Choice::Drawn {
-        drawn.conditions = Some(conditions.for_states_of(drawn.state_bytes_max()));
-    }
-    let selection = match free.nemeses {
-        Choice::Drawn => nemeses,
-        Choice::Given => selection.clone(),
+    let mut drawn = Test {
+        nodes,
+        nemesis_interval: free.nemesis_interval.of(test.nemesis_interval, Duration::from_millis(interval_ms)),
+        concurrency: free.concurrency.of(test.concurrency, crowd.unwrap_or(concurrency)),
+        rate: free.rate.of(test.rate, if crowd.is_some() { crowd_rate(test) } else { rate }),
+        load: free.load.of(test.load, load),
+        keys: free.keys.of(test.keys, Count::new(keys)),
+        ops_per_key: free.keys.of(test.ops_per_key, Count::new(ops_per_key)),
+        ..test.clone()
     };
+    drawn.conditions =
+        free.conditions.of(test.conditions, Some(conditions.for_states_of(drawn.state_bytes_max())));
+    let selection = free.nemeses.of(selection.clone(), nemeses);
     drawn.reserve = reserve(&selection);
     drawn.nemesis = selection.names().into_iter().map(str::to_owned).collect();
     (drawn, selection)

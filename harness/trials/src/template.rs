@@ -1,6 +1,7 @@
 //! The template from which the cases of a series are made, one for each seed.
 
 use std::io;
+use std::iter::once;
 
 use nemesis::profile::ProfileError;
 use nemesis::schedule::DrawError;
@@ -59,10 +60,7 @@ impl CaseTemplate {
             Some(free) => draw(&test, free, &self.nemeses, redrawn),
             None => (test, self.nemeses.clone()),
         };
-        let schedule = match &self.schedule {
-            Some(schedule) => schedule.clone(),
-            None => draw_schedule(&test, nemeses)?,
-        };
+        let schedule = self.schedule.clone().map_or_else(|| draw_schedule(&test, nemeses), Ok)?;
         Ok(Case { test, schedule })
     }
 
@@ -76,19 +74,15 @@ impl CaseTemplate {
         fallback: u64,
         others: impl Iterator<Item = u64>,
     ) -> Result<u64, TemplateError> {
-        let mut best = (fallback, self.promise(fallback)?);
-        for seed in others {
-            let promise = self.promise(seed)?;
-            if best.1 < promise {
-                best = (seed, promise);
+        let (mut best, mut promise_max) = (fallback, -1.0);
+        for seed in once(fallback).chain(others) {
+            let Case { test, schedule } = self.case(seed, 0)?;
+            let promise = schedule.episodes().len() as f64 / (BASE_RATE + test.rate.get());
+            if promise_max < promise {
+                (best, promise_max) = (seed, promise);
             }
         }
-        Ok(best.0)
-    }
-
-    fn promise(&self, seed: u64) -> Result<f64, TemplateError> {
-        let case = self.case(seed, 0)?;
-        Ok(case.schedule.episodes().len() as f64 / (BASE_RATE + case.test.rate.get()))
+        Ok(best)
     }
 
     /// Runs the case of `seed` in a simulation. If nothing succeeded under the faults, the run shows nothing and the seed draws other

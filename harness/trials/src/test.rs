@@ -10,11 +10,10 @@ use std::time::Duration;
 use contract::testimony::Testimony;
 use contract::{ClientsConfig, Conditions, Delivery, Locks, NodeOptions, Object, Setting, System};
 use foreign::ManifestError;
+use histories::ModelName;
 use histories::journal::Header;
-use histories::{Checker, Function, ModelName};
 use isolation::Level;
-use nemesis::schedule::ScheduleError;
-use nemesis::{Episode, Family, Profile, Roster, Schedule, Sight, UnknownName};
+use nemesis::{Episode, Family, FaultId, Profile, Roster, Schedule, Sight, UnknownName};
 use record::duration::milliseconds;
 use record::quantity::{Count, Rate, optional_seconds, seconds};
 use record::results::{Durations, FORMAT, Results};
@@ -25,9 +24,8 @@ use systems::reads::UnknownReads;
 
 use crate::consistency::Consistency;
 use crate::generator::Load;
-use crate::interpreter::{OwnEnd, Recovery};
 use crate::own::OwnWorkload;
-use crate::workload::{Attempt, KeysConfig, Workload};
+use crate::workload::Workload;
 
 /// The version of this program, as recorded in every run.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -125,12 +123,8 @@ pub struct Test {
     #[serde(skip_serializing_if = "Locks::is_usual", default)]
     pub locks: Locks,
     /// The longest time that TCP waits before it sends again. By default as long as the kernel's, which is two minutes.
-    #[serde(
-        rename = "tcp-rto-max-s",
-        with = "optional_seconds",
-        skip_serializing_if = "Option::is_none",
-        default
-    )]
+    #[serde(rename = "tcp-rto-max-s", with = "optional_seconds")]
+    #[serde(skip_serializing_if = "Option::is_none", default)]
     pub tcp_rto_max: Option<Duration>,
     pub seed: u64,
     /// Version of the program that made the test.
@@ -171,30 +165,8 @@ pub enum SystemError {
 
 /// Settings that do not go together.
 #[derive(Debug, thiserror::Error)]
-pub enum TestError {
-    #[error(transparent)]
-    Flaw(#[from] UnknownName),
-    #[error("{system} {reads}")]
-    Reads { system: String, reads: UnknownReads },
-    #[error("{system} does not offer `{f}`, which the workload {workload} needs")]
-    NotOffered { system: String, f: Function, workload: Workload },
-    #[error("a {workload} history cannot be judged for {consistency} consistency")]
-    NotJudged { workload: Workload, consistency: Consistency },
-    #[error("clients of {system} cannot keep locks: that needs the workload lock and the system rsm")]
-    Locks { system: String },
-    #[error(
-        "{system} knows only the workloads of this program: the operations of {workload} need a system with a manifest"
-    )]
-    NoOwnWorkload { system: String, workload: String },
-    #[error("the workload own needs a workload-file, and no other workload has one")]
-    WorkloadFile,
-    #[error("{reserve} nodes in reserve are too many: the most is {RESERVE}")]
-    Reserve { reserve: usize },
-    #[error(transparent)]
-    Schedule(#[from] ScheduleError),
-    #[error("fault {id} of the schedule ({fault}): the {world} world cannot do this to {system}")]
-    ImpossibleFault { id: u64, fault: String, world: &'static str, system: String },
-}
+#[error("{0}")]
+pub struct TestError(String);
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]
 const fn is_zero(number: &usize) -> bool {
@@ -242,10 +214,7 @@ impl Test {
             seed: 0,
             version: VERSION.to_owned(),
             commit: COMMIT.to_owned(),
-            conditions: match world {
-                WorldKind::Real => None,
-                WorldKind::Sim => Some(Conditions::default()),
-            },
+            conditions: (world == WorldKind::Sim).then(Conditions::default),
         }
     }
 
@@ -255,47 +224,39 @@ impl Test {
         self.system = system;
     }
 
-    /// Checks that the system has the flaw and the way to answer reads that the test names.
+    /// Checks that the system has the flaw, the way to answer reads and the operations that the test needs.
     ///
     /// # Errors
-    /// When it has not.
+    /// When it has not, or other settings do not go together.
     pub fn check(&self) -> Result<(), TestError> {
-        let known = self.system.flaws().into_iter().map(|flaw| flaw.name);
-        if let Some(flaw) = self.flaw.as_deref().filter(|flaw| !known.clone().any(|name| name == *flaw)) {
-            return Err(UnknownName::new("flaw", flaw, known).into());
-        }
-        let offered = self.system.claims().reads;
-        if let Some(name) = self.reads.as_deref().filter(|name| offered.iter().all(|path| path.name != *name))
+        let Self { system, workload, consistency, reserve, .. } = self;
+        let (flaws, paths) = (system.flaws().into_iter().map(|flaw| flaw.name), system.claims().reads);
+        let mistake = if let Some(flaw) =
+            self.flaw.as_deref().filter(|_| self.setting().clients.flaw.is_none())
         {
-            let reads = UnknownReads::new(name, offered.iter().copied());
-            return Err(TestError::Reads { system: self.system.to_string(), reads });
-        }
-        if let Some(&f) = self.workload.definition().functions.iter().find(|f| !self.system.offers(**f)) {
-            return Err(TestError::NotOffered {
-                system: self.system.to_string(),
-                f,
-                workload: self.workload,
-            });
-        }
-        if !(self.workload.definition().can_show)(self.consistency) {
-            let (workload, consistency) = (self.workload, self.consistency);
-            return Err(TestError::NotJudged { workload, consistency });
-        }
-        if self.own.is_some() != (self.workload == Workload::Own) {
-            return Err(TestError::WorkloadFile);
-        }
-        if self.own.is_some() && self.system.build().is_none() {
-            let (system, workload) = (self.system.to_string(), self.workload_name());
-            return Err(TestError::NoOwnWorkload { system, workload });
-        }
-        let can_keep_locks = self.workload == Workload::Lock && self.system.keeps_locks();
-        if !self.locks.is_usual() && !can_keep_locks {
-            return Err(TestError::Locks { system: self.system.to_string() });
-        }
-        if RESERVE < self.reserve {
-            return Err(TestError::Reserve { reserve: self.reserve });
-        }
-        Ok(())
+            UnknownName::new("flaw", flaw, flaws).to_string()
+        } else if let Some(name) =
+            self.reads.as_deref().filter(|name| paths.iter().all(|path| path.name != *name))
+        {
+            format!("{system} {}", UnknownReads::new(name, paths.iter().copied()))
+        } else if let Some(f) = workload.definition().functions.iter().find(|f| !system.offers(**f)) {
+            format!("{system} does not offer `{f}`, which the workload {workload} needs")
+        } else if !(workload.definition().can_show)(*consistency) {
+            format!("a {workload} history cannot be judged for {consistency} consistency")
+        } else if self.own.is_some() != (*workload == Workload::Own) {
+            "the workload own needs a workload-file, and no other workload has one".to_owned()
+        } else if let Some(own) = self.own.as_ref().filter(|_| system.build().is_none()) {
+            format!(
+                "{system} knows only the workloads of this program: the operations of {own} need a system with a manifest"
+            )
+        } else if !(self.locks.is_usual() || *workload == Workload::Lock && system.keeps_locks()) {
+            format!("clients of {system} cannot keep locks: that needs the workload lock and the system rsm")
+        } else if RESERVE < *reserve {
+            format!("{reserve} nodes in reserve are too many: the most is {RESERVE}")
+        } else {
+            return Ok(());
+        };
+        Err(TestError(mistake))
     }
 
     /// Reads the schedule `text`, which errors call `name`.
@@ -303,19 +264,17 @@ impl Test {
     /// # Errors
     /// When it is no schedule for this cluster, or has a fault that is impossible in this world.
     pub fn parse_schedule(&self, name: &str, text: &str) -> Result<Schedule, TestError> {
-        let schedule = Schedule::parse(name, text, &self.roster())?;
-        let possible = families(&*self.system);
+        let schedule =
+            Schedule::parse(name, text, &self.roster()).map_err(|error| TestError(error.to_string()))?;
+        let (system, world, possible) = (&self.system, self.world.name(), families(&*self.system));
         let impossible = |episode: &&Episode| {
             !possible.contains(&episode.fault.family()) || episode.exists_at(self.world.sight()).is_err()
         };
         match schedule.episodes().iter().find(impossible) {
             None => Ok(schedule),
-            Some(episode) => Err(TestError::ImpossibleFault {
-                id: episode.id.0,
-                fault: episode.fault.to_string(),
-                world: self.world.name(),
-                system: self.system.to_string(),
-            }),
+            Some(Episode { id: FaultId(id), fault, .. }) => Err(TestError(format!(
+                "fault {id} of the schedule ({fault}): the {world} world cannot do this to {system}"
+            ))),
         }
     }
 
@@ -366,35 +325,12 @@ impl Test {
             commit: self.commit.clone(),
             system_commit: self.system_commit.clone(),
             faults: testimony.faults.clone(),
-            applied: testimony
-                .aftermath
-                .level
-                .as_ref()
-                .map(|level| level.applied.clone())
-                .unwrap_or_default(),
+            applied: testimony.aftermath.level.clone().unwrap_or_default().applied,
             notes: testimony.notes.clone(),
             excuse: testimony.aftermath.excuse.clone(),
             durations_ms: Durations { load, recover, ..Durations::default() },
             ..Results::default()
         }
-    }
-
-    /// The keys that operations are about.
-    #[must_use]
-    pub fn keys(&self) -> KeysConfig {
-        KeysConfig { at_once: self.keys, ops_per_key: self.ops_per_key }
-    }
-
-    /// When the system counts as recovered after everything was healed, and how long that may take.
-    #[must_use]
-    pub fn recovery(&self) -> Recovery {
-        Recovery { within: self.recovery, until: self.workload.definition().recovered }
-    }
-
-    /// The write that the system has to accept after the last fault. Simulated runs stay as they were recorded.
-    #[must_use]
-    pub fn last_write(&self) -> Option<Attempt> {
-        self.workload.definition().last_write.filter(|_| self.world == WorldKind::Real)
     }
 
     /// The kind of the objects in its history.
@@ -411,12 +347,6 @@ impl Test {
     pub fn level(&self) -> Option<Level> {
         let is_database = self.workload.definition().object == Object::Database;
         is_database.then(|| self.consistency.level().unwrap_or(Level::StrictSerializable))
-    }
-
-    /// The checkers of its history.
-    #[must_use]
-    pub fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        (self.workload.definition().checkers)(self)
     }
 
     /// How long no client may get an answer while a quorum is connected, by the system's own claims.
@@ -437,14 +367,6 @@ impl Test {
     #[must_use]
     pub fn workload_name(&self) -> String {
         self.own.as_ref().map_or_else(|| self.workload.to_string(), OwnWorkload::name)
-    }
-
-    /// The last operations of a workload of the user's own.
-    #[must_use]
-    pub fn own_end(&self) -> Option<OwnEnd> {
-        let file = self.own.as_ref()?.file();
-        let operations = file.last.iter().map(|step| (step.f.as_str().into(), step.value.clone())).collect();
-        Some(OwnEnd { settle: file.settle, operations })
     }
 
     /// The name of the folder for runs of this kind: system, workload and nemeses.

@@ -1,18 +1,17 @@
 //! Judges transactions: which isolation levels their history keeps.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 
 use histories::history::{Ending, Operation};
 use histories::journal::Index;
-use histories::values::{Datum, Values};
+use histories::values::Values;
 use histories::{Anomaly, AnomalyKind, Checker, Function, History, Limits, Report, Verdict};
 use isolation::{
     Access, Because, Builder, Certificate, Clock, Doubt, Drawing, Explanation, Finding, Judgement, Level,
     Part, Party, Phenomenon, Proof, Reach, Shown, Start, Status, Version, WAIT,
 };
 use record::cycle::{Cycle, Told, Transaction};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 /// Judges whether transactions keep an isolation level.
 #[derive(Debug, Clone, Copy)]
@@ -27,25 +26,25 @@ impl Checker for Transactions {
     }
 
     fn check(&self, history: &History, limits: &Limits<'_>) -> Report {
-        let (verdict, keys) = match of_history(history, self.start) {
-            Ok(history) => (verdict(&history, self.level, limits), history.key_count() as u64),
-            Err(reason) => (Verdict::Unknown(reason), 0),
+        let judge = |history: isolation::History| {
+            Ok((verdict(&history, self.level, limits)?, history.key_count() as u64))
         };
-        let checked_keys = if matches!(verdict, Verdict::Unknown(_)) { 0 } else { keys };
+        let (verdict, checked_keys) = match of_history(history, self.start).and_then(judge) {
+            Ok((Verdict::Unknown(reason), _)) | Err(reason) => (Verdict::Unknown(reason), 0),
+            Ok(decided) => decided,
+        };
         Report { name: self.name(), verdict, checked_keys, certificates: Vec::new() }
     }
 }
 
-fn verdict(history: &isolation::History, level: Level, limits: &Limits<'_>) -> Verdict {
-    match isolation::judge_while(history, level, limits.may_go_on) {
-        Ok(judgement) => match decided(history, &judgement, level) {
-            Verdict::Valid => {
-                certificate(history, &judgement, level).map_or_else(Verdict::Unknown, |_| Verdict::Valid)
-            }
-            verdict => verdict,
-        },
-        Err(reason) => Verdict::Unknown(reason.to_string()),
+fn verdict(history: &isolation::History, level: Level, limits: &Limits<'_>) -> Result<Verdict, String> {
+    let judgement =
+        isolation::judge_while(history, level, limits.may_go_on).map_err(|reason| reason.to_string())?;
+    let verdict = decided(history, &judgement, level);
+    if verdict == Verdict::Valid {
+        certificate(history, &judgement, level)?;
     }
+    Ok(verdict)
 }
 
 /// The certificate of a valid history, after it was verified. `None` if that would take too much memory.
@@ -105,24 +104,23 @@ pub fn cycles_in(history: &History, level: Level) -> Vec<Cycle> {
     isolation::judge(&history).map(|judgement| cycles(&history, &judgement, level)).unwrap_or_default()
 }
 
-/// The cycles that a judgement shows. Anomalies that do not break `level` are drawn only if none does.
+/// The findings that break `level`; if none does, those that break a stronger one.
+#[must_use]
+pub fn notable(judgement: &Judgement, level: Level) -> Vec<&Finding> {
+    let (breaking, others): (Vec<_>, _) =
+        judgement.findings.iter().partition(|finding| level.forbids(finding.phenomenon, finding.reach));
+    if breaking.is_empty() { others } else { breaking }
+}
+
+/// The cycles of the first [`notable`] findings.
 #[must_use]
 pub fn cycles(history: &isolation::History, judgement: &Judgement, level: Level) -> Vec<Cycle> {
-    let breaks = |finding: &&Finding| level.forbids(finding.phenomenon, finding.reach);
-    let mut findings: Vec<&Finding> = judgement.findings.iter().filter(breaks).collect();
-    if findings.is_empty() {
-        findings = judgement.findings.iter().collect();
-    }
     let drawn = |finding: &Finding| {
-        let headline = format!(
-            "{}{}: {}",
-            finding.phenomenon,
-            finding.reach.suffix(),
-            Explanation::of(history, finding).headline
-        );
+        let meaning = Explanation::of(history, finding).headline;
+        let headline = format!("{}{}: {meaning}", finding.phenomenon, finding.reach.suffix());
         Drawing::all(history, finding).into_iter().map(move |drawing| cycle(&headline, drawing))
     };
-    findings.into_iter().take(DRAWN_MAX).flat_map(drawn).collect()
+    notable(judgement, level).into_iter().take(DRAWN_MAX).flat_map(drawn).collect()
 }
 
 fn cycle(headline: &str, Drawing { given, parties }: Drawing) -> Cycle {
@@ -134,30 +132,20 @@ fn cycle(headline: &str, Drawing { given, parties }: Drawing) -> Cycle {
         hidden,
         reason,
     };
-    Cycle {
-        headline: headline.to_owned(),
-        given,
-        transactions: parties.into_iter().map(transaction).collect(),
-    }
+    let transactions = parties.into_iter().map(transaction).collect();
+    Cycle { headline: headline.to_owned(), given, transactions }
 }
 
 /// A finding, as other checkers report theirs.
 fn anomaly(history: &isolation::History, finding: &Finding) -> Anomaly {
     let explanation = Explanation::of(history, finding);
+    let reasons = explanation.reasons.iter().map(|reason| reason.trim().to_owned());
+    let names = explanation.transactions.iter().map(|(name, text)| format!("{name} is {text}"));
     let mut sentence = String::new();
-    for reason in &explanation.reasons {
+    for part in reasons.chain(names) {
         // An assumption ends with a colon, and what follows from it comes next.
-        let pause = if sentence.is_empty() {
-            ""
-        } else if sentence.ends_with(':') {
-            " "
-        } else {
-            "; "
-        };
-        sentence.extend([pause, reason.trim()]);
-    }
-    for (name, text) in &explanation.transactions {
-        write!(sentence, "; {name} is {text}").expect("writing to a string cannot fail");
+        let pause = if sentence.ends_with(':') { " " } else { "; " };
+        sentence.extend([if sentence.is_empty() { "" } else { pause }, &part]);
     }
     let ops = finding.transactions().into_iter().map(|txn| Index(history.event(txn).into())).collect();
     Anomaly { kind: kind(history, finding), key: None, ops, sentence, at_ns: None }
@@ -214,7 +202,9 @@ pub fn of_history(history: &History, start: Start) -> Result<isolation::History,
                 Ending::Fail { .. } => Status::Aborted,
                 Ending::Info { .. } | Ending::Unfinished => Status::Unknown,
             };
-            end(&mut builder, history.values(), operation, status)?;
+            for access in accesses(history.values(), operation)? {
+                add(&mut builder, &access, status)?;
+            }
             builder.end(txns[place].expect("it was called before"), status);
             continue;
         }
@@ -232,39 +222,23 @@ fn number(number: u64) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }
 
-/// Adds what a transaction did. Of one that did not commit, only the writes are known.
-fn end(
-    builder: &mut Builder,
-    values: &Values,
-    operation: &Operation<'_>,
-    status: Status,
-) -> Result<(), String> {
-    let json = |datum: Datum<'_>| match datum {
-        Datum::One(symbol) => values.get(symbol),
-        Datum::Many(symbols) => symbols.iter().map(|symbol| values.get(*symbol)).collect(),
-    };
-    let answer = operation.answer().copied();
-    let name = operation.key.map_or_else(String::new, ToString::to_string);
+/// The accesses of an operation, with what it has read.
+fn accesses(values: &Values, operation: &Operation<'_>) -> Result<Vec<Value>, String> {
+    let (answer, name) = (operation.answer(), || operation.key.map_or("", |key| &key.0));
     match operation.f {
-        Function::Txn => {
-            for access in json(answer.unwrap_or(operation.value)).as_array().into_iter().flatten() {
-                add(builder, access, status)?;
-            }
-            Ok(())
+        Function::Txn => match values.json(answer.unwrap_or(&operation.value)) {
+            Value::Array(accesses) => Ok(accesses),
+            _ => Ok(Vec::new()),
+        },
+        Function::Read => Ok(vec![json!(["r", name(), answer.map(|answer| values.json(answer))])]),
+        f @ (Function::Write | Function::Append) => {
+            Ok(vec![json!([f.name(), name(), values.json(operation.value)])])
         }
-        Function::Read => {
-            let read = Value::from(vec!["r".into(), name.into(), answer.map_or(Value::Null, json)]);
-            add(builder, &read, status)
-        }
-        Function::Write | Function::Append => add(
-            builder,
-            &Value::from(vec![operation.f.name().into(), name.into(), json(operation.value)]),
-            status,
-        ),
         other => Err(format!("{other} is no transaction: only read, write and append are")),
     }
 }
 
+/// Of a transaction that did not commit, only the writes are known.
 fn add(builder: &mut Builder, access: &Value, status: Status) -> Result<(), String> {
     let refused = || format!("{access} is no access such as [\"r\", \"x\", null]");
     let [f, name, value] = access.as_array().map(Vec::as_slice).ok_or_else(refused)? else {
@@ -272,30 +246,23 @@ fn add(builder: &mut Builder, access: &Value, status: Status) -> Result<(), Stri
     };
     // Keywords of EDN begin with a colon.
     let key = builder.key(text(name).trim_start_matches(':'));
-    match f.as_str().ok_or_else(refused)?.trim_start_matches(':') {
-        "append" => {
-            let version = builder.version(key, &value.to_string());
-            builder.access(Access::Append(key, version));
+    let mut version = || builder.version(key, &value.to_string());
+    let access = match (f.as_str().ok_or_else(refused)?.trim_start_matches(':'), value) {
+        ("append", _) => Access::Append(key, version()),
+        ("w" | "write", _) => Access::Write(key, version()),
+        ("r" | "read", _) if status != Status::Committed => return Ok(()),
+        ("r" | "read", Value::Array(items)) => {
+            builder.begin_list(key);
+            items.iter().for_each(|item| builder.element(&item.to_string()));
+            builder.end_list();
+            return Ok(());
         }
-        "w" | "write" => {
-            let version = builder.version(key, &value.to_string());
-            builder.access(Access::Write(key, version));
-        }
-        "r" | "read" if status == Status::Committed => match value {
-            Value::Array(items) => {
-                builder.begin_list(key);
-                items.iter().for_each(|item| builder.element(&item.to_string()));
-                builder.end_list();
-            }
-            Value::Null => builder.access(Access::Read(key, Version::INITIAL)),
-            value => {
-                let version = builder.version(key, &value.to_string());
-                builder.access(Access::Read(key, version));
-            }
-        },
-        "r" | "read" | WAIT => {}
+        ("r" | "read", Value::Null) => Access::Read(key, Version::INITIAL),
+        ("r" | "read", _) => Access::Read(key, version()),
+        (WAIT, _) => return Ok(()),
         _ => return Err(refused()),
-    }
+    };
+    builder.access(access);
     Ok(())
 }
 
@@ -307,19 +274,16 @@ pub(crate) fn text(name: &Value) -> String {
 #[cfg(test)]
 mod tests {
     use histories::Outcome;
-    use histories::history::Time;
-    use serde_json::json;
 
     use super::*;
     use crate::consistency::Consistency;
 
     #[test]
     fn the_store_of_a_run_has_no_value_that_nobody_wrote() {
-        let mut builder = History::builder();
-        builder.ask(Time(0), 0, Function::Txn, "k", json!([["r", "k", null]])).expect("it is free");
-        builder.answer(Time(1), 0, Outcome::Ok(json!([["r", "k", [42]]]))).expect("it is busy");
+        let [asked, read] = [json!(null), json!([42])].map(|value| json!([["r", "k", value]]));
+        let history = crate::fixtures::history([([0, 1], 0, Function::Txn, "k", asked, Outcome::Ok(read))]);
         let checker = Consistency::ReadCommitted.checker(histories::ModelName::MultiRegister);
-        let verdict = checker.check(&builder.finish(), &Limits::default()).verdict;
+        let verdict = checker.check(&history, &Limits::default()).verdict;
         assert!(
             matches!(&verdict, Verdict::Invalid(found) if found[0].kind == AnomalyKind::Phantom),
             "{verdict:?}"

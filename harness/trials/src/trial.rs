@@ -8,21 +8,20 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use contract::examination::Examination;
-use contract::testimony::Testimony;
-use contract::{Message, Recording, SimConfig, Simulation, World};
-use histories::History;
+use contract::{Message, Recording, SimConfig, Simulation};
 use histories::checker::progress::Window;
-use histories::journal::{Header, Journal};
+use histories::journal::Journal;
+use histories::{History, Recorder};
 use record::store::{RunFolder, Store};
 use record::{Traces, files};
 use systems::NodeId;
 
 use crate::case::Case;
 use crate::course::{Remains, conclude, play};
+use crate::faults::Stage;
 use crate::judgement::{Judgement, Record};
 use crate::limited::Limited;
 use crate::progress::Progress;
-use crate::test::Test;
 
 /// A simulated run. The same case always gives the same bytes.
 #[derive(Debug)]
@@ -50,22 +49,43 @@ impl Trial {
         })
     }
 
+    /// After an error, `record` has what happened until then.
     fn attempt(
         case: &Case,
         options: &TrialOptions,
         progress: &mut dyn Progress,
         record: &mut Record,
     ) -> io::Result<Self> {
-        let test = &case.test;
-        let mut world = test.system.simulate(&test.setting(), config(test, options))?;
+        let (test, TrialOptions { recording, interrupted }) = (&case.test, options.clone());
+        let config = SimConfig {
+            seed: test.seed,
+            conditions: test.conditions.unwrap_or_default(),
+            recording,
+            interrupted,
+        };
+        let mut world = test.system.simulate(&test.setting(), config)?;
         let header = test.header(world.began_ns());
-        let testimony = recorded(case, &mut world, &header, options.recording, progress, record)?;
+        let mut run = |recorder: &mut dyn Recorder| {
+            play(case, Stage { world: &mut *world, recorder: &mut Limited::new(recorder) }, progress)
+        };
+        // A journal is written only if the run may be kept, because writing and reading it takes longer than judging.
+        let testimony = if recording == Recording::Events {
+            let mut text = Vec::new();
+            let testimony = run(&mut Journal::create(&mut text, &header)?);
+            *record = Record::read(text)?;
+            testimony?
+        } else {
+            let mut history = History::builder();
+            let testimony = run(&mut &mut history);
+            (record.began_ns, record.history) = (header.began_ns, history.finish());
+            testimony?
+        };
         if testimony.interrupted {
             return Err(io::ErrorKind::Interrupted.into());
         }
         let events = world.event_logs()?;
         let logs = events.iter().map(|(node, log)| (node.to_string(), log.clone())).collect();
-        let traces = (options.recording == Recording::Events).then(|| Traces { logs, ..Traces::default() });
+        let traces = (recording == Recording::Events).then(|| Traces { logs, ..Traces::default() });
         let mut ended = Ended { world, traces };
         let judgement = conclude(case, &testimony, std::mem::take(record), &mut ended, &options.interrupted);
         Ok(Self { judgement, events })
@@ -116,33 +136,6 @@ impl TrialOptions {
     }
 }
 
-/// Runs `case` in `world`. Afterwards `record` has what happened, also after an error. Its journal is written only if the run may be kept,
-/// because writing and reading it takes longer than judging.
-fn recorded(
-    case: &Case,
-    world: &mut impl World,
-    header: &Header,
-    recording: Recording,
-    progress: &mut dyn Progress,
-    record: &mut Record,
-) -> io::Result<Testimony> {
-    match recording {
-        Recording::Events => {
-            let mut text = Vec::new();
-            let journal = Journal::create(&mut text, header)?;
-            let testimony = play(case, world, Limited::new(journal), progress);
-            *record = Record::read(text)?;
-            testimony
-        }
-        Recording::Nothing => {
-            let mut history = History::builder();
-            let testimony = play(case, world, Limited::new(&mut history), progress);
-            (record.began_ns, record.history) = (header.began_ns, history.finish());
-            testimony
-        }
-    }
-}
-
 /// A simulation that has ended.
 struct Ended {
     world: Box<dyn Simulation>,
@@ -161,14 +154,5 @@ impl Remains for Ended {
     fn messages(&self, times: &[RangeInclusive<i64>]) -> Vec<Message> {
         let helps = |message: &Message| times.iter().any(|time| time.contains(&message.t));
         self.world.messages().into_iter().filter(helps).collect()
-    }
-}
-
-fn config(test: &Test, options: &TrialOptions) -> SimConfig {
-    SimConfig {
-        seed: test.seed,
-        conditions: test.conditions.unwrap_or_default(),
-        recording: options.recording,
-        interrupted: Arc::clone(&options.interrupted),
     }
 }

@@ -4,27 +4,26 @@ mod append;
 mod counter;
 mod definition;
 mod elements;
-pub mod keys;
+mod keys;
 pub mod lock;
 mod log;
 mod protected;
 mod queue;
-pub mod register;
+pub(crate) mod register;
 mod set;
-pub mod text;
-pub mod txn;
+mod text;
+mod txn;
 
-use std::fmt;
 use std::str::FromStr;
 
 use contract::FlawNote;
 use histories::Process;
 use nemesis::UnknownName;
 use serde::{Deserialize, Serialize};
-use strum::{IntoStaticStr, VariantArray};
+use strum::{Display, IntoStaticStr, VariantArray};
 
 pub use definition::{Attempt, Defaults, Definition};
-pub use keys::{Keys, KeysConfig};
+use keys::Keys;
 
 /// One process in N only reads. It never waits for a write, so it stays connected to a server that the others have already left. Such a
 /// process can see stale reads.
@@ -38,7 +37,7 @@ fn only_reads(process: Process) -> bool {
 macro_rules! workloads {
     ($($name:ident: $definition:path,)*) => {
         /// The name of a [`Definition`].
-        #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, IntoStaticStr, VariantArray)]
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, Display, IntoStaticStr, VariantArray)]
         #[serde(rename_all = "kebab-case")]
         #[strum(serialize_all = "kebab-case")]
         pub enum Workload { $($name,)* }
@@ -99,11 +98,5 @@ impl FromStr for Workload {
         let names = || Self::ALL.iter().map(|workload| workload.name());
         let found = Self::ALL.iter().copied().find(|workload| workload.name() == name);
         found.ok_or_else(|| UnknownName::new("workload", name, names()))
-    }
-}
-
-impl fmt::Display for Workload {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
     }
 }

@@ -10,26 +10,24 @@ use record::quantity::Rate;
 use super::{Generator, Next, Phases};
 
 /// Passes on the operations of `inner` at a given rate.
-#[derive(Debug)]
-pub struct Pace<G> {
-    inner: G,
+pub(super) struct Pace {
+    inner: Box<dyn Generator>,
     mean_gap: Duration,
     due: Duration,
     phases: Option<Phases>,
     rng: ChaCha12Rng,
 }
 
-impl<G: Generator> Pace<G> {
-    /// `inner` at `rate` operations per second in total.
-    pub fn new(inner: G, rate: Rate, rng: ChaCha12Rng) -> Self {
+impl Pace {
+    /// `inner` at `rate` operations per second in total. The rate changes with `phases`.
+    pub(super) fn new(
+        inner: Box<dyn Generator>,
+        rate: Rate,
+        phases: Option<Phases>,
+        rng: ChaCha12Rng,
+    ) -> Self {
         let mean_gap = Duration::from_secs_f64(1.0 / rate.get());
-        Self { inner, mean_gap, due: Duration::ZERO, phases: None, rng }
-    }
-
-    /// The same generator, but with a rate that changes with `phases`.
-    #[must_use]
-    pub fn in_phases(self, phases: Option<Phases>) -> Self {
-        Self { phases, ..self }
+        Self { inner, mean_gap, due: Duration::ZERO, phases, rng }
     }
 
     fn gap(&mut self, factor: f64) -> Duration {
@@ -38,7 +36,7 @@ impl<G: Generator> Pace<G> {
     }
 }
 
-impl<G: Generator> Generator for Pace<G> {
+impl Generator for Pace {
     fn next(&mut self, now: Duration, process: Process) -> Next {
         let (factor, changes) = self.phases.as_mut().map_or((1.0, Duration::MAX), |phases| phases.at(now));
         if factor == 0.0 {
@@ -77,44 +75,31 @@ mod tests {
     use super::*;
     use crate::generator::Op;
 
-    #[derive(Debug)]
-    struct Endless;
-
-    impl Generator for Endless {
-        fn next(&mut self, _: Duration, _: Process) -> Next {
-            Next::Op(Op { f: Function::Read, key: "k".into(), value: Value::Null })
-        }
-
-        fn learn(&mut self, _: &Invocation, _: &Completion) {}
-    }
-
-    #[test]
-    fn a_varied_load_has_silences_and_bursts() {
-        let (rng, phases) = (ChaCha12Rng::seed_from_u64(1), Phases::new(ChaCha12Rng::seed_from_u64(2)));
-        let mut pace = Pace::new(Endless, Rate::new(500.0), rng).in_phases(Some(phases));
-        let (mut now, mut seconds) = (Duration::ZERO, vec![0; 60]);
-        while now < Duration::from_secs(60) {
+    /// How many operations are drawn in each of the first `seconds`, at 500 a second.
+    fn counts(seconds: usize, phases: Option<Phases>) -> Vec<u32> {
+        let endless = Box::new(|_| Op { f: Function::Read, key: "k".into(), value: Value::Null });
+        let mut pace = Pace::new(endless, Rate::new(500.0), phases, ChaCha12Rng::seed_from_u64(1));
+        let (mut now, mut counts) = (Duration::ZERO, vec![0; seconds]);
+        while let Some(count) = counts.get_mut(now.as_secs() as usize) {
             match pace.next(now, Process(0)) {
-                Next::Op(_) => seconds[usize::try_from(now.as_secs()).unwrap()] += 1,
+                Next::Op(_) => *count += 1,
                 Next::Pending(until) | Next::Rest(until) => now = until,
                 Next::Done => unreachable!("the source is endless"),
             }
         }
+        counts
+    }
+
+    #[test]
+    fn a_varied_load_has_silences_and_bursts() {
+        let seconds = counts(60, Some(Phases::new(ChaCha12Rng::seed_from_u64(2))));
         assert!(seconds.iter().any(|count| *count < 50), "{seconds:?}");
         assert!(seconds.iter().any(|count| 1_200 < *count), "{seconds:?}");
     }
 
     #[test]
     fn the_mean_rate_is_kept_over_many_draws() {
-        let mut pace = Pace::new(Endless, Rate::new(500.0), ChaCha12Rng::seed_from_u64(1));
-        let (mut now, mut drawn) = (Duration::ZERO, 0);
-        while now < Duration::from_secs(20) {
-            match pace.next(now, Process(0)) {
-                Next::Op(_) => drawn += 1,
-                Next::Pending(until) | Next::Rest(until) => now = until,
-                Next::Done => unreachable!("the source is endless"),
-            }
-        }
+        let drawn: u32 = counts(20, None).iter().sum();
         assert!((9_500..10_500).contains(&drawn), "{drawn} operations in 20 s at 500 a second");
     }
 }

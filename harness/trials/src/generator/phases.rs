@@ -45,7 +45,7 @@ const FACTORS: [f64; 7] = [0.0, 0.2, 0.5, 1.0, 1.0, 2.0, 3.0];
 
 /// The phases of one run.
 #[derive(Debug)]
-pub struct Phases {
+pub(super) struct Phases {
     factor: f64,
     until: Duration,
     rng: ChaCha12Rng,
@@ -53,14 +53,13 @@ pub struct Phases {
 
 impl Phases {
     /// The first phase has the usual rate.
-    #[must_use]
-    pub fn new(mut rng: ChaCha12Rng) -> Self {
+    pub(super) fn new(mut rng: ChaCha12Rng) -> Self {
         let until = Duration::from_millis(rng.random_range(PHASE_MS));
         Self { factor: 1.0, until, rng }
     }
 
     /// The rate at `now` in multiples of the usual one, and when it changes. Times must not go backwards.
-    pub fn at(&mut self, now: Duration) -> (f64, Duration) {
+    pub(super) fn at(&mut self, now: Duration) -> (f64, Duration) {
         while self.until <= now {
             self.factor = *FACTORS.choose(&mut self.rng).expect("there are factors");
             self.until += Duration::from_millis(self.rng.random_range(PHASE_MS));

@@ -7,20 +7,19 @@ use histories::{Completion, Invocation, Process};
 use super::{Generator, Next};
 
 /// Passes on the operations of `inner` until a time limit.
-#[derive(Debug)]
-pub struct Until<G> {
-    inner: G,
+pub struct Until {
+    inner: Box<dyn Generator>,
     limit: Duration,
 }
 
-impl<G: Generator> Until<G> {
+impl Until {
     /// `inner` until `limit`, counted from the start of the load.
-    pub const fn new(inner: G, limit: Duration) -> Self {
+    pub const fn new(inner: Box<dyn Generator>, limit: Duration) -> Self {
         Self { inner, limit }
     }
 }
 
-impl<G: Generator> Generator for Until<G> {
+impl Generator for Until {
     fn next(&mut self, now: Duration, process: Process) -> Next {
         if self.limit <= now {
             return self.inner.end(now, process);

@@ -7,20 +7,27 @@ use histories::checker::availability::{self, Outage, Recovery};
 use histories::checker::progress::Window;
 use histories::history::Time;
 use histories::{Anomaly, AnomalyKind, Function, History, Operation, Verdict};
+use record::duration::nanos;
 use record::results::{Cause, OutageAlone, Results};
 use systems::NodeId;
 
 use super::forgotten::Kind;
 use super::quorums::{self, QuorumOutage};
-use super::{Check, anomaly, busy, seconds, verdict_of};
+use super::{Check, Facts, anomaly, busy, seconds};
 use crate::interpreter::LAST_KEY;
 use crate::test::{Test, WorldKind};
 
 /// Something that was expected after everything had been healed, and how long the harness waited for it.
 struct Missing {
     anomaly: Anomaly,
-    from: Duration,
-    to: Duration,
+    waited: [Duration; 2],
+}
+
+impl Missing {
+    /// No answer came from `begin` on.
+    fn answer(begin: Duration, took: Duration, sentence: String) -> Self {
+        Self { anomaly: overdue(begin + took, sentence), waited: [begin, begin + took] }
+    }
 }
 
 /// The outages of all operations, of reads and of writes. The last write is not among them.
@@ -36,19 +43,18 @@ impl Outages {
 }
 
 /// After the last fault has ended, every key can be read, also after the final kill; and no node exited by itself.
-pub(super) fn after_healing(test: &Test, testimony: &Testimony) -> Vec<Check> {
+pub(super) fn after_healing(facts: Facts<'_>) -> Vec<Check> {
     let (killed, exits): (Vec<_>, Vec<_>) =
-        testimony.departures.iter().partition(|departure| departure.status == OUT_OF_MEMORY);
-    let exits =
-        Check { verdict: verdict_of(exits.into_iter().map(exited).collect()), cause: Cause::Unavailable };
-    let killed = killed.first().map_or(Verdict::Valid, |Departure { node, status, at }| {
-        Verdict::Unknown(format!(
+        facts.testimony.departures.iter().partition(|departure| departure.status == OUT_OF_MEMORY);
+    let killed = killed.first().map(|Departure { node, status, at }| {
+        let reason = format!(
             "{node} was {status} at {:.3} s: the machine is too small for this run",
             at.as_secs_f64()
-        ))
+        );
+        Check::unknown(Cause::BusyMachine, reason)
     });
-    let killed = Check { verdict: killed, cause: Cause::BusyMachine };
-    vec![killed, exits, unless_busy(unanswered(test, testimony), test, testimony, Cause::Unavailable)]
+    let exits = Check::found(Cause::Unavailable, exits.into_iter().map(exited));
+    killed.into_iter().chain([exits, unless_busy(unanswered(facts), facts, Cause::Unavailable)]).collect()
 }
 
 /// A node that the kernel has killed for lack of memory is missing from then on. Silence says nothing about the system in such a run.
@@ -64,73 +70,62 @@ pub(super) fn excuse_killed_nodes(testimony: &Testimony, checks: &mut [Check]) {
     }
 }
 
-fn unanswered(test: &Test, testimony: &Testimony) -> Vec<Missing> {
-    let mut missing = Vec::new();
+fn unanswered(Facts { test, testimony, .. }: Facts<'_>) -> Vec<Missing> {
     let aftermath = &testimony.aftermath;
-    if aftermath.excuse.is_none() && !testimony.interrupted {
-        missing.extend(aftermath.written.and_then(unwritten));
-        missing.extend(unread(&aftermath.healed, "everything had been healed"));
-        match &aftermath.primary_killed {
-            PrimaryKill::NotReached | PrimaryKill::Spared => {}
-            PrimaryKill::NoneExpendable => {
-                let text = "after everything had been healed, no node was ready to take over from the primary within the recovery time";
-                let to = testimony.load + testimony.recover;
-                let from = to.saturating_sub(test.recovery().within);
-                let anomaly = overdue(to, anomaly(AnomalyKind::Unavailable, text.to_owned()));
-                missing.push(Missing { anomaly, from, to });
-            }
-            PrimaryKill::Killed(reads) => missing.extend(unread(reads, "the primary had been killed")),
-        }
+    if aftermath.excuse.is_some() || testimony.interrupted {
+        return Vec::new();
     }
-    missing
+    let after_kill = match &aftermath.primary_killed {
+        PrimaryKill::NotReached | PrimaryKill::Spared => None,
+        PrimaryKill::NoneExpendable => {
+            let text = "after everything had been healed, no node was ready to take over from the primary within the recovery time";
+            let end = testimony.load + testimony.recover;
+            Some(Missing::answer(end.saturating_sub(test.recovery), test.recovery.min(end), text.to_owned()))
+        }
+        PrimaryKill::Killed(reads) => unread(reads, "the primary had been killed"),
+    };
+    let healed = unread(&aftermath.healed, "everything had been healed");
+    [aftermath.written.and_then(unwritten), healed, after_kill].into_iter().flatten().collect()
 }
 
 /// The verdict on what is missing after everything was healed: unknown if the machine was too busy meanwhile.
-fn unless_busy(missing: Vec<Missing>, test: &Test, testimony: &Testimony, cause: Cause) -> Check {
-    let excuse = |Missing { from, to, .. }: &Missing| {
-        busy::excuse(&testimony.starvations, *from, *to, test.answers_within())
-    };
+fn unless_busy(missing: Vec<Missing>, Facts { test, testimony, .. }: Facts<'_>, cause: Cause) -> Check {
+    let excuse =
+        |missing: &Missing| busy::excuse(&testimony.starvations, missing.waited, test.answers_within());
     let excuses: Option<Vec<String>> = missing.iter().map(excuse).collect();
     match (missing.first(), excuses.as_deref()) {
         (Some(first), Some([excuse, ..])) => busy::undecided(&first.anomaly.sentence, excuse),
-        _ => {
-            Check { verdict: verdict_of(missing.into_iter().map(|missing| missing.anomaly).collect()), cause }
-        }
+        _ => Check::found(cause, missing.into_iter().map(|missing| missing.anomaly)),
     }
 }
 
 /// All nodes have applied the same number of log positions, if the workload waits for that.
-pub(super) fn level(test: &Test, testimony: &Testimony) -> Option<Check> {
-    let level = testimony.aftermath.level.as_ref()?;
-    if level.is_even() || testimony.interrupted {
-        return None;
-    }
+pub(super) fn level(facts @ Facts { testimony, .. }: Facts<'_>) -> Option<Check> {
+    let level =
+        testimony.aftermath.level.as_ref().filter(|level| !level.is_even() && !testimony.interrupted)?;
     let counts: Vec<String> = level.applied.iter().map(|(node, count)| format!("{node} {count}")).collect();
     let text = format!(
         "{:.1} s after everything had been healed and read, the nodes had not applied the same number of log positions: {}",
         level.waited.as_secs_f64(),
         counts.join(", ")
     );
-    let healed = &testimony.aftermath.healed;
-    let from = healed.begin + healed.took;
+    let from = testimony.aftermath.healed.begin + testimony.aftermath.healed.took;
     let uneven =
-        Missing { anomaly: anomaly(AnomalyKind::DivergentState, text), from, to: from + level.waited };
-    Some(unless_busy(vec![uneven], test, testimony, Cause::Violation))
+        Missing { anomaly: anomaly(AnomalyKind::DivergentState, text), waited: [from, from + level.waited] };
+    Some(unless_busy(vec![uneven], facts, Cause::Violation))
 }
 
 /// While a quorum is connected, the system answers within the time it claims.
 pub(super) fn under_faults(
-    test: &Test,
-    outages: Outages,
-    testimony: &Testimony,
+    facts: Facts<'_>,
+    Outages(outages): Outages,
     results: &mut Results,
 ) -> Option<Check> {
-    let nodes = test.nodes.size();
+    let (Facts { test, testimony, .. }, nodes) = (facts, facts.test.nodes.size());
     let quorum = test.system.claims().enough(nodes)?;
-    let end = Time(u64::try_from((testimony.load + testimony.recover).as_nanos()).ok()?);
+    let end = Time(nanos(testimony.load + testimony.recover));
     let roster = test.system.roster(nodes);
     let connected = quorums::connected(&testimony.faults, &roster, quorum, end);
-    let Outages(outages) = outages;
     let [(_, of_all), ..] = &outages;
     results.longest_silence_in_touch_ns = quorums::longest_outage(of_all, &connected, Outage::length_ns)
         .map(|longest| longest.outage.length_ns());
@@ -146,39 +141,20 @@ pub(super) fn under_faults(
             .filter_map(|(kind, long)| Some((*kind, quorums::longest_outage(long, &connected, length_ns)?)))
             .find(|(_, longest)| is_too_long(length_ns(longest.outage)))
     };
-    // Most silences are short; only for long ones it matters whether the machine was busy.
-    let left_ns = |outage: Outage| match outage.length_ns() {
-        length_ns if is_too_long(length_ns) => {
-            let [from, to] = moments(outage);
-            u64::try_from(busy::time_left(&testimony.starvations, from, to).as_nanos()).unwrap_or(u64::MAX)
-        }
-        _ => 0,
-    };
+    let left_ns =
+        |Outage { from, to }| nanos(busy::time_left(&testimony.starvations, busy::moments(from, to)));
     // A silence without an excuse decides, even if another one was longer.
     let (kind, silence) =
         too_long(&left_ns).or_else(|| too_long(&Outage::length_ns)).filter(|_| !testimony.interrupted)?;
-    let sentence = describe(kind, &silence, bound);
-    let [from, to] = moments(silence.outage);
-    Some(match busy::excuse(&testimony.starvations, from, to, bound) {
-        Some(excuse) => busy::undecided(&sentence, &excuse),
-        None => {
-            let anomaly = overdue(from + bound, anomaly(AnomalyKind::Unavailable, sentence));
-            let verdict = verdict_of(vec![anomaly]);
-            Check { verdict, cause: Cause::Unavailable }
-        }
-    })
-}
-
-fn moments(Outage { from, to }: Outage) -> [Duration; 2] {
-    [from, to].map(|Time(ns)| Duration::from_nanos(ns))
+    let waited = busy::moments(silence.outage.from, silence.outage.to);
+    let silent = Missing { anomaly: overdue(waited[0] + bound, describe(kind, &silence, bound)), waited };
+    Some(unless_busy(vec![silent], facts, Cause::Unavailable))
 }
 
 /// Measures how long the system took to recover from each fault, and its longest outage.
 pub(super) fn measure(
-    test: &Test,
-    history: &History,
+    Facts { test, history, testimony }: Facts<'_>,
     outages: &Outages,
-    testimony: &Testimony,
     results: &mut Results,
 ) {
     let faults = testimony.faults.iter();
@@ -239,105 +215,73 @@ const NOTABLE_NS: u64 = 500_000_000;
 fn describe(kind: Kind, longest: &QuorumOutage, bound: Duration) -> String {
     let QuorumOutage { outage: Outage { from, to }, quorum } = longest;
     let names: Vec<String> = quorum.nodes.iter().map(NodeId::to_string).collect();
+    let [from, to, begin, end] = [*from, *to, quorum.window.from, quorum.window.to].map(seconds);
+    let (noun, names, bound) = (kind.noun(), names.join(", "), bound.as_secs_f64());
     format!(
-        "no {} was answered from {:.3} s to {:.3} s, though {} were up and connected to each other and to the clients from {:.3} s to {:.3} s; the system claims to answer within {:.1} s",
-        kind.noun(),
-        seconds(*from),
-        seconds(*to),
-        names.join(", "),
-        seconds(quorum.window.from),
-        seconds(quorum.window.to),
-        bound.as_secs_f64()
+        "no {noun} was answered from {from:.3} s to {to:.3} s, though {names} were up and connected to each other and to the clients from {begin:.3} s to {end:.3} s; the system claims to answer within {bound:.1} s"
     )
 }
 
-fn exited(departure: &Departure) -> Anomaly {
-    let Departure { node, status, at } = departure;
+fn exited(Departure { node, status, at }: &Departure) -> Anomaly {
     let text =
         format!("{node} exited by itself at {:.3} s ({status}); see {node}/stderr.log", at.as_secs_f64());
-    Anomaly { at_ns: u64::try_from(at.as_nanos()).ok(), ..anomaly(AnomalyKind::Departed, text) }
+    Anomaly { at_ns: Some(nanos(*at)), ..anomaly(AnomalyKind::Departed, text) }
 }
 
 fn unwritten(LastWrite { begin, took, accepted }: LastWrite) -> Option<Missing> {
     let text =
         format!("no write was accepted within {:.1} s after everything had been healed", took.as_secs_f64());
-    let (from, to) = (begin, begin + took);
-    (!accepted).then(|| Missing { anomaly: overdue(to, anomaly(AnomalyKind::Unavailable, text)), from, to })
+    (!accepted).then(|| Missing::answer(begin, took, text))
 }
 
-fn unread(reads: &LastReads, since: &str) -> Option<Missing> {
-    let first = reads.unread.first()?;
+fn unread(LastReads { begin, took, unread }: &LastReads, since: &str) -> Option<Missing> {
+    let (first, count, took_s) = (unread.first()?, unread.len(), took.as_secs_f64());
     let text = format!(
-        "{} of the last reads were not answered within {:.1} s after {since}, among them the read of {first}",
-        reads.unread.len(),
-        reads.took.as_secs_f64()
+        "{count} of the last reads were not answered within {took_s:.1} s after {since}, among them the read of {first}"
     );
-    let (from, to) = (reads.begin, reads.begin + reads.took);
-    let anomaly =
-        Anomaly { key: Some(first.to_string()), ..overdue(to, anomaly(AnomalyKind::Unavailable, text)) };
-    Some(Missing { anomaly, from, to })
+    let mut missing = Missing::answer(*begin, *took, text);
+    missing.anomaly.key = Some(first.to_string());
+    Some(missing)
 }
 
 /// A silence breaks the promise at the time at which an answer was due.
-fn overdue(at: Duration, anomaly: Anomaly) -> Anomaly {
-    Anomaly { at_ns: u64::try_from(at.as_nanos()).ok(), ..anomaly }
+fn overdue(at: Duration, sentence: String) -> Anomaly {
+    Anomaly { at_ns: Some(nanos(at)), ..anomaly(AnomalyKind::Unavailable, sentence) }
 }
 
 #[cfg(test)]
 mod tests {
-    use contract::testimony::Starvation;
-    use histories::{Function, Outcome, Verdict};
+    use histories::Outcome;
     use serde_json::json;
 
     use super::*;
-    use crate::test::WorldKind;
-    use crate::workload::Workload;
-
-    const S: u64 = 1_000_000_000;
+    use crate::fixtures::{self, starvation, timeout};
 
     #[test]
-    fn a_system_that_answers_only_reads_is_unavailable() {
-        let mut builder = History::builder();
-        for second in 0..20 {
-            let (call, end) = (Time(second * S), Time(second * S + S / 2));
-            builder.ask(call, 0, Function::Read, "k", json!(null)).expect("it is free");
-            builder.ask(call, 1 + second, Function::Append, "k", json!(second)).expect("it is free");
-            builder.answer(end, 0, Outcome::Ok(json!([]))).expect("it is busy");
-            let timeout = Outcome::Info { error: "timeout".to_owned() };
-            builder.answer(end, 1 + second, timeout).expect("it is busy");
-        }
-        let test = Test::new("vr".parse().expect("vr is a system"), Workload::Append, WorldKind::Real);
-        let testimony = Testimony { load: Duration::from_secs(20), ..Testimony::default() };
-        let mut results = test.results(&testimony);
-        let history = builder.finish();
-        let check =
-            under_faults(&test, Outages::of(&history), &testimony, &mut results).expect("it is noticed");
-        let Verdict::Invalid(anomalies) = check.verdict else { panic!("{check:?}") };
+    fn a_system_that_answers_only_reads_is_unavailable_unless_the_machine_is_busy() {
+        let history = &fixtures::history((0..20).flat_map(|second| {
+            let during = [second * 1_000, second * 1_000 + 500];
+            let read = (during, 0, Function::Read, "k", json!(null), Outcome::Ok(json!([])));
+            [read, (during, 1 + second, Function::Append, "k", json!(second), timeout())]
+        }));
+        let check = |waited_ms| {
+            let starvations = (0..20).map(|second| starvation(second, waited_ms)).collect();
+            let testimony = &Testimony { load: Duration::from_secs(20), starvations, ..Testimony::default() };
+            let facts = Facts { test: &fixtures::test("vr"), history, testimony };
+            under_faults(facts, Outages::of(history), &mut Results::default()).expect("it is noticed")
+        };
+        let Verdict::Invalid(anomalies) = check(0).verdict else { panic!("{:?}", check(0)) };
         assert!(anomalies[0].sentence.starts_with("no write was answered"), "{anomalies:?}");
-
-        for (waited_ms, cause) in [(150, Cause::Unavailable), (900, Cause::BusyMachine)] {
-            let starved_at = |second| Starvation {
-                node: NodeId::replica(1),
-                from: Duration::from_secs(second),
-                to: Duration::from_secs(second + 1),
-                waited: Duration::from_millis(waited_ms),
-            };
-            let busy = Testimony { starvations: (0..20).map(starved_at).collect(), ..testimony.clone() };
-            let check =
-                under_faults(&test, Outages::of(&history), &busy, &mut results).expect("it is noticed");
-            assert_eq!(check.cause, cause, "{check:?}");
-        }
+        assert_eq!([150, 900].map(|ms| check(ms).cause), [Cause::Unavailable, Cause::BusyMachine]);
     }
+
     #[test]
     fn a_node_that_the_kernel_killed_for_lack_of_memory_excuses_silence_but_no_wrong_answer() {
-        let departure = |status: &str| Departure {
-            node: NodeId::replica(1),
-            status: status.to_owned(),
-            at: Duration::from_secs(3),
-        };
-        let found = |kind, cause| Check { verdict: verdict_of(vec![anomaly(kind, "it".to_owned())]), cause };
+        let (node, at) = (NodeId::replica(1), Duration::from_secs(3));
+        let found = |kind, cause| Check::found(cause, [anomaly(kind, "it".to_owned())]);
         for (status, is_excused) in [(OUT_OF_MEMORY, true), ("signal: 6", false)] {
-            let testimony = Testimony { departures: vec![departure(status)], ..Testimony::default() };
+            let departures = vec![Departure { node, status: status.to_owned(), at }];
+            let testimony = Testimony { departures, ..Testimony::default() };
             let mut checks = [
                 found(AnomalyKind::Unavailable, Cause::Unavailable),
                 found(AnomalyKind::StaleRead, Cause::Violation),

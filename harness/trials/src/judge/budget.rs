@@ -9,6 +9,7 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use record::duration::milliseconds;
 use record::results::Cause;
 
 use crate::test::WorldKind;
@@ -23,31 +24,21 @@ const STEPS_MAX: u64 = 200_000;
 #[derive(Debug)]
 pub(super) struct Budget<'a> {
     interrupted: &'a AtomicBool,
-    spent: Spent,
-}
-
-#[derive(Debug)]
-enum Spent {
-    /// The start.
-    Clock(Instant),
-    /// Number of steps so far.
-    Count(AtomicU64),
+    /// `None` after a simulated run.
+    begin: Option<Instant>,
+    steps: AtomicU64,
 }
 
 impl<'a> Budget<'a> {
     pub(super) fn of(world: WorldKind, interrupted: &'a AtomicBool) -> Self {
-        let spent = match world {
-            WorldKind::Real => Spent::Clock(Instant::now()),
-            WorldKind::Sim => Spent::Count(AtomicU64::new(0)),
-        };
-        Self { interrupted, spent }
+        Self { interrupted, begin: (world == WorldKind::Real).then(Instant::now), steps: AtomicU64::new(0) }
     }
 
     /// Whether the checker may continue.
     pub(super) fn lasts(&self) -> bool {
-        let lasts = match &self.spent {
-            Spent::Clock(begin) => begin.elapsed() < TIME_MAX,
-            Spent::Count(steps) => steps.fetch_add(1, Ordering::Relaxed) < STEPS_MAX,
+        let lasts = match self.begin {
+            Some(begin) => begin.elapsed() < TIME_MAX,
+            None => self.steps.fetch_add(1, Ordering::Relaxed) < STEPS_MAX,
         };
         lasts && !self.interrupted.load(Ordering::Relaxed)
     }
@@ -59,9 +50,6 @@ impl<'a> Budget<'a> {
 
     /// Milliseconds so far; 0 if there is no clock.
     pub(super) fn ms(&self) -> f64 {
-        match &self.spent {
-            Spent::Clock(begin) => begin.elapsed().as_secs_f64() * 1_000.0,
-            Spent::Count(_) => 0.0,
-        }
+        self.begin.map_or(0.0, |begin| milliseconds(begin.elapsed()))
     }
 }

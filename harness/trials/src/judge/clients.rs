@@ -57,37 +57,27 @@ fn returned(read: &Operation<'_>, change: &Operation<'_>) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use histories::{Checker, Limits, Linearizable, ModelName};
+    use histories::{Checker, Limits, Linearizable, ModelName, Outcome};
     use record::results::Cause;
+    use serde_json::json;
 
     use super::*;
+    use crate::fixtures::{failure, history};
 
     /// The sentence for a read that returned a value whose write failed with `error`.
     fn sentence(error: &str) -> String {
-        let journal = format!(
-            r#"{{"format":1,"seed":7,"test":{{}}}}
-{{"i":0,"t":1,"type":"invoke","process":0,"f":"write","key":"k","value":7,"error":null}}
-{{"i":1,"t":2,"type":"fail","process":0,"f":"write","key":"k","value":7,"error":"{error}"}}
-{{"i":2,"t":3,"type":"invoke","process":1,"f":"read","key":"k","value":null,"error":null}}
-{{"i":3,"t":4,"type":"ok","process":1,"f":"read","key":"k","value":7,"error":null}}
-"#
-        );
-        let history = History::parse(journal.as_bytes(), "journal").expect("it is well formed").history;
+        let write = ([1, 2], 0, Function::Write, "k", json!(7), failure(error));
+        let history = history([write, ([3, 4], 1, Function::Read, "k", json!(null), Outcome::Ok(json!(7)))]);
         let verdict = Linearizable::new(ModelName::CasRegister).check(&history, &Limits::default()).verdict;
         let mut checks = [Check { verdict, cause: Cause::Violation }];
         suspect(&history, &mut checks);
-        match &checks[0].verdict {
-            Verdict::Invalid(anomalies) => anomalies[0].sentence.clone(),
-            other => panic!("{other:?}"),
-        }
+        crate::judge::reason(&checks[0].verdict).expect("it is invalid")
     }
 
     #[test]
     fn a_read_of_a_failed_write_points_to_the_client_program() {
-        assert!(
-            sentence("read timed out")
-                .contains("suspect the client first: it answered `fail` (read timed out)")
-        );
+        let hint = "suspect the client first: it answered `fail` (read timed out)";
+        assert!(sentence("read timed out").contains(hint));
         assert!(!sentence("precondition-failed").contains("suspect"));
     }
 }

@@ -7,6 +7,7 @@ use contract::copies::COPIES;
 use contract::testimony::Testimony;
 use histories::{Anomaly, AnomalyKind, History, Key, Verdict};
 use record::results::Cause;
+use serde::Deserialize;
 use serde_json::Value;
 use systems::NodeId;
 
@@ -22,11 +23,7 @@ const ITEMS_MAX: usize = 5;
 pub(super) fn agree(testimony: &Testimony) -> Option<Check> {
     let copies = testimony.aftermath.copies.as_ref().filter(|_| !testimony.interrupted)?;
     let verdict = judge(copies);
-    let cause = match verdict {
-        Verdict::Valid => return None,
-        Verdict::Invalid(_) => Cause::Violation,
-        Verdict::Unknown(_) => Cause::Unavailable,
-    };
+    let cause = if matches!(verdict, Verdict::Invalid(_)) { Cause::Violation } else { Cause::Unavailable };
     Some(Check { verdict, cause })
 }
 
@@ -34,10 +31,7 @@ pub(super) fn agree(testimony: &Testimony) -> Option<Check> {
 #[must_use]
 pub fn of_recorded_copies(history: &History) -> Verdict {
     let recorded = history.nemesis().filter(|(_, _, event)| event.f == COPIES);
-    let copies = recorded.filter_map(|(_, _, event)| {
-        let value = event.fields.get("value")?;
-        serde_json::from_value::<Copies>(value.clone()).ok()
-    });
+    let copies = recorded.filter_map(|(_, _, event)| Copies::deserialize(event.fields.get("value")?).ok());
     copies.map(|copies| judge(&copies)).fold(Verdict::Valid, Verdict::and)
 }
 

@@ -9,10 +9,10 @@ use std::time::Duration;
 use contract::testimony::Testimony;
 use histories::history::{Ending, Operation, Time};
 use histories::{Anomaly, AnomalyKind, Function, History, plain};
+use record::duration::nanos;
 use record::results::Cause;
 
-use super::{Check, anomaly, busy, seconds, verdict_of};
-use crate::test::Test;
+use super::{Check, Facts, anomaly, busy, seconds};
 
 /// A client that gives up earlier may just have had bad luck.
 const WAIT_MIN: Duration = Duration::from_secs(2);
@@ -53,37 +53,27 @@ impl Kind {
 }
 
 /// No client waits without an answer while others are answered.
-pub(super) fn clients(test: &Test, history: &History, testimony: &Testimony) -> Check {
+pub(super) fn clients(Facts { test, history, testimony }: Facts<'_>) -> Check {
     let conditions = test.conditions.unwrap_or_default();
     let forgotten = history.operations().iter().filter_map(|operation| {
         let end = operation.completed.filter(|_| matches!(operation.ending, Ending::Info { .. }))?;
-        let quiet = quiet_since(testimony, end)?.max(operation.call);
+        let quiet = quiet_since(testimony, end).max(operation.call);
         let is_forgotten = quiet < end
-            && WAIT_MIN + conditions.stall() <= time_left(testimony, quiet, end)
+            && WAIT_MIN + conditions.stall()
+                <= busy::time_left(&testimony.starvations, busy::moments(quiet, end))
             && others_were_answered(history, &operation, (quiet, end));
         is_forgotten.then(|| describe(&operation, (quiet, end)))
     });
-    let forgotten = if testimony.interrupted { Vec::new() } else { forgotten.collect() };
-    Check { verdict: verdict_of(forgotten), cause: Cause::Unavailable }
+    Check::found(Cause::Unavailable, forgotten.filter(|_| !testimony.interrupted))
 }
 
-/// The length of a wait without the time in which processes waited for a processor.
-fn time_left(testimony: &Testimony, from: Time, to: Time) -> Duration {
-    let [from, to] = [from, to].map(|Time(ns)| Duration::from_nanos(ns));
-    busy::time_left(&testimony.starvations, from, to)
-}
-
-/// Since when connections have had the time to recover from every fault before `end`. `None` if a fault was active then. The kernel sends a
-/// lost packet again after a time that doubles, so a connection may be silent for as long as the fault lasted.
-fn quiet_since(testimony: &Testimony, end: Time) -> Option<Time> {
-    let settling = u64::try_from(SETTLING.as_nanos()).unwrap_or(u64::MAX);
-    let injected = testimony.faults.iter().filter(|fault| fault.skipped.is_none());
-    let mut quiet = Time(0);
-    for fault in injected.filter(|fault| fault.begin_ns <= end.0) {
-        let lasted = fault.end_ns.saturating_sub(fault.begin_ns);
-        quiet = quiet.max(Time(fault.end_ns.saturating_add(lasted).saturating_add(settling)));
-    }
-    (quiet < end).then_some(quiet)
+/// Since when connections have had the time to recover from every fault before `end`. The kernel sends a lost packet again after a time that
+/// doubles, so a connection may be silent for as long as the fault lasted.
+fn quiet_since(testimony: &Testimony, end: Time) -> Time {
+    let before = testimony.faults.iter().filter(|fault| fault.skipped.is_none() && fault.begin_ns <= end.0);
+    let recovered =
+        before.map(|fault| fault.end_ns + fault.end_ns.saturating_sub(fault.begin_ns) + nanos(SETTLING));
+    Time(recovered.max().unwrap_or(0))
 }
 
 /// Whether operations of the same kind were called and answered in each part of the wait.
@@ -127,74 +117,45 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::test::WorldKind;
-    use crate::workload::Workload;
+    use crate::fixtures::{self, MS, timeout};
 
-    const MS: u64 = 1_000_000;
-
-    /// Client 9 calls an append at 5 s and gives up at 8 s. Client 1 reads and client 2 appends every 100 ms until `others_until_ms`.
-    fn history(others_until_ms: u64) -> History {
-        let mut builder = History::builder();
-        for ms in (0..12_000).step_by(100) {
-            if ms == 5_000 {
-                builder.ask(Time(ms * MS), 9, Function::Append, "k", json!("t")).expect("it is free");
-            }
-            if ms == 8_000 {
-                let outcome = Outcome::Info { error: "timeout".to_owned() };
-                builder.answer(Time(ms * MS), 9, outcome).expect("it is busy");
-            }
-            let mut others = vec![(1, Function::Read, json!(null), json!([]))];
-            if ms < others_until_ms {
-                others.push((2, Function::Append, json!(ms), json!(ms)));
-            }
-            for (process, f, value, _) in &others {
-                builder.ask(Time(ms * MS), *process, *f, "k", value.clone()).expect("it is free");
-            }
-            for (process, _, _, answer) in others {
-                builder.answer(Time((ms + 1) * MS), process, Outcome::Ok(answer)).expect("it is busy");
-            }
-        }
-        builder.finish()
-    }
-
-    fn check(history: &History, faults: Vec<FaultRecord>) -> Verdict {
-        let test = Test::new("pb".parse().expect("pb is a system"), Workload::Append, WorldKind::Real);
-        clients(&test, history, &Testimony { faults, ..Testimony::default() }).verdict
-    }
-
-    fn pause(from_ms: u64, to_ms: u64) -> FaultRecord {
-        FaultRecord {
-            id: 1,
-            family: "pause".to_owned(),
-            fault: "pause".to_owned(),
-            target: String::new(),
-            nodes: Vec::new(),
-            begin_ns: from_ms * MS,
-            end_ns: to_ms * MS,
-            verified: true,
-            resolved: String::new(),
-            skipped: None,
-            seen_instead: None,
-            action: None,
-        }
+    /// Client 9 calls an append at 5 s and gives up at 8 s. Client 1 reads every 100 ms, and client 2 appends as often until `others_until_ms`.
+    /// The `pause` of a node is in milliseconds, too.
+    fn check(others_until_ms: u64, pause: Option<[u64; 2]>) -> Verdict {
+        let read = |ms| ([ms, ms + 1], 1, Function::Read, "k", json!(null), Outcome::Ok(json!([])));
+        let append = |ms| ([ms, ms + 1], 2, Function::Append, "k", json!(ms), Outcome::Ok(json!(ms)));
+        let others = (0..12_000).step_by(100).map(read).chain((0..others_until_ms).step_by(100).map(append));
+        let history = &fixtures::history(others.chain([(
+            [5_000, 8_000],
+            9,
+            Function::Append,
+            "k",
+            json!("t"),
+            timeout(),
+        )]));
+        let fault = |[from, to]: [u64; 2]| FaultRecord {
+            begin_ns: from * MS,
+            end_ns: to * MS,
+            ..FaultRecord::default()
+        };
+        let testimony = &Testimony { faults: Vec::from_iter(pause.map(fault)), ..Testimony::default() };
+        clients(Facts { test: &fixtures::test("pb"), history, testimony }).verdict
     }
 
     #[test]
     fn a_client_that_is_never_answered_again_is_reported() {
-        let Verdict::Invalid(found) = check(&history(12_000), Vec::new()) else {
-            panic!("it went unnoticed")
-        };
+        let Verdict::Invalid(found) = check(12_000, None) else { panic!("it went unnoticed") };
         assert_eq!(found.len(), 1, "{found:?}");
         assert!(found[0].sentence.contains("client 9 called at 5.000 s"), "{found:?}");
     }
 
     #[test]
     fn a_client_is_not_forgotten_under_a_fault_or_when_no_write_is_answered() {
-        for (from_ms, to_ms) in [(6_000, 7_000), (2_000, 4_000), (7_900, 9_000)] {
-            assert_eq!(check(&history(12_000), vec![pause(from_ms, to_ms)]), Verdict::Valid);
+        for pause in [[6_000, 7_000], [2_000, 4_000], [7_900, 9_000]] {
+            assert_eq!(check(12_000, Some(pause)), Verdict::Valid);
         }
-        let called_during_a_fault = check(&history(12_000), vec![pause(2_000, 2_500)]);
+        let called_during_a_fault = check(12_000, Some([2_000, 2_500]));
         assert!(matches!(called_during_a_fault, Verdict::Invalid(_)), "it waited long after the fault");
-        assert_eq!(check(&history(6_000), Vec::new()), Verdict::Valid, "reads alone are not enough");
+        assert_eq!(check(6_000, None), Verdict::Valid, "reads alone are not enough");
     }
 }

@@ -4,13 +4,14 @@
 //! cannot reach the leader, and any node may lead; so it need not answer while a node is cut off from the clients. What counts is how long
 //! *one* set of nodes was undisturbed. After the first change of members, nothing is required any more.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use histories::checker::availability::Outage;
 use histories::checker::progress::Window;
 use histories::history::Time;
 use nemesis::{Action, Link, Roster};
+use record::duration::nanos;
 use record::fault::FaultRecord;
 use systems::NodeId;
 
@@ -71,16 +72,12 @@ pub(super) fn connected(
     end: Time,
 ) -> Vec<ConnectedQuorum> {
     let troubles: Vec<Trouble> = faults.iter().flat_map(troubles).collect();
-    let sets = sets(&roster.replicas, size);
-    sets.into_iter()
-        .flat_map(|nodes| {
-            let troubles = troubles.iter().filter(|trouble| trouble.concerns(&nodes, roster.clients));
-            free(troubles, end)
-                .into_iter()
-                .map(|window| ConnectedQuorum { nodes: nodes.clone(), window })
-                .collect::<Vec<_>>()
-        })
-        .collect()
+    let mut quorums = Vec::new();
+    for nodes in sets(&roster.replicas, size) {
+        let windows = free(troubles.iter().filter(|trouble| trouble.concerns(&nodes, roster.clients)), end);
+        quorums.extend(windows.into_iter().map(|window| ConnectedQuorum { nodes: nodes.clone(), window }));
+    }
+    quorums
 }
 
 fn troubles(fault: &FaultRecord) -> Vec<Trouble> {
@@ -100,10 +97,7 @@ fn troubles(fault: &FaultRecord) -> Vec<Trouble> {
             | Action::Freeze { nodes: hit, .. }
             | Action::Limit { nodes: hit, .. },
         ) => (nodes(hit), to),
-        Some(Action::Disturb(disturbance)) => {
-            let afterwards = u64::try_from(STRAGGLERS.as_nanos()).unwrap_or(u64::MAX);
-            (links(&disturbance.links), to.saturating_add(afterwards))
-        }
+        Some(Action::Disturb(disturbance)) => (links(&disturbance.links), to + nanos(STRAGGLERS)),
         // After this, the members and the quorum can no longer be derived from the faults.
         Some(Action::Change(_)) => (vec![Part::Everything], u64::MAX),
     };
@@ -124,11 +118,7 @@ impl Trouble {
 
 /// The times until `end` without any of `troubles`.
 fn free<'a>(troubles: impl Iterator<Item = &'a Trouble>, end: Time) -> Vec<Window> {
-    let mut spans: BTreeMap<u64, u64> = BTreeMap::new();
-    for &Trouble { from, to, .. } in troubles {
-        let until = spans.entry(from).or_insert(to);
-        *until = to.max(*until);
-    }
+    let spans: BTreeSet<(u64, u64)> = troubles.map(|trouble| (trouble.from, trouble.to)).collect();
     let (mut windows, mut from) = (Vec::new(), 0);
     for (begin, until) in spans.into_iter().chain([(end.0, end.0)]) {
         let to = begin.min(end.0);
@@ -145,12 +135,8 @@ fn sets(nodes: &[NodeId], size: usize) -> Vec<Vec<NodeId>> {
     let mut sets: Vec<Vec<NodeId>> = vec![Vec::new()];
     for (place, &node) in nodes.iter().enumerate() {
         let left = nodes.len() - place - 1;
-        let with = sets.iter().filter(|set| set.len() < size).map(|set| {
-            let mut set = set.clone();
-            set.push(node);
-            set
-        });
-        let with: Vec<Vec<NodeId>> = with.collect();
+        let open = sets.iter().filter(|set| set.len() < size);
+        let with: Vec<Vec<NodeId>> = open.map(|set| [&set[..], &[node]].concat()).collect();
         // Drop the sets that can no longer reach the size.
         sets.retain(|set| size <= set.len() + left);
         sets.extend(with);
@@ -168,30 +154,11 @@ mod tests {
     const S: u64 = 1_000_000_000;
 
     fn roster(replicas: usize) -> Roster {
-        Roster {
-            replicas: (1..=replicas).map(NodeId::replica).collect(),
-            reserve: Vec::new(),
-            services: Vec::new(),
-            clients: "clients".parse().expect("it is a node's name"),
-            spares: 1,
-        }
+        crate::fixtures::test("vr").system.roster(replicas)
     }
 
     fn fault(from_s: u64, to_s: u64, action: Action) -> FaultRecord {
-        FaultRecord {
-            id: 1,
-            family: String::new(),
-            fault: String::new(),
-            target: String::new(),
-            nodes: Vec::new(),
-            begin_ns: from_s * S,
-            end_ns: to_s * S,
-            verified: true,
-            resolved: String::new(),
-            skipped: None,
-            seen_instead: None,
-            action: Some(action),
-        }
+        FaultRecord { begin_ns: from_s * S, end_ns: to_s * S, action: Some(action), ..FaultRecord::default() }
     }
 
     fn pause(node: usize) -> Action {
@@ -202,58 +169,40 @@ mod tests {
         Action::Cut(BTreeSet::from([Link { from, to }]))
     }
 
-    /// The windows of each set of nodes, in seconds.
-    fn windows(faults: &[FaultRecord], replicas: usize, enough: usize) -> Vec<(Vec<usize>, u64, u64)> {
-        let quorums = connected(faults, &roster(replicas), enough, Time(20 * S));
-        let number = |node: &NodeId| {
-            (1..=replicas).find(|&number| NodeId::replica(number) == *node).expect("it is a replica")
+    /// Each set of nodes with its window, in seconds.
+    fn windows(faults: &[FaultRecord], replicas: usize, enough: usize) -> Vec<String> {
+        let told = |ConnectedQuorum { nodes, window: Window { from, to } }| {
+            let nodes: String = nodes.iter().map(NodeId::as_str).collect();
+            format!("{nodes} {}-{}", from.0 / S, to.0 / S)
         };
-        let mut windows: Vec<(Vec<usize>, u64, u64)> = quorums
-            .into_iter()
-            .map(|ConnectedQuorum { nodes, window }| {
-                let nodes = nodes.iter().map(number).collect();
-                (nodes, window.from.0 / S, window.to.0 / S)
-            })
-            .collect();
-        windows.sort();
-        windows
+        connected(faults, &roster(replicas), enough, Time(20 * S)).into_iter().map(told).collect()
     }
 
     #[test]
     fn every_quorum_counts_separately() {
         assert_eq!(sets(&roster(5).replicas, 3).len(), 10);
         assert_eq!(sets(&roster(1).replicas, 1).len(), 1);
-        let paused = [fault(2, 5, pause(3))];
-        assert_eq!(
-            windows(&paused, 3, 2),
-            [
-                (vec![1, 2], 0, 20),
-                (vec![1, 3], 0, 2),
-                (vec![1, 3], 5, 20),
-                (vec![2, 3], 0, 2),
-                (vec![2, 3], 5, 20)
-            ]
-        );
+        let expected = ["n1n2 0-20", "n1n3 0-2", "n1n3 5-20", "n2n3 0-2", "n2n3 5-20"];
+        assert_eq!(windows(&[fault(2, 5, pause(3))], 3, 2), expected);
     }
 
     #[test]
     fn a_cut_in_one_direction_disconnects_two_nodes() {
         let [one, two, clients] = [NodeId::replica(1), NodeId::replica(2), roster(2).clients];
-        assert_eq!(windows(&[fault(2, 5, cut(two, one))], 2, 2), [(vec![1, 2], 0, 2), (vec![1, 2], 5, 20)]);
-        assert_eq!(windows(&[fault(0, 5, cut(clients, one)), fault(4, 20, pause(1))], 2, 2), []);
+        assert_eq!(windows(&[fault(2, 5, cut(two, one))], 2, 2), ["n1n2 0-2", "n1n2 5-20"]);
+        assert_eq!(windows(&[fault(0, 5, cut(clients, one)), fault(4, 20, pause(1))], 2, 2), [""; 0]);
     }
 
     #[test]
     fn no_answers_are_required_while_clients_cannot_reach_a_possible_leader() {
-        let [two, clients] = [NodeId::replica(2), roster(2).clients];
-        let cut_off = fault(3, 20, cut(two, clients));
-        assert_eq!(windows(&[cut_off, fault(0, 1, pause(3))], 2, 1)[..], [(vec![1], 0, 3), (vec![2], 0, 3)]);
+        let cut_off = fault(3, 20, cut(NodeId::replica(2), roster(2).clients));
+        assert_eq!(windows(&[cut_off, fault(0, 1, pause(3))], 2, 1), ["n1 0-3", "n2 0-3"]);
     }
 
     #[test]
     fn faults_that_overlap_end_with_the_last_of_them() {
         let faults = [fault(1, 9, pause(1)), fault(2, 4, pause(1)), fault(8, 12, pause(2))];
-        assert_eq!(windows(&faults, 2, 2), [(vec![1, 2], 0, 1), (vec![1, 2], 12, 20)]);
+        assert_eq!(windows(&faults, 2, 2), ["n1n2 0-1", "n1n2 12-20"]);
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use contract::testimony::Testimony;
 use histories::history::{Ending, PRECONDITION_FAILED};
-use histories::{Anomaly, AnomalyKind, History, Operation, Verdict, plain};
+use histories::{Anomaly, AnomalyKind, History, Operation, plain};
 use record::results::Cause;
 
 use super::{Check, anomaly, busy, seconds};
@@ -23,7 +23,7 @@ pub(super) fn share(share: f64, history: &History, testimony: &Testimony) -> Opt
         return Some(busy::undecided(&sentence, excuses.first()?));
     }
     let found = Anomaly { ops: vec![first.index], ..anomaly(AnomalyKind::Unavailable, sentence) };
-    Some(Check { verdict: Verdict::Invalid(vec![found]), cause: Cause::Unavailable })
+    Some(Check::found(Cause::Unavailable, [found]))
 }
 
 /// Why `operation` was not served. A compare-and-set that finds another value is served.
@@ -39,8 +39,8 @@ fn error<'a>(operation: &Operation<'a>) -> Option<&'a str> {
 /// A time-out says nothing if processes waited for a processor during half of it.
 fn excuse(operation: &Operation<'_>, testimony: &Testimony) -> Option<String> {
     let end = operation.completed.filter(|_| matches!(operation.ending, Ending::Info { .. }))?;
-    let [from, to] = [operation.call.0, end.0].map(Duration::from_nanos);
-    busy::excuse(&testimony.starvations, from, to, to.saturating_sub(from) / 2)
+    let [from, to] = busy::moments(operation.call, end);
+    busy::excuse(&testimony.starvations, [from, to], to.saturating_sub(from) / 2)
 }
 
 fn sentence(first: &Operation<'_>, unserved: usize, all: usize, share: f64) -> String {
@@ -55,33 +55,27 @@ fn sentence(first: &Operation<'_>, unserved: usize, all: usize, share: f64) -> S
 
 #[cfg(test)]
 mod tests {
-    use contract::testimony::Starvation;
-    use histories::history::Time;
     use histories::{Function, Outcome};
     use serde_json::Value;
 
     use super::*;
+    use crate::fixtures::{failure, history, starvation, timeout};
 
-    /// Of four operations of a second each, the last one times out. Meanwhile a node `waited` for a processor.
-    fn cause(claimed: f64, waited: Duration) -> Option<Cause> {
-        let mismatch = Outcome::Fail { error: PRECONDITION_FAILED.into(), saw: None };
-        let (ok, timeout) = (Outcome::Ok(Value::Null), Outcome::Info { error: "timeout".into() });
-        let mut builder = History::builder();
-        for (second, outcome) in (0..).zip([ok.clone(), ok, mismatch, timeout]) {
-            let at = |second: u64| Time(second * 1_000_000_000);
-            builder.ask(at(second), second, Function::Txn, "k", Value::Null).expect("it is free");
-            builder.answer(at(second + 1), second, outcome).expect("it is busy");
-        }
-        let [from, to] = [3, 4].map(Duration::from_secs);
-        let starvations = vec![Starvation { node: "n1".parse().expect("it is a name"), from, to, waited }];
-        let testimony = Testimony { load: to, starvations, ..Testimony::default() };
-        share(claimed, &builder.finish(), &testimony).map(|check| check.cause)
+    /// Of four operations of a second each, the last one times out. Meanwhile a node waited for a processor.
+    fn cause(claimed: f64, waited_ms: u64) -> Option<Cause> {
+        let outcomes =
+            [Outcome::Ok(Value::Null), Outcome::Ok(Value::Null), failure(PRECONDITION_FAILED), timeout()];
+        let row =
+            |(at, outcome)| ([at * 1_000, at * 1_000 + 1_000], at, Function::Txn, "k", Value::Null, outcome);
+        let (load, starvations) = (Duration::from_secs(4), vec![starvation(3, waited_ms)]);
+        let testimony = Testimony { load, starvations, ..Testimony::default() };
+        share(claimed, &history((0..).zip(outcomes).map(row)), &testimony).map(|check| check.cause)
     }
 
     #[test]
     fn a_system_serves_its_share_unless_the_machine_is_busy() {
-        assert_eq!(cause(0.75, Duration::ZERO), None);
-        assert_eq!(cause(0.8, Duration::ZERO), Some(Cause::Unavailable));
-        assert_eq!(cause(1.0, Duration::from_millis(900)), Some(Cause::BusyMachine));
+        assert_eq!(cause(0.75, 0), None);
+        assert_eq!(cause(0.8, 0), Some(Cause::Unavailable));
+        assert_eq!(cause(1.0, 900), Some(Cause::BusyMachine));
     }
 }

@@ -1,6 +1,7 @@
 //! What the answers of a history show about the promises that a workload can name.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::ops::Add;
 use std::time::Duration;
 
@@ -28,15 +29,15 @@ pub(super) struct Answered<'a> {
 /// The operations called `f` that were answered, in the order of their calls.
 pub(super) fn answered<'a>(history: &'a History, f: &str) -> Vec<Answered<'a>> {
     let values = history.values();
-    let named = history.operations().iter().filter(|operation| operation.key.is_some_and(|key| *key.0 == *f));
-    let answered = named.filter_map(|operation| match &operation.ending {
-        Ending::Ok(answer) => {
-            let (argument, answer) = (values.json(operation.value), values.json(answer));
-            Some(Answered { operation, argument, answer })
-        }
-        Ending::Fail { .. } | Ending::Info { .. } | Ending::Unfinished => None,
+    let answered = named(history, f).filter_map(|operation| {
+        let answer = values.json(operation.answer()?);
+        Some(Answered { argument: values.json(operation.value), answer, operation })
     });
     answered.collect()
+}
+
+fn named<'a>(history: &'a History, f: &str) -> impl Iterator<Item = Operation<'a>> {
+    history.operations().iter().filter(move |operation| operation.key.is_some_and(|key| *key.0 == *f))
 }
 
 /// The answered operations called `f` that came after the last of `additions`, and after a rest of all clients for the time `settle`.
@@ -56,9 +57,8 @@ pub(super) fn settled<'a>(
 
 /// The arguments of the operations called `f` that may have taken effect, although nobody knows.
 pub(super) fn unknown(history: &History, f: &str) -> Vec<Value> {
-    let named = history.operations().iter().filter(|operation| operation.key.is_some_and(|key| *key.0 == *f));
     let unknown =
-        named.filter(|operation| matches!(operation.ending, Ending::Info { .. } | Ending::Unfinished));
+        named(history, f).filter(|it| matches!(it.ending, Ending::Info { .. } | Ending::Unfinished));
     unknown.map(|operation| history.values().json(operation.value)).collect()
 }
 
@@ -72,15 +72,12 @@ pub(super) fn changed_totals(reads: &[Answered<'_>]) -> Found {
     let changes = (1..reads.len()).filter(|place| total(*place) != total(place - 1));
     let anomaly = |place: usize| {
         let [before, after] = [&reads[place - 1], &reads[place]];
+        let (now, was) = (total(place), total(place - 1));
         let sentence = format!(
-            "{} returned {}, which is {} in all; {} had returned {} in all",
-            after.name(),
-            shown(&after.answer),
-            total(place),
-            before.name(),
-            total(place - 1),
+            "{after} returned {}, which is {now} in all; {before} had returned {was} in all",
+            after.said()
         );
-        broken(vec![before.operation.index, after.operation.index], sentence)
+        broken_by(&[before, after], sentence)
     };
     Ok(changes.map(anomaly).collect())
 }
@@ -96,13 +93,8 @@ pub(super) fn repeated(operations: &[Answered<'_>]) -> Found {
     let mut anomalies = Vec::new();
     for operation in answers {
         if let Some(first) = seen.insert(text(&operation.answer), operation) {
-            let sentence = format!(
-                "{} and {} both returned {}",
-                first.name(),
-                operation.name(),
-                shown(&operation.answer)
-            );
-            anomalies.push(broken(vec![first.operation.index, operation.operation.index], sentence));
+            let sentence = format!("{first} and {operation} both returned {}", operation.said());
+            anomalies.push(broken_by(&[first, operation], sentence));
         }
     }
     Ok(anomalies)
@@ -123,14 +115,10 @@ pub(super) fn shrunk(mut reads: Vec<Answered<'_>>) -> Found {
         if let Some(earlier) = before.checked_sub(1).map(|place| greatest[place])
             && read.number() < earlier.number()
         {
-            let sentence = format!(
-                "{} returned {} although {} had returned {} before it was called",
-                read.name(),
-                shown(&read.answer),
-                earlier.name(),
-                shown(&earlier.answer)
-            );
-            anomalies.push(broken(vec![earlier.operation.index, read.operation.index], sentence));
+            let (now, was) = (read.said(), earlier.said());
+            let sentence =
+                format!("{read} returned {now} although {earlier} had returned {was} before it was called");
+            anomalies.push(broken_by(&[earlier, read], sentence));
         }
         if greatest.last().is_none_or(|last| last.number() < read.number()) {
             greatest.push(read);
@@ -147,15 +135,10 @@ pub(super) fn lost(additions: &[Answered<'_>], reads: &[Answered<'_>]) -> Found 
         let missing: Vec<&Answered<'_>> =
             additions.iter().filter(|addition| !items.contains(&text(&addition.argument))).collect();
         if let Some(first) = missing.first() {
-            let sentence = format!(
-                "{} lacks {} of {} acknowledged values, among them {} of {}",
-                read.name(),
-                missing.len(),
-                additions.len(),
-                shown(&first.argument),
-                first.name()
-            );
-            anomalies.push(broken(vec![first.operation.index, read.operation.index], sentence));
+            let (count, all, value) = (missing.len(), additions.len(), shown(&first.argument));
+            let sentence =
+                format!("{read} lacks {count} of {all} acknowledged values, among them {value} of {first}");
+            anomalies.push(broken_by(&[first, read], sentence));
         }
     }
     Ok(anomalies)
@@ -171,11 +154,7 @@ pub(super) fn wrong_sums(additions: &[Answered<'_>], unknown: &[Value], reads: &
     let most = acknowledged + sum(&mut unknown().filter(|number| Amount::default() < *number));
     let expected = if least == most { least.to_string() } else { format!("{least} to {most}") };
     let is_wrong = |read: &&Answered<'_>| read.number().is_none_or(|number| number < least || most < number);
-    let anomaly = |read: &Answered<'_>| {
-        let sentence = format!("{} returned {} instead of {expected}", read.name(), shown(&read.answer));
-        broken(vec![read.operation.index], sentence)
-    };
-    Ok(reads.iter().filter(is_wrong).map(anomaly).collect())
+    Ok(reads.iter().filter(is_wrong).map(|read| read.instead_of(&expected)).collect())
 }
 
 /// Answers that differ from the argument.
@@ -184,12 +163,7 @@ pub(super) fn distorted(operations: &[Answered<'_>]) -> Found {
         return Err("no operation was answered".to_owned());
     }
     let changed = operations.iter().filter(|operation| operation.answer != operation.argument);
-    let anomaly = |operation: &Answered<'_>| {
-        let (said, asked) = (shown(&operation.answer), shown(&operation.argument));
-        let sentence = format!("{} returned {said} instead of {asked}", operation.name());
-        broken(vec![operation.operation.index], sentence)
-    };
-    Ok(changed.map(anomaly).collect())
+    Ok(changed.map(|operation| operation.instead_of(&shown(&operation.argument))).collect())
 }
 
 fn at_least_one<'a, 'b>(settled: &'a [Answered<'b>]) -> Result<&'a [Answered<'b>], String> {
@@ -197,11 +171,25 @@ fn at_least_one<'a, 'b>(settled: &'a [Answered<'b>]) -> Result<&'a [Answered<'b>
     if settled.is_empty() { Err(reason.to_owned()) } else { Ok(settled) }
 }
 
-impl Answered<'_> {
-    fn name(&self) -> String {
+impl fmt::Display for Answered<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Operation { key, process, call: Time(ns), .. } = self.operation;
-        let f = key.map(|key| plain(&key.0).to_string()).unwrap_or_default();
-        format!("the {f} of process {process} at {:.3} s", ns as f64 / 1e9)
+        write!(
+            f,
+            "the {} of process {process} at {:.3} s",
+            plain(key.map_or("", |key| &key.0)),
+            ns as f64 / 1e9
+        )
+    }
+}
+
+impl Answered<'_> {
+    fn said(&self) -> String {
+        shown(&self.answer)
+    }
+
+    fn instead_of(&self, expected: &str) -> Anomaly {
+        broken_by(&[self], format!("{self} returned {} instead of {expected}", self.said()))
     }
 
     fn number(&self) -> Option<Amount> {
@@ -213,9 +201,13 @@ impl Answered<'_> {
         match &self.answer {
             Value::Null => Ok(BTreeSet::new()),
             Value::Array(items) => Ok(items.iter().map(text).collect()),
-            other => Err(format!("{} returned {}, which is no list", self.name(), shown(other))),
+            other => Err(format!("{self} returned {}, which is no list", shown(other))),
         }
     }
+}
+
+fn broken_by(answers: &[&Answered<'_>], sentence: String) -> Anomaly {
+    broken(answers.iter().map(|answered| answered.operation.index).collect(), sentence)
 }
 
 /// A promise that these operations show to be broken.

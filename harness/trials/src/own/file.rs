@@ -155,15 +155,9 @@ impl File {
 
     /// Every shell command.
     pub fn commands(&self) -> impl Iterator<Item = &str> {
-        let rules = self.rules.iter().filter_map(|rule| match rule {
-            Rule::Program(command) => Some(command),
-            Rule::Total(_)
-            | Rule::Unique(_)
-            | Rule::Grows(_)
-            | Rule::Keeps(_)
-            | Rule::Sum(_)
-            | Rule::Echoes(_)
-            | Rule::Model(_) => None,
+        let rules = self.rules.iter().filter_map(|rule| {
+            let Rule::Program(command) = rule else { return None };
+            Some(command)
         });
         rules.chain(&self.program).map(String::as_str)
     }

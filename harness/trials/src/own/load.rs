@@ -55,14 +55,13 @@ impl OwnLoad {
     /// The load of `workload`, drawn from `rng`, or by its program, which is told the `seed`.
     #[must_use]
     pub fn new(workload: OwnWorkload, seed: u64, rng: ChaCha12Rng) -> Self {
-        let mut failure = None;
-        let command = workload.file().program.as_ref();
-        let program = command.and_then(|command| match Dialogue::start(command, workload.folder()) {
-            Ok(dialogue) => Some(Program { dialogue, seed, outcomes: BTreeMap::new() }),
-            Err(error) => {
-                failure = Some(error.to_string());
-                None
-            }
+        let started =
+            workload.file().program.as_ref().map(|command| Dialogue::start(command, workload.folder()));
+        let failure = started.iter().find_map(|started| Some(started.as_ref().err()?.to_string()));
+        let program = started.and_then(Result::ok).map(|dialogue| Program {
+            dialogue,
+            seed,
+            outcomes: BTreeMap::new(),
         });
         Self { workload, rng, last: 0, begun: 0, is_beginning: false, program, failure }
     }

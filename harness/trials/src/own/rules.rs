@@ -1,7 +1,6 @@
 //! Judges the answers of a workload of the user's own by its rules.
 
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 
 use foreign::client::NOT_OFFERED;
 use foreign::dialogue::print_of;
@@ -52,22 +51,12 @@ impl Checker for Rules {
 impl Rules {
     /// The worst verdict of all rules.
     fn judge(&self, history: &History, limits: &Limits<'_>) -> Verdict {
-        let (mut anomalies, mut unknown) = (Vec::new(), None);
-        for rule in &self.0.file().rules {
-            match self.judge_by(rule, history, limits) {
-                Verdict::Valid => {}
-                Verdict::Unknown(reason) => drop(unknown.get_or_insert(reason)),
-                Verdict::Invalid(found) => anomalies.extend(found),
-            }
-        }
-        match unknown {
-            _ if !anomalies.is_empty() => Verdict::Invalid(anomalies),
-            Some(reason) => Verdict::Unknown(reason),
-            None if self.0.file().rules.is_empty() => {
-                Verdict::Unknown("vacuous: the workload has no [[rules]]".to_owned())
-            }
-            None => Verdict::Valid,
-        }
+        let verdicts = self.0.file().rules.iter().map(|rule| self.judge_by(rule, history, limits));
+        let worst = verdicts.reduce(|worst, next| match (&worst, &next) {
+            (Verdict::Unknown(_), Verdict::Unknown(_)) => worst,
+            _ => worst.and(next),
+        });
+        worst.unwrap_or_else(|| Verdict::Unknown("vacuous: the workload has no [[rules]]".to_owned()))
     }
 
     fn judge_by(&self, rule: &Rule, history: &History, limits: &Limits<'_>) -> Verdict {
@@ -86,7 +75,7 @@ impl Rules {
             }
             Rule::Echoes(f) => distorted(&answered(history, f)),
             Rule::Model(name) => return model::judge(*name, history, limits),
-            Rule::Program(command) => return self.ask(command, history),
+            Rule::Program(command) => return self.ask(command, history).unwrap_or_else(Verdict::Unknown),
         };
         match found {
             Ok(anomalies) if anomalies.is_empty() => Verdict::Valid,
@@ -98,40 +87,30 @@ impl Rules {
         }
     }
 
-    /// Lets a program judge.
-    fn ask(&self, command: &str, history: &History) -> Verdict {
-        let mut lines = String::new();
-        for operation in history.operations().iter() {
-            writeln!(lines, "{}", told(history, &operation)).expect("writing to a string cannot fail");
-        }
-        let printed = match print_of(command, self.0.folder(), lines.as_bytes()) {
-            Ok(printed) => printed,
-            Err(reason) => return Verdict::Unknown(reason),
-        };
+    /// Lets a program judge. `Err` says why it gave no judgement.
+    fn ask(&self, command: &str, history: &History) -> Result<Verdict, String> {
+        let lines: String =
+            history.operations().iter().map(|it| told(history, &it).to_string() + "\n").collect();
+        let printed = print_of(command, self.0.folder(), lines.as_bytes())?;
         let last = printed.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
         // Without the map, a list such as `[true]` would pass for a judgement.
-        match serde_json::from_str::<serde_json::Map<_, _>>(last).and_then(Judgement::deserialize) {
-            Ok(Judgement { valid: true, .. }) => Verdict::Valid,
-            Ok(Judgement { valid: false, because, operations }) => {
-                let known: BTreeSet<u64> = history.operations().iter().map(|it| it.index.0).collect();
-                if let Some(unknown) = operations.iter().find(|number| !known.contains(number)) {
-                    return Verdict::Unknown(format!(
-                        "`{command}` names operation {unknown}, which does not exist"
-                    ));
-                }
-                let ops = operations.into_iter().map(Index).collect();
-                let sentence = if because.is_empty() {
-                    format!("`{command}` says so")
-                } else {
-                    plain(&because).to_string()
-                };
-                Verdict::Invalid(vec![broken(ops, sentence)])
-            }
-            Err(_) => Verdict::Unknown(format!(
+        let judgement = serde_json::from_str::<serde_json::Map<_, _>>(last).and_then(Judgement::deserialize);
+        let Judgement { valid, because, operations } = judgement.map_err(|_| {
+            format!(
                 "`{command}` printed {} instead of a judgement such as {{\"valid\": true}}",
                 shown(&json!(last))
-            )),
+            )
+        })?;
+        if valid {
+            return Ok(Verdict::Valid);
         }
+        let known: BTreeSet<u64> = history.operations().iter().map(|it| it.index.0).collect();
+        if let Some(unknown) = operations.iter().find(|number| !known.contains(number)) {
+            return Err(format!("`{command}` names operation {unknown}, which does not exist"));
+        }
+        let sentence =
+            if because.is_empty() { format!("`{command}` says so") } else { plain(&because).to_string() };
+        Ok(Verdict::Invalid(vec![broken(operations.into_iter().map(Index).collect(), sentence)]))
     }
 }
 
@@ -149,34 +128,33 @@ fn not_offered(history: &History) -> Option<Verdict> {
 mod tests {
     use std::time::Duration;
 
-    use histories::history::Time;
     use histories::{Function, Outcome};
     use serde_json::Value;
 
     use super::*;
-    use crate::own::File;
+    use crate::fixtures::{history, timeout};
 
-    /// Operations one after the other: name, argument, answer.
-    fn history(operations: &[(&str, Value, Value)]) -> History {
-        let mut builder = History::builder();
-        for (number, (f, argument, answer)) in operations.iter().enumerate() {
-            let begin = Time(number as u64 * 10);
-            builder.ask(begin, 0, Function::Txn, f, argument.clone()).expect("it is free");
-            builder.answer(Time(begin.0 + 5), 0, Outcome::Ok(answer.clone())).expect("it is busy");
-        }
-        builder.finish()
-    }
+    const TOTAL: &str = "total = 'read'";
+    const KEEPS: &str = "keeps = { added = 'add', read = 'read' }";
 
-    /// What a workload with `rule` says of these operations.
+    /// What a workload with `rule` says of operations that follow each other: name, argument, answer.
     fn judge(rule: &str, operations: &[(&str, Value, Value)]) -> Verdict {
         let folder = tempfile::tempdir().expect("there is room for temporary files");
-        let path = folder.path().join("w.toml");
-        let header = if rule.is_empty() { "" } else { "[[rules]]" };
-        let text = format!("[operations.read]\n[operations.add]\n{header}\n{rule}\n");
-        File::parse("w.toml", &text).expect("it is a workload");
-        std::fs::write(&path, text).expect("the folder can be written");
-        Rules(OwnWorkload::load(&path).expect("it is a workload"))
-            .judge(&history(operations), &Limits::default())
+        let (path, header) = (folder.path().join("w.toml"), if rule.is_empty() { "" } else { "[[rules]]" });
+        std::fs::write(&path, format!("[operations.read]\n[operations.add]\n{header}\n{rule}\n")).unwrap();
+        let row = |(at, (f, argument, answer)): (u64, _)| {
+            ([at * 2, at * 2 + 1], 0, Function::Txn, f, argument, Outcome::Ok(answer))
+        };
+        let history = history((0_u64..).zip(operations.iter().cloned()).map(row));
+        Rules(OwnWorkload::load(&path).expect("it is a workload")).judge(&history, &Limits::default())
+    }
+
+    fn read(answer: Value) -> (&'static str, Value, Value) {
+        ("read", Value::Null, answer)
+    }
+
+    fn add(number: i64) -> (&'static str, Value, Value) {
+        ("add", json!(number), Value::Null)
     }
 
     fn is_invalid(verdict: &Verdict, names: &str) -> bool {
@@ -185,81 +163,54 @@ mod tests {
 
     #[test]
     fn each_rule_holds_or_is_broken_by_an_answer() {
-        let read = |answer| ("read", Value::Null, answer);
         let totals = [read(json!({"a": 3, "b": 4})), read(json!({"a": 2, "b": 5}))];
-        assert_eq!(judge("total = \"read\"", &totals), Verdict::Valid);
-        let stolen = [read(json!([3, 4])), read(json!([3, 3]))];
-        assert!(is_invalid(&judge("total = \"read\"", &stolen), "which is 6 in all"));
+        assert_eq!(judge(TOTAL, &totals), Verdict::Valid);
+        assert!(is_invalid(&judge(TOTAL, &[json!([3, 4]), json!([3, 3])].map(read)), "which is 6 in all"));
 
-        let grown = [read(json!(1)), read(json!(1)), read(json!(2))];
-        assert_eq!(judge("grows = \"read\"", &grown), Verdict::Valid);
-        assert!(is_invalid(&judge("unique = \"read\"", &grown), "both returned 1"));
-        assert!(is_invalid(
-            &judge("grows = \"read\"", &[read(json!(2)), read(json!(1))]),
-            "returned 1 although"
-        ));
+        let grown = [1, 1, 2].map(Value::from).map(read);
+        assert_eq!(judge("grows = 'read'", &grown), Verdict::Valid);
+        assert!(is_invalid(&judge("unique = 'read'", &grown), "both returned 1"));
+        assert!(is_invalid(&judge("grows = 'read'", &[json!(2), json!(1)].map(read)), "returned 1 although"));
 
-        let add = |value| ("add", json!(value), Value::Null);
-        let keeps = "keeps = { added = \"add\", read = \"read\" }";
-        assert_eq!(judge(keeps, &[add(1), read(json!([1])), add(2), read(json!([2, 1]))]), Verdict::Valid);
-        assert_eq!(judge(keeps, &[add(1), read(json!(["1"]))]), Verdict::Valid);
-        assert!(is_invalid(
-            &judge(keeps, &[add(1), add(2), read(json!([2]))]),
-            "lacks 1 of 2 acknowledged values"
-        ));
-    }
+        assert_eq!(judge(KEEPS, &[add(1), read(json!([1])), add(2), read(json!([2, 1]))]), Verdict::Valid);
+        assert_eq!(judge(KEEPS, &[add(1), read(json!(["1"]))]), Verdict::Valid);
+        assert!(is_invalid(&judge(KEEPS, &[add(1), add(2), read(json!([2]))]), "lacks 1 of 2 acknowledged"));
 
-    #[test]
-    fn a_sum_has_every_addition_and_an_echo_is_the_same() {
-        let add = |value| ("add", json!(value), Value::Null);
-        let read = |answer| ("read", Value::Null, answer);
-        let sum = "sum = { added = \"add\", read = \"read\" }";
+        let sum = "sum = { added = 'add', read = 'read' }";
         assert_eq!(judge(sum, &[add(2), read(json!(1)), add(-3), read(json!("-1"))]), Verdict::Valid);
         assert!(is_invalid(&judge(sum, &[add(2), add(3), read(json!(3))]), "returned 3 instead of 5"));
-        let echo = "echoes = \"read\"";
+
+        let echo = "echoes = 'read'";
         assert_eq!(judge(echo, &[("read", json!({"a": 1}), json!({"a": 1}))]), Verdict::Valid);
         assert!(is_invalid(&judge(echo, &[("read", json!(1), json!(2))]), "returned 2 instead of 1"));
     }
 
     #[test]
     fn an_addition_of_unknown_outcome_may_be_in_the_sum() {
-        let mut builder = History::builder();
-        let mut run = |time: u64, f: &str, argument: Value, outcome: Outcome| {
-            let process = time;
-            builder.ask(Time(time), process, Function::Txn, f, argument).expect("it is free");
-            builder.answer(Time(time + 5), process, outcome).expect("it is busy");
-        };
-        run(0, "add", json!(2), Outcome::Ok(Value::Null));
-        run(10, "add", json!(5), Outcome::Info { error: "timeout".into() });
-        run(20, "read", Value::Null, Outcome::Ok(json!(7)));
-        run(30, "read", Value::Null, Outcome::Ok(json!(2)));
-        run(40, "read", Value::Null, Outcome::Ok(json!(8)));
-        let history = builder.finish();
+        let row = |at, f, argument, outcome| ([at, at + 5], at, Function::Txn, f, argument, outcome);
+        let reads = [(20, 7), (30, 2), (40, 8)]
+            .map(|(at, sum)| row(at, "read", Value::Null, Outcome::Ok(json!(sum))));
+        let additions =
+            [row(0, "add", json!(2), Outcome::Ok(Value::Null)), row(10, "add", json!(5), timeout())];
+        let history = history(additions.into_iter().chain(reads));
         let found =
             wrong_sums(&answered(&history, "add"), &unknown(&history, "add"), &answered(&history, "read"));
-        let found = found.expect("the reads came last");
-        assert_eq!(found.len(), 1);
-        assert!(found[0].sentence.contains("returned 8 instead of 2 to 7"), "{}", found[0].sentence);
+        let [found] = &found.expect("the reads came last")[..] else { panic!("one read is wrong") };
+        assert!(found.sentence.contains("returned 8 instead of 2 to 7"), "{found:?}");
     }
 
     #[test]
     fn a_read_may_lag_until_the_system_has_had_the_time_to_settle() {
-        let mut builder = History::builder();
-        for (ms, f) in [(0, "add"), (1, "read"), (11, "read"), (12, "read")] {
-            let call = Time(ms * 1_000_000);
-            builder.ask(call, 0, Function::Txn, f, json!(7)).expect("it is free");
-            builder.answer(Time(call.0 + 5), 0, Outcome::Ok(json!([]))).expect("it is busy");
-        }
-        let history = builder.finish();
+        let row = |(at, f)| ([at, at + 1], 0, Function::Txn, f, json!(7), Outcome::Ok(json!([])));
+        let history = history([(0, "add"), (10, "read"), (110, "read"), (120, "read")].map(row));
         let reads =
             |ms| settled(&history, "read", &answered(&history, "add"), Duration::from_millis(ms)).len();
-        assert_eq!([0, 10, 11].map(reads), [3, 2, 0]);
+        assert_eq!([0, 100, 101].map(reads), [3, 2, 0]);
     }
 
     #[test]
     fn money_is_counted_in_every_spelling() {
-        let read = |answer| ("read", Value::Null, answer);
-        let judge = |answers: [Value; 2]| judge("total = \"read\"", &answers.map(read));
+        let judge = |answers: [Value; 2]| judge(TOTAL, &answers.map(read));
         assert_eq!(judge([json!({"a": 0.1, "b": 0.2}), json!({"a": 0.3})]), Verdict::Valid);
         assert!(is_invalid(&judge([json!([1.5, 2.5]), json!([1.5, 2.25])]), "which is 3.75 in all"));
         assert!(is_invalid(&judge([json!(["10", "20"]), json!(["10", "19"])]), "which is 29 in all"));
@@ -272,18 +223,13 @@ mod tests {
             let verdict = judge(rule, operations);
             assert!(matches!(&verdict, Verdict::Unknown(said) if said.contains(reason)), "{verdict:?}");
         };
-        let silent = [("read", Value::Null, Value::Null), ("read", Value::Null, json!("done"))];
-        check("total = \"read\"", &silent, "the rule `total` holds: fewer than two answers have numbers");
+        let silent = [Value::Null, json!("done")].map(read);
+        check(TOTAL, &silent, "the rule `total` holds: fewer than two answers have numbers");
         check("", &silent, "has no [[rules]]");
-        check("grows = \"read\"", &silent, "fewer than two answers are numbers");
-        check("unique = \"read\"", &silent, "fewer than two operations returned a value");
-        let keeps = "keeps = { added = \"add\", read = \"read\" }";
-        check(keeps, &silent, "no answer came after the last addition");
-        check(
-            keeps,
-            &[("add", json!(1), Value::Null), ("read", Value::Null, json!("1"))],
-            "which is no list",
-        );
+        check("grows = 'read'", &silent, "fewer than two answers are numbers");
+        check("unique = 'read'", &silent, "fewer than two operations returned a value");
+        check(KEEPS, &silent, "no answer came after the last addition");
+        check(KEEPS, &[add(1), read(json!("1"))], "which is no list");
     }
 
     #[test]

@@ -1,30 +1,29 @@
 //! The ways to make a case smaller. Each proposes smaller cases, the largest steps first. The caller decides whether they still fail.
 
+use std::iter::successors;
 use std::time::Duration;
 
 use contract::Conditions;
 use nemesis::{Episode, Schedule};
+use record::duration::nanos;
 use record::quantity::{Count, Rate};
 
 use crate::case::Case;
 use crate::generator::Load;
 use crate::test::Test;
 
-/// A way to make a case smaller.
-pub(super) type Reduction = fn(&Case) -> Vec<Case>;
-
 /// All reductions, those that remove most first. After a shorter load, all other tries take less time.
-pub(super) const REDUCTIONS: [&Reduction; 10] = [
-    &(shorter_load as Reduction),
-    &(fewer_faults as Reduction),
-    &(fewer_clients as Reduction),
-    &(fewer_keys as Reduction),
-    &(fewer_operations as Reduction),
-    &(steady_load as Reduction),
-    &(default_conditions as Reduction),
-    &(shorter_faults as Reduction),
-    &(later_faults as Reduction),
-    &(rounder_times as Reduction),
+const REDUCTIONS: [fn(&Case) -> Vec<Case>; 10] = [
+    shorter_load,
+    fewer_faults,
+    fewer_clients,
+    fewer_keys,
+    fewer_operations,
+    steady_load,
+    default_conditions,
+    shorter_faults,
+    later_faults,
+    rounder_times,
 ];
 
 /// Lower limits of the proposals.
@@ -34,34 +33,27 @@ const FAULT_MIN: Duration = Duration::from_millis(20);
 const RATE_MIN: f64 = 5.0;
 
 /// Times are rounded to multiples of these.
-const ROUND_MS: [u64; 3] = [1_000, 100, 10];
+const ROUND_MS: [u32; 3] = [1_000, 100, 10];
 
-fn fewer_faults(case: &Case) -> Vec<Case> {
-    let episodes = case.schedule.episodes();
-    let mut smaller = Vec::new();
-    let mut size = episodes.len();
-    while 0 < size {
-        let starts = (0..episodes.len()).step_by(size);
-        smaller.extend(starts.filter_map(|start| {
-            let without = |place: &usize| !(start..start + size).contains(place);
-            let left = (0..episodes.len()).filter(without);
-            with_faults(case, left.map(|place| episodes[place].clone()).collect())
-        }));
-        size /= 2;
-    }
-    smaller
+/// All proposals for `case`. In the first one, the load ends soon after the time at which an anomaly was `shown`.
+pub(super) fn smaller_than(case: Case, shown: Option<Duration>) -> impl Iterator<Item = Case> {
+    let first = load_until(&case, shown.map(|at| at + AFTER_SHOWN));
+    first.into_iter().chain(REDUCTIONS.into_iter().flat_map(move |reduction| reduction(&case)))
 }
 
-/// The case whose load ends soon after the first anomaly, which was seen after `shown_at`.
-pub(super) fn until_shown(case: &Case, shown_at: Duration) -> Vec<Case> {
-    load_until(case, [shown_at + AFTER_SHOWN])
+fn fewer_faults(case: &Case) -> Vec<Case> {
+    let all = case.schedule.episodes();
+    let sizes = successors(Some(all.len()), |size| Some(size / 2)).take_while(|size| 0 < *size);
+    let gaps =
+        sizes.flat_map(|size| (0..all.len()).step_by(size).map(move |from| from..all.len().min(from + size)));
+    gaps.filter_map(|gap| with_faults(case, [&all[..gap.start], &all[gap.end..]].concat())).collect()
 }
 
 fn shorter_load(case: &Case) -> Vec<Case> {
     load_until(case, [25, 50, 75, 90].map(|percent| case.test.time_limit * percent / 100))
 }
 
-fn load_until<const N: usize>(case: &Case, limits: [Duration; N]) -> Vec<Case> {
+fn load_until(case: &Case, limits: impl IntoIterator<Item = Duration>) -> Vec<Case> {
     let shorter = |limit: Duration| {
         let within = case.schedule.episodes().iter().filter(|episode| episode.from < limit);
         let cut = |episode: &Episode| Episode { until: episode.until.min(limit), ..episode.clone() };
@@ -103,7 +95,7 @@ fn default_conditions(case: &Case) -> Vec<Case> {
     };
     let default = Conditions::default();
     let each = [
-        Conditions { ..default },
+        default,
         Conditions { timeouts_percent: default.timeouts_percent, ..now },
         Conditions { patience_percent: default.patience_percent, ..now },
         Conditions { transfer_bytes_max: default.transfer_bytes_max, ..now },
@@ -120,78 +112,54 @@ fn default_conditions(case: &Case) -> Vec<Case> {
 }
 
 fn shorter_faults(case: &Case) -> Vec<Case> {
-    each_fault(case, |episode| {
-        let length = episode.until - episode.from;
-        [length / 4, length / 2, length * 3 / 4]
-            .into_iter()
-            .filter(|length| FAULT_MIN <= *length)
-            .map(|length| Episode { until: episode.from + length, ..episode.clone() })
-            .collect()
+    each_fault(case, &[1, 2, 3], |from, until, part| {
+        Some((from, from + (until - from) * part / 4)).filter(lasts)
     })
 }
 
 fn later_faults(case: &Case) -> Vec<Case> {
-    each_fault(case, |episode| {
-        let length = episode.until - episode.from;
-        [length * 3 / 4, length / 2, length / 4]
-            .into_iter()
-            .filter(|gone| FAULT_MIN <= length - *gone && FAULT_MIN <= *gone)
-            .map(|gone| Episode { from: episode.from + gone, ..episode.clone() })
-            .collect()
+    each_fault(case, &[3, 2, 1], |from, until, part| {
+        let gone = (until - from) * part / 4;
+        Some((from + gone, until)).filter(|times| lasts(times) && FAULT_MIN <= gone)
     })
 }
 
+fn lasts((from, until): &(Duration, Duration)) -> bool {
+    *from + FAULT_MIN <= *until
+}
+
+/// Rounding makes a fault shorter, so that no reduction undoes another.
 fn rounder_times(case: &Case) -> Vec<Case> {
-    let rounded = ROUND_MS.into_iter().flat_map(|unit_ms| {
-        each_fault(case, |episode| {
-            let rounded = Episode {
-                from: up_to_round(episode.from, unit_ms),
-                until: down_to_round(episode.until, unit_ms),
-                ..episode.clone()
-            };
-            let is_rounder = rounded != *episode && is_multiple(episode, unit_ms) < 2;
-            is_rounder.then_some(rounded).into_iter().collect()
-        })
-    });
-    rounded.collect()
-}
-
-/// How many of the two times of an episode are multiples of `unit_ms`.
-fn is_multiple(episode: &Episode, unit_ms: u64) -> usize {
-    let is = |span: Duration| span.as_nanos().is_multiple_of(u128::from(unit_ms) * 1_000_000);
-    [episode.from, episode.until].into_iter().filter(|span| is(*span)).count()
-}
-
-// Rounding makes a fault shorter, so that no reduction undoes another.
-
-fn up_to_round(span: Duration, unit_ms: u64) -> Duration {
-    let ms = u64::try_from(span.as_nanos().div_ceil(1_000_000)).unwrap_or(u64::MAX);
-    Duration::from_millis(ms.div_ceil(unit_ms).saturating_mul(unit_ms))
-}
-
-fn down_to_round(span: Duration, unit_ms: u64) -> Duration {
-    let ms = u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
-    Duration::from_millis(ms / unit_ms * unit_ms)
-}
-
-/// For every fault: the case with this fault replaced by each of its `changed` versions.
-fn each_fault(case: &Case, changed: impl Fn(&Episode) -> Vec<Episode>) -> Vec<Case> {
-    let episodes = case.schedule.episodes();
-    let replaced = |(place, episode): (usize, &Episode)| {
-        let with = |new: Episode| {
-            let mut faults = episodes.to_vec();
-            faults[place] = new;
-            with_faults(case, faults)
-        };
-        changed(episode).into_iter().filter_map(with).collect::<Vec<_>>()
+    let rounder = |from, until, unit_ms| {
+        let up = Duration::from_nanos(nanos(from).next_multiple_of(u64::from(unit_ms) * 1_000_000));
+        Some((up, down_to_round(until, unit_ms))).filter(|rounded| *rounded != (from, until))
     };
-    episodes.iter().enumerate().flat_map(replaced).collect()
+    ROUND_MS.into_iter().flat_map(|unit_ms| each_fault(case, &[unit_ms], rounder)).collect()
+}
+
+fn down_to_round(span: Duration, unit_ms: u32) -> Duration {
+    span - Duration::from_nanos(nanos(span) % (u64::from(unit_ms) * 1_000_000))
+}
+
+/// For every fault and each of `steps`: the case in which this fault has other `times`.
+fn each_fault(
+    case: &Case,
+    steps: &[u32],
+    times: impl Fn(Duration, Duration, u32) -> Option<(Duration, Duration)>,
+) -> Vec<Case> {
+    let changed = |(place, step): (usize, &u32)| {
+        let mut faults = case.schedule.episodes().to_vec();
+        let Episode { from, until, .. } = &mut faults[place];
+        (*from, *until) = times(*from, *until, *step)?;
+        with_faults(case, faults)
+    };
+    let places = 0..case.schedule.episodes().len();
+    places.flat_map(|place| steps.iter().map(move |step| (place, step))).filter_map(changed).collect()
 }
 
 fn with_faults(case: &Case, faults: Vec<Episode>) -> Option<Case> {
     let schedule = Schedule::new(faults, &case.test.roster()).ok()?;
-    let test = case.test.clone();
-    Some(Case { test, schedule })
+    Some(Case { test: case.test.clone(), schedule })
 }
 
 fn with_test(case: &Case, change: impl FnOnce(&mut Test)) -> Case {

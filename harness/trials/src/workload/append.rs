@@ -5,7 +5,7 @@ use histories::{ExactlyOnce, Function, ModelName};
 use serde_json::json;
 
 use super::definition::{Attempt, Definition, of_model};
-use super::elements::{ElementsLoad, Look, Operations};
+use super::elements::{Elements, Look};
 use super::register::REGISTER;
 
 pub(super) const APPEND: Definition = Definition {
@@ -14,12 +14,12 @@ pub(super) const APPEND: Definition = Definition {
     model: ModelName::Append,
     functions: &[Function::Read, Function::Append],
     checkers: |test| of_model(test, Some(Box::new(ExactlyOnce))),
-    generator: |test, rng| Box::new(ElementsLoad::new(OPERATIONS, test.keys(), rng)),
+    generator: |test, rng| OPERATIONS.load(test, rng),
     last_write: Attempt::text(Function::Append),
     ..REGISTER
 };
 
-const OPERATIONS: Operations = Operations {
+const OPERATIONS: Elements = Elements {
     add: Function::Append,
     look: Some(Look { f: Function::Read, percent: 10 }),
     element: |number| json!(format!("t{number}")),

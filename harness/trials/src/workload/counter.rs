@@ -5,7 +5,7 @@ use histories::{Function, ModelName};
 use serde_json::json;
 
 use super::definition::{Attempt, Definition};
-use super::elements::{ElementsLoad, Look, Operations};
+use super::elements::{Elements, Look};
 use super::register::REGISTER;
 use crate::consistency::Consistency;
 
@@ -15,12 +15,12 @@ pub(super) const COUNTER: Definition = Definition {
     model: ModelName::Counter,
     functions: &[Function::Read, Function::Inc],
     can_show: |consistency| matches!(consistency, Consistency::Linearizable | Consistency::Eventual),
-    generator: |test, rng| Box::new(ElementsLoad::new(OPERATIONS, test.keys(), rng)),
+    generator: |test, rng| OPERATIONS.load(test, rng),
     last_write: Attempt::number(Function::Inc),
     ..REGISTER
 };
 
-const OPERATIONS: Operations = Operations {
+const OPERATIONS: Elements = Elements {
     add: Function::Inc,
     look: Some(Look { f: Function::Read, percent: 20 }),
     element: |_| json!(1),

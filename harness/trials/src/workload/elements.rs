@@ -1,18 +1,16 @@
 //! A load for objects to which elements are added: lists, sets, queues and counters.
 
-use std::time::Duration;
-
-use histories::{Completion, Function, Invocation, Process};
+use histories::Function;
 use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
 use serde_json::Value;
 
-use super::{Keys, KeysConfig, only_reads};
-use crate::generator::{Generator, Next, Op};
+use super::{Keys, only_reads};
+use crate::Test;
+use crate::generator::{Generator, Op};
 
 /// The operations of a kind of object.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Operations {
+pub(super) struct Elements {
     /// Adds an element.
     pub(super) add: Function,
     pub(super) look: Option<Look>,
@@ -21,47 +19,26 @@ pub(super) struct Operations {
 }
 
 /// Reads the object, or takes an element out.
-#[derive(Debug, Clone, Copy)]
 pub(super) struct Look {
     pub(super) f: Function,
     /// Its share among the operations of a process that does not only read.
     pub(super) percent: u32,
 }
 
-/// Draws operations that add, read or take elements.
-#[derive(Debug)]
-pub(super) struct ElementsLoad {
-    operations: Operations,
-    keys: Keys,
-    rng: ChaCha12Rng,
-    added: u64,
-}
-
-impl ElementsLoad {
-    /// A load of `operations` over `keys`, drawn from `rng`.
-    #[must_use]
-    pub(super) fn new(operations: Operations, keys: KeysConfig, rng: ChaCha12Rng) -> Self {
-        Self { operations, keys: Keys::new(keys), rng, added: 0 }
+impl Elements {
+    /// Draws these operations for the keys of `test`.
+    pub(super) fn load(self, test: &Test, mut rng: ChaCha12Rng) -> Box<dyn Generator> {
+        let (mut keys, mut added) = (Keys::of(test), 0);
+        Box::new(move |process| {
+            let key = keys.draw(&mut rng);
+            // A process that only takes elements from a queue would empty it.
+            if let Some(Look { f, percent }) = self.look
+                && (f == Function::Read && only_reads(process) || rng.random_range(0..100) < percent)
+            {
+                return Op { f, key, value: Value::Null };
+            }
+            added += 1;
+            Op { f: self.add, key, value: (self.element)(added) }
+        })
     }
-
-    fn draw(&mut self, process: Process) -> Op {
-        let key = self.keys.draw(&mut self.rng);
-        let Operations { add, look, element } = self.operations;
-        // A process that only takes elements from a queue would empty it.
-        if let Some(Look { f, percent }) = look
-            && (f == Function::Read && only_reads(process) || self.rng.random_range(0..100) < percent)
-        {
-            return Op { f, key, value: Value::Null };
-        }
-        self.added += 1;
-        Op { f: add, key, value: element(self.added) }
-    }
-}
-
-impl Generator for ElementsLoad {
-    fn next(&mut self, _now: Duration, process: Process) -> Next {
-        Next::Op(self.draw(process))
-    }
-
-    fn learn(&mut self, _invocation: &Invocation, _completion: &Completion) {}
 }

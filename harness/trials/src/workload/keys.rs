@@ -6,43 +6,33 @@
 use histories::Key;
 use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
-use record::quantity::Count;
 
-use crate::test::{KEYS_MAX, OPS_PER_KEY_MAX};
-
-/// Number of keys in use at a time, and how long each is used.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct KeysConfig {
-    pub at_once: Count<KEYS_MAX>,
-    /// Operations on a key before a fresh one replaces it.
-    pub ops_per_key: Count<OPS_PER_KEY_MAX>,
-}
+use crate::Test;
 
 /// The keys in use, each with the number of operations on it.
 #[derive(Debug)]
-pub struct Keys {
-    config: KeysConfig,
+pub(super) struct Keys {
     in_use: Vec<(Key, u64)>,
+    /// Operations on a key before a fresh one replaces it.
+    ops_per_key: u64,
     born: u64,
 }
 
 impl Keys {
-    /// `config.at_once` fresh keys.
-    #[must_use]
-    pub fn new(config: KeysConfig) -> Self {
-        let mut keys = Self { config, in_use: Vec::new(), born: 0 };
-        keys.in_use = (0..config.at_once.get()).map(|_| (keys.fresh(), 0)).collect();
+    pub(super) fn of(test: &Test) -> Self {
+        let mut keys = Self { in_use: Vec::new(), ops_per_key: test.ops_per_key.get(), born: 0 };
+        keys.in_use = (0..test.keys.get()).map(|_| (keys.fresh(), 0)).collect();
         keys
     }
 
     /// Draws the key for the next operation.
-    pub fn draw(&mut self, rng: &mut ChaCha12Rng) -> Key {
+    pub(super) fn draw(&mut self, rng: &mut ChaCha12Rng) -> Key {
         let place = rng.random_range(0..self.in_use.len());
         self.used(place)
     }
 
     /// The same, but each key is drawn half as often as the one before it.
-    pub fn draw_skewed(&mut self, rng: &mut ChaCha12Rng) -> Key {
+    pub(super) fn draw_skewed(&mut self, rng: &mut ChaCha12Rng) -> Key {
         let last = self.in_use.len() - 1;
         let place = (0..last).find(|_| rng.random_range(0..2) == 0).unwrap_or(last);
         self.used(place)
@@ -52,7 +42,7 @@ impl Keys {
         let (key, used) = &mut self.in_use[place];
         *used += 1;
         let drawn = key.clone();
-        if *used == self.config.ops_per_key.get() {
+        if *used == self.ops_per_key {
             self.in_use[place] = (self.fresh(), 0);
         }
         drawn

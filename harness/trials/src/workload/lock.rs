@@ -18,10 +18,11 @@ use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
 use serde_json::{Value, json};
 
+use super::Keys;
 use super::definition::{Definition, of_model};
 use super::protected::Counter;
 use super::register::REGISTER;
-use super::{Keys, KeysConfig};
+use crate::Test;
 use crate::generator::{Generator, Next, Op};
 use crate::interpreter::Recovered;
 
@@ -32,12 +33,10 @@ pub(super) const LOCK: Definition = Definition {
     functions: &[Function::Acquire, Function::Release],
     can_show: |consistency| consistency.is_usual(),
     checkers: |test| of_model(test, Some(Box::new(ProtectedCounter))),
-    generator: |test, rng| {
-        Box::new(LockLoad::new(test.keys(), rng).with_lease(test.lease).with_hold(test.hold))
-    },
+    generator: |test, rng| Box::new(LockLoad::new(test, rng)),
     // Locks are taken and given back then.
     last_write: None,
-    recovered: Recovered::Free,
+    recovered: Recovered::Answers(Function::Acquire),
     ..REGISTER
 };
 
@@ -60,8 +59,7 @@ const ASKS_AGAIN_PERCENT: u32 = 75;
 const GLANCE: Duration = Duration::from_millis(10);
 
 /// Draws critical sections.
-#[derive(Debug)]
-pub struct LockLoad {
+struct LockLoad {
     keys: Keys,
     rng: ChaCha12Rng,
     /// The clients that have a lock.
@@ -71,6 +69,7 @@ pub struct LockLoad {
     /// The clients that were refused a lock.
     waiting: BTreeMap<Process, Wait>,
     lease: Option<Duration>,
+    /// Critical sections last for this time, up to half as long again.
     hold: Option<Duration>,
     /// What each lock protects.
     counters: BTreeMap<Key, Counter>,
@@ -98,24 +97,10 @@ struct Section {
 }
 
 impl LockLoad {
-    /// A load over `keys`, drawn from `rng`.
-    #[must_use]
-    pub fn new(keys: KeysConfig, rng: ChaCha12Rng) -> Self {
-        let (sections, breaks, waiting) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-        let counters = BTreeMap::new();
-        Self { keys: Keys::new(keys), rng, sections, breaks, waiting, lease: None, hold: None, counters }
-    }
-
-    /// The same with clients that take over a lock whose holder has had it for longer than `lease`.
-    #[must_use]
-    pub fn with_lease(self, lease: Option<Duration>) -> Self {
-        Self { lease, ..self }
-    }
-
-    /// The same with critical sections that last for `hold`, up to half as long again.
-    #[must_use]
-    pub fn with_hold(self, hold: Option<Duration>) -> Self {
-        Self { hold, ..self }
+    fn new(test: &Test, rng: ChaCha12Rng) -> Self {
+        let (sections, breaks, waiting, counters) = Default::default();
+        let Test { lease, hold, .. } = *test;
+        Self { keys: Keys::of(test), rng, sections, breaks, waiting, lease, hold, counters }
     }
 
     fn section(&mut self, lock: Key, fence: Value) -> Section {
@@ -237,76 +222,74 @@ mod tests {
     use record::quantity::Count;
 
     use super::*;
+    use crate::fixtures;
 
     const ONE: Process = Process(1);
+    const SECOND: Duration = Duration::from_secs(1);
 
-    fn load() -> LockLoad {
-        let keys = KeysConfig { at_once: Count::new(1), ops_per_key: Count::new(1_000) };
-        LockLoad::new(keys, ChaCha12Rng::seed_from_u64(1))
+    fn load(lease: Option<Duration>, hold: Option<Duration>) -> LockLoad {
+        let test = Test { keys: Count::new(1), lease, hold, ..fixtures::test("rsm") };
+        LockLoad::new(&test, ChaCha12Rng::seed_from_u64(1))
     }
 
-    fn asked(next: Next) -> Invocation {
-        let Next::Op(op) = next else { panic!("{next:?}") };
-        op.by(ONE)
+    /// The function and the argument of the `next` operation, which ends with `outcome`.
+    fn answer(
+        load: &mut LockLoad,
+        next: impl Fn(&mut LockLoad) -> Next,
+        outcome: Outcome,
+    ) -> (Function, Value) {
+        let Next::Op(op) = next(load) else { panic!("an operation is due") };
+        load.learn(&op.clone().by(ONE), &Completion { process: ONE, outcome, node: None });
+        (op.f, op.value)
     }
 
-    fn answer(load: &mut LockLoad, invocation: &Invocation, outcome: Outcome) {
-        load.learn(invocation, &Completion { process: invocation.process, outcome, node: None });
+    /// The client gets a lock after a second. Returns the end of its critical section.
+    fn enter(load: &mut LockLoad) -> Duration {
+        let asked = answer(load, |load| load.next(SECOND, ONE), Outcome::Ok(json!(7)));
+        assert_eq!(asked, (Function::Acquire, json!("p1")));
+        let Next::Rest(ends) = load.next(SECOND, ONE) else { panic!("it uses the lock") };
+        ends
     }
 
     #[test]
     fn a_client_keeps_its_lock_for_a_while_and_gives_it_back_with_its_fence() {
-        let (mut load, now) = (load(), Duration::from_secs(1));
-        let acquire = asked(load.next(now, ONE));
-        assert_eq!((acquire.f, &acquire.value), (Function::Acquire, &json!("p1")));
-        answer(&mut load, &acquire, Outcome::Ok(json!(7)));
-        let Next::Rest(ends) = load.next(now, ONE) else { panic!("it uses the lock") };
-        assert!(now < ends);
-        let release = asked(load.next(ends, ONE));
-        let expected = json!({"client": "p1", "fence": 7, "counter": 1});
-        assert_eq!((release.f, &release.value), (Function::Release, &expected));
-        answer(&mut load, &release, Outcome::Ok(release.value.clone()));
+        let mut load = load(None, None);
+        let ends = enter(&mut load);
+        assert!(SECOND < ends);
+        let release = answer(&mut load, |load| load.next(ends, ONE), Outcome::Ok(Value::Null));
+        assert_eq!(release, (Function::Release, json!({"client": "p1", "fence": 7, "counter": 1})));
         assert_eq!(load.next(ends, ONE), Next::Rest(ends + BREAK));
-        assert_eq!(asked(load.next(ends + BREAK, ONE)).f, Function::Acquire);
+        assert!(matches!(load.next(ends + BREAK, ONE), Next::Op(Op { f: Function::Acquire, .. })));
     }
 
     #[test]
     fn a_lock_is_kept_for_as_long_as_the_user_says() {
-        let (hold, now) = (Duration::from_secs(2), Duration::from_secs(1));
-        let mut load = load().with_hold(Some(hold));
-        let acquire = asked(load.next(now, ONE));
-        answer(&mut load, &acquire, Outcome::Ok(json!(7)));
-        let Next::Rest(ends) = load.next(now, ONE) else { panic!("it uses the lock") };
-        assert!((now + hold..now + hold * 2).contains(&ends), "{ends:?}");
+        let ends = enter(&mut load(None, Some(2 * SECOND)));
+        assert!((3 * SECOND..5 * SECOND).contains(&ends), "{ends:?}");
     }
 
     #[test]
     fn a_lock_is_taken_over_when_the_same_client_has_had_it_for_longer_than_the_lease() {
-        let lease = Duration::from_secs(1);
-        let mut load = load().with_lease(Some(lease));
-        let refuse = |load: &mut LockLoad, now, holder: u64| {
-            let acquire = asked(load.next(now, ONE));
-            let saw = Some(json!(holder));
-            answer(load, &acquire, Outcome::Fail { error: PRECONDITION_FAILED.to_owned(), saw });
-            acquire.value
+        let mut load = load(Some(SECOND), None);
+        let mut refuse = |second: u32, holder: u64| {
+            let refusal = Outcome::Fail { error: PRECONDITION_FAILED.to_owned(), saw: Some(json!(holder)) };
+            answer(&mut load, |load| load.next(second * SECOND, ONE), refusal).1
         };
-        assert_eq!(refuse(&mut load, lease, 7), json!("p1"));
-        assert_eq!(refuse(&mut load, 2 * lease, 7), json!("p1"), "it has known this holder from now on");
-        assert_eq!(refuse(&mut load, 3 * lease, 8), json!({"client": "p1", "instead-of": 7}));
-        assert_eq!(refuse(&mut load, 4 * lease, 8), json!("p1"), "this is another holder");
+        assert_eq!(refuse(1, 7), json!("p1"));
+        assert_eq!(refuse(2, 7), json!("p1"), "it has known this holder from now on");
+        assert_eq!(refuse(3, 8), json!({"client": "p1", "instead-of": 7}));
+        assert_eq!(refuse(4, 8), json!("p1"), "this is another holder");
     }
 
     #[test]
     fn when_the_time_is_up_the_load_ends_after_the_last_release() {
-        let (mut load, now) = (load(), Duration::from_secs(1));
-        let acquire = asked(load.next(now, ONE));
-        answer(&mut load, &acquire, Outcome::Ok(json!(7)));
-        assert_eq!(load.end(now, Process(2)), Next::Rest(now + GLANCE));
-        let release = asked(load.end(now, ONE));
-        assert_eq!(release.f, Function::Release);
-        answer(&mut load, &release, Outcome::Fail { error: "never-sent".to_owned(), saw: None });
-        let again = json!({"client": "p1", "fence": 7});
-        assert_eq!(asked(load.end(now, ONE)).value, again, "it still has the lock, and has written");
-        assert_eq!(load.end(now, ONE), Next::Done);
+        let mut load = load(None, None);
+        enter(&mut load);
+        assert_eq!(load.end(SECOND, Process(2)), Next::Rest(SECOND + GLANCE));
+        let (end, lost) = (|load: &mut LockLoad| load.end(SECOND, ONE), fixtures::failure("never-sent"));
+        assert_eq!(answer(&mut load, end, lost).0, Function::Release);
+        let again = answer(&mut load, end, Outcome::Ok(Value::Null)).1;
+        assert_eq!(again, json!({"client": "p1", "fence": 7}), "it still has the lock, and has written");
+        assert_eq!(end(&mut load), Next::Done);
     }
 }

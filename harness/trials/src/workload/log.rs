@@ -8,12 +8,12 @@ use serde_json::Value;
 
 use super::append::APPEND;
 use super::definition::{Defaults, Definition};
-use super::elements::{ElementsLoad, Operations};
+use super::elements::Elements;
 use crate::interpreter::Recovered;
 
 pub(super) const LOG: Definition = Definition {
     description: "unique tokens of 1000 bytes appended and read at the end only; then all nodes must have applied the same number of log positions",
-    generator: |test, rng| Box::new(ElementsLoad::new(OPERATIONS, test.keys(), rng)),
+    generator: |test, rng| OPERATIONS.load(test, rng),
     // The run would wait for the nodes to catch up with this write, too.
     last_write: None,
     recovered: Recovered::Level,
@@ -33,7 +33,7 @@ pub(super) const LOG_HIGH: Definition = Definition {
     ..LOG
 };
 
-const OPERATIONS: Operations = Operations { add: Function::Append, look: None, element: instance };
+const OPERATIONS: Elements = Elements { add: Function::Append, look: None, element: instance };
 /// The length of an instance, in bytes.
 const INSTANCE_BYTES: usize = 1000;
 

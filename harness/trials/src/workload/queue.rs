@@ -2,10 +2,10 @@
 
 use contract::Object;
 use histories::{Function, ModelName};
-use serde_json::json;
+use serde_json::Value;
 
 use super::definition::{Attempt, Definition};
-use super::elements::{ElementsLoad, Look, Operations};
+use super::elements::{Elements, Look};
 use super::register::REGISTER;
 use crate::consistency::queue_checker;
 use crate::interpreter::Recovered;
@@ -17,14 +17,14 @@ pub(super) const QUEUE: Definition = Definition {
     functions: &[Function::Enqueue, Function::Dequeue],
     can_show: |consistency| consistency.is_usual(),
     checkers: |test| vec![queue_checker(test.delivery)],
-    generator: |test, rng| Box::new(ElementsLoad::new(OPERATIONS, test.keys(), rng)),
+    generator: |test, rng| OPERATIONS.load(test, rng),
     last_write: Attempt::number(Function::Enqueue),
-    recovered: Recovered::Empty,
+    recovered: Recovered::Answers(Function::Dequeue),
     ..REGISTER
 };
 
-const OPERATIONS: Operations = Operations {
+const OPERATIONS: Elements = Elements {
     add: Function::Enqueue,
     look: Some(Look { f: Function::Dequeue, percent: 50 }),
-    element: |number| json!(number),
+    element: Value::from,
 };

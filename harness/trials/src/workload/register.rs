@@ -10,7 +10,8 @@ use rand_chacha::ChaCha12Rng;
 use serde_json::{Value, json};
 
 use super::definition::{Attempt, Defaults, Definition, of_model};
-use super::{Keys, KeysConfig, only_reads};
+use super::{Keys, only_reads};
+use crate::Test;
 use crate::generator::{Generator, Next, Op};
 use crate::interpreter::Recovered;
 
@@ -21,12 +22,9 @@ pub(crate) const REGISTER: Definition = Definition {
     functions: &[Function::Read, Function::Write],
     can_show: |consistency| consistency.level().is_none(),
     checkers: |test| of_model(test, None),
-    generator: |test, rng| {
-        let cas = if test.system.offers(Function::Cas) { Cas::Offered } else { Cas::NotOffered };
-        Box::new(RegisterLoad::new(test.keys(), cas, rng))
-    },
+    generator: |test, rng| Box::new(RegisterLoad::new(test, rng)),
     last_write: Attempt::number(Function::Write),
-    recovered: Recovered::Readable,
+    recovered: Recovered::Answers(Function::Read),
     operation_bytes: 64,
     defaults: Defaults { nodes: None, clients_per_node: 2, rate: 500.0, time_limit: Duration::from_secs(30) },
 };
@@ -35,28 +33,19 @@ pub(crate) const REGISTER: Definition = Definition {
 const READS_PERCENT: u32 = 20;
 const WRITES_PERCENT: u32 = 45;
 
-/// Whether the system offers compare-and-set.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Cas {
-    Offered,
-    NotOffered,
-}
-
 /// Draws reads, unique writes, and compare-and-sets from the last seen value.
-#[derive(Debug)]
-pub struct RegisterLoad {
+struct RegisterLoad {
     keys: Keys,
-    cas: Cas,
+    offers_cas: bool,
     rng: ChaCha12Rng,
     written: u64,
     seen: BTreeMap<Key, Value>,
 }
 
 impl RegisterLoad {
-    /// A load over `keys`, drawn from `rng`.
-    #[must_use]
-    pub fn new(keys: KeysConfig, cas: Cas, rng: ChaCha12Rng) -> Self {
-        Self { keys: Keys::new(keys), cas, rng, written: 0, seen: BTreeMap::new() }
+    fn new(test: &Test, rng: ChaCha12Rng) -> Self {
+        let offers_cas = test.system.offers(Function::Cas);
+        Self { keys: Keys::of(test), offers_cas, rng, written: 0, seen: BTreeMap::new() }
     }
 
     fn unique(&mut self) -> u64 {
@@ -71,7 +60,7 @@ impl RegisterLoad {
             return Op { f: Function::Read, key, value: Value::Null };
         }
         match self.seen.get(&key).cloned() {
-            Some(old) if self.cas == Cas::Offered && READS_PERCENT + WRITES_PERCENT <= die => {
+            Some(old) if self.offers_cas && READS_PERCENT + WRITES_PERCENT <= die => {
                 Op { f: Function::Cas, key, value: json!([old, self.unique()]) }
             }
             _ => Op { f: Function::Write, key, value: json!(self.unique()) },
@@ -102,14 +91,13 @@ mod tests {
     use std::collections::BTreeSet;
 
     use rand::SeedableRng;
-    use record::quantity::Count;
 
     use super::*;
+    use crate::fixtures;
 
     #[test]
     fn no_value_is_written_twice_and_all_three_operations_occur() {
-        let keys = KeysConfig { at_once: Count::new(2), ops_per_key: Count::new(50) };
-        let mut load = RegisterLoad::new(keys, Cas::Offered, ChaCha12Rng::seed_from_u64(3));
+        let mut load = RegisterLoad::new(&fixtures::test("vr"), ChaCha12Rng::seed_from_u64(3));
         let (mut values, mut kinds) = (BTreeSet::new(), BTreeSet::new());
         for _ in 0..1_000 {
             let op = load.draw(Process(0));

@@ -2,10 +2,10 @@
 
 use contract::Object;
 use histories::{Function, ModelName};
-use serde_json::json;
+use serde_json::Value;
 
 use super::definition::{Attempt, Definition};
-use super::elements::{ElementsLoad, Look, Operations};
+use super::elements::{Elements, Look};
 use super::register::REGISTER;
 
 pub(super) const SET: Definition = Definition {
@@ -13,13 +13,13 @@ pub(super) const SET: Definition = Definition {
     object: Object::Set,
     model: ModelName::Set,
     functions: &[Function::Read, Function::Add],
-    generator: |test, rng| Box::new(ElementsLoad::new(OPERATIONS, test.keys(), rng)),
+    generator: |test, rng| OPERATIONS.load(test, rng),
     last_write: Attempt::number(Function::Add),
     ..REGISTER
 };
 
-const OPERATIONS: Operations = Operations {
+const OPERATIONS: Elements = Elements {
     add: Function::Add,
     look: Some(Look { f: Function::Read, percent: 10 }),
-    element: |number| json!(number),
+    element: Value::from,
 };

@@ -1,17 +1,16 @@
 //! Strings of a key-value store. Every text is unique, so a string shows which operations took effect, and in which order.
 
-use std::time::Duration;
-
 use contract::Object;
-use histories::{Completion, Function, Invocation, ModelName, Process};
+use histories::{Function, ModelName};
 use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
 use serde_json::{Value, json};
 
 use super::definition::{Attempt, Definition};
 use super::register::REGISTER;
-use super::{Keys, KeysConfig, only_reads};
-use crate::generator::{Generator, Next, Op};
+use super::{Keys, only_reads};
+use crate::Test;
+use crate::generator::{Generator, Op};
 use crate::interpreter::Recovered;
 
 pub(super) const KV: Definition = Definition {
@@ -20,9 +19,9 @@ pub(super) const KV: Definition = Definition {
     model: ModelName::Kv,
     functions: &[Function::Get, Function::Put, Function::Append],
     can_show: |consistency| consistency.is_usual(),
-    generator: |test, rng| Box::new(TextLoad::new(test.keys(), rng)),
+    generator: load,
     last_write: Attempt::text(Function::Put),
-    recovered: Recovered::Gettable,
+    recovered: Recovered::Answers(Function::Get),
     ..REGISTER
 };
 
@@ -31,40 +30,17 @@ const GETS_PERCENT: u32 = 20;
 const PUTS_PERCENT: u32 = 10;
 
 /// Draws gets, puts of unique texts, and appends of unique texts.
-#[derive(Debug)]
-pub struct TextLoad {
-    keys: Keys,
-    rng: ChaCha12Rng,
-    written: u64,
-}
-
-impl TextLoad {
-    /// A load over `keys`, drawn from `rng`.
-    #[must_use]
-    pub fn new(keys: KeysConfig, rng: ChaCha12Rng) -> Self {
-        Self { keys: Keys::new(keys), rng, written: 0 }
-    }
-
-    fn draw(&mut self, process: Process) -> Op {
-        let key = self.keys.draw(&mut self.rng);
-        let die = self.rng.random_range(0..100);
+fn load(test: &Test, mut rng: ChaCha12Rng) -> Box<dyn Generator> {
+    let (mut keys, mut written) = (Keys::of(test), 0_u64);
+    Box::new(move |process| {
+        let (key, die) = (keys.draw(&mut rng), rng.random_range(0..100));
         if only_reads(process) || die < GETS_PERCENT {
             return Op { f: Function::Get, key, value: Value::Null };
         }
-        self.written += 1;
+        written += 1;
         // The letter ends the number before it, so that no two sequences of texts form the same string.
-        if die < GETS_PERCENT + PUTS_PERCENT {
-            Op { f: Function::Put, key, value: json!(format!("p{}", self.written)) }
-        } else {
-            Op { f: Function::Append, key, value: json!(format!("a{}", self.written)) }
-        }
-    }
-}
-
-impl Generator for TextLoad {
-    fn next(&mut self, _now: Duration, process: Process) -> Next {
-        Next::Op(self.draw(process))
-    }
-
-    fn learn(&mut self, _invocation: &Invocation, _completion: &Completion) {}
+        let (f, letter) =
+            if die < GETS_PERCENT + PUTS_PERCENT { (Function::Put, 'p') } else { (Function::Append, 'a') };
+        Op { f, key, value: json!(format!("{letter}{written}")) }
+    })
 }

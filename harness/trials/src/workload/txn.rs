@@ -9,15 +9,15 @@ use std::time::Duration;
 
 use contract::Object;
 use histories::{Completion, Function, Invocation, Key, ModelName, Outcome, Process};
-use isolation::Start;
-use isolation::WAIT;
+use isolation::{Start, WAIT};
 use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
 use serde_json::{Value, json};
 
 use super::definition::{Attempt, Defaults, Definition};
 use super::register::REGISTER;
-use super::{Keys, KeysConfig, only_reads};
+use super::{Keys, only_reads};
+use crate::Test;
 use crate::generator::{Generator, Next, Op};
 use crate::interpreter::Recovered;
 use crate::transactions::Transactions;
@@ -29,14 +29,12 @@ pub(super) const TXN: Definition = Definition {
     functions: &[Function::Txn],
     can_show: |consistency| consistency.is_usual() || consistency.level().is_some(),
     checkers: |test| {
-        vec![Box::new(Transactions {
-            level: test.level().expect("transactions have a level"),
-            start: Start::Empty,
-        })]
+        let level = test.level().expect("transactions have a level");
+        vec![Box::new(Transactions { level, start: Start::Empty })]
     },
-    generator: |test, rng| Box::new(TxnLoad::new(test.keys(), Length::Mixed, Change::Append, rng)),
+    generator: |test, rng| load(test, Length::Mixed, "append", rng),
     last_write: Some(Attempt { f: Function::Txn, value: |key, tried| json!([["append", key, tried]]) }),
-    recovered: Recovered::Transactional,
+    recovered: Recovered::Answers(Function::Txn),
     operation_bytes: 128,
     // Many short transactions while others stay open.
     defaults: Defaults { clients_per_node: 8, rate: 1_000.0, ..REGISTER.defaults },
@@ -44,13 +42,13 @@ pub(super) const TXN: Definition = Definition {
 
 pub(super) const TXN_SHORT: Definition = Definition {
     description: "txn without transactions that stay open",
-    generator: |test, rng| Box::new(TxnLoad::new(test.keys(), Length::Short, Change::Append, rng)),
+    generator: |test, rng| load(test, Length::Short, "append", rng),
     ..TXN
 };
 
 pub(super) const TXN_REGISTER: Definition = Definition {
     description: "txn-short on registers with unique values instead of lists",
-    generator: |test, rng| Box::new(TxnLoad::new(test.keys(), Length::Short, Change::Write, rng)),
+    generator: |test, rng| load(test, Length::Short, "w", rng),
     last_write: Some(Attempt { f: Function::Txn, value: |key, tried| json!([["w", key, tried]]) }),
     ..TXN
 };
@@ -72,27 +70,18 @@ const RIVAL_AFTER: Duration = Duration::from_millis(50);
 
 /// How long transactions take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Length {
+enum Length {
     /// Some of them stay open.
     Mixed,
     Short,
 }
 
-/// How transactions change what they do not only read.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Change {
-    /// They add a number to a list.
-    Append,
-    /// They replace the value of a register by a number.
-    Write,
-}
-
 /// Draws transactions.
-#[derive(Debug)]
-pub struct TxnLoad {
+struct TxnLoad {
     keys: Keys,
     length: Length,
-    change: Change,
+    /// The access by which transactions change an object.
+    change: &'static str,
     rng: ChaCha12Rng,
     last: u64,
     rival: Option<Rival>,
@@ -101,7 +90,6 @@ pub struct TxnLoad {
 }
 
 /// A transaction that contradicts an open one.
-#[derive(Debug)]
 struct Rival {
     /// The list that the open transaction is going to change.
     reads: Key,
@@ -110,24 +98,26 @@ struct Rival {
     due: Duration,
 }
 
-impl TxnLoad {
-    /// A load over `keys`, drawn from `rng`.
-    #[must_use]
-    pub fn new(keys: KeysConfig, length: Length, change: Change, rng: ChaCha12Rng) -> Self {
-        Self { keys: Keys::new(keys), length, change, rng, last: 0, rival: None, own: BTreeSet::new() }
-    }
+fn load(test: &Test, length: Length, change: &'static str, rng: ChaCha12Rng) -> Box<dyn Generator> {
+    Box::new(TxnLoad {
+        keys: Keys::of(test),
+        length,
+        change,
+        rng,
+        last: 0,
+        rival: None,
+        own: BTreeSet::new(),
+    })
+}
 
+impl TxnLoad {
     fn read(key: &Key) -> Value {
         json!(["r", key.0, null])
     }
 
     fn change(&mut self, key: &Key) -> Value {
         self.last += 1;
-        let f = match self.change {
-            Change::Append => "append",
-            Change::Write => "w",
-        };
-        json!([f, key.0, self.last])
+        json!([self.change, key.0, self.last])
     }
 
     fn patient(&mut self, now: Duration, process: Process) -> Vec<Value> {

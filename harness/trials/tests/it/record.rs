@@ -32,28 +32,20 @@ fn store() -> (tempfile::TempDir, Store) {
     (folder, store)
 }
 
-/// A folder with `case` in it.
-fn written(store: &Store, case: &Case) -> RunFolder {
-    let run =
-        store.create(&case.test.name(), case.test.seed, Timestamp::now()).expect("the store can be written");
-    case.write(&run).expect("the folder can be written");
-    run
-}
-
 #[test]
 fn a_case_is_read_back_as_it_was_written() {
     let (_folder, store) = store();
     let mut bare = case();
     (bare.test.flaw, bare.test.nemesis, bare.test.seed) = (None, Vec::new(), 1);
     for case in [case(), bare] {
-        assert_eq!(Case::read(&written(&store, &case)).expect("it was just written"), case);
+        assert_eq!(Case::read(&case.create_in(&store).unwrap()).expect("it was just written"), case);
     }
 }
 
 /// Replaces a line of test.toml, and returns the error for the case.
 fn refused(line: &str, by: &str) -> String {
     let (_folder, store) = store();
-    let run = written(&store, &case());
+    let run = case().create_in(&store).expect("the store can be written");
     let text = fs::read_to_string(run.test()).expect("it was just written");
     assert!(text.contains(line), "{line:?} is not in {text}");
     fs::write(run.test(), text.replace(line, by)).expect("the folder can be written");
@@ -116,7 +108,7 @@ fn latest_points_to_the_last_run_of_its_kind_and_of_all() {
 #[test]
 fn a_store_can_be_moved() {
     let (folder, store) = store();
-    let run = written(&store, &case());
+    let run = case().create_in(&store).expect("the store can be written");
     let moved = folder.path().join("elsewhere");
     fs::rename(folder.path().join("store"), &moved).expect("it can be renamed");
     for latest in [moved.join("latest"), moved.join(case().test.name()).join("latest")] {
@@ -129,7 +121,7 @@ fn a_store_can_be_moved() {
 #[test]
 fn a_run_is_found_by_its_folder_its_name_and_as_the_latest() {
     let (_folder, store) = store();
-    let run = written(&store, &case());
+    let run = case().create_in(&store).expect("the store can be written");
     let whole = run.path().to_str().expect("a temporary folder has a plain name").to_owned();
     let last = run.path().file_name().and_then(|name| name.to_str()).expect("a plain name");
     let name = format!("{}/{last}", case().test.name());

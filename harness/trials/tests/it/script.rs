@@ -4,50 +4,40 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use histories::{Completion, Function, Invocation, Process};
-use serde_json::{Value, json};
+use serde_json::json;
 use trials::generator::{Generator, Next, Op};
 
-/// Operations by the time at which they are due, and the outcomes that the generator learned.
-#[derive(Debug, Default)]
+/// Operations by the time at which they are due, in milliseconds.
 pub(crate) struct Script {
-    due: VecDeque<(Duration, Op)>,
-    pub(crate) learned: Vec<(Invocation, Completion)>,
+    pub(crate) due: VecDeque<(u64, Op)>,
+    /// How many outcomes the generator has learned.
+    pub(crate) learned: usize,
 }
 
 impl Script {
-    /// `ops` with their times in milliseconds, in order.
-    pub(crate) fn of(ops: impl IntoIterator<Item = (u64, Op)>) -> Self {
-        let due = ops.into_iter().map(|(ms, op)| (Duration::from_millis(ms), op)).collect();
-        Self { due, learned: Vec::new() }
+    /// Appends with their times and keys. The first token is `t0`.
+    pub(crate) fn of<'a>(appends: impl IntoIterator<Item = (u64, &'a str)>) -> Self {
+        let append = |(number, (ms, key)): (_, (_, &str))| {
+            (ms, Op { f: Function::Append, key: key.into(), value: json!(format!("t{number}")) })
+        };
+        Self { due: appends.into_iter().enumerate().map(append).collect(), learned: 0 }
     }
 
-    /// An append to `key` every `gap_ms` until `until_ms`.
-    pub(crate) fn steady(key: &str, gap_ms: u64, until_ms: u64) -> Self {
-        let times = (0..until_ms).step_by(usize::try_from(gap_ms).expect("a gap is small"));
-        Self::of(times.map(|ms| (ms, append(key, &format!("t{ms}")))))
+    /// An append to `k1` every `gap_ms` until `until_ms`.
+    pub(crate) fn steady(gap_ms: usize, until_ms: u64) -> Self {
+        Self::of((0..until_ms).step_by(gap_ms).map(|ms| (ms, "k1")))
     }
 }
 
 impl Generator for Script {
     fn next(&mut self, now: Duration, _process: Process) -> Next {
-        match self.due.front() {
-            None => Next::Done,
-            Some((due, _)) if now < *due => Next::Pending(*due),
-            Some(_) => self.due.pop_front().map_or(Next::Done, |(_, op)| Next::Op(op)),
+        match self.due.front().map(|(ms, _)| Duration::from_millis(*ms)) {
+            Some(due) if now < due => Next::Pending(due),
+            _ => self.due.pop_front().map_or(Next::Done, |(_, op)| Next::Op(op)),
         }
     }
 
-    fn learn(&mut self, invocation: &Invocation, completion: &Completion) {
-        self.learned.push((invocation.clone(), completion.clone()));
+    fn learn(&mut self, _: &Invocation, _: &Completion) {
+        self.learned += 1;
     }
-}
-
-/// An append of `token` to `key`.
-pub(crate) fn append(key: &str, token: &str) -> Op {
-    Op { f: Function::Append, key: key.into(), value: json!(token) }
-}
-
-/// A read of `key`.
-pub(crate) fn read(key: &str) -> Op {
-    Op { f: Function::Read, key: key.into(), value: Value::Null }
 }

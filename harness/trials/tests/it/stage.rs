@@ -15,11 +15,8 @@ use systems::NodeId;
 /// How often the interpreter may ask for the time without making progress. More often would be busy waiting in the real world.
 const STILL_LOOKS_MAX: u32 = 1_000;
 
-/// When an operation is answered, and how; `None` for never.
-pub(crate) type Answers = Box<dyn FnMut(Duration, &Invocation) -> Option<(Duration, Outcome)>>;
-
-/// The roles of the nodes at a given time.
-pub(crate) type Standings = Box<dyn Fn(Duration) -> Standing>;
+/// After how many milliseconds an operation is answered, and how; `None` for never.
+type Answers = Box<dyn FnMut(Duration, &Invocation) -> Option<(u64, Outcome)>>;
 
 /// An event on the stage.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,11 +33,11 @@ pub(crate) enum Scene {
 pub(crate) struct Stage {
     now: Duration,
     still_looks: u32,
-    due: BTreeMap<(Duration, u64), Completion>,
-    asked: u64,
+    due: BTreeMap<(Duration, usize), Completion>,
     answers: Answers,
-    standings: Standings,
-    roster: Roster,
+    /// The roles of the nodes at a given time.
+    pub(crate) standings: Box<dyn Fn(Duration) -> Standing>,
+    pub(crate) roster: Roster,
     /// The time from which on the run is interrupted.
     pub(crate) interrupted_from: Option<Duration>,
     /// The faults whose verification fails, and at which check, counted from 1.
@@ -55,13 +52,14 @@ pub(crate) struct Stage {
 
 impl Stage {
     /// Three replicas, with n1 as primary. Any of them may be killed. `answers` decides how operations are answered.
-    pub(crate) fn new(answers: Answers) -> Self {
+    pub(crate) fn new(
+        answers: impl FnMut(Duration, &Invocation) -> Option<(u64, Outcome)> + 'static,
+    ) -> Self {
         Self {
             now: Duration::ZERO,
             still_looks: 0,
             due: BTreeMap::new(),
-            asked: 0,
-            answers,
+            answers: Box::new(answers),
             standings: Box::new(|_| standing(&[1], &[1, 2, 3])),
             roster: roster(3),
             interrupted_from: None,
@@ -72,19 +70,14 @@ impl Stage {
         }
     }
 
-    /// The same stage with other roles.
-    pub(crate) fn with_standing(self, standings: Standings) -> Self {
-        Self { standings, ..self }
+    /// Every operation is answered after `ms` milliseconds.
+    pub(crate) fn answering_after(ms: u64) -> Self {
+        Self::new(move |_, invocation| Some((ms, ok(invocation))))
     }
 
-    /// The same stage with another number of replicas.
-    pub(crate) fn with_replicas(self, replicas: usize) -> Self {
-        Self { roster: roster(replicas), ..self }
-    }
-
-    /// The events without their times.
-    pub(crate) fn order(&self) -> Vec<&Scene> {
-        self.scenes.iter().map(|(_, scene)| scene).collect()
+    /// The events for which `is` returns true, with their times.
+    pub(crate) fn scenes(&self, is: impl Fn(&Scene) -> bool) -> Vec<(Duration, Scene)> {
+        self.scenes.iter().filter(|(_, scene)| is(scene)).cloned().collect()
     }
 
     /// When `scene` happened first.
@@ -97,16 +90,9 @@ impl Stage {
     }
 
     fn advance(&mut self, to: Duration) {
-        if self.now < to {
-            self.now = to;
-            self.still_looks = 0;
-        } else {
-            self.still_looks += 1;
-            assert!(
-                self.still_looks < STILL_LOOKS_MAX,
-                "the interpreter waits for a time that has passed: it spins"
-            );
-        }
+        self.still_looks = if self.now < to { 0 } else { self.still_looks + 1 };
+        assert!(self.still_looks < STILL_LOOKS_MAX, "the interpreter waits for a time that has passed");
+        self.now = self.now.max(to);
     }
 }
 
@@ -117,17 +103,16 @@ impl World for Stage {
 
     fn invoke(&mut self, invocation: &Invocation) {
         self.note(Scene::Invoked(invocation.f, invocation.key.to_string(), invocation.process));
-        self.asked += 1;
         if let Some((after, outcome)) = (self.answers)(self.now, invocation) {
             let completion = Completion { process: invocation.process, outcome, node: None };
-            self.due.insert((self.now + after, self.asked), completion);
+            self.due.insert((self.now + Duration::from_millis(after), self.scenes.len()), completion);
         }
     }
 
     fn wait(&mut self, until: Duration) -> Vec<Completion> {
         let first = self.due.keys().next().map(|(time, _)| *time);
         self.advance(first.map_or(until, |first| first.min(until)));
-        let later = self.due.split_off(&(self.now, u64::MAX));
+        let later = self.due.split_off(&(self.now, usize::MAX));
         let arrived: Vec<Completion> = std::mem::replace(&mut self.due, later).into_values().collect();
         for completion in &arrived {
             self.note(Scene::Completed(completion.process));
@@ -144,11 +129,7 @@ impl World for Stage {
     }
 
     fn departures(&mut self) -> Vec<Departure> {
-        let now = self.now;
-        let (left, leaving) =
-            std::mem::take(&mut self.leaving).into_iter().partition(|departure| departure.at <= now);
-        self.leaving = leaving;
-        left
+        self.leaving.extract_if(.., |departure| departure.at <= self.now).collect()
     }
 
     fn interrupted(&self) -> bool {
@@ -176,7 +157,7 @@ impl Cluster for Stage {
 
     fn verify(&mut self, id: FaultId, _action: &Action) -> Verification {
         self.note(Scene::Verified(id.0));
-        let checks = self.order().into_iter().filter(|scene| **scene == Scene::Verified(id.0)).count();
+        let checks = self.scenes(|scene| *scene == Scene::Verified(id.0)).len();
         if self.unseen.contains(&(id.0, checks)) {
             Verification::DoesNot("it had no effect".to_owned())
         } else {
@@ -211,17 +192,9 @@ pub(crate) fn standing(primaries: &[usize], expendable: &[usize]) -> Standing {
     }
 }
 
-/// Every operation is answered after `ms` milliseconds.
-pub(crate) fn answered_after(ms: u64) -> Answers {
-    Box::new(move |_, invocation| Some((Duration::from_millis(ms), ok(invocation))))
-}
-
 /// A successful answer.
 pub(crate) fn ok(invocation: &Invocation) -> Outcome {
-    match invocation.f {
-        Function::Read => Outcome::Ok(json!([])),
-        _ => Outcome::Ok(invocation.value.clone()),
-    }
+    Outcome::Ok(if invocation.f == Function::Read { json!([]) } else { invocation.value.clone() })
 }
 
 /// An answer that leaves the outcome unknown.

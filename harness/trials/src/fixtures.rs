@@ -1,0 +1,53 @@
+//! What the unit tests of several modules are made from.
+
+use std::time::Duration;
+
+use contract::testimony::Starvation;
+use histories::history::Time;
+use histories::{Function, History, Outcome};
+use serde_json::Value;
+use systems::NodeId;
+
+use crate::test::{Test, WorldKind};
+use crate::workload::Workload;
+
+/// A millisecond in the unit of histories.
+pub(crate) const MS: u64 = 1_000_000;
+
+/// An operation of a history: its call and its end in milliseconds, process, function, key, argument and outcome.
+pub(crate) type Row<'a> = ([u64; 2], u64, Function, &'a str, Value, Outcome);
+
+/// A real run of `system` with the workload append.
+pub(crate) fn test(system: &str) -> Test {
+    Test::new(system.parse().expect("it is one of ours"), Workload::Append, WorldKind::Real)
+}
+
+pub(crate) fn history<'a>(rows: impl IntoIterator<Item = Row<'a>>) -> History {
+    let rows: Vec<Row<'_>> = rows.into_iter().collect();
+    let mut edges: Vec<_> =
+        rows.iter().flat_map(|row| [(row.0[0], true, row), (row.0[1], false, row)]).collect();
+    edges.sort_by_key(|(ms, is_call, _)| (*ms, *is_call));
+    let mut builder = History::builder();
+    for (ms, is_call, (_, process, f, key, argument, outcome)) in edges {
+        if is_call {
+            builder.ask(Time(ms * MS), *process, *f, key, argument.clone()).expect("it is free");
+        } else {
+            builder.answer(Time(ms * MS), *process, outcome.clone()).expect("it is busy");
+        }
+    }
+    builder.finish()
+}
+
+pub(crate) fn timeout() -> Outcome {
+    Outcome::Info { error: "timeout".to_owned() }
+}
+
+pub(crate) fn failure(error: &str) -> Outcome {
+    Outcome::Fail { error: error.to_owned(), saw: None }
+}
+
+/// n1 waits for a processor during this `second`.
+pub(crate) fn starvation(second: u64, waited_ms: u64) -> Starvation {
+    let [from, to] = [second, second + 1].map(Duration::from_secs);
+    Starvation { node: NodeId::replica(1), from, to, waited: Duration::from_millis(waited_ms) }
+}
