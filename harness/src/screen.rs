@@ -1,12 +1,12 @@
 //! Prints the summary of a run: the verdict, the operations and faults, the findings, where the files are, and what to do next.
 
-use std::fmt::Write as _;
+use std::fmt::Display;
 use std::io;
 
 use record::counted;
 use record::fault::FINAL_KILL;
 use record::quoting::path;
-use record::results::{Decision, DeliveryCounts, Results};
+use record::results::{Decision, DeliveryCounts, OpCounts, Results};
 use record::store::RunFolder;
 use report::terminal::{self, banner, coloured, print};
 use trials::Test;
@@ -27,62 +27,52 @@ pub fn verdict(
     folder: Option<&RunFolder>,
     next: Option<&str>,
 ) -> io::Result<()> {
-    let mut text = String::new();
-    match &results.story {
-        Some(story) => text.push_str(&format!("\n{}", terminal::story(results.verdict, story))),
-        None => head(&mut text, results),
-    }
-    what_was_done(&mut text, test, results);
-    put(&mut text, "");
+    let head = match &results.story {
+        Some(story) => terminal::story(results.verdict, story),
+        None => head(results),
+    };
+    let mut text = format!("\n{head}\n{}\n", what_was_done(test, results));
     if let Some(folder) = folder {
-        put(&mut text, &format!("  record    {}", path(folder.path())));
-        put(&mut text, &format!("  report    {}", path(&folder.report())));
+        text.extend([row("record", path(folder.path())), row("report", path(&folder.report()))]);
     }
-    if let Some(next) = next {
-        put(&mut text, &format!("  next      {next}\n"));
-    }
+    text.extend(next.map(|next| row("next", next) + "\n"));
     print(&text)
 }
 
-fn head(text: &mut String, results: &Results) {
+fn head(results: &Results) -> String {
     let cause = results.cause.map_or_else(String::new, |cause| format!(" ({cause})"));
-    put(text, &format!("\n{}{cause}", banner(results.verdict)));
-    if let Some(reason) = &results.reason {
-        put(text, &format!("  {reason}"));
-    }
+    let reason = results.reason.as_ref().map_or_else(String::new, |reason| format!("  {reason}\n"));
+    format!("{}{cause}\n{reason}", banner(results.verdict))
 }
 
-fn what_was_done(text: &mut String, test: &Test, results: &Results) {
+fn what_was_done(test: &Test, results: &Results) -> String {
+    let mut text = row("system", system(test));
+    text += &row("workload", format!("{}: {}", test.workload_name(), operations(test, results)));
+    let warnings = [refusals(results).or_else(|| shortfall(test, results)), hidden_flaw(test, results)];
+    let warnings = warnings.iter().flatten().chain(&results.notes);
+    text.extend(
+        warnings.map(|warning| format!("  {}   {warning}\n", coloured(Decision::Unknown, "warning"))),
+    );
+    text += &row("nemesis", faults(results));
+    let counts: Vec<String> = results.applied.iter().map(|(node, count)| format!("{node} {count}")).collect();
+    text.extend(
+        (!counts.is_empty()).then(|| row("applied", format!("log positions: {}", counts.join(", ")))),
+    );
+    if let Some(DeliveryCounts { elements, repeated, overtaken }) = results.deliveries {
+        let elements = counted(elements, "element");
+        text += &row("delivered", format!("{elements}, {repeated} again, {overtaken} after a later one"));
+    }
+    text.extend(results.latency.iter().map(|(f, latency)| row("latency", format!("{f}: {latency}"))));
+    text.extend(results.checkers.iter().map(|checker| row("checked", checker)));
+    text.extend(results.excuse.iter().map(|excuse| row("excused", excuse)));
+    text + &row("time", format!("{}; seed {}", time(results, test.world), test.seed))
+}
+
+fn system(test: &Test) -> String {
     let flaw = test.flaw.as_ref().map_or_else(String::new, |flaw| format!(", with the known bug {flaw}"));
     let reads = test.reads.as_ref().map_or_else(String::new, |reads| format!(", reads by {reads}"));
     let commit = test.system_commit.as_ref().map_or_else(String::new, |commit| format!(", commit {commit}"));
-    let replicas = counted(test.nodes.get(), "replica");
-    put(text, &format!("\n  system    {} with {replicas}{reads}{flaw}{commit}", test.system));
-    put(text, &format!("  workload  {}: {}", test.workload_name(), operations(test, results)));
-    let warnings = [refusals(results).or_else(|| shortfall(test, results)), hidden_flaw(test, results)];
-    for warning in warnings.into_iter().flatten().chain(results.notes.iter().cloned()) {
-        put(text, &format!("  {}   {warning}", coloured(Decision::Unknown, "warning")));
-    }
-    put(text, &format!("  nemesis   {}", faults(results)));
-    if !results.applied.is_empty() {
-        let counts = results.applied.iter().map(|(node, count)| format!("{node} {count}"));
-        let counts: Vec<String> = counts.collect();
-        put(text, &format!("  applied   log positions: {}", counts.join(", ")));
-    }
-    if let Some(DeliveryCounts { elements, repeated, overtaken }) = results.deliveries {
-        let elements = counted(elements, "element");
-        put(text, &format!("  delivered {elements}, {repeated} again, {overtaken} after a later one"));
-    }
-    for (f, latency) in &results.latency {
-        put(text, &format!("  latency   {f}: {latency}"));
-    }
-    for checker in &results.checkers {
-        put(text, &format!("  checked   {checker}"));
-    }
-    if let Some(excuse) = &results.excuse {
-        put(text, &format!("  excused   {excuse}"));
-    }
-    put(text, &format!("  time      {}; seed {}", time(results, test.world), test.seed));
+    format!("{} with {}{reads}{flaw}{commit}", test.system, counted(test.nodes.get(), "replica"))
 }
 
 /// Says with which workload the injected bug shows, if that is another one.
@@ -98,17 +88,11 @@ fn hidden_flaw(test: &Test, results: &Results) -> Option<String> {
 }
 
 fn operations(test: &Test, results: &Results) -> String {
-    let (ops, load_s) = (results.ops, results.durations_ms.load / 1_000.0);
-    format!(
-        "{} by {}: {} ok, {} fail, {} info; {:.0} of {} operations per second for {load_s:.1} s",
-        counted(ops.invoked, "operation"),
-        counted(test.concurrency.get(), "client"),
-        ops.ok,
-        ops.fail,
-        ops.info,
-        results.called_per_s,
-        test.rate
-    )
+    let (OpCounts { invoked, ok, fail, info, .. }, load_s) =
+        (results.ops, results.durations_ms.load / 1_000.0);
+    let (operations, clients) = (counted(invoked, "operation"), counted(test.concurrency.get(), "client"));
+    let rate = format!("{:.0} of {} operations per second", results.called_per_s, test.rate);
+    format!("{operations} by {clients}: {ok} ok, {fail} fail, {info} info; {rate} for {load_s:.1} s")
 }
 
 fn faults(results: &Results) -> String {
@@ -148,6 +132,6 @@ fn time(results: &Results, world: WorldKind) -> String {
     }
 }
 
-fn put(text: &mut String, line: &str) {
-    writeln!(text, "{line}").expect("writing to a string cannot fail");
+fn row(name: &str, said: impl Display) -> String {
+    format!("  {name:<9} {said}\n")
 }

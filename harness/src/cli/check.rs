@@ -1,12 +1,11 @@
 //! `tribunal check`: checks recorded histories, of tribunal or of other tools.
-#![expect(clippy::disallowed_methods, reason = "the time is limited and reported, and that takes a clock")]
 
 mod answer;
-mod certificate_path;
 mod expectation;
 mod instance_logs;
 mod judged;
 mod notes;
+mod objects;
 mod reading;
 mod summary;
 mod threads;
@@ -16,40 +15,30 @@ mod wanted_model;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use answer::Answer;
-use certificate_path::{CertificatePath, Written};
 use clap::Args;
-use contract::{Delivery, Object};
+use contract::Delivery;
 use expectation::{Expectation, REFUSED};
-use histories::checker::certificate::Certificate;
-use histories::format::{Format, Found, Options, certificate};
-use histories::history::Parsed;
-use histories::journal::Header;
-use histories::model::Mismatch;
-use histories::report::Scene;
-use histories::verify::verify;
-use histories::{Checker, History, Key, Limits, Linearizable, ModelName, Report, Verdict};
-use isolation::{Level, Negative, Start};
-use judged::Judged;
+use histories::format::{Format, Options};
+use histories::{History, Key, ModelName};
+use isolation::{Level, Negative};
 use record::exit_code::{BAD_ARGUMENTS, INVALID, UNKNOWN, VALID, worse};
-use record::store::{RunFolder, journal_of};
+use record::store::{RunFolder, certificate_of};
 use record::{files, quoting};
 use report::terminal;
 use serde_json::{Value, json};
-use threads::Threads;
-use transactions::JudgedTransactions;
-use trials::consistency::{Consistency, queue_checker};
-use trials::judge::{doubtful, of_recorded_copies};
-use trials::own::{OwnWorkload, Rules};
-use trials::transactions::{Transactions, of_history};
-use trials::workload::Workload;
+use trials::consistency::Consistency;
+use trials::own::OwnWorkload;
 use trials::{Case, interrupt};
 use wanted_model::WantedModel;
 
 use super::pairs::PairsArg;
 use super::{Refusal, duration, found, memory, output};
+
+/// The value of `--certificate` for which no file is written.
+const NO_CERTIFICATE: &str = "none";
 
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
@@ -105,7 +94,7 @@ pub struct CheckArgs {
     timeout: Duration,
     /// Where to write the certificate of a valid history, or none [default: beside the history; with --expect none]
     #[arg(long, value_name = "FILE")]
-    certificate: Option<CertificatePath>,
+    certificate: Option<PathBuf>,
     /// Write a web page with the evidence, in one file
     #[arg(long, value_name = "FILE.html")]
     report: Option<PathBuf>,
@@ -142,7 +131,8 @@ impl CheckArgs {
     /// When the arguments contradict each other, or the output cannot be written.
     pub fn execute(mut self) -> Result<u8, Refusal> {
         self.interrupted = interrupt::flag()?;
-        if matches!(self.certificate, Some(CertificatePath::At(_))) && self.histories.len() != 1 {
+        if self.certificate.as_ref().is_some_and(|file| *file != *NO_CERTIFICATE) && self.histories.len() != 1
+        {
             return Err(Refusal::arguments(
                 "--certificate FILE: a file holds the certificate of one history",
             ));
@@ -150,10 +140,15 @@ impl CheckArgs {
         if self.model == Some(WantedModel::Log) {
             return instance_logs::judge(&self.histories);
         }
-        match &self.expect {
-            Some(expect) => self.compare(&expectation::read(expect)?),
-            None => self.judge_all(),
+        let mut documents = Vec::new();
+        let code = match &self.expect {
+            Some(expect) => self.compare(&expectation::read(expect)?, &mut documents)?,
+            None => self.judge_all(&mut documents),
+        };
+        if self.json {
+            terminal::print_json(&documents)?;
         }
+        Ok(code)
     }
 
     fn is_interrupted(&self) -> bool {
@@ -171,224 +166,101 @@ impl CheckArgs {
         }
     }
 
-    fn judge_all(&self) -> Result<u8, Refusal> {
-        let (mut worst, mut shown) = (VALID, Vec::new());
+    /// The file for the certificate of the history at `path`.
+    fn certificate(&self, path: &Path) -> Option<PathBuf> {
+        let file = self.certificate.clone().unwrap_or_else(|| certificate_of(path));
+        (file != *NO_CERTIFICATE && self.expect.is_none()).then_some(file)
+    }
+
+    fn judge_all(&self, documents: &mut Vec<Value>) -> u8 {
+        let mut worst = VALID;
         let promises = |path| self.consistency.iter().map(move |consistency| (path, *consistency));
         for (path, consistency) in self.histories.iter().flat_map(promises) {
-            let certificate = self.certificate.as_ref().unwrap_or(&CertificatePath::Beside);
-            let reported = self.answer(path, consistency, certificate).and_then(|answer| {
+            let reported = self.answer(path, consistency).and_then(|answer| {
                 worst = worse(worst, answer.decision().exit_code());
                 // Print the verdict first, because writing the page may fail.
-                if self.json {
-                    shown.push(answer.json())
-                } else {
-                    terminal::print(&answer.text())?
-                }
-                self.write_report(answer)
+                documents.extend(self.json.then(|| answer.json()));
+                self.print(|| answer.text())?;
+                let page = self.report.as_ref().and_then(|file| Some((file, answer.page()?)));
+                Ok(page.map_or(Ok(()), |(file, page)| files::write(file, page))?)
             });
-            if let Err(refusal) = reported {
-                worst = worse(worst, refusal.report());
-            }
+            worst = worse(worst, reported.map_or_else(|refusal| refusal.report(), |()| VALID));
         }
-        self.print_json(&shown)?;
-        Ok(worst)
+        worst
     }
 
     /// Judges the file at `path`, whatever kind of history it has.
-    fn answer(&self, path: &Path, consistency: Consistency, to: &CertificatePath) -> Result<Answer, Refusal> {
-        if self.model.is_none() && !self.says_initial() && own_workload(&journal_of(path)).is_none() {
-            let negative = if self.negative_balances { Negative::Allowed } else { Negative::Forbidden };
-            if let Some(summary) = summary::judge(path, negative)? {
-                return Ok(Answer::Summary(summary));
-            }
-            if let Some(judged) = self.judge_transactions(path, consistency, to) {
-                return judged.map(Box::new).map(Answer::Transactions);
-            }
+    fn answer(&self, path: &Path, consistency: Consistency) -> Result<Box<dyn Answer + '_>, Refusal> {
+        let found = found::find(path);
+        let own = found.iter().filter(|_| self.model.is_none()).find_map(|found| own_workload(&found.path));
+        let is_any_kind = self.model.is_none() && !self.says_initial() && own.is_none();
+        let negative = if self.negative_balances { Negative::Allowed } else { Negative::Forbidden };
+        if is_any_kind && let Some(summary) = summary::judge(path, negative)? {
+            return Ok(Box::new(summary));
         }
-        let (judged, history) = self.judge(path, consistency, to)?;
-        Ok(Answer::Objects(Box::new(judged), history))
+        let found = found?;
+        if self.is_interrupted() {
+            return Err(reading::not_checked(&found.path));
+        }
+        for output in self.certificate(&found.path).iter().chain(&self.report) {
+            output::keep(&found.path, output)?;
+        }
+        let strictest = (consistency == Consistency::Linearizable).then_some(Level::StrictSerializable);
+        Ok(
+            match consistency
+                .level()
+                .or(strictest)
+                .filter(|_| is_any_kind && transactions::are_in(&found.path))
+            {
+                Some(level) => Box::new(transactions::judge(self, found.path, level)?),
+                None => Box::new(objects::judge(self, found, consistency, own)?),
+            },
+        )
     }
 
-    /// Judges a file of transactions. `None` if it is something else.
-    fn judge_transactions(
+    fn compare(&self, expectations: &[Expectation], documents: &mut Vec<Value>) -> Result<u8, Refusal> {
+        let wanted = expectations.iter().take_while(|_| !self.is_interrupted());
+        let codes: Vec<u8> =
+            wanted.map(|expected| self.surprise(expected, documents)).collect::<Result<_, _>>()?;
+        let (all, as_expected) = (expectations.len(), codes.iter().filter(|code| **code == VALID).count());
+        let (code, end) = match codes.len() {
+            judged if judged < all => (UNKNOWN, format!("; interrupted after {judged}")),
+            _ => (VALID, String::new()),
+        };
+        self.print(|| format!("{as_expected} of {all} histories are as expected{end}\n"))?;
+        Ok(codes.into_iter().fold(code, worse))
+    }
+
+    /// Judges one file, and says if its verdict is not the expected one. Returns the exit code for that.
+    fn surprise(
         &self,
-        path: &Path,
-        consistency: Consistency,
-        to: &CertificatePath,
-    ) -> Option<Result<JudgedTransactions, Refusal>> {
-        let level = match consistency {
-            Consistency::Linearizable => Level::StrictSerializable,
-            other => other.level()?,
-        };
-        let Found { path, .. } = found::find(path).ok()?;
-        if !transactions::are_in(&path) {
-            return None;
+        Expectation { path, verdict }: &Expectation,
+        documents: &mut Vec<Value>,
+    ) -> Result<u8, Refusal> {
+        let instead = |found| format!("{}: expected {verdict}, found {found}\n", quoting::path(path));
+        let answer = self.answer(path, Consistency::default());
+        documents.extend(self.json.then(|| match &answer {
+            Ok(answer) => answer.json(),
+            Err(refusal) => json!({"path": path, "verdict": REFUSED, "reason": refusal.to_string()}),
+        }));
+        match answer.as_ref().map(|answer| (answer.decision().name(), answer)) {
+            Ok((found, _)) if found == *verdict => Ok(VALID),
+            Ok((found, answer)) => {
+                self.print(|| instead(found) + &answer.text())?;
+                Ok(if found == "unknown" { UNKNOWN } else { INVALID })
+            }
+            Err(refusal) if *verdict == REFUSED && refusal.code() == BAD_ARGUMENTS => Ok(VALID),
+            Err(refusal) => self.print(|| instead(REFUSED)).map(|()| refusal.report()),
         }
-        let certificate = to.path(&path);
-        let outputs = certificate.iter().chain(&self.report);
-        let kept = outputs.into_iter().try_for_each(|output| output::keep(&path, output));
-        Some(kept.and_then(|()| transactions::judge(&path, level, certificate, |took| self.may_go_on(took))))
     }
 
-    fn compare(&self, expectations: &[Expectation]) -> Result<u8, Refusal> {
-        let (mut code, mut surprises, mut shown) = (VALID, 0, Vec::new());
-        let mut judged_count = 0;
-        for expectation @ Expectation { path, verdict } in expectations {
-            if self.is_interrupted() {
-                code = worse(code, UNKNOWN);
-                break;
-            }
-            judged_count += 1;
-            let answer = match self.answer(path, Consistency::default(), &CertificatePath::None) {
-                Ok(answer) => answer,
-                Err(refusal) => {
-                    let refused = self.compare_refusal(expectation, &refusal)?;
-                    surprises += usize::from(refused != VALID);
-                    code = worse(code, refused);
-                    shown.extend(self.json.then(|| refusal_json(path, &refusal)));
-                    continue;
-                }
-            };
-            let found = answer.decision().name();
-            if found != *verdict {
-                surprises += 1;
-                code = worse(code, if found == "unknown" { UNKNOWN } else { INVALID });
-                let text =
-                    format!("{}: expected {verdict}, found {found}\n{}", quoting::path(path), answer.text());
-                if !self.json {
-                    terminal::print(&text)?;
-                }
-            }
-            if self.json {
-                shown.push(answer.json());
-            }
-        }
-        if !self.json {
-            let (all, as_expected) = (expectations.len(), judged_count - surprises);
-            let end = if judged_count < all {
-                format!("; interrupted after {judged_count}")
-            } else {
-                String::new()
-            };
-            terminal::print(&format!("{as_expected} of {all} histories are as expected{end}\n"))?;
-        }
-        self.print_json(&shown)?;
-        Ok(code)
-    }
-
-    /// The exit code for a file that could not be judged.
-    fn compare_refusal(&self, expected: &Expectation, refusal: &Refusal) -> Result<u8, Refusal> {
-        if expected.verdict == REFUSED && refusal.code() == BAD_ARGUMENTS {
-            return Ok(VALID);
-        }
-        if !self.json {
-            let (path, verdict) = (quoting::path(&expected.path), expected.verdict);
-            terminal::print(&format!("{path}: expected {verdict}, found {REFUSED}\n"))?;
-        }
-        Ok(refusal.report())
-    }
-
-    fn print_json(&self, shown: &[Value]) -> Result<(), Refusal> {
-        if self.json {
-            terminal::print_json(&shown)?;
-        }
-        Ok(())
-    }
-
-    /// Writes the page of a history of objects or transactions. The others have none.
-    fn write_report(&self, answer: Answer) -> Result<(), Refusal> {
-        let Some(path) = &self.report else { return Ok(()) };
-        let page = match answer {
-            Answer::Objects(judged, history) => judged.page(history),
-            Answer::Transactions(judged) => {
-                let read = reading::read(judged.path(), self.options(), &self.interrupted);
-                // Some formats of transactions have no times, and nothing to draw over time.
-                judged.page(read.map_or_else(|_| History::builder().finish(), |parsed| parsed.history))
-            }
-            Answer::Summary(_) => return Ok(()),
-        };
-        Ok(files::write(path, page)?)
+    /// Prints `text`, unless JSON is wanted.
+    fn print(&self, text: impl FnOnce() -> String) -> Result<(), Refusal> {
+        if self.json { Ok(()) } else { Ok(terminal::print(&text())?) }
     }
 
     fn options(&self) -> Options {
         Options { format: self.format, pairs: self.pairs.into() }
-    }
-
-    fn judge(
-        &self,
-        path: &Path,
-        consistency: Consistency,
-        to: &CertificatePath,
-    ) -> Result<(Judged, History), Refusal> {
-        let Found { path, reason } = found::find(path)?;
-        if self.is_interrupted() {
-            return Err(reading::not_checked(&path));
-        }
-        let certificate = to.path(&path);
-        for output in certificate.iter().chain(&self.report) {
-            output::keep(&path, output)?;
-        }
-        let begin = Instant::now();
-        let Parsed { history, warnings, header } = reading::read(&path, self.options(), &self.interrupted)?;
-        let read = begin.elapsed();
-        let test = header.as_ref().and_then(recorded_test);
-        let delivery =
-            self.delivery.or_else(|| test.and_then(|test| test.1)).filter(|_| self.model.is_none());
-        let own = own_workload(&path).filter(|_| self.model.is_none());
-        let recorded = delivery.map(Delivery::model).or_else(|| test.map(|test| test.0.definition().model));
-        let recorded = own.as_ref().map(|_| Workload::Own.definition().model).or(recorded);
-        let model = self.model_name().or(recorded).or_else(|| ModelName::of(&history)).ok_or_else(|| {
-            let path = path.display();
-            Refusal::arguments(format!("{path}: no model supports all of its operations; use --model"))
-        })?;
-        let history = self.with_initial(history, model)?;
-        let is_said = header.as_ref().is_some_and(Header::starts_empty) || self.says_initial();
-        let starts = if is_said { Starts::Said } else { Starts::Open };
-        let begin = Instant::now();
-        let may_go_on = || self.may_go_on(begin.elapsed());
-        let limits =
-            Limits { memory_bytes_max: self.memory, may_go_on: &may_go_on, executor: &Threads::of_machine() };
-        let decided = match own {
-            Some(own) => Ok((Rules(own).check(&history, &limits), Vec::new())),
-            None => self.decide(&history, (model, consistency, starts), delivery, &limits),
-        };
-        let (report, assumed) =
-            decided.map_err(|mismatch| Refusal::arguments(format!("{}: {mismatch}", path.display())))?;
-        let mut warnings: Vec<String> = reason
-            .map(|reason| format!("{}: {reason}", path.display()))
-            .into_iter()
-            .chain(warnings.iter().map(ToString::to_string))
-            .collect();
-        warnings.extend(notes::assumed(&assumed));
-        if self.model.is_none() && recorded.is_none() {
-            warnings.extend(notes::guessed(model, &history, &report.verdict, &limits));
-        }
-        let history = history.starting_with(assumed);
-        let took = begin.elapsed();
-        let verdict = match report.verdict {
-            Verdict::Unknown(_) if self.is_interrupted() => Verdict::Unknown("interrupted".to_owned()),
-            verdict => verdict.and(of_recorded_copies(&history)),
-        };
-        let judged = Judged {
-            scenes: scenes(&history, &verdict),
-            operations: history.operations().len(),
-            keys: report.checked_keys,
-            model,
-            consistency,
-            read,
-            took,
-            verdict,
-            certificate: None,
-            warnings,
-            path,
-        };
-        let judged = match judged.verdict {
-            Verdict::Valid if !report.certificates.is_empty() => {
-                certify(judged, &history, &report.certificates, certificate)
-            }
-            Verdict::Valid | Verdict::Invalid(_) | Verdict::Unknown(_) => judged,
-        };
-        Ok((judged, history))
     }
 
     const fn says_initial(&self) -> bool {
@@ -406,98 +278,10 @@ impl CheckArgs {
         };
         Ok(history.starting_with(self.initial_of.clone()))
     }
-
-    /// The report, and the initial values that it assumes.
-    fn decide(
-        &self,
-        history: &History,
-        (model, consistency, starts): (ModelName, Consistency, Starts),
-        delivery: Option<Delivery>,
-        limits: &Limits<'_>,
-    ) -> Result<(Report, Vec<(Key, Value)>), Mismatch> {
-        if let (Some(delivery), Consistency::Linearizable) = (delivery, consistency) {
-            return Ok((queue_checker(delivery).check(history, limits), Vec::new()));
-        }
-        if let Some(level) = consistency.level().filter(|_| starts == Starts::Open || self.says_initial()) {
-            let assumed = of_history(history, Start::Unknown).map(|history| notes::starts_of(&history));
-            let report = Transactions { level, start: Start::Unknown }.check(history, limits);
-            return Ok((report, assumed.unwrap_or_default()));
-        }
-        let judge = Linearizable::new(model);
-        match (consistency, starts) {
-            (Consistency::Linearizable, Starts::Open) => judge.judge_from_any_start(history, limits),
-            (Consistency::Linearizable, Starts::Said) => Ok((judge.judge(history, limits)?, Vec::new())),
-            (Consistency::Sequential, Starts::Open) if model.has_initial() => {
-                let (_, assumed) = judge.judge_from_any_start(history, limits)?;
-                let history = history.clone().starting_with(assumed.clone());
-                Ok((consistency.checker(model).check(&history, limits), assumed))
-            }
-            _ => Ok((consistency.checker(model).check(history, limits), Vec::new())),
-        }
-    }
-}
-
-fn refusal_json(path: &Path, refusal: &Refusal) -> Value {
-    json!({"path": path, "verdict": REFUSED, "reason": refusal.to_string()})
-}
-
-/// Whether the initial values of the objects are known.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Starts {
-    /// The user says them, or the run was one of ours, which starts with null.
-    Said,
-    Open,
 }
 
 /// The workload of the user's own of the run whose journal is at `path`.
 fn own_workload(path: &Path) -> Option<OwnWorkload> {
     let run = RunFolder::open(path.parent()?);
     if run.test().is_file() { Case::read(&run).ok()?.test.own } else { None }
-}
-
-/// The workload of a run of ours, and what its queues promised.
-fn recorded_test(header: &Header) -> Option<(Workload, Option<Delivery>)> {
-    let workload: Workload = header.test.get("workload")?.as_str()?.parse().ok()?;
-    let said = header.test.get("delivery").and_then(|name| name.as_str()?.parse().ok());
-    let is_queue = workload.definition().object == Object::Queue;
-    Some((workload, is_queue.then(|| said.unwrap_or_default())))
-}
-
-/// Maximum number of findings that are drawn.
-const SCENES_MAX: usize = 5;
-
-/// The timelines of the first anomalies.
-fn scenes(history: &History, verdict: &Verdict) -> Vec<Option<Scene>> {
-    match verdict {
-        Verdict::Valid | Verdict::Unknown(_) => Vec::new(),
-        Verdict::Invalid(anomalies) => {
-            let first = anomalies.iter().take(SCENES_MAX);
-            first.map(|anomaly| Scene::of(history, anomaly, &[])).collect()
-        }
-    }
-}
-
-/// Verifies the certificates of a valid history and writes them to `path`.
-fn certify(
-    mut judged: Judged,
-    history: &History,
-    certificates: &[Certificate],
-    path: Option<PathBuf>,
-) -> Judged {
-    let begin = Instant::now();
-    if let Err(doubt) = verify(history, judged.model, certificates) {
-        judged.verdict = Verdict::Unknown(doubtful(&doubt));
-        return judged;
-    }
-    let took = begin.elapsed();
-    let left = path.map_or(Written::Nowhere, |path| {
-        let written =
-            files::write_with(&path, |out| certificate::write_for(out, judged.model, history, certificates));
-        match written {
-            Ok(()) => Written::At(path),
-            Err(error) => Written::Failed(path, error),
-        }
-    });
-    judged.certificate = Some(judged::Certified { took, left });
-    judged
 }

@@ -47,11 +47,7 @@ impl HelpArgs {
         let words = ["tribunal"].into_iter().chain(self.topic.iter().map(String::as_str));
         match Cli::try_parse_from(words.chain(["--help"])) {
             Err(help) if !help.use_stderr() => Ok(help.print()?),
-            Err(error) => {
-                let said = error.to_string();
-                let mistake = said.lines().next().unwrap_or_default().trim_start_matches("error: ");
-                Err(Refusal::arguments(mistake))
-            }
+            Err(error) => Err(Refusal::of_first_line(&error)),
             Ok(_) => unreachable!("--help is never a command"),
         }
     }

@@ -4,8 +4,7 @@ use std::fs;
 use std::io::{self, BufRead, IsTerminal, Write};
 use std::path::PathBuf;
 
-use clap::builder::PossibleValue;
-use clap::{Args, ValueEnum};
+use clap::Args;
 use foreign::starter::{self, Answers, Language};
 use foreign::{Package, shipped};
 use nemesis::UnknownName;
@@ -32,8 +31,8 @@ pub struct InitArgs {
     #[arg(long)]
     nodes: Option<usize>,
     /// Language of the client [default: python]
-    #[arg(long)]
-    language: Option<ClientLanguage>,
+    #[arg(long, value_parser = Language::ALL.map(Language::name))]
+    language: Option<String>,
     /// Copy the files of a system that tribunal has a manifest for (see: tribunal list systems)
     #[arg(long, conflicts_with_all = ["name", "run", "nodes", "language"])]
     from: Option<String>,
@@ -45,27 +44,6 @@ pub struct InitArgs {
     folder: PathBuf,
 }
 
-/// A [`Language`] as an option.
-#[derive(Debug, Clone, Copy)]
-struct ClientLanguage(Language);
-
-impl ValueEnum for ClientLanguage {
-    fn value_variants<'a>() -> &'a [Self] {
-        const ALL: [ClientLanguage; 5] = [
-            ClientLanguage(Language::Python),
-            ClientLanguage(Language::Node),
-            ClientLanguage(Language::Shell),
-            ClientLanguage(Language::Go),
-            ClientLanguage(Language::Rust),
-        ];
-        &ALL
-    }
-
-    fn to_possible_value(&self) -> Option<PossibleValue> {
-        Some(PossibleValue::new(self.0.name()))
-    }
-}
-
 impl InitArgs {
     /// Writes the files.
     ///
@@ -74,17 +52,14 @@ impl InitArgs {
     pub fn execute(self) -> Result<u8, Refusal> {
         let files = match (&self.from, &self.workload) {
             (Some(name), _) => copied(name)?,
-            (None, Some(name)) => workload(name)?,
+            (None, Some(name)) => owned(named("workload", name, &SHIPPED, |known| known.name)?.files),
             (None, None) => starter::files(&self.answers()?),
         };
-        for (name, _) in &files {
-            let path = self.folder.join(name);
-            if path.exists() {
-                return Err(Refusal::arguments(format!(
-                    "{} exists already; nothing was written",
-                    path.display()
-                )));
-            }
+        if let Some(path) = files.iter().map(|(name, _)| self.folder.join(name)).find(|path| path.exists()) {
+            return Err(Refusal::arguments(format!(
+                "{} exists already; nothing was written",
+                path.display()
+            )));
         }
         fs::create_dir_all(&self.folder)?;
         for (name, text) in &files {
@@ -104,45 +79,27 @@ impl InitArgs {
     }
 
     fn answers(&self) -> Result<Answers, Refusal> {
-        let name = match &self.name {
-            Some(name) => name.clone(),
-            None => ask("Name of the system", "kv")?,
-        };
+        let name = ask(self.name.clone(), "Name of the system", "kv")?;
         if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_')) {
             return Err(Refusal::arguments(format!(
                 "--name {name:?}: letters, digits and dashes make a name"
             )));
         }
-        let run = match &self.run {
-            Some(run) => run.clone(),
-            None => ask("Command that runs one node (empty for an example server)", "")?,
-        };
-        let nodes = match self.nodes {
-            Some(nodes) => nodes.to_string(),
-            None => ask("Number of nodes", "3")?,
-        };
+        let run = ask(self.run.clone(), "Command that runs one node (empty for an example server)", "")?;
+        let nodes = ask(self.nodes.map(|nodes| nodes.to_string()), "Number of nodes", "3")?;
+        let language =
+            ask(self.language.clone(), "Language of the client (python, node, shell, go, rust)", "python")?;
         let nodes = nodes.parse().ok().filter(|nodes| 0 < *nodes);
-        let language = match self.language {
-            Some(ClientLanguage(language)) => language.name().to_owned(),
-            None => ask("Language of the client (python, node, shell, go, rust)", "python")?,
-        };
-        let known = Language::ALL.map(Language::name);
-        Ok(Answers {
-            name,
-            run: (!run.is_empty()).then_some(run),
-            nodes: nodes.ok_or_else(|| Refusal::arguments("the number of nodes is at least 1"))?,
-            language: Language::ALL
-                .into_iter()
-                .find(|known| known.name() == language)
-                .ok_or_else(|| UnknownName::new("language", &language, known))?,
-        })
+        let nodes = nodes.ok_or_else(|| Refusal::arguments("the number of nodes is at least 1"))?;
+        let language = *named("language", &language, &Language::ALL, |known| known.name())?;
+        Ok(Answers { name, run: (!run.is_empty()).then_some(run), nodes, language })
     }
 }
 
-/// Asks the user, if standard input is a terminal. An empty answer selects the default.
-fn ask(question: &str, default: &str) -> io::Result<String> {
-    if !io::stdin().is_terminal() {
-        return Ok(default.to_owned());
+/// Asks the user for what was not `given`, if standard input is a terminal. An empty answer selects the default.
+fn ask(given: Option<String>, question: &str, default: &str) -> io::Result<String> {
+    if given.is_some() || !io::stdin().is_terminal() {
+        return Ok(given.unwrap_or_else(|| default.to_owned()));
     }
     let hint = if default.is_empty() { String::new() } else { format!(" [{default}]") };
     print(&format!("{question}{hint}: "))?;
@@ -152,21 +109,23 @@ fn ask(question: &str, default: &str) -> io::Result<String> {
     Ok(if answer.trim().is_empty() { default.to_owned() } else { answer.trim().to_owned() })
 }
 
-/// The files of the workload called `name`.
-fn workload(name: &str) -> Result<Vec<(String, String)>, Refusal> {
-    let known = SHIPPED.iter().find(|shipped| shipped.name == name);
-    let known =
-        known.ok_or_else(|| UnknownName::new("workload", name, SHIPPED.iter().map(|known| known.name)))?;
-    Ok(known.files.iter().map(|(name, text)| ((*name).to_owned(), (*text).to_owned())).collect())
-}
-
 /// The files of the shipped system called `name`, its manifest first.
 fn copied(name: &str) -> Result<starter::Files, Refusal> {
-    let known = shipped::ALL.map(|shipped| shipped.name);
-    let found = shipped::ALL.iter().find(|shipped| shipped.name == name);
-    let found = found.ok_or_else(|| UnknownName::new("shipped system", name, known))?;
-    let package = Package::shipped(found);
-    let manifest = (format!("{}.toml", package.name), found.manifest.to_owned());
-    let files = found.files.iter().map(|(name, text)| ((*name).to_owned(), (*text).to_owned()));
-    Ok(std::iter::once(manifest).chain(files).collect())
+    let found = named("shipped system", name, &shipped::ALL, |known| known.name)?;
+    let manifest = (format!("{}.toml", Package::shipped(found).name), found.manifest.to_owned());
+    Ok([vec![manifest], owned(found.files)].concat())
+}
+
+fn owned(files: &[(&str, &str)]) -> starter::Files {
+    files.iter().map(|(name, text)| ((*name).to_owned(), (*text).to_owned())).collect()
+}
+
+/// The one of `all` that is called `name`.
+fn named<'a, T>(
+    kind: &'static str,
+    name: &str,
+    all: &'a [T],
+    of: fn(&T) -> &str,
+) -> Result<&'a T, UnknownName> {
+    all.iter().find(|known| of(known) == name).ok_or_else(|| UnknownName::new(kind, name, all.iter().map(of)))
 }

@@ -11,7 +11,7 @@ use record::quoting::shell;
 use record::store::SHRUNK;
 use report::{Run, Selection, Timeline, terminal};
 
-use super::duration::parse;
+use super::duration::{nanos, parse};
 use super::{Refusal, next, replay};
 
 /// Which run, and what of it.
@@ -63,8 +63,7 @@ impl InspectArgs {
                 terminal::print(&format!("  smallest  tribunal inspect {}\n", shell(smallest)))?;
             }
         } else {
-            let around =
-                self.around.map(|at| Moment::after_begin(u64::try_from(at.as_nanos()).unwrap_or(u64::MAX)));
+            let around = self.around.map(|at| Moment::after_begin(nanos(at)));
             let selection = Selection { key: self.key, process: self.process, node: self.node, around };
             terminal::print(&Timeline::of(&run, &selection).to_string())?;
         }

@@ -66,34 +66,7 @@ enum Pressure {
     High,
 }
 
-#[derive(Debug, Clone, Copy)]
-struct Load {
-    timeout_s: u64,
-    interval: u64,
-    background_s: u64,
-}
-
-impl Load {
-    const fn default_of(pressure: Option<Pressure>) -> Self {
-        let (timeout_s, interval, background_s) = match pressure {
-            None => (10, 100, 50),
-            Some(Pressure::Low) => (1, 100, 5),
-            Some(Pressure::High) => (1, 10_000, 5),
-        };
-        Self { timeout_s, interval, background_s }
-    }
-}
-
 impl InstanceArgs {
-    fn load(&self) -> Load {
-        let default = Load::default_of(self.pressure);
-        Load {
-            timeout_s: self.timeout.unwrap_or(default.timeout_s),
-            interval: self.interval.unwrap_or(default.interval),
-            background_s: self.background.unwrap_or(default.background_s),
-        }
-    }
-
     /// Runs the node until its time is over.
     ///
     /// # Errors
@@ -104,30 +77,28 @@ impl InstanceArgs {
         let peers = self.peers()?;
         let log = self.folder.join(format!("instancelog{rank}.log"));
         // A restarted node writes its whole log again.
-        match fs::remove_file(&log) {
-            Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-                return Err(Refusal::harness(error));
-            }
-            Ok(()) | Err(_) => (),
-        }
+        record::files::optional(fs::remove_file(&log))?;
         let node = name(rank);
         let boot = BootArgs { node, seed: u64::from(rank) };
         let listen = Listen { address: peers[&node], peers };
-        let proposes_for = Duration::from_secs(self.load().background_s);
+        let config = self.config();
         let options =
-            ServeOptions { event_format: EventFormat::Own(line), lasts: Some(proposes_for + SETTLE) };
+            ServeOptions { event_format: EventFormat::Own(line), lasts: Some(config.proposes_for + SETTLE) };
         let data = self.folder.join(format!("rank{rank}"));
-        let config = self.config(proposes_for);
         serve_with_options::<InstanceNode>(&config, boot, listen, &data, &log, options)
             .map_err(Refusal::harness)?;
         Ok(0)
     }
 
-    fn config(&self, proposes_for: Duration) -> InstanceConfig {
-        let Load { timeout_s, interval, .. } = self.load();
-        let lasts = Duration::from_secs(timeout_s.max(1));
+    fn config(&self) -> InstanceConfig {
+        let (timeout_s, interval, background_s) = match self.pressure {
+            None => (10, 100, 50),
+            Some(Pressure::Low) => (1, 100, 5),
+            Some(Pressure::High) => (1, 10_000, 5),
+        };
+        let lasts = Duration::from_secs(self.timeout.unwrap_or(timeout_s).max(1));
         let patience = lasts / PATIENCES_PER_TURN;
-        let turn = Turn { lasts, commands_max: interval };
+        let turn = Turn { lasts, commands_max: self.interval.unwrap_or(interval) };
         InstanceConfig {
             log: Config {
                 patience,
@@ -137,7 +108,7 @@ impl InstanceArgs {
                 ..Config::new((0..self.ranks).map(name).collect())
             },
             bytes: self.bytes,
-            proposes_for,
+            proposes_for: Duration::from_secs(self.background.unwrap_or(background_s)),
         }
     }
 
@@ -148,12 +119,9 @@ impl InstanceArgs {
         }
         let address = |rank: u16| {
             let port = rank.checked_mul(PORT_STEP).and_then(|above| self.base_port.checked_add(above));
-            let port = port.ok_or_else(|| {
-                Refusal::arguments(format!(
-                    "--base-port {}: the port of rank {rank} would be above 65535",
-                    self.base_port
-                ))
-            })?;
+            let refusal =
+                format!("--base-port {}: the port of rank {rank} would be above 65535", self.base_port);
+            let port = port.ok_or(Refusal::arguments(refusal))?;
             Ok((name(rank), SocketAddr::from((Ipv4Addr::LOCALHOST, port))))
         };
         (0..self.ranks).map(address).collect()

@@ -1,7 +1,5 @@
 //! `tribunal list`: the names that options accept.
 
-use std::fmt::Write;
-
 use clap::{Args, ValueEnum};
 use contract::{FlawNote, System};
 use nemesis::{Nemesis, catalogue};
@@ -32,8 +30,8 @@ enum What {
 
 /// An entry of a list.
 struct Row {
-    name: String,
     lines: Vec<String>,
+    /// Has the name of the entry.
     json: Value,
 }
 
@@ -50,8 +48,7 @@ impl ListArgs {
             What::Flaws => flaws(),
         };
         if self.json {
-            let all: Vec<Value> = rows.into_iter().map(|row| row.json).collect();
-            print_json(&all)?;
+            print_json(&rows.into_iter().map(|row| row.json).collect::<Value>())?;
         } else {
             print(&table(&rows))?;
         }
@@ -60,43 +57,31 @@ impl ListArgs {
 }
 
 fn table(rows: &[Row]) -> String {
-    let width = rows.iter().map(|row| row.name.len()).max().unwrap_or(0);
-    let mut text = String::new();
-    for row in rows {
-        for (number, line) in row.lines.iter().enumerate() {
-            let name = if number == 0 { row.name.as_str() } else { "" };
-            writeln!(text, "{name:width$}  {line}").expect("writing to a string cannot fail");
-        }
-    }
-    text
+    let name = |row: &Row| row.json["name"].as_str().unwrap_or_default().to_owned();
+    let width = rows.iter().map(|row| name(row).len()).max().unwrap_or(0);
+    let next_line = format!("\n{:width$}  ", "");
+    rows.iter().map(|row| format!("{:width$}  {}\n", name(row), row.lines.join(&next_line))).collect()
 }
 
 fn systems() -> Vec<Row> {
-    let row = |system: Box<dyn System>| {
-        let claims = system.claims();
-        let lines = std::iter::once(claims.summary.to_owned()).chain(claims.sentences());
-        let sentences: Vec<String> = claims.sentences().collect();
-        Row {
-            name: system.name().to_owned(),
-            lines: lines.collect(),
-            json: json!({"name": system.name(), "description": claims.summary, "nodes": claims.servers_default,
-                         "claims": sentences}),
-        }
-    };
     // Every third-party system is assumed to claim what a shipped system claims.
-    let shipped = |system: Box<dyn System>| Row {
-        name: system.name().to_owned(),
-        lines: std::iter::once(system.summary().to_owned()).chain(system.missing_program()).collect(),
-        json: json!({"name": system.name(), "description": system.summary(), "nodes": system.claims().servers_default,
-                     "missing": system.missing_program()}),
+    let row = |system: &dyn System, summary: &str, field: &str, more: Value, lines: Vec<String>| Row {
+        lines: [vec![summary.to_owned()], lines].concat(),
+        json: json!({"name": system.name(), "description": summary, "nodes": system.claims().servers_default, field: more}),
     };
-    let ours = adapters::systems().into_iter().map(row);
-    ours.chain(adapters::shipped().into_iter().map(shipped)).collect()
+    let ours = adapters::systems().into_iter().map(|system| {
+        let claims: Vec<String> = system.claims().sentences().collect();
+        row(&*system, system.claims().summary, "claims", json!(claims), claims)
+    });
+    let shipped = adapters::shipped().into_iter().map(|system| {
+        let missing = system.missing_program();
+        row(&*system, system.summary(), "missing", json!(missing), Vec::from_iter(missing))
+    });
+    ours.chain(shipped).collect()
 }
 
 fn workloads() -> Vec<Row> {
     let row = |workload: Workload| Row {
-        name: workload.name().to_owned(),
         lines: vec![workload.definition().description.to_owned()],
         json: json!({"name": workload.name(), "description": workload.definition().description}),
     };
@@ -105,7 +90,6 @@ fn workloads() -> Vec<Row> {
 
 fn nemeses() -> Vec<Row> {
     let row = |nemesis: &Nemesis| Row {
-        name: nemesis.name.to_owned(),
         lines: vec![format!("({}) {}", nemesis.family.name(), nemesis.about)],
         json: json!({"name": nemesis.name, "family": nemesis.family.name(), "description": nemesis.about}),
     };
@@ -119,7 +103,6 @@ fn flaws() -> Vec<Row> {
             flaw.trial.map(|options| format!("try: tribunal run --system {system} {options} --flaw {name}"));
         let known = format!("expected: {}; source: {}", flaw.anomaly, flaw.source);
         Row {
-            name: name.to_owned(),
             lines: [flaw.description.to_owned(), known].into_iter().chain(trial).collect(),
             json: json!(flaw),
         }

@@ -25,6 +25,20 @@ const NODES: u64 = 5;
 /// The longest latency. An operation may take ten times as long.
 const LATENCY_MS_MAX: u64 = 5_000;
 
+/// Maelstrom's workloads, each with its name in this program: that of a workload, or of a file that is part of it.
+const WORKLOADS: [(&str, &str); 10] = [
+    ("broadcast", "broadcast"),
+    ("echo", "echo"),
+    ("g-counter", "g-counter"),
+    ("g-set", "g-set"),
+    ("kafka", "kafka"),
+    ("lin-kv", "register"),
+    ("pn-counter", "pn-counter"),
+    ("txn-list-append", "txn-short"),
+    ("txn-rw-register", "txn-register"),
+    ("unique-ids", "unique-ids"),
+];
+
 /// What to do with the program.
 #[derive(Debug, Args)]
 pub struct MaelstromArgs {
@@ -44,8 +58,8 @@ enum Command {
 )]
 struct TestArgs {
     /// What clients do, and what must hold
-    #[arg(short, long, value_enum, default_value = "lin-kv")]
-    workload: Workload,
+    #[arg(short, long, default_value = "lin-kv", value_parser = WORKLOADS.map(|(theirs, _)| theirs))]
+    workload: String,
     /// The program
     #[arg(long)]
     bin: PathBuf,
@@ -111,39 +125,6 @@ struct TestArgs {
     arguments: Vec<String>,
 }
 
-/// Maelstrom's workloads.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum Workload {
-    Broadcast,
-    Echo,
-    GCounter,
-    GSet,
-    Kafka,
-    LinKv,
-    PnCounter,
-    TxnListAppend,
-    TxnRwRegister,
-    UniqueIds,
-}
-
-impl Workload {
-    /// Its name in this program: that of a workload, or of a file that is part of it.
-    const fn name(self) -> &'static str {
-        match self {
-            Self::Broadcast => "broadcast",
-            Self::Echo => "echo",
-            Self::GCounter => "g-counter",
-            Self::GSet => "g-set",
-            Self::Kafka => "kafka",
-            Self::LinKv => "register",
-            Self::PnCounter => "pn-counter",
-            Self::TxnListAppend => "txn-short",
-            Self::TxnRwRegister => "txn-register",
-            Self::UniqueIds => "unique-ids",
-        }
-    }
-}
-
 fn parse_share(text: &str) -> Result<f64, &'static str> {
     let share = if text == "total" { Some(1.0) } else { text.parse().ok() };
     share.filter(|share| (0.0..=1.0).contains(share)).ok_or("needs total, or a number from 0 to 1")
@@ -169,7 +150,7 @@ impl TestArgs {
         let progress = self.progress.to_possible_value().expect("no mode is skipped");
         let options = [
             ("system", Some(self.write_manifest(&folder)?)),
-            ("workload", Some(workload(self.workload.name(), &folder)?)),
+            ("workload", Some(workload(&self.workload, &folder)?)),
             ("concurrency", Some(self.concurrency.clone())),
             ("rate", Some(self.rate.to_string())),
             ("time-limit", Some(format!("{}s", self.time_limit))),
@@ -228,7 +209,7 @@ impl TestArgs {
 
     /// As in Maelstrom, clients of `lin-kv` give up sooner, because many of their operations fail under faults.
     fn timeout_ms(&self) -> u64 {
-        let least = if self.workload == Workload::LinKv { 2_000 } else { 5_000 };
+        let least = if self.workload == "lin-kv" { 2_000 } else { 5_000 };
         least.max(10 * self.latency)
     }
 
@@ -252,8 +233,9 @@ fn argument(word: &str, here: &Path) -> String {
     if file.is_file() { shell(&file) } else { shell(word) }
 }
 
-/// What `--workload` is for one of this program's workloads, or for one of its files, which is written to `folder`.
-fn workload(name: &str, folder: &Path) -> Result<String, Refusal> {
+/// What `--workload` is for one of Maelstrom's workloads. One that is a file is written to `folder`.
+fn workload(wanted: &str, folder: &Path) -> Result<String, Refusal> {
+    let (_, name) = WORKLOADS.into_iter().find(|(theirs, _)| *theirs == wanted).expect("it was parsed");
     let Some(shipped) = SHIPPED.iter().find(|shipped| shipped.name == name) else {
         return Ok(name.to_owned());
     };

@@ -1,7 +1,7 @@
 //! The reason why a command was refused or failed: one sentence on standard error, and an exit code.
 
 use std::error::Error as _;
-use std::fmt::{self, Display};
+use std::fmt::Display;
 use std::io;
 
 use clap::error::{ContextKind, ErrorKind};
@@ -11,7 +11,8 @@ use trials::template::TemplateError;
 use trials::test::TestError;
 
 /// The reason why a command was refused or failed.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("{sentence}")]
 pub struct Refusal {
     code: u8,
     sentence: String,
@@ -46,6 +47,11 @@ impl Refusal {
         Some(Self::arguments(if is_about_file { reason } else { format!("{option} {value}: {reason}") }))
     }
 
+    /// The refusal of a command line that this program has put together, without the advice on its usage.
+    pub(super) fn of_first_line(error: &clap::Error) -> Self {
+        Self::arguments(error.to_string().lines().next().unwrap_or_default().trim_start_matches("error: "))
+    }
+
     /// The exit code.
     #[must_use]
     pub const fn code(&self) -> u8 {
@@ -58,14 +64,6 @@ impl Refusal {
         trials::entry::refuse(self.code, &self.sentence)
     }
 }
-
-impl fmt::Display for Refusal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.sentence)
-    }
-}
-
-impl std::error::Error for Refusal {}
 
 impl From<io::Error> for Refusal {
     fn from(error: io::Error) -> Self {

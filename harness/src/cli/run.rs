@@ -9,7 +9,7 @@ use clap::{Args, Parser, ValueEnum};
 use contract::{Delivery, Locks};
 use jiff::Timestamp;
 use nemesis::profile::SelectionError;
-use nemesis::{Episode, Family, Profile, Schedule, Selection};
+use nemesis::{Episode, Family, Schedule, Selection};
 use record::quantity::{Count, Rate};
 use record::store::Store;
 use report::gauge::{Gauge, ProgressMode};
@@ -217,10 +217,7 @@ impl RunArgs {
         let nemeses = self.nemeses()?;
         let mut test = self.test(&nemeses)?;
         test.check()?;
-        let schedule = match &self.schedule {
-            Some(path) => Some(read_schedule(path, &mut test)?),
-            None => None,
-        };
+        let schedule = self.schedule.as_ref().map(|path| read_schedule(path, &mut test)).transpose()?;
         let free = (self.world == WorldKind::Sim && self.draws_settings()).then(|| self.free());
         Ok(CaseTemplate { test, nemeses, free, schedule })
     }
@@ -245,7 +242,7 @@ impl RunArgs {
             rate: self.rate.or(own_rate).unwrap_or(defaults.rate),
             load: self.load.unwrap_or_default(),
             time_limit: self.time_limit.unwrap_or(defaults.time_limit),
-            nemesis_interval: self.nemesis_interval.unwrap_or(Profile::INTERVAL_DEFAULT),
+            nemesis_interval: self.nemesis_interval.unwrap_or(defaults.nemesis_interval),
             recovery: self.recovery.unwrap_or(defaults.recovery),
             keys: self.keys.unwrap_or(defaults.keys),
             ops_per_key: self.ops_per_key.unwrap_or(defaults.ops_per_key),
@@ -333,12 +330,8 @@ struct Options {
 /// # Errors
 /// When there is no such option, or the options do not go together.
 pub(super) fn template(options: &[String]) -> Result<CaseTemplate, Refusal> {
-    let parsed = Options::try_parse_from(options);
-    let first_line = |error: clap::Error| {
-        let text = error.to_string();
-        Refusal::arguments(text.lines().next().unwrap_or_default().trim_start_matches("error: "))
-    };
-    parsed.map_err(|error| Refusal::of_value(&error).unwrap_or_else(|| first_line(error)))?.run.template()
+    let refusal = |error| Refusal::of_value(&error).unwrap_or_else(|| Refusal::of_first_line(&error));
+    Options::try_parse_from(options).map_err(refusal)?.run.template()
 }
 
 /// Refuses `--pcap`, because simulated messages never become packets.

@@ -62,15 +62,12 @@ impl ServeArgs {
     /// When there is no such store, or nothing can listen at the address.
     pub fn execute(self) -> Result<u8, Refusal> {
         if !self.listen.ip().is_loopback() {
-            return Err(Refusal::arguments(format!(
-                "--listen {}: only loopback addresses, such as 127.0.0.1:8080",
-                self.listen
-            )));
+            let sentence =
+                format!("--listen {}: only loopback addresses, such as 127.0.0.1:8080", self.listen);
+            return Err(Refusal::arguments(sentence));
         }
-        let store = self
-            .store
-            .canonicalize()
-            .map_err(|error| Refusal::arguments(format!("--store {}: {error}", self.store.display())))?;
+        let missing = |error| Refusal::arguments(format!("--store {}: {error}", self.store.display()));
+        let store = self.store.canonicalize().map_err(missing)?;
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         tokio::task::LocalSet::new().block_on(&runtime, serve(store, self.listen))?;
         Ok(0)
@@ -216,17 +213,11 @@ fn decoded(path: &str) -> String {
     let mut bytes = Vec::new();
     let mut rest = path.as_bytes();
     while let Some((&first, others)) = rest.split_first() {
-        let code = others.get(..2).filter(|_| first == b'%').and_then(|code| std::str::from_utf8(code).ok());
-        match code.and_then(|code| u8::from_str_radix(code, 16).ok()) {
-            Some(byte) => {
-                bytes.push(byte);
-                rest = &others[2..];
-            }
-            None => {
-                bytes.push(first);
-                rest = others;
-            }
-        }
+        let digits =
+            others.get(..2).filter(|_| first == b'%').and_then(|code| std::str::from_utf8(code).ok());
+        let coded = digits.and_then(|digits| u8::from_str_radix(digits, 16).ok());
+        bytes.push(coded.unwrap_or(first));
+        rest = if coded.is_some() { &others[2..] } else { others };
     }
     String::from_utf8_lossy(&bytes).into_owned()
 }

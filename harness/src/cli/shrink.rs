@@ -4,7 +4,6 @@
 
 mod conditions;
 
-use std::fmt::Write as _;
 use std::io::{self, IsTerminal, Write as _};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -66,13 +65,10 @@ impl ShrinkArgs {
         let results = Results::read(&folder.results())?;
         let failure = Failure::of(&results)
             .ok_or_else(|| Refusal::arguments("the run is valid: there is nothing to shrink"))?;
-        terminal::print(&format!(
-            "{}; {failure}\n",
-            counted(case.schedule.episodes().len() as u64, "fault")
-        ))?;
+        terminal::print(&format!("{}; {failure}\n", faults(&case)))?;
         let (mut tries, tries_max) = self.tries(case.test.world, &results)?;
         let scratch = tries.store.root().to_owned();
-        let code = match self.search(&case, failure.clone(), &mut tries, self.tries.unwrap_or(tries_max))? {
+        let code = match Self::search(&case, failure.clone(), &mut tries, self.tries.unwrap_or(tries_max))? {
             Some(shrunk) => conclude(&folder, &shrunk, &self.keep(&shrunk, tries, &failure)?)?,
             None => UNKNOWN,
         };
@@ -110,21 +106,20 @@ impl ShrinkArgs {
 
     /// The smallest case that fails; `None` if the run does not fail again, which the user is told.
     fn search(
-        &self,
         case: &Case,
         failure: Failure,
-        reproducer: &mut impl Reproducer,
+        tries: &mut Tries,
         tries_max: u64,
-    ) -> Result<Option<Shrunk>, Refusal> {
+    ) -> io::Result<Option<Shrunk>> {
         let live = io::stderr().is_terminal();
         let watch = |smaller: &Case, tried: u64| {
             let (begin, end) = if live { ("\r", "   ") } else { ("", "\n") };
             // If the terminal is closed, shrinking continues without a progress line.
             drop(write!(io::stderr(), "{begin}{}, {tried} cases tried{end}", size(smaller)));
         };
-        let shrunk = Shrinker::new(&mut *reproducer, failure, tries_max).shrink(case, watch)?;
+        let shrunk = Shrinker::new(&mut *tries, failure, tries_max).shrink(case, watch)?;
         if shrunk.is_none() {
-            terminal::print(match reproducer.stop() {
+            terminal::print(match tries.stop() {
                 Some(End::OutOfTime) => "the time was over before the run had failed again\n",
                 Some(_) => "interrupted before the run had failed again\n",
                 None => "the run did not fail again: there is nothing to shrink\n",
@@ -151,11 +146,7 @@ fn length_s(results: &Results) -> f64 {
 }
 
 /// Links the original with the smallest case, and describes it.
-fn conclude(
-    original: &RunFolder,
-    shrunk: &Shrunk,
-    (kept, confidence): &(Kept, String),
-) -> Result<u8, Refusal> {
+fn conclude(original: &RunFolder, shrunk: &Shrunk, (kept, confidence): &(Kept, String)) -> io::Result<u8> {
     original.link_shrunk(&kept.folder)?;
     rewrite_page(&kept.folder)?;
     // The page of a long run takes seconds.
@@ -168,24 +159,16 @@ fn conclude(
 
 /// Describes the smallest case.
 fn words(shrunk: &Shrunk, Kept { folder, results }: &Kept, confidence: &str) -> String {
-    let Shrunk { case, tried, end, .. } = shrunk;
-
-    let test = &case.test;
+    let Shrunk { case: Case { test, .. }, tried, end, .. } = shrunk;
     let flaw = test.flaw.as_ref().map_or_else(String::new, |flaw| format!(", with the known bug {flaw},"));
+    let (system, nodes, operations) = (&test.system, test.nodes, counted(results.ops.invoked, "operation"));
+    let (clients, keys) = (counted(test.concurrency.get(), "client"), counted(test.keys.get(), "key"));
     let mut text = format!(
-        "\nIt is enough that {} with {} replicas{flaw} is given {} by {} on {}, and that\n",
-        test.system,
-        test.nodes,
-        counted(results.ops.invoked, "operation"),
-        counted(test.concurrency.get(), "client"),
-        counted(test.keys.get(), "key")
+        "\nIt is enough that {system} with {nodes} replicas{flaw} is given {operations} by {clients} on {keys}, and that\n"
     );
-    for fault in results.faults.iter().filter(|fault| fault.skipped.is_none()) {
-        writeln!(text, "  {}", injected(fault)).expect(INFALLIBLE);
-    }
-    for condition in unusual(test) {
-        writeln!(text, "  all the time  {condition}").expect(INFALLIBLE);
-    }
+    let faults = results.faults.iter().filter(|fault| fault.skipped.is_none());
+    text.extend(faults.map(|fault| format!("  {}\n", injected(fault))));
+    text.extend(unusual(test).iter().map(|condition| format!("  all the time  {condition}\n")));
     let reason = results.reason.as_deref().unwrap_or("the reason is unknown");
     let end = match end {
         End::LocalMinimum => "no smaller case was found that fails",
@@ -193,10 +176,12 @@ fn words(shrunk: &Shrunk, Kept { folder, results }: &Kept, confidence: &str) -> 
         End::OutOfTime => "the time was over",
         End::Interrupted => "interrupted",
     };
-    writeln!(text, "\nThen: {reason}.\n\n{tried} cases tried, {end}; {confidence}.").expect(INFALLIBLE);
-    writeln!(text, "  schedule  {}\n  run again {}\n", path(&folder.schedule()), next::replay(folder.path()))
-        .expect(INFALLIBLE);
-    text
+    text += &format!("\nThen: {reason}.\n\n{tried} cases tried, {end}; {confidence}.\n");
+    text + &format!(
+        "  schedule  {}\n  run again {}\n\n",
+        path(&folder.schedule()),
+        next::replay(folder.path())
+    )
 }
 
 /// `from 1.2 s to 1.6 s  pause of primaries: n2 was primary of view 3`.
@@ -208,13 +193,11 @@ fn injected(fault: &FaultRecord) -> String {
     format!("from {from:.3} s to {until:.3} s  {name} of {}: {}{usual}", fault.target, fault.resolved)
 }
 
-const INFALLIBLE: &str = "writing to a string cannot fail";
+fn faults(case: &Case) -> String {
+    counted(case.schedule.episodes().len() as u64, "fault")
+}
 
 fn size(case: &Case) -> String {
-    format!(
-        "{}, {}, {} s",
-        counted(case.schedule.episodes().len() as u64, "fault"),
-        counted(case.test.concurrency.get(), "client"),
-        case.test.time_limit.as_secs_f64()
-    )
+    let clients = counted(case.test.concurrency.get(), "client");
+    format!("{}, {clients}, {} s", faults(case), case.test.time_limit.as_secs_f64())
 }

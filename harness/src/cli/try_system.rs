@@ -3,13 +3,12 @@
 
 mod tryout;
 
-use std::fmt::Write;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use contract::{ClientsConfig, Copies, Locks, NodeOptions, Object, Setting, World};
+use contract::{Copies, NodeOptions, Object, Setting, World};
 use nemesis::lab::{self, EngineCommand};
 use record::quantity::Count;
 use record::quoting::shell;
@@ -94,13 +93,7 @@ impl TryInsideArgs {
         let objects =
             if own.is_some() { vec![(Object::Own, Vec::new())] } else { objects(|f| system.offers(f)) };
         let object = objects.first().map_or(Object::Register, |(object, _)| *object);
-        let clients = ClientsConfig {
-            concurrency: self.nodes as u64,
-            object,
-            flaw: None,
-            isolation: None,
-            locks: Locks::Returned,
-        };
+        let clients = tryout::clients(object, self.nodes);
         let setting = Setting { nodes: self.nodes, reserve: 0, clients, options: NodeOptions::default() };
         let (disks, clocks) = (Disks::OfTheMachine, Clocks::OfTheMachine);
         let folder = self.folder.clone();
@@ -112,7 +105,7 @@ impl TryInsideArgs {
         let took = machine_time().saturating_sub(begin);
         let mut text =
             format!("{}: {} nodes serve after {:.1} s\n", system.name(), self.nodes, took.as_secs_f64());
-        put_nodes(&mut text, &mut world);
+        text += &nodes(&mut world);
         if let Some((own, file)) = own.zip(self.workload.as_ref()) {
             let tried = tryout::of_workload(&own, &**system, &mut world).map_err(refuse)?;
             let next = format!("tribunal run --system {} --workload {}", shell(&self.called), shell(file));
@@ -124,13 +117,9 @@ impl TryInsideArgs {
             tryouts.push(Tryout::of(object, &functions, &**system, &mut world).map_err(refuse)?);
         }
         tryouts.retain(|tryout| !tryout.known.is_empty());
-        for Tryout { object, text: said, .. } in &tryouts {
-            writeln!(text, "  {:<9} {said}", object.name()).expect(INFALLIBLE);
-        }
-        if let Some(copies) = copies(object, &mut world) {
-            writeln!(text, "  {:<9} {}", "replicas", of_copies(&copies)).expect(INFALLIBLE);
-        }
-        text.push_str(&self.next(&tryouts));
+        text.extend(tryouts.iter().map(|tryout| row(tryout.object.name(), &tryout.said.join(", "))));
+        text.extend(copies(object, &mut world).map(|copies| row("replicas", &of_copies(&copies))));
+        text += &self.next(&tryouts);
         print(&text)?;
         Ok(0)
     }
@@ -141,17 +130,11 @@ impl TryInsideArgs {
             let mut tried = tryouts.iter().filter(|tryout| tryout.object == workload.definition().object);
             tried.any(|tryout| workload.definition().functions.iter().all(|f| tryout.known.contains(f)))
         };
-        match Workload::ALL.iter().find(is_possible) {
-            Some(workload) => format!(
-                "next: tribunal run --system {} --workload {} --nemesis partition,pause,kill\n",
-                shell(&self.called),
-                workload.name()
-            ),
-            None => {
-                "No workload uses only these operations; `tribunal list workloads` says what each needs.\n"
-                    .to_owned()
-            }
-        }
+        let Some(workload) = Workload::ALL.iter().find(is_possible) else {
+            return "No workload uses only these operations; `tribunal list workloads` says what each needs.\n".into();
+        };
+        let system = shell(&self.called);
+        format!("next: tribunal run --system {system} --workload {workload} --nemesis partition,pause,kill\n")
     }
 }
 
@@ -179,14 +162,17 @@ fn clear(folder: &Path) -> Result<(), Refusal> {
     )))
 }
 
-const INFALLIBLE: &str = "writing to a string cannot fail";
+fn row(name: &str, said: &str) -> String {
+    format!("  {name:<9} {said}\n")
+}
 
-fn put_nodes(text: &mut String, world: &mut RealWorld) {
-    let standing = world.cluster().standing();
-    for (node, address) in &world.addresses().0 {
-        let role = standing.primaries.get(node).map_or("", String::as_str);
-        writeln!(text, "  {:<9} {}  {role}", node.as_str(), address.ip()).expect(INFALLIBLE);
-    }
+fn nodes(world: &mut RealWorld) -> String {
+    let primaries = world.cluster().standing().primaries;
+    let role = |node| primaries.get(node).map_or("", String::as_str);
+    let addresses = world.addresses().0.iter();
+    addresses
+        .map(|(node, address)| row(node.as_str(), &format!("{}  {}", address.ip(), role(node))))
+        .collect()
 }
 
 /// Every replica's own copy of the key that was tried. `None` if the system does not show them.

@@ -1,6 +1,7 @@
 //! `tribunal verify`: checks a certificate independently of the checker.
 #![expect(clippy::disallowed_methods, reason = "the time is reported, and that takes a clock")]
 
+use std::fmt::Display;
 use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
@@ -12,9 +13,9 @@ use histories::format::{Format, Options, read_file_with};
 use histories::plain;
 use histories::verify::verify;
 use isolation::Certificate;
-use record::quoting::path;
+use record::duration::milliseconds;
 use record::results::Decision;
-use record::{counted, store};
+use record::{counted, quoting, store};
 use report::terminal;
 
 use super::pairs::PairsArg;
@@ -64,13 +65,11 @@ impl VerifyArgs {
         let history = read_file_with(&journal, options).map_err(Refusal::arguments)?.history;
         let (certified, starts) = certificate::read_with_starts(file, &name).map_err(Refusal::arguments)?;
         let history = history.starting_as(certified.initial.clone()).starting_with(starts);
-        let begin = Instant::now();
-        let verified = verify(&history, certified.model, &certified.certificates);
-        let ms = begin.elapsed().as_secs_f64() * 1_000.0;
-        tell(match &verified {
-            Ok(()) => Ok(summary(&journal, &certified, ms)),
-            Err(doubt) => Err(format!("{}: {doubt}", plain(&name))),
-        })
+        let Certified { model, operations, certificates, .. } = certified;
+        let (operations, keys) =
+            (counted(operations, "operation"), counted(certificates.len() as u64, "key"));
+        let claim = format!("{}: {operations} on {keys} as {model}", quoting::path(&journal));
+        tell(&claim, &name, || verify(&history, model, &certificates))
     }
 }
 
@@ -79,34 +78,22 @@ fn transactions(journal: &Path, name: &str, certificate: impl BufRead) -> Result
     let certificate =
         Certificate::read(certificate).map_err(|error| found::refusal(Path::new(name), error))?;
     let history = found::transactions(journal)?;
-    let begin = Instant::now();
-    let verified = isolation::verify(&history, &certificate);
-    let ms = begin.elapsed().as_secs_f64() * 1_000.0;
     let count = counted(history.len() as u64, "transaction");
-    tell(match verified {
-        Ok(()) => {
-            Ok(format!("{}: {count} keep {}, verified in {ms:.1} ms", path(journal), certificate.level))
-        }
-        Err(doubt) => Err(format!("{}: {doubt}", plain(name))),
-    })
+    let claim = format!("{}: {count} keep {}", quoting::path(journal), certificate.level);
+    tell(&claim, name, || isolation::verify(&history, &certificate))
 }
 
-/// Prints whether a certificate holds, and why not.
-fn tell(verified: Result<String, String>) -> Result<u8, Refusal> {
-    let (verdict, word, said) = match verified {
-        Ok(said) => (Decision::Valid, "HOLDS", said),
-        Err(doubt) => (Decision::Invalid, "DOES NOT HOLD", doubt),
+/// Prints whether the certificate called `name` proves its `claim`, and why not.
+fn tell<E: Display>(claim: &str, name: &str, verify: impl FnOnce() -> Result<(), E>) -> Result<u8, Refusal> {
+    let begin = Instant::now();
+    let (verdict, word, said) = match verify() {
+        Ok(()) => (
+            Decision::Valid,
+            "HOLDS",
+            format!("{claim}, verified in {:.1} ms", milliseconds(begin.elapsed())),
+        ),
+        Err(doubt) => (Decision::Invalid, "DOES NOT HOLD", format!("{}: {doubt}", plain(name))),
     };
     terminal::print(&format!("{}  {said}\n", terminal::coloured(verdict, word)))?;
     Ok(verdict.exit_code())
-}
-
-fn summary(journal: &Path, certified: &Certified, ms: f64) -> String {
-    let Certified { model, operations, certificates, .. } = certified;
-    format!(
-        "{}: {} on {} as {model}, verified in {ms:.1} ms",
-        path(journal),
-        counted(*operations, "operation"),
-        counted(certificates.len() as u64, "key")
-    )
 }

@@ -12,30 +12,23 @@ const REFUSED_MAX: f64 = 0.5;
 /// `2233 of 2340 operations were refused (95 %)` with the most frequent reason, if there were that many.
 pub(super) fn refusals(results: &Results) -> Option<String> {
     let refused = results.refused.as_ref()?;
-    let share = refused.operations as f64 / results.ops.invoked as f64;
-    (REFUSED_MAX <= share).then(|| {
-        format!(
-            "{} of {} operations were refused ({:.0} %), most often with {:?}: the run shows little",
-            refused.operations,
-            results.ops.invoked,
-            100.0 * share,
-            refused.reason
-        )
-    })
+    let (count, all, reason) = (refused.operations, results.ops.invoked, &refused.reason);
+    let percent = 100.0 * Some(count as f64 / all as f64).filter(|share| REFUSED_MAX <= *share)?;
+    Some(format!(
+        "{count} of {all} operations were refused ({percent:.0} %), most often with {reason:?}: the run shows little"
+    ))
 }
 
 /// `only 2828 of the wanted 100000 operations per second (3 %): ..` with the reason. `None` if the rate was reached, or changed during the
 /// run.
 pub(super) fn shortfall(test: &Test, results: &Results) -> Option<String> {
     let (called, wanted) = (results.called_per_s, test.rate.get());
-    let share = called / wanted;
-    (0.0 < share && share < REACHED && test.load.is_steady()).then(|| {
-        format!(
-            "only {called:.0} of the wanted {wanted:.0} operations per second ({:.0} %): {}",
-            100.0 * share,
-            reason(test, results, 1.0 - share)
-        )
-    })
+    let share =
+        Some(called / wanted).filter(|share| 0.0 < *share && *share < REACHED && test.load.is_steady())?;
+    let (percent, reason) = (100.0 * share, reason(test, results, 1.0 - share));
+    Some(format!(
+        "only {called:.0} of the wanted {wanted:.0} operations per second ({percent:.0} %): {reason}"
+    ))
 }
 
 /// Why the share `missing` of the operations was not called. A client that is free calls the next operation at once if any is overdue.

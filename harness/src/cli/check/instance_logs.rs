@@ -17,11 +17,7 @@ const SUFFIX: &str = ".log";
 pub(super) fn judge(paths: &[PathBuf]) -> Result<u8, Refusal> {
     let mut files = Vec::new();
     for path in paths {
-        if path.is_dir() {
-            files.extend(logs_in(path)?);
-        } else {
-            files.push(path.clone());
-        }
+        files.extend(if path.is_dir() { logs_in(path)? } else { vec![path.clone()] });
     }
     let logs = files.iter().map(|file| read(file)).collect::<Result<Vec<_>, _>>()?;
     let agreement = Agreement::of(&logs);
@@ -41,9 +37,7 @@ fn logs_in(folder: &Path) -> Result<Vec<PathBuf>, Refusal> {
     let mut ranked = Vec::new();
     for entry in fs::read_dir(folder).map_err(failed)? {
         let path = entry.map_err(failed)?.path();
-        if let Some(rank) = rank(&path) {
-            ranked.push((rank, path));
-        }
+        ranked.extend(rank(&path).map(|rank| (rank, path)));
     }
     ranked.sort();
     if ranked.is_empty() {

@@ -1,104 +1,57 @@
-//! The result for one file, as text, JSON or a web page.
+//! What the answers about objects and about transactions have in common: the verdict, its certificate, and how long it took.
 
-use std::fmt::Write as _;
-use std::path::PathBuf;
+use std::io;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use histories::report::Scene;
-use histories::{Anomaly, History, ModelName, Verdict};
-use record::counted;
-use record::quoting::{self, path, shell};
-use report::Run;
-use report::terminal::{banner, evidence};
+use histories::{ModelName, Verdict};
+use record::duration::milliseconds;
+use record::{counted, quoting};
+use report::terminal::banner;
 use serde_json::{Value, json};
-use trials::consistency::Consistency;
 
-use super::certificate_path::Written;
-
-#[derive(Debug)]
 pub(super) struct Judged {
     pub(super) path: PathBuf,
-    pub(super) model: ModelName,
-    pub(super) consistency: Consistency,
     pub(super) verdict: Verdict,
-    pub(super) operations: usize,
+    pub(super) operations: u64,
     pub(super) keys: u64,
     pub(super) read: Duration,
     pub(super) took: Duration,
     /// `None` unless the history is valid.
     pub(super) certificate: Option<Certified>,
-    /// The timelines of the first anomalies.
-    pub(super) scenes: Vec<Option<Scene>>,
     pub(super) warnings: Vec<String>,
 }
 
 /// The verified certificate of a valid history.
-#[derive(Debug)]
 pub(super) struct Certified {
-    pub(super) took: Duration,
-    pub(super) left: Written,
+    took: Duration,
+    /// Its file, if one was wanted, and whether it could be written.
+    file: Option<(PathBuf, io::Result<()>)>,
 }
 
 impl Judged {
-    /// A web page with the result and its `history`.
-    pub(super) fn page(&self, history: History) -> String {
-        let path = path(&self.path);
-        let run = Run::of_history(&path, &self.verdict, history);
-        report::page(
-            &run,
-            &run.story(),
-            &format!("tribunal check {} --model {}", shell(&self.path), self.model),
+    /// The first lines of the answer. `noun` is what the operations are called, and `promise` what they were judged for.
+    pub(super) fn head(&self, noun: &str, promise: &str) -> String {
+        let (banner, path) = (banner((&self.verdict).into()), quoting::path(&self.path));
+        let (operations, keys) = (counted(self.operations, noun), counted(self.keys, "key"));
+        let [read, took] = [self.read, self.took].map(milliseconds);
+        let certificate = self.certificate.as_ref().map_or_else(String::new, Certified::text);
+        let warnings: String =
+            self.warnings.iter().map(|warning| format!("  warning: {warning}\n")).collect();
+        format!(
+            "{banner}  {path}: {operations} on {keys} {promise}, read in {read:.1} ms, checked in {took:.1} ms{certificate}\n{warnings}"
         )
     }
 
-    fn reason_and_anomalies(&self) -> (Option<&String>, &[Anomaly]) {
-        match &self.verdict {
-            Verdict::Valid => (None, &[]),
-            Verdict::Unknown(reason) => (Some(reason), &[]),
-            Verdict::Invalid(anomalies) => (None, anomalies),
-        }
-    }
-
-    pub(super) fn text(&self) -> String {
-        let mut text = format!(
-            "{}  {}: {} on {} as {}{}, read in {:.1} ms, checked in {:.1} ms{}\n",
-            banner((&self.verdict).into()),
-            path(&self.path),
-            counted(self.operations as u64, "operation"),
-            counted(self.keys, "key"),
-            self.model,
-            match self.consistency {
-                Consistency::Linearizable => String::new(),
-                other => format!(" ({other})"),
-            },
-            ms(self.read),
-            ms(self.took),
-            self.certificate.as_ref().map_or_else(String::new, Certified::text),
-        );
-        for warning in &self.warnings {
-            put(&mut text, &format!("  warning: {warning}"));
-        }
-        match &self.verdict {
-            Verdict::Valid => {}
-            Verdict::Unknown(reason) => put(&mut text, &format!("  {reason}")),
-            Verdict::Invalid(anomalies) => {
-                for (anomaly, scene) in anomalies.iter().zip(&self.scenes) {
-                    text += &evidence(anomaly, scene.as_ref());
-                }
-                if self.scenes.len() < anomalies.len() {
-                    let more = anomalies.len() - self.scenes.len();
-                    put(&mut text, &format!("  and {more} more; --json has all"));
-                }
-            }
-        }
-        text
-    }
-
-    pub(super) fn json(&self) -> Value {
-        let (reason, anomalies) = self.reason_and_anomalies();
+    pub(super) fn json(&self, model: ModelName, consistency: &str) -> Value {
+        let (reason, anomalies) = match &self.verdict {
+            Verdict::Valid => (None, &[][..]),
+            Verdict::Unknown(reason) => (Some(reason), &[][..]),
+            Verdict::Invalid(anomalies) => (None, &anomalies[..]),
+        };
         json!({
-            "path": self.path, "model": self.model.name(), "consistency": self.consistency.to_string(), "verdict": self.verdict.name(), "reason": reason,
-            "operations": self.operations, "checked_keys": self.keys, "read_ms": ms(self.read), "ms": ms(self.took),
+            "path": self.path, "model": model.name(), "consistency": consistency, "verdict": self.verdict.name(), "reason": reason,
+            "operations": self.operations, "checked_keys": self.keys, "read_ms": milliseconds(self.read), "ms": milliseconds(self.took),
             "certificate": self.certificate.as_ref().map(Certified::json),
             "anomalies": anomalies, "warnings": self.warnings,
         })
@@ -106,30 +59,29 @@ impl Judged {
 }
 
 impl Certified {
-    pub(super) fn text(&self) -> String {
-        let verified = format!(", certificate verified in {:.1} ms", ms(self.took));
-        match &self.left {
-            Written::At(path) => format!("{verified}\n  certificate  {}", quoting::path(path)),
-            Written::Nowhere => verified,
-            Written::Failed(path, error) => {
-                format!("{verified}\n  certificate  not written to {}: {error}", quoting::path(path))
+    /// Writes a certificate to `file`. It `took` this time to verify it.
+    pub(super) fn write(
+        took: Duration,
+        file: Option<PathBuf>,
+        write: impl FnOnce(&Path) -> io::Result<()>,
+    ) -> Self {
+        let written = file.as_deref().map(write);
+        Self { took, file: file.zip(written) }
+    }
+
+    fn text(&self) -> String {
+        let file = match &self.file {
+            None => String::new(),
+            Some((path, Ok(()))) => format!("\n  certificate  {}", quoting::path(path)),
+            Some((path, Err(error))) => {
+                format!("\n  certificate  not written to {}: {error}", quoting::path(path))
             }
-        }
-    }
-
-    pub(super) fn json(&self) -> Value {
-        let path = match &self.left {
-            Written::At(path) => Some(path),
-            Written::Nowhere | Written::Failed(..) => None,
         };
-        json!({"verified": true, "ms": ms(self.took), "path": path})
+        format!(", certificate verified in {:.1} ms{file}", milliseconds(self.took))
     }
-}
 
-fn ms(took: Duration) -> f64 {
-    took.as_secs_f64() * 1_000.0
-}
-
-fn put(text: &mut String, line: &str) {
-    writeln!(text, "{line}").expect("writing to a string cannot fail");
+    fn json(&self) -> Value {
+        let path = self.file.as_ref().filter(|(_, written)| written.is_ok()).map(|(path, _)| path);
+        json!({"verified": true, "ms": milliseconds(self.took), "path": path})
+    }
 }

@@ -9,6 +9,7 @@ use record::{counted, quoting};
 use report::terminal::banner;
 use serde_json::{Value, json};
 
+use super::answer::{Answer, more};
 use crate::cli::{Refusal, found};
 
 /// So many mistakes are shown.
@@ -68,27 +69,30 @@ fn client_files(path: &Path) -> Vec<PathBuf> {
     files
 }
 
-impl Summary {
-    pub(super) const fn verdict(&self) -> Decision {
+impl Answer for Summary {
+    fn decision(&self) -> Decision {
         if self.wrong.is_empty() { Decision::Valid } else { Decision::Invalid }
     }
 
-    pub(super) fn text(&self) -> String {
-        let mut text = format!("{}  {}: {}\n", banner(self.verdict()), quoting::path(&self.path), self.about);
-        for (place, sentence) in self.wrong.iter().take(SHOWN_MAX) {
-            text.push_str(&format!("  {place}: {sentence}\n"));
-        }
-        if SHOWN_MAX < self.wrong.len() {
-            text.push_str(&format!("  and {} more; --json has all\n", self.wrong.len() - SHOWN_MAX));
-        }
+    fn text(&self) -> String {
+        let mut text =
+            format!("{}  {}: {}\n", banner(self.decision()), quoting::path(&self.path), self.about);
+        text.extend(
+            self.wrong.iter().take(SHOWN_MAX).map(|(place, sentence)| format!("  {place}: {sentence}\n")),
+        );
+        text.extend(more(self.wrong.len(), SHOWN_MAX));
         text
     }
 
-    pub(super) fn json(&self) -> Value {
+    fn json(&self) -> Value {
         let wrong = |(place, sentence): &(u32, String)| json!({"event": place, "sentence": sentence});
         json!({
-            "path": self.path, "model": self.model, "verdict": self.verdict().name(), "operations": self.operations,
+            "path": self.path, "model": self.model, "verdict": self.decision().name(), "operations": self.operations,
             "about": self.about, "anomalies": self.wrong.iter().map(wrong).collect::<Vec<_>>(),
         })
+    }
+
+    fn page(self: Box<Self>) -> Option<String> {
+        None
     }
 }

@@ -13,53 +13,35 @@ pub(super) fn unusual(test: &Test) -> Vec<String> {
 
 /// Describes what differs from the default environment of a simulation.
 fn environment(conditions: &Conditions) -> Vec<String> {
-    let (now, default) = (conditions, Conditions::default());
-    let ms = |us: u64| us as f64 / 1_000.0;
-    let percent = |ppm: u32| f64::from(ppm) / 10_000.0;
-    let all = [
-        (
-            now.stalls_ppm != default.stalls_ppm,
-            format!(
-                "{} % of the messages stall for up to {} ms",
-                percent(now.stalls_ppm),
-                ms(now.stall_us_max)
-            ),
-        ),
-        (
-            (now.latency_us, now.jitter_us) != (default.latency_us, default.jitter_us),
-            format!("a message takes {} ms, and up to {} ms longer", ms(now.latency_us), ms(now.jitter_us)),
-        ),
-        (
-            now.drift_ppm_max != default.drift_ppm_max,
-            format!("clocks drift by up to {} %", percent(now.drift_ppm_max)),
-        ),
-        (
-            now.sync_us_max != default.sync_us_max,
-            format!("a disk write takes up to {} ms", ms(now.sync_us_max)),
-        ),
-        (
-            now.transfer_bytes_max != default.transfer_bytes_max,
-            format!("nodes transfer their state in pieces of {} bytes", now.transfer_bytes_max),
-        ),
-        (
-            now.timeouts_percent != default.timeouts_percent,
-            format!("time-outs of the nodes are {} % of the default", now.timeouts_percent),
-        ),
-        (
-            now.patience_percent != default.patience_percent,
-            format!("time-outs of the clients are {} % of the default", now.patience_percent),
-        ),
-        (
-            now.kept_percent != default.kept_percent,
-            format!("{} % of the cut links deliver later what was sent meanwhile", now.kept_percent),
-        ),
-        (
-            now.mid_step_percent != default.mid_step_percent,
-            format!("{} % of the kills happen between two effects of a step", now.mid_step_percent),
-        ),
-        (!now.pre_vote, "nodes of paxos with a known bug begin rounds without a quorum".to_owned()),
-    ];
-    all.into_iter().filter(|(is_unusual, _)| *is_unusual).map(|(_, words)| words).collect()
+    let (now, usual) = (conditions, Conditions::default());
+    let [stall, latency, jitter, sync] =
+        [now.stall_us_max, now.latency_us, now.jitter_us, now.sync_us_max].map(|us| us as f64 / 1_000.0);
+    let [stalls, drift] = [now.stalls_ppm, now.drift_ppm_max].map(|ppm| f64::from(ppm) / 10_000.0);
+    let mut all = Vec::new();
+    let mut say = |is_unusual: bool, words: String| all.extend(is_unusual.then_some(words));
+    say(now.stalls_ppm != usual.stalls_ppm, format!("{stalls} % of the messages stall for up to {stall} ms"));
+    let is_slow = (now.latency_us, now.jitter_us) != (usual.latency_us, usual.jitter_us);
+    say(is_slow, format!("a message takes {latency} ms, and up to {jitter} ms longer"));
+    say(now.drift_ppm_max != usual.drift_ppm_max, format!("clocks drift by up to {drift} %"));
+    say(now.sync_us_max != usual.sync_us_max, format!("a disk write takes up to {sync} ms"));
+    let (bytes, nodes, clients) = (now.transfer_bytes_max, now.timeouts_percent, now.patience_percent);
+    say(bytes != usual.transfer_bytes_max, format!("nodes transfer their state in pieces of {bytes} bytes"));
+    say(nodes != usual.timeouts_percent, format!("time-outs of the nodes are {nodes} % of the default"));
+    say(
+        clients != usual.patience_percent,
+        format!("time-outs of the clients are {clients} % of the default"),
+    );
+    let (kept, kills) = (now.kept_percent, now.mid_step_percent);
+    say(
+        kept != usual.kept_percent,
+        format!("{kept} % of the cut links deliver later what was sent meanwhile"),
+    );
+    say(
+        kills != usual.mid_step_percent,
+        format!("{kills} % of the kills happen between two effects of a step"),
+    );
+    say(!now.pre_vote, "nodes of paxos with a known bug begin rounds without a quorum".to_owned());
+    all
 }
 
 #[cfg(test)]

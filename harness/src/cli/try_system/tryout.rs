@@ -46,7 +46,7 @@ pub(super) struct Tryout {
     /// The operations that the client knows.
     pub(super) known: BTreeSet<Function>,
     /// Their outcomes with their times.
-    pub(super) text: String,
+    pub(super) said: Vec<String>,
 }
 
 /// The kinds of objects that a system with these operations has, each with its operations.
@@ -77,6 +77,11 @@ pub(super) fn objects(offers: impl Fn(Function) -> bool) -> Vec<(Object, Vec<Fun
         .collect()
 }
 
+/// One client of `object` for each of the `nodes`.
+pub(super) const fn clients(object: Object, nodes: usize) -> ClientsConfig {
+    ClientsConfig { concurrency: nodes as u64, object, flaw: None, isolation: None, locks: Locks::Returned }
+}
+
 /// Does each operation of a workload of the user's own once. Returns a line for each.
 pub(super) fn of_workload(
     own: &OwnWorkload,
@@ -91,10 +96,7 @@ pub(super) fn of_workload(
 }
 
 impl Tryout {
-    /// Does each of `functions` once.
-    ///
-    /// # Errors
-    /// When a node ends, a client has a mistake, or no operation is answered in time.
+    /// Does each of `functions` once. Fails when a node ends, a client has a mistake, or no operation is answered in time.
     pub(super) fn of(
         object: Object,
         functions: &[Function],
@@ -106,10 +108,11 @@ impl Tryout {
         if let Some(&first) = functions.first() {
             stage.warm_up(first, clients, system.forms_within())?;
         }
-        let mut tryout = Self { object, known: BTreeSet::new(), text: String::new() };
+        let mut tryout = Self { object, known: BTreeSet::new(), said: Vec::new() };
         for &f in functions {
             let begin = machine_time();
-            let outcome = stage.answer(f)?;
+            stage.invoke(Process(0), f, KEY);
+            let outcome = stage.outcome()?;
             let ms = machine_time().saturating_sub(begin).as_secs_f64() * 1_000.0;
             tryout.note(f, outcome, ms);
         }
@@ -125,8 +128,7 @@ impl Tryout {
             None => format!("{f} was not answered"),
         };
         self.known.insert(f);
-        self.text.push_str(if self.text.is_empty() { "" } else { ", " });
-        self.text.push_str(&said);
+        self.said.push(said);
     }
 }
 
@@ -142,13 +144,7 @@ struct Stage<'a> {
 impl<'a> Stage<'a> {
     fn open(object: Object, system: &dyn System, world: &'a mut RealWorld) -> io::Result<Self> {
         let roster = world.cluster().roster().clone();
-        let config = ClientsConfig {
-            concurrency: roster.replicas.len() as u64,
-            object,
-            flaw: None,
-            isolation: None,
-            locks: Locks::Returned,
-        };
+        let config = clients(object, roster.replicas.len());
         let clients = ClientThread::start(system.clients(&roster, world.addresses(), config))?;
         Ok(Self { clients, object, world, last: Value::Null })
     }
@@ -157,8 +153,7 @@ impl<'a> Stage<'a> {
     fn said(&mut self, op: &Op, limit: Duration) -> io::Result<String> {
         let give_up = machine_time() + limit;
         loop {
-            let Op { f, key, value } = op.clone();
-            self.clients.invoke(Invocation { process: Process(0), f, key, value });
+            self.clients.invoke(op.clone().by(Process(0)));
             let error = match self.outcome()? {
                 Some(Outcome::Ok(answer)) => return Ok(format!("= {answer}")),
                 Some(Outcome::Fail { error, .. }) if error != REFUSED => {
@@ -200,12 +195,7 @@ impl<'a> Stage<'a> {
         Ok(())
     }
 
-    /// The outcome of `f`. `None` if there is none in time.
-    fn answer(&mut self, f: Function) -> io::Result<Option<Outcome>> {
-        self.invoke(Process(0), f, KEY);
-        self.outcome()
-    }
-
+    /// The outcome of the last operation. `None` if there is none in time.
     fn outcome(&mut self) -> io::Result<Option<Outcome>> {
         let begin = machine_time();
         while machine_time().saturating_sub(begin) < ANSWER_TIME_MAX {
