@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use nemesis::lab::NodeState;
-use nemesis::{Action, Failure, FaultId, Limit, Limits, Link, Shift};
+use nemesis::{Action, Disturbance, Failure, Fate, FaultId, Limits, Link, Shift};
 use systems::NodeId;
 
 /// After a fault a node may need this long to reconnect. Until then it is not expected to take over.
@@ -17,16 +17,10 @@ pub(crate) enum LinkState {
     Cut,
 }
 
-/// Which faults affect which links and nodes.
+/// What the active faults do. The state of each link and node follows from that.
 #[derive(Debug, Default)]
 pub(crate) struct ActiveFaults {
-    cut: BTreeMap<Link, BTreeSet<FaultId>>,
-    paused: BTreeMap<NodeId, BTreeSet<FaultId>>,
-    down: BTreeMap<NodeId, BTreeSet<FaultId>>,
-    disturbed: BTreeMap<Link, BTreeSet<FaultId>>,
-    failing: BTreeMap<NodeId, BTreeMap<FaultId, Failure>>,
-    clocks: BTreeMap<NodeId, BTreeMap<FaultId, Shift>>,
-    limits: BTreeMap<NodeId, BTreeMap<FaultId, Limit>>,
+    actions: BTreeMap<FaultId, Action>,
     /// When the last fault that affected a node ended.
     healed: BTreeMap<NodeId, Duration>,
 }
@@ -34,74 +28,22 @@ pub(crate) struct ActiveFaults {
 impl ActiveFaults {
     /// Fault `id` begins.
     pub(crate) fn add(&mut self, id: FaultId, action: &Action) {
-        match action {
-            Action::Cut(links) => add(&mut self.cut, id, links),
-            Action::Pause(nodes) => add(&mut self.paused, id, nodes),
-            Action::Freeze { nodes, links } => {
-                add(&mut self.paused, id, nodes);
-                add(&mut self.cut, id, links);
-            }
-            Action::Limit { nodes, limit } => {
-                for node in nodes {
-                    self.limits.entry(*node).or_default().insert(id, *limit);
-                }
-            }
-            Action::Kill(nodes) | Action::Stop(nodes) | Action::LosePower { nodes, .. } => {
-                add(&mut self.down, id, nodes);
-            }
-            Action::FailDisk { nodes, failure } => {
-                for node in nodes {
-                    self.failing.entry(*node).or_default().insert(id, *failure);
-                }
-            }
-            Action::SetClock { nodes, shift } => {
-                for node in nodes {
-                    self.clocks.entry(*node).or_default().insert(id, *shift);
-                }
-            }
-            Action::Disturb(disturbance) => add(&mut self.disturbed, id, &disturbance.links),
-            Action::Change(_) => {}
-        }
+        self.actions.insert(id, action.clone());
     }
 
     /// Fault `id` ends at `now`.
-    pub(crate) fn remove(&mut self, now: Duration, id: FaultId, action: &Action) {
-        self.healed.extend(affected(action).into_iter().map(|node| (node, now)));
-        match action {
-            Action::Cut(links) => remove(&mut self.cut, id, links),
-            Action::Pause(nodes) => remove(&mut self.paused, id, nodes),
-            Action::Freeze { nodes, links } => {
-                remove(&mut self.paused, id, nodes);
-                remove(&mut self.cut, id, links);
-            }
-            Action::Limit { nodes, .. } => {
-                for node in nodes {
-                    self.limits.entry(*node).or_default().remove(&id);
-                }
-            }
-            Action::Kill(nodes) | Action::Stop(nodes) | Action::LosePower { nodes, .. } => {
-                remove(&mut self.down, id, nodes);
-            }
-            Action::FailDisk { nodes, .. } => {
-                for node in nodes {
-                    self.failing.entry(*node).or_default().remove(&id);
-                }
-            }
-            Action::SetClock { nodes, .. } => {
-                for node in nodes {
-                    self.clocks.entry(*node).or_default().remove(&id);
-                }
-            }
-            Action::Disturb(disturbance) => remove(&mut self.disturbed, id, &disturbance.links),
-            Action::Change(_) => {}
-        }
+    pub(crate) fn remove(&mut self, now: Duration, id: FaultId) {
+        let Some(action) = self.actions.remove(&id) else { return };
+        let ends = links_of(&action).flat_map(|link| [link.from, link.to]);
+        let affected = nodes_of(&action).cloned().unwrap_or_else(|| ends.collect());
+        self.healed.extend(affected.into_iter().map(|node| (node, now)));
     }
 
     /// Whether no fault affects `node`, or has affected it recently. Cuts between a node and the `clients` do not count, because the nodes
     /// still reach each other.
     pub(crate) fn is_sound(&self, node: NodeId, now: Duration, clients: NodeId) -> bool {
-        let between_nodes = |link: &&Link| link.from != clients && link.to != clients;
-        let mut links = self.cut.keys().chain(self.disturbed.keys()).filter(between_nodes);
+        let between_nodes = |link: &Link| link.from != clients && link.to != clients;
+        let mut links = self.actions.values().flat_map(links_of).filter(between_nodes);
         let recently = self.healed.get(&node).is_some_and(|healed| now < *healed + SOUND_AFTER);
         let is_affected = links.any(|link| link.from == node || link.to == node);
         let is_failing = !self.disk_failures(node).is_empty();
@@ -111,40 +53,62 @@ impl ActiveFaults {
 
     /// What the disk of `node` does wrong.
     pub(crate) fn disk_failures(&self, node: NodeId) -> Vec<Failure> {
-        self.failing.get(&node).into_iter().flat_map(BTreeMap::values).copied().collect()
+        let failure =
+            |action| if let &Action::FailDisk { failure, .. } = action { Some(failure) } else { None };
+        self.on(node).filter_map(failure).collect()
     }
 
     /// How the clock of `node` is set: by the last of the faults.
     pub(crate) fn clock(&self, node: NodeId) -> Shift {
-        self.clocks.get(&node).and_then(|shifts| shifts.values().last()).copied().unwrap_or_default()
+        let shift = |action| if let &Action::SetClock { shift, .. } = action { Some(shift) } else { None };
+        self.on(node).filter_map(shift).last().unwrap_or_default()
     }
 
     /// What `node` has too little of.
     pub(crate) fn limits(&self, node: NodeId) -> Limits {
-        self.limits.get(&node).into_iter().flat_map(BTreeMap::values).copied().collect()
+        let limit = |action| if let &Action::Limit { limit, .. } = action { Some(limit) } else { None };
+        self.on(node).filter_map(limit).collect()
+    }
+
+    /// What disturbances do to the messages on `link`.
+    pub(crate) fn fates(&self, link: Link) -> impl Iterator<Item = Fate> {
+        let fate =
+            |action| if let &Action::Disturb(Disturbance { fate, .. }) = action { Some(fate) } else { None };
+        self.on_link(link).filter_map(fate)
     }
 
     /// The state that the faults demand of `link`.
     pub(crate) fn link_state(&self, link: Link) -> LinkState {
-        if self.cut.contains_key(&link) { LinkState::Cut } else { LinkState::Open }
+        let cuts = |action: &Action| matches!(action, Action::Cut(_) | Action::Freeze { .. });
+        if self.on_link(link).any(cuts) { LinkState::Cut } else { LinkState::Open }
     }
 
     /// The state that the faults demand of `node`: a kill outweighs a pause.
     pub(crate) fn node_state(&self, node: NodeId) -> NodeState {
-        match (self.down.contains_key(&node), self.paused.contains_key(&node)) {
-            (true, _) => NodeState::Down,
-            (false, true) => NodeState::Paused,
-            (false, false) => NodeState::Running,
+        if self.on(node).any(|it| matches!(it, Action::Kill(_) | Action::Stop(_) | Action::LosePower { .. }))
+        {
+            NodeState::Down
+        } else if self.on(node).any(|it| matches!(it, Action::Pause(_) | Action::Freeze { .. })) {
+            NodeState::Paused
+        } else {
+            NodeState::Running
         }
+    }
+
+    fn on(&self, node: NodeId) -> impl Iterator<Item = &Action> {
+        self.actions
+            .values()
+            .filter(move |action| nodes_of(action).is_some_and(|nodes| nodes.contains(&node)))
+    }
+
+    fn on_link(&self, link: Link) -> impl Iterator<Item = &Action> {
+        self.actions.values().filter(move |action| links_of(action).any(|other| other == link))
     }
 }
 
-/// The nodes that `action` affects.
-fn affected(action: &Action) -> BTreeSet<NodeId> {
-    let ends = |links: &BTreeSet<Link>| links.iter().flat_map(|link| [link.from, link.to]).collect();
+/// The nodes that `action` harms, unless it is aimed at links alone. Joining or leaving the group does not harm a node.
+const fn nodes_of(action: &Action) -> Option<&BTreeSet<NodeId>> {
     match action {
-        Action::Cut(links) => ends(links),
-        Action::Disturb(disturbance) => ends(&disturbance.links),
         Action::Pause(nodes)
         | Action::Kill(nodes)
         | Action::Stop(nodes)
@@ -152,27 +116,27 @@ fn affected(action: &Action) -> BTreeSet<NodeId> {
         | Action::FailDisk { nodes, .. }
         | Action::SetClock { nodes, .. }
         | Action::Freeze { nodes, .. }
-        | Action::Limit { nodes, .. } => nodes.clone(),
-        // Joining or leaving the group does not harm a node.
-        Action::Change(_) => BTreeSet::new(),
+        | Action::Limit { nodes, .. } => Some(nodes),
+        Action::Cut(_) | Action::Disturb(_) | Action::Change(_) => None,
     }
 }
 
-fn add<T: Copy + Ord>(faults: &mut BTreeMap<T, BTreeSet<FaultId>>, id: FaultId, all: &BTreeSet<T>) {
-    for one in all {
-        faults.entry(*one).or_default().insert(id);
-    }
-}
-
-fn remove<T: Copy + Ord>(faults: &mut BTreeMap<T, BTreeSet<FaultId>>, id: FaultId, all: &BTreeSet<T>) {
-    for one in all {
-        if let Some(ids) = faults.get_mut(one) {
-            ids.remove(&id);
-            if ids.is_empty() {
-                faults.remove(one);
-            }
+/// The links that `action` cuts or disturbs.
+fn links_of(action: &Action) -> impl Iterator<Item = Link> {
+    let links = match action {
+        Action::Cut(links) | Action::Freeze { links, .. } | Action::Disturb(Disturbance { links, .. }) => {
+            Some(links)
         }
-    }
+        Action::Pause(_)
+        | Action::Kill(_)
+        | Action::Stop(_)
+        | Action::LosePower { .. }
+        | Action::FailDisk { .. }
+        | Action::SetClock { .. }
+        | Action::Limit { .. }
+        | Action::Change(_) => None,
+    };
+    links.into_iter().flatten().copied()
 }
 
 #[cfg(test)]
@@ -186,14 +150,12 @@ mod tests {
         let mut faults = ActiveFaults::default();
         faults.add(FaultId(1), &Action::Kill(nodes.clone()));
         faults.add(FaultId(2), &Action::Pause(nodes.clone()));
-        faults.add(FaultId(3), &Action::Kill(nodes.clone()));
+        faults.add(FaultId(3), &Action::Kill(nodes));
         assert_eq!(faults.node_state(node), NodeState::Down);
-        faults.remove(Duration::ZERO, FaultId(1), &Action::Kill(nodes.clone()));
-        assert_eq!(faults.node_state(node), NodeState::Down);
-        faults.remove(Duration::ZERO, FaultId(3), &Action::Kill(nodes.clone()));
-        assert_eq!(faults.node_state(node), NodeState::Paused);
-        faults.remove(Duration::ZERO, FaultId(2), &Action::Pause(nodes));
-        assert_eq!(faults.node_state(node), NodeState::Running);
+        for (ended, state) in [(1, NodeState::Down), (3, NodeState::Paused), (2, NodeState::Running)] {
+            faults.remove(Duration::ZERO, FaultId(ended));
+            assert_eq!(faults.node_state(node), state);
+        }
     }
 
     #[test]
@@ -204,11 +166,9 @@ mod tests {
         faults.add(FaultId(1), &cut(clients, n1));
         assert!(faults.is_sound(n1, Duration::ZERO, clients), "it is cut off from clients only");
         faults.add(FaultId(2), &cut(n1, n2));
-        assert!(
-            !faults.is_sound(n1, Duration::ZERO, clients) && !faults.is_sound(n2, Duration::ZERO, clients)
-        );
+        assert!([n1, n2].iter().all(|node| !faults.is_sound(*node, Duration::ZERO, clients)));
         let healed = Duration::from_secs(1);
-        faults.remove(healed, FaultId(2), &cut(n1, n2));
+        faults.remove(healed, FaultId(2));
         assert!(!faults.is_sound(n2, healed, clients));
         assert!(faults.is_sound(n2, healed + SOUND_AFTER, clients));
     }

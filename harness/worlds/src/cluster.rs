@@ -26,8 +26,12 @@ pub(crate) struct Demands {
     pub(crate) watch: Watch,
 }
 
-/// The means to change nodes and links. A new kind of fault needs one method here, and so one place in each world.
+/// The means to change nodes and links. A new kind of fault needs one method here, and so one place in each world. The error of a
+/// check says what was seen instead.
 pub(crate) trait Machine: Cluster {
+    /// Names of the message kinds that faults can select.
+    const KINDS: &'static [&'static str];
+
     fn demands(&mut self) -> &mut Demands;
     /// The clock by which faults are timed.
     fn time(&self) -> Duration;
@@ -37,15 +41,13 @@ pub(crate) trait Machine: Cluster {
     fn witness(&mut self) -> &dyn Witness;
     /// Whether an administrator can ask the group to change its members.
     fn has_administrator(&self) -> bool;
-    /// Names of the message kinds that faults can select.
-    fn message_kinds(&self) -> &'static [&'static str];
 
     fn set_node(&mut self, node: NodeId, wanted: NodeState) -> io::Result<()>;
     /// Asks a node to end by itself.
     fn stop(&mut self, node: NodeId) -> io::Result<()>;
     fn set_link(&mut self, link: Link, wanted: LinkState) -> io::Result<()>;
     fn disturb(&mut self, id: FaultId, disturbance: &Disturbance) -> io::Result<()>;
-    fn end_disturbance(&mut self, id: FaultId) -> io::Result<()>;
+    fn end_disturbance(&mut self, id: FaultId, disturbance: &Disturbance) -> io::Result<()>;
     fn ask_for_members(&mut self, members: &BTreeSet<NodeId>);
 
     /// These nodes lose power at once, and what they had not synced.
@@ -60,37 +62,31 @@ pub(crate) trait Machine: Cluster {
     fn set_limits(&mut self, node: NodeId, limits: Limits) -> io::Result<()>;
 
     /// The state of a node, once it had time to reach `wanted`.
-    fn settled(&mut self, node: NodeId, wanted: NodeState) -> io::Result<NodeState>;
+    fn settled(&mut self, node: NodeId, wanted: NodeState) -> Result<NodeState, String>;
     /// Tests with a message whether `link` is cut.
-    fn check_cut(&mut self, link: Link) -> Verification;
-    fn check_disturbed(&mut self, id: FaultId) -> Verification;
+    fn check_cut(&mut self, link: Link) -> Result<(), String>;
+    fn check_disturbed(&mut self, id: FaultId, disturbance: &Disturbance) -> Result<(), String>;
     /// Tests whether the last power loss of a node took what was not synced.
-    fn check_lost(&mut self, node: NodeId) -> Verification;
+    fn check_lost(&mut self, node: NodeId) -> Result<(), String>;
     /// Tests whether the disk of a node fails like this.
-    fn check_disk(&mut self, node: NodeId, failure: Failure) -> Verification;
+    fn check_disk(&mut self, node: NodeId, failure: Failure) -> Result<(), String>;
     /// Lets a program read the clock of a node.
-    fn check_clock(&mut self, node: NodeId) -> Verification;
+    fn check_clock(&mut self, node: NodeId) -> Result<(), String>;
     /// Looks whether the processes of a node have this limit.
-    fn check_limit(&mut self, node: NodeId, limit: Limit) -> Verification;
+    fn check_limit(&mut self, node: NodeId, limit: Limit) -> Result<(), String>;
 }
 
 /// The current primaries, members and expendable nodes.
-pub(crate) fn standing(machine: &mut impl Machine) -> Standing {
-    let health = health(machine);
-    let standing =
-        Standing { kinds: machine.message_kinds().to_vec(), ..machine.witness().standing(&health) };
+pub(crate) fn standing<M: Machine>(machine: &mut M) -> Standing {
+    let (running, now, roster) = (machine.running(), machine.time(), machine.roster().clone());
+    let faults = &machine.demands().faults;
+    let sound = running.iter().copied().filter(|node| faults.is_sound(*node, now, roster.clients)).collect();
+    let health = Health { running, sound };
+    let standing = Standing { kinds: M::KINDS.to_vec(), ..machine.witness().standing(&health) };
     if !machine.has_administrator() {
         return standing;
     }
-    let roster = machine.roster().clone();
     machine.demands().members.apply_to(standing, &roster, &health.sound)
-}
-
-fn health(machine: &mut impl Machine) -> Health {
-    let (running, now, clients) = (machine.running(), machine.time(), machine.roster().clients);
-    let faults = &machine.demands().faults;
-    let sound = running.iter().copied().filter(|node| faults.is_sound(*node, now, clients)).collect();
-    Health { running, sound }
 }
 
 /// Applies `action` as fault `id`.
@@ -103,11 +99,11 @@ pub(crate) fn inject(machine: &mut impl Machine, id: FaultId, action: &Action) -
         Action::Stop(nodes) => return nodes.iter().try_for_each(|&node| machine.stop(node)),
         Action::Disturb(disturbance) => machine.disturb(id, disturbance)?,
         Action::LosePower { nodes, loss } => machine.lose_power(nodes, *loss)?,
-        Action::FailDisk { nodes, .. } => set_disk_failures(machine, nodes)?,
         Action::Cut(_)
         | Action::Pause(_)
         | Action::Freeze { .. }
         | Action::Kill(_)
+        | Action::FailDisk { .. }
         | Action::SetClock { .. }
         | Action::Limit { .. }
         | Action::Change(_) => {}
@@ -119,66 +115,53 @@ pub(crate) fn inject(machine: &mut impl Machine, id: FaultId, action: &Action) -
 pub(crate) fn heal(machine: &mut impl Machine, id: FaultId, action: &Action) -> io::Result<()> {
     let now = machine.time();
     let demands = machine.demands();
-    demands.faults.remove(now, id, action);
+    demands.faults.remove(now, id);
     demands.members.remove(now, id);
     match action {
         // A node may still be busy with its end.
-        Action::Stop(nodes) => nodes.iter().try_for_each(|&node| machine.set_node(node, NodeState::Down))?,
-        Action::Disturb(_) => machine.end_disturbance(id)?,
-        Action::FailDisk { nodes, failure } => {
-            if failure.ends_programs() {
-                machine.lose_power(nodes, Loss::Whole)?;
-            }
-            set_disk_failures(machine, nodes)?;
+        Action::Stop(nodes) => set(machine, nodes, |_, _| NodeState::Down, Machine::set_node)?,
+        Action::Limit { nodes, limit } if limit.needs_new_start() => {
+            set(machine, nodes, |_, _| NodeState::Down, Machine::set_node)?;
+        }
+        Action::Disturb(disturbance) => machine.end_disturbance(id, disturbance)?,
+        Action::FailDisk { nodes, failure } if failure.ends_programs() => {
+            machine.lose_power(nodes, Loss::Whole)?
         }
         Action::Cut(_)
         | Action::Pause(_)
         | Action::Freeze { .. }
         | Action::Kill(_)
         | Action::LosePower { .. }
+        | Action::FailDisk { .. }
         | Action::SetClock { .. }
+        | Action::Limit { .. }
         | Action::Change(_) => {}
-        Action::Limit { nodes, limit } => {
-            if limit.needs_new_start() {
-                nodes.iter().try_for_each(|&node| machine.set_node(node, NodeState::Down))?;
-            }
-        }
     }
     apply(machine, action)
 }
 
-/// Lets the disks of `nodes` fail as the active faults demand.
-fn set_disk_failures(machine: &mut impl Machine, nodes: &BTreeSet<NodeId>) -> io::Result<()> {
-    nodes.iter().try_for_each(|&node| {
-        let failures = machine.demands().faults.disk_failures(node);
-        machine.set_disk_failures(node, failures)
-    })
-}
-
 /// Puts every node and link that `action` affects into the state that the active faults demand.
-fn apply(machine: &mut impl Machine, action: &Action) -> io::Result<()> {
+fn apply<M: Machine>(machine: &mut M, action: &Action) -> io::Result<()> {
+    let set_nodes = |machine, nodes| set(machine, nodes, ActiveFaults::node_state, M::set_node);
     match action {
         Action::Pause(nodes)
         | Action::Kill(nodes)
         | Action::Stop(nodes)
-        | Action::LosePower { nodes, .. }
-        | Action::FailDisk { nodes, .. } => set_nodes(machine, nodes),
-        Action::Cut(links) => set_links(machine, links),
+        | Action::LosePower { nodes, .. } => set_nodes(machine, nodes),
+        Action::Cut(links) => set(machine, links, ActiveFaults::link_state, M::set_link),
         Action::Freeze { nodes, links } => {
-            set_links(machine, links)?;
+            set(machine, links, ActiveFaults::link_state, M::set_link)?;
+            set_nodes(machine, nodes)
+        }
+        Action::FailDisk { nodes, .. } => {
+            set(machine, nodes, ActiveFaults::disk_failures, M::set_disk_failures)?;
             set_nodes(machine, nodes)
         }
         Action::Limit { nodes, .. } => {
-            nodes.iter().try_for_each(|&node| {
-                let limits = machine.demands().faults.limits(node);
-                machine.set_limits(node, limits)
-            })?;
+            set(machine, nodes, ActiveFaults::limits, M::set_limits)?;
             set_nodes(machine, nodes)
         }
-        Action::SetClock { nodes, .. } => nodes.iter().try_for_each(|&node| {
-            let shift = machine.demands().faults.clock(node);
-            machine.set_clock(node, shift)
-        }),
+        Action::SetClock { nodes, .. } => set(machine, nodes, ActiveFaults::clock, M::set_clock),
         Action::Disturb(_) => Ok(()),
         Action::Change(_) => {
             let roster = machine.roster().clone();
@@ -189,68 +172,62 @@ fn apply(machine: &mut impl Machine, action: &Action) -> io::Result<()> {
     }
 }
 
-fn set_nodes(machine: &mut impl Machine, nodes: &BTreeSet<NodeId>) -> io::Result<()> {
-    nodes.iter().try_for_each(|&node| {
-        let wanted = machine.demands().faults.node_state(node);
-        machine.set_node(node, wanted)
-    })
-}
-
-fn set_links(machine: &mut impl Machine, links: &BTreeSet<Link>) -> io::Result<()> {
-    links.iter().try_for_each(|&link| {
-        let wanted = machine.demands().faults.link_state(link);
-        machine.set_link(link, wanted)
+/// Gives each of some nodes or links the state that is `demanded` of it.
+fn set<M: Machine, Part: Copy, State>(
+    machine: &mut M,
+    parts: &BTreeSet<Part>,
+    demanded: fn(&ActiveFaults, Part) -> State,
+    change: fn(&mut M, Part, State) -> io::Result<()>,
+) -> io::Result<()> {
+    parts.iter().try_for_each(|&part| {
+        let state = demanded(&machine.demands().faults, part);
+        change(machine, part, state)
     })
 }
 
 /// Checks whether fault `id` is in effect.
 pub(crate) fn verify(machine: &mut impl Machine, id: FaultId, action: &Action) -> Verification {
-    let checks: Vec<Verification> = match action {
-        Action::Cut(links) => links.iter().map(|&link| machine.check_cut(link)).collect(),
-        Action::Pause(nodes) => {
-            nodes.iter().map(|&node| check_node(machine, node, NodeState::Paused)).collect()
-        }
+    let checked = match action {
+        Action::Cut(links) => each(links, |link| machine.check_cut(link)),
+        Action::Pause(nodes) => each(nodes, |node| check_node(machine, node, NodeState::Paused)),
         Action::Freeze { nodes, links } => {
-            let paused = nodes.iter().map(|&node| check_node(machine, node, NodeState::Paused));
-            let paused: Vec<Verification> = paused.collect();
-            paused.into_iter().chain(links.iter().map(|&link| machine.check_cut(link))).collect()
+            let paused = each(nodes, |node| check_node(machine, node, NodeState::Paused));
+            paused.and(each(links, |link| machine.check_cut(link)))
         }
-        Action::Limit { nodes, limit } => {
-            nodes.iter().map(|&node| machine.check_limit(node, *limit)).collect()
+        Action::Limit { nodes, limit } => each(nodes, |node| machine.check_limit(node, *limit)),
+        Action::Kill(nodes) => each(nodes, |node| check_node(machine, node, NodeState::Down)),
+        Action::LosePower { nodes, .. } => {
+            each(nodes, |node| check_node(machine, node, NodeState::Down).and(machine.check_lost(node)))
         }
-        Action::Kill(nodes) => nodes.iter().map(|&node| check_node(machine, node, NodeState::Down)).collect(),
-        Action::Stop(nodes) => nodes.iter().map(|&node| check_stopped(machine, node)).collect(),
-        Action::LosePower { nodes, .. } => nodes
-            .iter()
-            .flat_map(|&node| [check_node(machine, node, NodeState::Down), machine.check_lost(node)])
-            .collect(),
-        Action::FailDisk { nodes, failure } => {
-            nodes.iter().map(|&node| machine.check_disk(node, *failure)).collect()
+        Action::FailDisk { nodes, failure } => each(nodes, |node| machine.check_disk(node, *failure)),
+        Action::SetClock { nodes, .. } => each(nodes, |node| machine.check_clock(node)),
+        Action::Disturb(disturbance) => machine.check_disturbed(id, disturbance),
+        // A node may take longer to end than the fault lasts.
+        Action::Stop(nodes) => {
+            let late = |node| format!("{node} did not end in time after SIGTERM, and was killed");
+            let late = nodes.intersection(&machine.running()).next().copied().map(late);
+            return late.map_or(Verification::Holds, Verification::NotYet);
         }
-        Action::SetClock { nodes, .. } => nodes.iter().map(|&node| machine.check_clock(node)).collect(),
-        Action::Disturb(_) => vec![machine.check_disturbed(id)],
         Action::Change(_) => {
             let (now, group) = (machine.time(), machine.witness().group().unwrap_or_default());
-            vec![machine.demands().members.check(now, id, &group)]
+            return machine.demands().members.check(now, id, &group);
         }
     };
-    let failed = checks.into_iter().find(|check| *check != Verification::Holds);
-    failed.unwrap_or(Verification::Holds)
+    checked.map_or_else(Verification::DoesNot, |()| Verification::Holds)
 }
 
-/// A node may take longer to end than the fault lasts.
-fn check_stopped(machine: &mut impl Machine, node: NodeId) -> Verification {
-    if machine.running().contains(&node) {
-        return Verification::NotYet(format!("{node} did not end in time after SIGTERM, and was killed"));
-    }
-    Verification::Holds
+/// Checks all of some nodes or links. The error is that of the first.
+fn each<Part: Copy>(
+    parts: &BTreeSet<Part>,
+    check: impl FnMut(Part) -> Result<(), String>,
+) -> Result<(), String> {
+    let checks: Vec<Result<(), String>> = parts.iter().copied().map(check).collect();
+    checks.into_iter().collect()
 }
 
-fn check_node(machine: &mut impl Machine, node: NodeId, wanted: NodeState) -> Verification {
-    match machine.settled(node, wanted) {
-        // A node that another fault has killed does not run either.
-        Ok(state) if state == wanted || state == NodeState::Down => Verification::Holds,
-        Ok(state) => Verification::DoesNot(format!("{node} was {state} instead of {wanted}")),
-        Err(error) => Verification::DoesNot(error.to_string()),
-    }
+fn check_node(machine: &mut impl Machine, node: NodeId, wanted: NodeState) -> Result<(), String> {
+    let state = machine.settled(node, wanted)?;
+    // A node that another fault has killed does not run either.
+    let holds = state == wanted || state == NodeState::Down;
+    if holds { Ok(()) } else { Err(format!("{node} was {state} instead of {wanted}")) }
 }

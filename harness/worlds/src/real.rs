@@ -4,13 +4,14 @@
     reason = "this is one of the three places that may read a clock and start a thread"
 )]
 
-pub mod admin;
+mod admin;
 pub mod clients;
 mod cluster;
 pub mod event_log;
 mod network_log;
 mod packets;
 mod pcap;
+mod runtime_thread;
 mod starvation;
 
 use std::collections::BTreeMap;
@@ -35,7 +36,8 @@ use crate::cluster::Machine;
 
 pub use self::network_log::NetworkLog;
 
-/// Time between two reads of the nodes' logs while the cluster starts, or while a fault waits for an event.
+/// Time between two reads of the nodes' logs while the cluster starts, or while a fault waits for an event; and between two
+/// checks for the result of an order to the clients.
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// Time between two measurements of the nodes' logs.
@@ -104,8 +106,9 @@ impl RealWorld {
     /// [`io::ErrorKind::Interrupted`] when the user ends the run.
     pub fn open(system: &dyn System, config: &RealConfig) -> io::Result<Self> {
         let world = Self::open_unrehearsed(system, config)?;
-        world.clients.rehearse_while(|| world.check_running())?;
-        world.cluster.sync_disks();
+        world.clients.rehearse(|| world.check_running())?;
+        // How the nodes are installed is not on trial.
+        world.cluster.lab.sync_disks();
         let processors = ProcessorWatch::start(&world.cluster);
         let start = Instant::now();
         Ok(Self { start, looked: start, processors, ..world })
@@ -121,10 +124,9 @@ impl RealWorld {
             signal_hook::flag::register(signal, Arc::clone(&interrupted))?;
         }
         let mut cluster = RealCluster::open(system, config)?;
-        system.prepare(cluster.addresses(), &config.folder)?;
-        cluster.start_all()?;
-        cluster.await_formed(system.forms_within(), &interrupted)?;
-        let clients = system.clients(cluster.roster(), cluster.addresses(), config.setting.clients);
+        system.prepare(&cluster.addresses, &config.folder)?;
+        cluster.form(system.forms_within(), &interrupted)?;
+        let clients = system.clients(cluster.roster(), &cluster.addresses, config.setting.clients);
         let clients = ClientThread::start(clients)?;
         cluster.start_administrator(system)?;
         let processors = ProcessorWatch::start(&cluster);
@@ -137,14 +139,10 @@ impl RealWorld {
     /// # Errors
     /// [`io::ErrorKind::Interrupted`], or which node has ended by itself, with its last line.
     pub fn check_running(&self) -> io::Result<()> {
-        if self.interrupted() {
-            return Err(io::ErrorKind::Interrupted.into());
-        }
+        go_on_unless(&self.interrupted)?;
         self.cluster.check_running()
     }
-}
 
-impl RealWorld {
     /// Ends the clients, the nodes and the network. Returns what went over the network.
     #[must_use]
     pub fn close(self) -> NetworkLog {
@@ -157,7 +155,7 @@ impl RealWorld {
     /// Addresses of all nodes.
     #[must_use]
     pub const fn addresses(&self) -> &Addresses {
-        self.cluster.addresses()
+        &self.cluster.addresses
     }
 }
 
@@ -178,7 +176,7 @@ impl World for RealWorld {
         }
         loop {
             let left = until.saturating_sub(self.now());
-            if !self.cluster.is_watching() {
+            if !self.cluster.demands.watch.is_active() {
                 return self.clients.wait(left);
             }
             let completions = self.clients.wait(left.min(POLL_INTERVAL));
@@ -247,4 +245,8 @@ impl World for RealWorld {
         let running = self.cluster.running();
         self.cluster.witness().excuse(&running)
     }
+}
+
+fn go_on_unless(interrupted: &AtomicBool) -> io::Result<()> {
+    if interrupted.load(Ordering::Relaxed) { Err(io::ErrorKind::Interrupted.into()) } else { Ok(()) }
 }

@@ -19,7 +19,6 @@ mod nodes;
 mod packet;
 pub mod protocol;
 mod queue;
-mod sessions;
 mod shortage;
 mod storm;
 mod time_of_day;
@@ -49,7 +48,7 @@ use systems::{ClientId, Input, NodeId, Outbox, Replica, Session, SessionInput, S
 pub use protocol::{NoAdministrator, Observing, Protocol};
 
 use self::admin::{ADMIN, SimAdmin};
-use self::clients::Clients;
+use self::clients::{Client, heard};
 use self::clock::{NodeClock, SimTime};
 use self::host::{Arrival, Host, HostId, InstanceNumber};
 use self::network::{Connection, Delivery, Envelope, Network};
@@ -72,7 +71,8 @@ pub struct SimWorld<P: Protocol> {
     start: SimTime,
     queue: Queue<Due<P::Replica, P::Admin>>,
     hosts: Vec<Host<P::Replica>>,
-    clients: Clients<P::Session>,
+    /// All clients that have not retired, by the first process that each serves.
+    clients: BTreeMap<Process, Client<P::Session>>,
     admin: Option<SimAdmin<P::Admin>>,
     clients_clock: NodeClock,
     network: Network<Packet<P::Replica>>,
@@ -83,21 +83,14 @@ pub struct SimWorld<P: Protocol> {
     oracle: P::Oracle,
     observed: u64,
     events: Vec<EventLine<<P::Replica as Replica>::Event>>,
-    messages: Vec<SentMessage>,
+    /// With times since the start of the simulation.
+    messages: Vec<Message>,
     completions: Vec<Completion>,
     departures: Vec<Departure>,
     instances: u64,
     rng: ChaCha8Rng,
     outbox: Outbox<P::Replica>,
     session_outbox: SessionOutbox<P::Session>,
-}
-
-/// A sent message, kept if the simulation records messages.
-#[derive(Debug)]
-struct SentMessage {
-    at: SimTime,
-    envelope: Envelope,
-    arrives: Option<SimTime>,
 }
 
 /// An event in the queue.
@@ -124,9 +117,9 @@ enum Due<R: Replica, A: Session> {
 }
 
 impl<R: Replica, A: Session> Queue<Due<R, A>> {
-    /// Schedules the delivery of a message.
-    fn expect(&mut self, delivery: Delivery<Packet<R>>) {
-        match delivery {
+    /// Schedules the deliveries of messages.
+    fn deliver(&mut self) -> impl FnMut(Delivery<Packet<R>>) {
+        |delivery| match delivery {
             Delivery::Arrives(at, packet) => self.schedule(at, Due::Arrives(packet)),
             Delivery::PassesSlowLink(at, link) => self.schedule(at, Due::PassesSlowLink(link)),
         }
@@ -157,7 +150,7 @@ impl<P: Protocol> SimWorld<P> {
             start: SimTime::default(),
             queue: Queue::new(),
             hosts: roster.all_nodes().into_iter().map(Host::new).collect(),
-            clients: Clients::new(),
+            clients: BTreeMap::new(),
             admin: protocol.admin().map(SimAdmin::new),
             clients_clock: NodeClock::draw(config.conditions.drift_ppm_max, &mut rng),
             network: Network::new(config.conditions, chance.next_u64()),
@@ -189,27 +182,23 @@ impl<P: Protocol> SimWorld<P> {
         self.now = self.now.max(at);
         match due {
             Due::Arrives(packet) => self.arrive(packet),
-            Due::PassesSlowLink(link) => self.pass_slow_link(link),
-            Due::Timer { host_id, instance, timer, arming } => {
-                if self.hosts[host_id.0].instance(instance).is_some() {
-                    self.receive(host_id, Arrival::Timer(timer, arming));
-                }
-            }
+            Due::PassesSlowLink(link) => self.network.pass_slow_link(self.now, link, self.queue.deliver()),
             Due::Alarm { process, moment } => self.wake_client(process, moment),
             Due::AdminTimer { timer, arming } => self.admin_timer(timer, arming),
             Due::Turn(host_id) => self.run_node(host_id),
-            Due::Synced { host_id, instance } => self.synced(host_id, instance),
             Due::Continues { host_id, instance } => {
                 self.halted = None;
-                if self.hosts[host_id.0].instance(instance).is_some() {
+                if self.hosts[host_id.0].runs(instance) {
                     self.continue_node(host_id);
                 }
             }
-            Due::Crash { host_id, instance } => {
-                if self.hosts[host_id.0].instance(instance).is_some() {
-                    self.crash(host_id);
-                }
-            }
+            Due::Timer { host_id, instance, .. }
+            | Due::Synced { host_id, instance }
+            | Due::Crash { host_id, instance }
+                if !self.hosts[host_id.0].runs(instance) => {}
+            Due::Timer { host_id, timer, arming, .. } => self.receive(host_id, Arrival::Timer(timer, arming)),
+            Due::Synced { host_id, .. } => self.synced(host_id),
+            Due::Crash { host_id, .. } => self.crash(host_id),
         }
         true
     }
@@ -235,66 +224,35 @@ impl<P: Protocol> SimWorld<P> {
                     self.receive(host_id, Arrival::Input(Input::Message { from, message }));
                 }
             }
-            Packet::Request { from, to, request } => {
-                match self
-                    .receiver(to, &request)
-                    .filter(|host_id| self.hosts[host_id.0].shortage.accept(from))
-                {
-                    Some(host_id) => {
-                        let Process(client) = from;
-                        let from = ClientId(client);
-                        self.receive(host_id, Arrival::Input(Input::Request { from, request }));
-                    }
-                    None => self.break_connection(from, to),
+            Packet::Request { from, to, request } => match self.receiver(to, &request) {
+                Some(host_id) if self.hosts[host_id.0].shortage.accept(from) => {
+                    self.receive(host_id, Arrival::Input(Input::Request { from: ClientId(from.0), request }));
                 }
-            }
-            Packet::Response { from, to, response } if to == ADMIN => {
-                self.step_admin(SessionInput::Response { from, response });
-            }
-            Packet::Unreachable { to, node } if to == ADMIN => {
-                self.step_admin(SessionInput::Unreachable(node));
-            }
-            Packet::Response { from, to, response } => {
-                self.step_client(to, SessionInput::Response { from, response });
-            }
-            Packet::Unreachable { to, node } => {
-                self.step_client(to, SessionInput::Unreachable(node));
-            }
+                // The host refuses the connection.
+                Some(_) | None => self.send(Packet::Response { from: to, to: from, response: None }),
+            },
+            Packet::Response { from, to: ADMIN, response } => self.step_admin(heard(from, response)),
+            Packet::Response { from, to, response } => self.step_client(to, heard(from, response)),
         }
     }
 
     fn send(&mut self, packet: Packet<P::Replica>) {
-        let envelope = self.envelope(&packet);
-        let Self { network, queue, now, .. } = self;
+        let (from, to, connection, kind) = match &packet {
+            Packet::Message { from, to, message } => (*from, *to, 0, P::kind(message)),
+            Packet::Request { from, to, .. } => (self.roster.clients, *to, from.0, REQUEST),
+            Packet::Response { from, to, .. } => (*from, self.roster.clients, to.0, RESPONSE),
+        };
+        let envelope = Envelope { link: Link { from, to }, connection: Connection(connection), kind };
         let mut arrives = None;
-        network.send(*now, envelope, packet, |delivery| {
+        self.network.send(self.now, envelope, packet, |delivery| {
             if let Delivery::Arrives(at, _) = &delivery {
-                arrives = Some(*at);
+                arrives = Some(at.0.cast_signed());
             }
-            queue.expect(delivery);
+            self.queue.deliver()(delivery);
         });
         if self.config.recording == Recording::Events {
-            self.messages.push(SentMessage { at: self.now, envelope, arrives });
-        }
-    }
-
-    fn pass_slow_link(&mut self, link: Link) {
-        let Self { network, queue, now, .. } = self;
-        network.pass_slow_link(*now, link, |delivery| queue.expect(delivery));
-    }
-
-    fn envelope(&self, packet: &Packet<P::Replica>) -> Envelope {
-        let clients = self.roster.clients;
-        let envelope = |from, to, connection, kind| Envelope {
-            link: Link { from, to },
-            connection: Connection(connection),
-            kind,
-        };
-        match packet {
-            Packet::Message { from, to, message } => envelope(*from, *to, 0, P::kind(message)),
-            Packet::Request { from, to, .. } => envelope(clients, *to, from.0, REQUEST),
-            Packet::Response { from, to, .. } => envelope(*from, clients, to.0, RESPONSE),
-            Packet::Unreachable { to, node } => envelope(*node, clients, to.0, RESPONSE),
+            let t = self.now.0.cast_signed();
+            self.messages.push(Message { t, from, to, kind: kind.into(), bytes: None, arrives });
         }
     }
 }
@@ -310,9 +268,8 @@ impl<P: Protocol> World for SimWorld<P> {
             let outcome = Outcome::Fail { error: "not-offered".to_owned(), saw: None };
             return self.completions.push(Completion { process, outcome, node: None });
         };
-        let protocol = &self.protocol;
-        let name = protocol.lifetime().client_of(process);
-        let client = self.clients.open(name, || protocol.session(name));
+        let name = self.protocol.lifetime().client_of(process);
+        let client = self.clients.entry(name).or_insert_with(|| Client::new(self.protocol.session(name)));
         client.invocation = Some(invocation.clone());
         self.step_client(name, SessionInput::Invoke(op));
     }
@@ -329,7 +286,7 @@ impl<P: Protocol> World for SimWorld<P> {
 
     fn retire(&mut self, process: Process) {
         if self.protocol.lifetime() == Lifetime::Process {
-            self.clients.retire(process);
+            self.clients.remove(&process);
         }
     }
 
@@ -370,16 +327,13 @@ impl<P: Protocol> Simulation for SimWorld<P> {
     }
 
     fn messages(&self) -> Vec<Message> {
-        let since_start = |time: SimTime| time.0.cast_signed() - self.start.0.cast_signed();
-        let message = |SentMessage { at, envelope, arrives }: &SentMessage| Message {
-            t: since_start(*at),
-            from: envelope.link.from,
-            to: envelope.link.to,
-            kind: envelope.kind.into(),
-            bytes: None,
-            arrives: arrives.map(since_start),
+        let since_start = |t: i64| t - self.start.0.cast_signed();
+        let moved = |sent: Message| Message {
+            t: since_start(sent.t),
+            arrives: sent.arrives.map(since_start),
+            ..sent
         };
-        self.messages.iter().map(message).collect()
+        self.messages.iter().cloned().map(moved).collect()
     }
 
     fn examine(&self, history: &History, quiet: Option<Window>) -> Examination {

@@ -2,50 +2,31 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::thread::{Builder, JoinHandle};
 
 use contract::{Administration, Administrator};
 use systems::NodeId;
-use tokio::runtime;
 use tokio::sync::watch::{self, Receiver, Sender};
-use tokio::task::LocalSet;
+
+use super::runtime_thread::RuntimeThread;
 
 /// A handle of the thread. Dropping it ends the thread.
 #[derive(Debug)]
-pub struct AdminThread {
-    goal: Option<Sender<Option<BTreeSet<NodeId>>>>,
-    thread: Option<JoinHandle<()>>,
+pub(super) struct AdminThread {
+    goal: Sender<Option<BTreeSet<NodeId>>>,
+    _thread: RuntimeThread,
 }
 
 impl AdminThread {
     /// Starts the thread. It asks for nothing yet.
-    ///
-    /// # Errors
-    /// When the operating system refuses a thread or an event queue.
-    pub fn start(administration: Box<dyn Administration>) -> io::Result<Self> {
+    pub(super) fn start(administration: Box<dyn Administration>) -> io::Result<Self> {
         let (goal, wanted) = watch::channel(None);
-        let runtime = runtime::Builder::new_current_thread().enable_all().build()?;
-        let thread = Builder::new().name("admin".to_owned()).spawn(move || {
-            LocalSet::new().block_on(&runtime, run_administrator(administration.open(), wanted));
-        })?;
-        Ok(Self { goal: Some(goal), thread: Some(thread) })
+        let work = async move || run_administrator(administration.open(), wanted).await;
+        Ok(Self { goal, _thread: RuntimeThread::start("admin", work)? })
     }
 
     /// Sets the wanted members.
-    pub fn request(&self, members: BTreeSet<NodeId>) {
-        if let Some(goal) = &self.goal {
-            goal.send_replace(Some(members));
-        }
-    }
-}
-
-impl Drop for AdminThread {
-    fn drop(&mut self) {
-        self.goal = None;
-        if let Some(thread) = self.thread.take() {
-            // If it panicked, the changes did not take place, which the check of the fault reports.
-            drop(thread.join());
-        }
+    pub(super) fn request(&self, members: BTreeSet<NodeId>) {
+        self.goal.send_replace(Some(members));
     }
 }
 

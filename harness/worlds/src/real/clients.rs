@@ -4,27 +4,27 @@ use std::collections::BTreeMap;
 use std::io;
 use std::pin::Pin;
 use std::rc::Rc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{self, RecvTimeoutError};
-use std::thread::{Builder, JoinHandle};
+use std::sync::atomic::AtomicBool;
+use std::sync::mpsc;
 use std::time::Duration;
 
-use contract::{Client, Clients, Copies, Lifetime, Pause};
+use contract::{Clients, Copies, Lifetime, Pause};
 use histories::{Completion, Invocation, Key, Outcome, Process};
 use serde_json::Value;
 use systems::NodeId;
-use tokio::runtime;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot::{self, error::TryRecvError};
 use tokio::sync::watch;
-use tokio::task::LocalSet;
+
+use super::runtime_thread::RuntimeThread;
+use super::{POLL_INTERVAL, go_on_unless};
 
 /// A handle of the clients' thread. Dropping it ends the thread.
 #[derive(Debug)]
 pub struct ClientThread {
-    orders: Option<UnboundedSender<Order>>,
+    orders: UnboundedSender<Order>,
+    _thread: RuntimeThread,
     completions: mpsc::Receiver<Completion>,
-    thread: Option<JoinHandle<()>>,
 }
 
 #[derive(Debug)]
@@ -37,9 +37,6 @@ enum Order {
     ReadCopies { nodes: Vec<NodeId>, keys: Vec<Key>, done: oneshot::Sender<Option<Copies>> },
 }
 
-/// Time between two checks for the result of an order to all clients.
-const POLL_INTERVAL: Duration = Duration::from_millis(2);
-
 impl ClientThread {
     /// Starts a thread that runs `clients`.
     ///
@@ -48,38 +45,8 @@ impl ClientThread {
     pub fn start(clients: Box<dyn Clients>) -> io::Result<Self> {
         let (orders, inbox) = unbounded_channel();
         let (outbox, completions) = mpsc::channel();
-        let runtime = runtime::Builder::new_current_thread().enable_all().build()?;
-        let thread = Builder::new().name("clients".to_owned()).spawn(move || {
-            LocalSet::new().block_on(&runtime, dispatch(clients, inbox, outbox));
-        })?;
-        Ok(Self { orders: Some(orders), completions, thread: Some(thread) })
-    }
-
-    /// Lets the clients try their operations.
-    ///
-    /// # Errors
-    /// When a client fails; [`io::ErrorKind::Interrupted`] when the user ends the run.
-    pub fn rehearse(&self, interrupted: &AtomicBool) -> io::Result<()> {
-        self.rehearse_while(|| go_on_unless(interrupted))
-    }
-
-    /// The same as long as `may_go_on` has no error.
-    ///
-    /// # Errors
-    /// That error, or that of a client.
-    pub fn rehearse_while(&self, may_go_on: impl Fn() -> io::Result<()>) -> io::Result<()> {
-        let (done, result) = oneshot::channel();
-        self.order(Order::Rehearse(done));
-        let rehearsed = await_while(result, &may_go_on)?;
-        // A client may fail because its node has just ended.
-        rehearsed.or_else(|error| may_go_on().and(Err(io::Error::other(error))))
-    }
-
-    /// Reads `keys` from each of `nodes` separately. `None` if the system does not allow that, or the user ends the run.
-    pub fn read_copies(&self, nodes: &[NodeId], keys: &[Key], interrupted: &AtomicBool) -> Option<Copies> {
-        let (done, result) = oneshot::channel();
-        self.order(Order::ReadCopies { nodes: nodes.to_vec(), keys: keys.to_vec(), done });
-        await_result(result, interrupted)?
+        let work = async move || dispatch(clients, inbox, outbox).await;
+        Ok(Self { orders, _thread: RuntimeThread::start("clients", work)?, completions })
     }
 
     /// Hands `invocation` to the client of its process.
@@ -92,63 +59,58 @@ impl ClientThread {
         self.order(Order::Retire(process));
     }
 
+    /// Waits at most `limit` for a completion, and returns all completions so far.
+    pub fn wait(&self, limit: Duration) -> Vec<Completion> {
+        let Ok(first) = self.completions.recv_timeout(limit) else { return Vec::new() };
+        std::iter::once(first).chain(self.completions.try_iter()).collect()
+    }
+
+    /// Lets the clients try their operations, as long as `may_go_on` has no error.
+    pub(super) fn rehearse(&self, may_go_on: impl Fn() -> io::Result<()>) -> io::Result<()> {
+        // A client may fail because its node has just ended.
+        self.ask(Order::Rehearse, &may_go_on)?.or_else(|error| may_go_on().and(Err(io::Error::other(error))))
+    }
+
+    /// Reads `keys` from each of `nodes` separately. `None` if the system does not allow that, or the user ends the run.
+    pub(super) fn read_copies(
+        &self,
+        nodes: &[NodeId],
+        keys: &[Key],
+        interrupted: &AtomicBool,
+    ) -> Option<Copies> {
+        let order = |done| Order::ReadCopies { nodes: nodes.to_vec(), keys: keys.to_vec(), done };
+        self.ask(order, || go_on_unless(interrupted)).ok()?
+    }
+
     /// Stops the clients that `pause` includes, and lets all others go on.
-    pub fn pause(&self, pause: Pause) {
+    pub(super) fn pause(&self, pause: Pause) {
         self.order(Order::Pause(pause));
     }
 
     /// Whether these clients are stopped. The error says what runs.
-    ///
-    /// # Errors
-    /// What runs.
-    pub fn verify_pause(&self, interrupted: &AtomicBool) -> Result<(), String> {
-        let (done, result) = oneshot::channel();
-        self.order(Order::VerifyPause(done));
-        await_result(result, interrupted).unwrap_or_else(|| Err("the run was interrupted".to_owned()))
-    }
-
-    /// Waits at most `limit` for a completion, and returns all completions so far.
-    pub fn wait(&self, limit: Duration) -> Vec<Completion> {
-        let first = match self.completions.recv_timeout(limit) {
-            Ok(completion) => completion,
-            Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => return Vec::new(),
-        };
-        std::iter::once(first).chain(self.completions.try_iter()).collect()
+    pub(super) fn verify_pause(&self, interrupted: &AtomicBool) -> Result<(), String> {
+        self.ask(Order::VerifyPause, || go_on_unless(interrupted)).map_err(|_| "the run was interrupted")?
     }
 
     fn order(&self, order: Order) {
-        let orders = self.orders.as_ref().expect("the channel is open until the handle is dropped");
-        orders.send(order).expect("the clients' thread lives as long as its handle");
+        self.orders.send(order).expect("the clients' thread lives as long as its handle");
     }
-}
 
-/// Waits for a result. `None` when the user ends the run first.
-fn await_result<T>(result: oneshot::Receiver<T>, interrupted: &AtomicBool) -> Option<T> {
-    await_while(result, || go_on_unless(interrupted)).ok()
-}
-
-/// Waits for a result as long as `may_go_on` has no error.
-fn await_while<T>(mut result: oneshot::Receiver<T>, may_go_on: impl Fn() -> io::Result<()>) -> io::Result<T> {
-    loop {
-        match result.try_recv() {
-            Ok(result) => return Ok(result),
-            Err(TryRecvError::Empty) => may_go_on()?,
-            Err(TryRecvError::Closed) => return Err(io::ErrorKind::Interrupted.into()),
-        }
-        std::thread::sleep(POLL_INTERVAL);
-    }
-}
-
-fn go_on_unless(interrupted: &AtomicBool) -> io::Result<()> {
-    if interrupted.load(Ordering::Relaxed) { Err(io::ErrorKind::Interrupted.into()) } else { Ok(()) }
-}
-
-impl Drop for ClientThread {
-    fn drop(&mut self) {
-        self.orders = None;
-        if let Some(thread) = self.thread.take() {
-            // If a client panicked, its operation was never completed, which the interpreter reports.
-            drop(thread.join());
+    /// Gives an order, and waits for its result as long as `may_go_on` has no error.
+    fn ask<T>(
+        &self,
+        order: impl FnOnce(oneshot::Sender<T>) -> Order,
+        may_go_on: impl Fn() -> io::Result<()>,
+    ) -> io::Result<T> {
+        let (done, mut result) = oneshot::channel();
+        self.order(order(done));
+        loop {
+            match result.try_recv() {
+                Ok(result) => return Ok(result),
+                Err(TryRecvError::Empty) => may_go_on()?,
+                Err(TryRecvError::Closed) => return Err(io::ErrorKind::Interrupted.into()),
+            }
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
 }
@@ -229,20 +191,6 @@ async fn unless_paused<T>(
     }
 }
 
-/// The next operation of `client`, which is not idle while it waits for one.
-async fn next_of(
-    inbox: &mut UnboundedReceiver<Invocation>,
-    client: &mut dyn Client,
-    process: Process,
-    paused: &mut watch::Receiver<Pause>,
-) -> Option<Invocation> {
-    tokio::select! {
-        biased;
-        invocation = inbox.recv() => invocation,
-        never = unless_paused(client.idle(), process, paused) => match never {},
-    }
-}
-
 /// Starts the task of the client that is named after `process`. It ends when its sender is dropped.
 fn run_client(
     process: Process,
@@ -254,7 +202,12 @@ fn run_client(
     let (clients, done, mut paused) = (Rc::clone(clients), done.clone(), paused.clone());
     tokio::task::spawn_local(async move {
         let mut client = clients.open(process);
-        while let Some(invocation) = next_of(&mut inbox, &mut *client, process, &mut paused).await {
+        // A client is not idle while it waits for its next operation.
+        while let Some(invocation) = tokio::select! {
+            biased;
+            invocation = inbox.recv() => invocation,
+            never = unless_paused(client.idle(), process, &mut paused) => match never {},
+        } {
             let outcome = unless_paused(client.invoke(&invocation), process, &mut paused).await;
             let node = client.answered_by().map(|node| node.as_str().into());
             if done.send(Completion { process: invocation.process, outcome, node }).is_err() {

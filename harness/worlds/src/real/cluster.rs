@@ -6,7 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
 use contract::chance::{Purpose, stream};
@@ -26,8 +26,8 @@ use systems::NodeId;
 
 use super::admin::AdminThread;
 use super::event_log::EventLog;
-use super::packets::PacketFaults;
-use super::{Clocks, Disks, POLL_INTERVAL, RealConfig, machine_time};
+use super::packets::impairment;
+use super::{Clocks, Disks, POLL_INTERVAL, RealConfig, go_on_unless, machine_time};
 use crate::active_faults::LinkState;
 use crate::cluster::{self, Demands, Machine};
 
@@ -48,12 +48,11 @@ const ENDS_WITHIN: Duration = Duration::from_secs(5);
 pub(super) struct RealCluster {
     // Dropped before the lab, because it is connected through the lab's network.
     admin: Option<AdminThread>,
-    lab: Lab,
+    pub(super) lab: Lab,
     roster: Roster,
-    addresses: Addresses,
+    pub(super) addresses: Addresses,
     commands: BTreeMap<NodeId, NodeCommand>,
-    demands: Demands,
-    packet_faults: PacketFaults,
+    pub(super) demands: Demands,
     logs: BTreeMap<NodeId, EventLog>,
     /// What the nodes print. Read only while a fault waits for a line of it.
     outputs: Vec<(NodeId, EventLog)>,
@@ -85,15 +84,11 @@ impl RealCluster {
         let mut lab = Lab::open(&lab).map_err(io::Error::other)?;
         let addresses = addresses(&lab, &nodes)?;
         let commands = commands(system, config, &roster, &addresses)?;
-        match config.disks {
-            Disks::OfTheMachine => {}
-            Disks::ThatFail => {
-                nodes.iter().try_for_each(|node| add_disk(&mut lab, *node, &commands[node]))?
-            }
+        if config.disks == Disks::ThatFail {
+            nodes.iter().try_for_each(|node| add_disk(&mut lab, *node, &commands[node]))?;
         }
-        match config.clocks {
-            Clocks::OfTheMachine => {}
-            Clocks::Separate => lab.separate_clocks().map_err(io::Error::other)?,
+        if config.clocks == Clocks::Separate {
+            lab.separate_clocks().map_err(io::Error::other)?;
         }
         let log = |node: &NodeId| (*node, EventLog::new(config.folder.join(node.as_str()).join(EVENT_LOG)));
         Ok(Self {
@@ -106,7 +101,6 @@ impl RealCluster {
             limited: BTreeMap::new(),
             exits: Vec::new(),
             demands: Demands::default(),
-            packet_faults: PacketFaults::default(),
             outputs: Vec::new(),
             logs: nodes.iter().map(log).collect(),
             witness: system.witness(&roster),
@@ -119,15 +113,12 @@ impl RealCluster {
 
     /// Empties logs that have become too long, and says so.
     pub(super) fn shorten_logs(&mut self) -> Vec<String> {
-        let emptied = self.lab.shorten_logs(LOG_BYTES_MAX);
-        let name = |path: &Path| {
-            let inside = path.parent().and_then(Path::file_name).unwrap_or_default();
-            Path::new(inside).join(path.file_name().unwrap_or_default()).display().to_string()
-        };
         let said = |path: &PathBuf| {
-            format!("{} was longer than {} MiB and was emptied", name(path), LOG_BYTES_MAX >> 20)
+            let inside = path.parent().and_then(Path::file_name).unwrap_or_default();
+            let name = Path::new(inside).join(path.file_name().unwrap_or_default());
+            format!("{} was longer than {} MiB and was emptied", name.display(), LOG_BYTES_MAX >> 20)
         };
-        emptied.iter().map(said).collect()
+        self.lab.shorten_logs(LOG_BYTES_MAX).iter().map(said).collect()
     }
 
     /// What the machine lacks for this run, which works nevertheless.
@@ -150,14 +141,6 @@ impl RealCluster {
         nodes.chain([(self.roster.clients, ProcessorWaits::of_this_process())]).collect()
     }
 
-    pub(super) const fn addresses(&self) -> &Addresses {
-        &self.addresses
-    }
-
-    pub(super) fn start_all(&mut self) -> io::Result<()> {
-        self.roster.all_nodes().into_iter().try_for_each(|node| self.start(node))
-    }
-
     /// Starts the administrator's thread, if the members of `system` can change.
     pub(super) fn start_administrator(&mut self, system: &dyn System) -> io::Result<()> {
         let administration = system.administration(&self.roster, &self.addresses);
@@ -165,16 +148,15 @@ impl RealCluster {
         Ok(())
     }
 
-    pub(super) fn await_formed(&mut self, limit: Duration, interrupted: &AtomicBool) -> io::Result<()> {
+    /// Starts all nodes, and waits until they serve.
+    pub(super) fn form(&mut self, limit: Duration, interrupted: &AtomicBool) -> io::Result<()> {
+        self.roster.all_nodes().into_iter().try_for_each(|node| self.start(node))?;
         let begin = Instant::now();
         while !self.witness().formed() {
             self.check_running()?;
-            if interrupted.load(Ordering::Relaxed) {
-                return Err(io::ErrorKind::Interrupted.into());
-            }
+            go_on_unless(interrupted)?;
             if limit < begin.elapsed() {
-                let missing =
-                    self.witness.missing().map_or_else(String::new, |missing| format!(": {missing}"));
+                let missing = self.witness.missing().map(|what| format!(": {what}")).unwrap_or_default();
                 return Err(io::Error::other(format!("the cluster did not serve within {limit:?}{missing}")));
             }
             std::thread::sleep(POLL_INTERVAL);
@@ -182,25 +164,14 @@ impl RealCluster {
         Ok(())
     }
 
-    /// Whether all nodes run that were started.
-    ///
-    /// # Errors
-    /// When one has ended by itself, with its last line.
+    /// Whether all nodes run that were started. The error names one that has ended by itself, with its last line.
     pub(super) fn check_running(&self) -> io::Result<()> {
-        self.lab.exits().try_recv().map_or(Ok(()), |exit| Err(self.exited_early(exit.node, exit.status)))
-    }
-
-    fn exited_early(&self, node: NodeId, status: Option<ExitStatus>) -> io::Error {
+        let Ok(NodeExit { node, status, .. }) = self.lab.exits().try_recv() else { return Ok(()) };
         let NodeCommand { stdout, stderr, .. } = &self.commands[&node];
         let last = last_line(stderr)
             .or_else(|| last_line(stdout))
             .map_or_else(String::new, |line| format!("; its last log line: {}", histories::plain(&line)));
-        io::Error::other(format!("{node} ended while the cluster started: {}{last}", in_words(status)))
-    }
-
-    /// What the nodes have written until now counts as synced: how they are installed is not on trial.
-    pub(super) fn sync_disks(&self) {
-        self.lab.sync_disks();
+        Err(io::Error::other(format!("{node} ended while the cluster started: {}{last}", in_words(status))))
     }
 
     /// Nodes whose process ended since the last call although the nemesis did not kill them. A program may end when its disk fails.
@@ -234,8 +205,7 @@ impl RealCluster {
 
     /// A node that had too little of something and ended is started again: at the end of the fault, or now if that is over.
     fn restart_limited(&mut self, exit: NodeExit, until: Duration) {
-        self.read_logs();
-        self.witness.note_death(exit.node);
+        self.note_death(exit.node);
         let wanted = self.demands.faults.node_state(exit.node);
         if until != Duration::MAX && self.set_node(exit.node, wanted).is_err() {
             self.exits.push(exit);
@@ -246,11 +216,10 @@ impl RealCluster {
         self.lab.start(node, &self.commands[&node]).map_err(io::Error::other)
     }
 
-    fn kill(&mut self, node: NodeId) -> io::Result<()> {
-        unless_ended(self.lab.kill(node))?;
+    /// The witness learns of the death after everything that the node has reported.
+    fn note_death(&mut self, node: NodeId) {
         self.read_logs();
         self.witness.note_death(node);
-        Ok(())
     }
 
     fn read_logs(&mut self) {
@@ -277,11 +246,6 @@ impl RealCluster {
         }
     }
 
-    /// Whether a fault waits for an event.
-    pub(super) fn is_watching(&self) -> bool {
-        self.demands.watch.is_active()
-    }
-
     /// Whether an event has happened for which a fault waits.
     pub(super) fn has_seen_event(&mut self) -> bool {
         self.read_logs();
@@ -289,7 +253,7 @@ impl RealCluster {
     }
 
     fn set_impairments(&self, links: &BTreeSet<Link>) -> io::Result<()> {
-        let set = |link: &Link| self.lab.set_impairment(*link, &self.packet_faults.on(*link));
+        let set = |link: &Link| self.lab.set_impairment(*link, &impairment(&self.demands.faults, *link));
         links.iter().try_for_each(set).map_err(io::Error::other)
     }
 }
@@ -345,6 +309,8 @@ fn commands(
 }
 
 impl Machine for RealCluster {
+    const KINDS: &'static [&'static str] = &[];
+
     fn demands(&mut self) -> &mut Demands {
         &mut self.demands
     }
@@ -367,17 +333,15 @@ impl Machine for RealCluster {
         self.admin.is_some()
     }
 
-    fn message_kinds(&self) -> &'static [&'static str] {
-        &[]
-    }
-
     fn set_node(&mut self, node: NodeId, wanted: NodeState) -> io::Result<()> {
         let state = self.lab.state(node).map_err(io::Error::other)?;
         if state == NodeState::Down && wanted != NodeState::Down {
             self.start(node)?;
         }
         match (state, wanted) {
-            (NodeState::Running | NodeState::Paused, NodeState::Down) => self.kill(node),
+            (NodeState::Running | NodeState::Paused, NodeState::Down) => {
+                unless_ended(self.lab.kill(node)).map(|()| self.note_death(node))
+            }
             (NodeState::Running | NodeState::Down, NodeState::Paused) => unless_ended(self.lab.pause(node)),
             (NodeState::Paused, NodeState::Running) => unless_ended(self.lab.resume(node)),
             (NodeState::Down, NodeState::Down | NodeState::Running)
@@ -390,10 +354,7 @@ impl Machine for RealCluster {
         if self.lab.state(node).map_err(io::Error::other)? == NodeState::Down {
             return Ok(());
         }
-        unless_ended(self.lab.terminate(node))?;
-        self.read_logs();
-        self.witness.note_death(node);
-        Ok(())
+        unless_ended(self.lab.terminate(node)).map(|()| self.note_death(node))
     }
 
     fn set_link(&mut self, link: Link, wanted: LinkState) -> io::Result<()> {
@@ -404,36 +365,17 @@ impl Machine for RealCluster {
         done.map_err(io::Error::other)
     }
 
-    fn disturb(&mut self, id: FaultId, disturbance: &Disturbance) -> io::Result<()> {
-        self.packet_faults.add(id, disturbance);
+    fn disturb(&mut self, _: FaultId, disturbance: &Disturbance) -> io::Result<()> {
         self.set_impairments(&disturbance.links)
     }
 
-    fn end_disturbance(&mut self, id: FaultId) -> io::Result<()> {
-        let links = self.packet_faults.remove(id);
-        self.set_impairments(&links)
+    fn end_disturbance(&mut self, _: FaultId, disturbance: &Disturbance) -> io::Result<()> {
+        self.set_impairments(&disturbance.links)
     }
 
     fn ask_for_members(&mut self, members: &BTreeSet<NodeId>) {
         if let Some(admin) = &self.admin {
             admin.request(members.clone());
-        }
-    }
-
-    fn settled(&mut self, node: NodeId, wanted: NodeState) -> io::Result<NodeState> {
-        self.lab.settled(node, wanted).map_err(io::Error::other)
-    }
-
-    fn check_cut(&mut self, link: Link) -> Verification {
-        match self.lab.probe(link) {
-            Ok(ProbeResult::Dropped) => Verification::Holds,
-            Ok(ProbeResult::Arrived) => {
-                Verification::DoesNot(format!("a test packet passed the cut link {link}"))
-            }
-            Ok(ProbeResult::Lost) => {
-                Verification::DoesNot(format!("a test packet on {link} was lost before it reached the cut"))
-            }
-            Err(error) => Verification::DoesNot(format!("no test packet could be sent on {link}: {error}")),
         }
     }
 
@@ -454,23 +396,6 @@ impl Machine for RealCluster {
         self.lab.set_disk_failures(node, failures).map_err(io::Error::other)
     }
 
-    fn check_lost(&mut self, node: NodeId) -> Verification {
-        if self.kept.contains(&node) {
-            return Verification::DoesNot(format!("the disk of {node} kept a file that was not synced"));
-        }
-        Verification::Holds
-    }
-
-    fn check_disk(&mut self, node: NodeId, failure: Failure) -> Verification {
-        match self.lab.test_disk(node, failure) {
-            Ok(Evidence::Seen) => Verification::Holds,
-            Ok(Evidence::Missing) => {
-                Verification::DoesNot(format!("a test of the disk of {node} did not show that {failure}"))
-            }
-            Err(error) => Verification::DoesNot(error.to_string()),
-        }
-    }
-
     fn set_clock(&mut self, node: NodeId, shift: Shift) -> io::Result<()> {
         self.lab.set_clock(node, shift).map_err(io::Error::other)
     }
@@ -485,34 +410,52 @@ impl Machine for RealCluster {
         self.lab.set_limits(node, limits).map_err(io::Error::other)
     }
 
-    fn check_limit(&mut self, node: NodeId, limit: Limit) -> Verification {
-        match self.lab.check_limit(node, limit) {
-            Ok(()) => Verification::Holds,
-            Err(seen) => Verification::DoesNot(seen.to_string()),
+    fn settled(&mut self, node: NodeId, wanted: NodeState) -> Result<NodeState, String> {
+        self.lab.settled(node, wanted).map_err(|error| error.to_string())
+    }
+
+    fn check_cut(&mut self, link: Link) -> Result<(), String> {
+        match self.lab.probe(link) {
+            Ok(ProbeResult::Dropped) => Ok(()),
+            Ok(ProbeResult::Arrived) => Err(format!("a test packet passed the cut link {link}")),
+            Ok(ProbeResult::Lost) => {
+                Err(format!("a test packet on {link} was lost before it reached the cut"))
+            }
+            Err(error) => Err(format!("no test packet could be sent on {link}: {error}")),
         }
     }
 
-    fn check_clock(&mut self, node: NodeId) -> Verification {
-        match self.lab.check_clock(node) {
-            Ok(()) => Verification::Holds,
-            Err(seen) => Verification::DoesNot(seen.to_string()),
+    fn check_lost(&mut self, node: NodeId) -> Result<(), String> {
+        let has_kept = self.kept.contains(&node);
+        if has_kept { Err(format!("the disk of {node} kept a file that was not synced")) } else { Ok(()) }
+    }
+
+    fn check_disk(&mut self, node: NodeId, failure: Failure) -> Result<(), String> {
+        match self.lab.test_disk(node, failure).map_err(|error| error.to_string())? {
+            Evidence::Seen => Ok(()),
+            Evidence::Missing => Err(format!("a test of the disk of {node} did not show that {failure}")),
         }
+    }
+
+    fn check_limit(&mut self, node: NodeId, limit: Limit) -> Result<(), String> {
+        self.lab.check_limit(node, limit).map_err(|seen| seen.to_string())
+    }
+
+    fn check_clock(&mut self, node: NodeId) -> Result<(), String> {
+        self.lab.check_clock(node).map_err(|seen| seen.to_string())
     }
 
     /// Reads how the switch treats the packets of each link.
-    fn check_disturbed(&mut self, id: FaultId) -> Verification {
-        for link in self.packet_faults.links(id) {
-            match self.lab.impairment(link) {
-                Ok(seen) if seen == self.packet_faults.on(link) && seen != Impairment::NONE => {}
-                Ok(seen) => {
-                    return Verification::DoesNot(format!(
-                        "the switch treats packets on {link} like this: {seen:?}"
-                    ));
-                }
-                Err(error) => return Verification::DoesNot(error.to_string()),
+    fn check_disturbed(&mut self, _: FaultId, disturbance: &Disturbance) -> Result<(), String> {
+        disturbance.links.iter().try_for_each(|&link| {
+            let seen = self.lab.impairment(link).map_err(|error| error.to_string())?;
+            let holds = seen == impairment(&self.demands.faults, link) && seen != Impairment::NONE;
+            if holds {
+                Ok(())
+            } else {
+                Err(format!("the switch treats packets on {link} like this: {seen:?}"))
             }
-        }
-        Verification::Holds
+        })
     }
 }
 

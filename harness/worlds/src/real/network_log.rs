@@ -71,15 +71,8 @@ impl NetworkLog {
             if times.iter().any(|time| time.contains(&t)) {
                 let Link { from, to } = packet.link;
                 let arrives = packet.arrived.map(|at| self.since_begin(at));
-                let found = reader.read(&packet).into_iter();
-                messages.extend(found.map(|(kind, bytes)| Message {
-                    t,
-                    from,
-                    to,
-                    kind,
-                    bytes: Some(bytes),
-                    arrives,
-                }));
+                let message = |(kind, bytes)| Message { t, from, to, kind, bytes: Some(bytes), arrives };
+                messages.extend(reader.read(&packet).into_iter().map(message));
             }
         }
         messages.split_off(messages.len().saturating_sub(MESSAGES_MAX))
@@ -185,46 +178,32 @@ mod tests {
         Some(Framed { kind: "vote".into(), bytes: usize::from(*length) })
     }
 
-    /// What is found in packets from n1 to `to` with these sequence numbers and contents.
-    fn kinds(to: &str, packets: &[(u32, &[u8])]) -> Vec<(String, usize)> {
+    /// Packets from n1 to `to` with these sequence numbers and contents have messages of these kinds and lengths.
+    fn check(to: &str, packets: &[(u32, &[u8])], expected: &[(&str, usize)]) {
         let [from, to, clients] = ["n1", to, "clients"].map(|name| name.parse().unwrap());
         let mut reader = Reader { framed: &framed, clients, last: BTreeMap::new() };
-        let mut read = |(sequence, content): &(u32, &[u8])| {
+        let read = |(sequence, content): &(u32, &[u8])| {
             let mut bytes = Vec::new();
             let packet = PacketBuilder::ipv4([10, 0, 0, 1], [10, 0, 0, 2], 64);
             packet.tcp(40_000, 7000, *sequence, 99).ack(1).write(&mut bytes, content).unwrap();
             let (link, length) = (Link { from, to }, bytes.len());
             reader.read(&Packet { link, sent: Instant::now(), arrived: None, length, bytes: &bytes })
         };
-        let found = packets.iter().flat_map(&mut read);
-        found.map(|(kind, bytes)| (kind.into_owned(), bytes)).collect()
+        let found: Vec<_> = packets.iter().flat_map(read).collect();
+        assert_eq!(found.iter().map(|(kind, bytes)| (&**kind, *bytes)).collect::<Vec<_>>(), expected);
     }
 
     #[test]
-    fn every_message_of_a_packet_is_found() {
-        let expected = [("vote".to_owned(), 2), ("vote".to_owned(), 3)];
-        assert_eq!(kinds("n2", &[(0, &[2, 0, 3, 0, 0])]), expected);
-    }
-
-    #[test]
-    fn a_message_may_continue_in_further_packets() {
+    fn every_message_is_found_in_one_packet_in_several_and_when_it_is_sent_again() {
+        check("n2", &[(0, &[2, 0, 3, 0, 0])], &[("vote", 2), ("vote", 3)]);
         let packets: [(u32, &[u8]); 3] = [(u32::MAX, &[7, 0, 0]), (2, &[9, 9]), (4, &[9, 9, 4, 0, 0, 0])];
-        assert_eq!(kinds("n2", &packets), [("vote".to_owned(), 7), ("vote".to_owned(), 4)]);
+        check("n2", &packets, &[("vote", 7), ("vote", 4)]);
+        check("n2", &[(0, &[2, 0]), (0, &[2, 0])], &[("vote", 2), ("vote", 2)]);
     }
 
     #[test]
-    fn a_message_that_is_sent_again_is_found_again() {
-        let vote = ("vote".to_owned(), 2);
-        assert_eq!(kinds("n2", &[(0, &[2, 0]), (0, &[2, 0])]), [vote.clone(), vote]);
-    }
-
-    #[test]
-    fn answers_to_clients_are_called_that() {
-        assert_eq!(kinds("clients", &[(0, &[2, 0])]), [("response".to_owned(), 2)]);
-    }
-
-    #[test]
-    fn a_packet_of_an_unknown_protocol_is_named_by_its_port() {
-        assert_eq!(kinds("n2", &[(0, b"GET /"), (5, b"")]), [("port 7000".to_owned(), 5)]);
+    fn answers_to_clients_are_called_that_and_an_unknown_protocol_is_named_by_its_port() {
+        check("clients", &[(0, &[2, 0])], &[("response", 2)]);
+        check("n2", &[(0, b"GET /"), (5, b"")], &[("port 7000", 5)]);
     }
 }

@@ -33,12 +33,10 @@ impl ProcessorWatch {
 
     /// Looks again, if it is time.
     pub(super) fn look(&mut self, now: Duration, cluster: &RealCluster) {
-        if self.looked + LOOK_INTERVAL <= now {
-            self.note(now, cluster.processor_waits());
+        if now < self.looked + LOOK_INTERVAL {
+            return;
         }
-    }
-
-    fn note(&mut self, now: Duration, waits: BTreeMap<NodeId, ProcessorWaits>) {
+        let waits = cluster.processor_waits();
         for (node, waits) in &waits {
             let waited = waits.longest_since(&self.waits[node]);
             if WAIT_MAX <= waited {

@@ -37,10 +37,9 @@ impl<P: Protocol> SimWorld<P> {
     }
 
     fn ask_next(&mut self) {
-        let Some(admin) = self.admin.as_mut().filter(|admin| !admin.busy) else {
-            return;
-        };
-        if let Some(goal) = admin.goal.clone() {
+        if let Some(admin) = self.admin.as_mut().filter(|admin| !admin.busy)
+            && let Some(goal) = admin.goal.clone()
+        {
             admin.busy = true;
             self.step_admin(SessionInput::Invoke(goal));
         }
@@ -50,7 +49,7 @@ impl<P: Protocol> SimWorld<P> {
         let Some(admin) = &mut self.admin else { return };
         let mut outbox = SessionOutbox::new();
         admin.session.step(self.clients_clock.read(self.now), input, &mut outbox);
-        for effect in outbox.drain().collect::<Vec<_>>() {
+        for effect in outbox.drain() {
             self.perform_for_admin(effect);
         }
     }

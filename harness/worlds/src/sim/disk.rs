@@ -83,67 +83,49 @@ impl<R: Clone> Disk<R> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use std::collections::BTreeMap;
+
     use rand::SeedableRng;
 
-    #[test]
-    fn a_crash_drops_or_keeps_what_was_being_written_and_nothing_else() {
-        let mut rng = ChaCha8Rng::seed_from_u64(1);
-        let mut found = [0; 3];
-        for _ in 0..100 {
-            let mut disk = Disk::new();
-            disk.write([Write::Append('a')]);
-            disk.sync();
-            disk.write([Write::Append('b')]);
-            disk.crash(&mut rng);
-            found[disk.records().len()] += 1;
-        }
-        assert_eq!(found[0], 0);
-        assert!(20 < found[1] && 20 < found[2], "{found:?}");
-    }
+    use super::*;
 
-    #[test]
-    fn a_crash_tears_what_was_being_written_at_any_record_and_keeps_its_order() {
-        let mut rng = ChaCha8Rng::seed_from_u64(1);
-        let mut found = std::collections::BTreeSet::new();
+    /// Crashes 200 disks with an `a` during `writes`, and adds a `z`. Returns how often each of the `expected` contents is left.
+    fn check(writes: fn() -> Vec<Write<char>>, expected: &[&str]) -> BTreeMap<String, u32> {
+        let (mut rng, mut found) = (ChaCha8Rng::seed_from_u64(1), BTreeMap::new());
         for _ in 0..200 {
             let mut disk = Disk::new();
             disk.write([Write::Append('a')]);
             disk.sync();
-            disk.write("bcd".chars().map(Write::Append));
+            disk.write(writes());
             disk.crash(&mut rng);
-            disk.write([Write::Append('e')]);
+            disk.write([Write::Append('z')]);
             disk.sync();
-            found.insert(disk.records().iter().collect::<String>());
+            *found.entry(String::from_iter(disk.records())).or_default() += 1;
         }
-        assert_eq!(found.into_iter().collect::<Vec<_>>(), ["abcde", "abce", "abe", "ae"]);
+        assert!(found.keys().eq(expected), "{found:?}");
+        found
+    }
+
+    #[test]
+    fn a_crash_tears_what_was_being_written_at_any_record_and_keeps_its_order() {
+        let found = check(|| vec![Write::Append('b')], &["abz", "az"]);
+        assert!(found.values().all(|times| 40 < *times), "{found:?}");
+        check(|| "bcd".chars().map(Write::Append).collect(), &["abcdz", "abcz", "abz", "az"]);
+    }
+
+    #[test]
+    fn a_replacement_takes_place_as_a_whole_or_not_at_all() {
+        check(|| vec![Write::Replace(vec!['b', 'c'])], &["az", "bcz"]);
     }
 
     #[test]
     fn a_disk_that_forgets_has_what_it_had_at_the_beginning() {
-        let mut disk = Disk::new();
-        disk.write([Write::Append('a')]);
-        disk.sync();
+        let mut disk = Disk { durable: vec!['a'], ..Disk::new() };
         disk.begin_to_forget();
         disk.write([Write::Replace(vec!['b'])]);
         disk.sync();
         assert_eq!(disk.records(), ['b'], "a program that was killed finds what it wrote");
         disk.forget();
         assert_eq!(disk.records(), ['a']);
-    }
-
-    #[test]
-    fn a_replacement_takes_place_as_a_whole_or_not_at_all() {
-        let mut rng = ChaCha8Rng::seed_from_u64(1);
-        let mut found = std::collections::BTreeSet::new();
-        for _ in 0..100 {
-            let mut disk = Disk::new();
-            disk.write([Write::Append('a')]);
-            disk.sync();
-            disk.write([Write::Replace(vec!['b', 'c'])]);
-            disk.crash(&mut rng);
-            found.insert(disk.records());
-        }
-        assert_eq!(found.into_iter().collect::<Vec<_>>(), [vec!['a'], vec!['b', 'c']]);
     }
 }

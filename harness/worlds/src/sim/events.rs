@@ -18,11 +18,8 @@ impl<P: Protocol> SimWorld<P> {
 
     fn stop_at(&mut self, host_id: HostId, event: Event, detail: &str) -> bool {
         let host = &self.hosts[host_id.0];
-        let Some(instance) =
-            host.instance.as_ref().filter(|_| self.demands.watch.notice(event, detail, host.node))
-        else {
-            return false;
-        };
+        let is_wanted = |_: &_| self.demands.watch.notice(event, detail, host.node);
+        let Some(instance) = host.instance.as_ref().filter(is_wanted) else { return false };
         self.halted = Some(host_id);
         self.queue.schedule(self.now, Due::Continues { host_id, instance: instance.number });
         true
@@ -32,14 +29,10 @@ impl<P: Protocol> SimWorld<P> {
     pub(super) fn stops_before_next(&mut self, host_id: HostId) -> bool {
         let next = self.hosts[host_id.0].instance.as_ref().and_then(|instance| instance.pending.front());
         match next {
-            Some(Effect::Send { message, .. }) => {
-                let kind = P::kind(message);
-                self.notice(host_id, Event::BeforeSend, kind)
-            }
+            Some(Effect::Send { message, .. }) => self.notice(host_id, Event::BeforeSend, P::kind(message)),
             Some(Effect::Reply { .. }) => self.notice(host_id, Event::BeforeSend, RESPONSE),
             Some(Effect::Persist(record)) if self.demands.watch.wants(Event::BeforeWrite) => {
-                let kind = variant(record);
-                self.notice(host_id, Event::BeforeWrite, &kind)
+                self.notice(host_id, Event::BeforeWrite, &variant(record))
             }
             Some(_) | None => false,
         }

@@ -56,37 +56,17 @@ pub(super) struct Instance<R: Replica> {
     pub(super) replica: R,
     pub(super) clock: NodeClock,
     pub(super) timers: Timers<R::Timer>,
-    pub(super) activity: Activity,
+    pub(super) is_paused: bool,
     /// Effects of the last step that have not been performed yet.
     pub(super) pending: VecDeque<Effect<R>>,
     /// Inputs that have arrived and not been handled yet.
     pub(super) inbox: VecDeque<Arrival<R>>,
-    pub(super) disk: DiskUse,
-    /// The kind of record it is writing, if a fault waits for that.
-    pub(super) writing: String,
+    /// Set while it waits for its disk: the kind of record that it writes if a fault waits for that, and otherwise empty.
+    pub(super) writing: Option<String>,
     /// Number of syncs since the last flush.
-    pub(super) shared_syncs: u32,
-    pub(super) crash: Crash,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Activity {
-    Running,
-    Paused,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum DiskUse {
-    Idle,
-    Writing,
-}
-
-/// Whether the node will crash.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Crash {
-    NotPlanned,
-    /// During its next steps, after this many more effects.
-    AfterEffects(usize),
+    shared_syncs: u32,
+    /// Set if it is to crash during its next steps: after this many more effects.
+    pub(super) last_effects: Option<usize>,
 }
 
 #[derive(Debug)]
@@ -97,18 +77,9 @@ pub(super) enum Arrival<R: Replica> {
 
 impl<R: Replica> Host<R> {
     pub(super) fn new(node: NodeId) -> Self {
-        let (shortage, storm, time_of_day) = Default::default();
+        let (failures, shortage, storm, time_of_day) = Default::default();
         let name = node.as_str().into();
-        Self {
-            node,
-            name,
-            disk: Disk::new(),
-            failures: Vec::new(),
-            shortage,
-            storm,
-            time_of_day,
-            instance: None,
-        }
+        Self { node, name, disk: Disk::new(), failures, shortage, storm, time_of_day, instance: None }
     }
 
     /// The records with which the node starts, unless their checksums show a wrong bit. A real server refuses to start then.
@@ -163,22 +134,46 @@ impl<R: Replica> Host<R> {
 
     /// Whether the node runs. A node that is about to crash counts as down.
     pub(super) fn state(&self) -> NodeState {
-        match &self.instance {
-            Some(instance) if instance.crash == Crash::NotPlanned => match instance.activity {
-                Activity::Running => NodeState::Running,
-                Activity::Paused => NodeState::Paused,
-            },
-            Some(_) | None => NodeState::Down,
+        match self.instance.as_ref().filter(|instance| instance.last_effects.is_none()) {
+            Some(instance) if instance.is_paused => NodeState::Paused,
+            Some(_) => NodeState::Running,
+            None => NodeState::Down,
         }
     }
 
-    /// The instance `number`, if it still runs.
-    pub(super) fn instance(&mut self, number: InstanceNumber) -> Option<&mut Instance<R>> {
-        self.instance.as_mut().filter(|instance| instance.number == number)
+    /// Whether the instance `number` still runs.
+    pub(super) fn runs(&self, number: InstanceNumber) -> bool {
+        self.instance.as_ref().is_some_and(|instance| instance.number == number)
     }
 }
 
 impl<R: Replica> Instance<R> {
+    pub(super) fn new(
+        number: InstanceNumber,
+        incarnation: Incarnation,
+        replica: R,
+        clock: NodeClock,
+    ) -> Self {
+        Self {
+            number,
+            incarnation,
+            replica,
+            clock,
+            timers: Timers::new(),
+            is_paused: false,
+            pending: VecDeque::new(),
+            inbox: VecDeque::new(),
+            writing: None,
+            shared_syncs: 0,
+            last_effects: None,
+        }
+    }
+
+    /// Whether it is neither paused nor waits for its disk.
+    pub(super) const fn can_go_on(&self) -> bool {
+        !self.is_paused && self.writing.is_none()
+    }
+
     /// Adds an input to the queue.
     pub(super) fn receive(&mut self, arrival: Arrival<R>) {
         if self.inbox.len() < INBOX_MAX {
@@ -188,7 +183,7 @@ impl<R: Replica> Instance<R> {
 
     /// Whether it can handle the next input.
     pub(super) fn is_ready(&self) -> bool {
-        self.activity == Activity::Running && self.disk == DiskUse::Idle && self.pending.is_empty()
+        self.can_go_on() && self.pending.is_empty()
     }
 
     /// Takes the next effect if it is a write.
@@ -203,13 +198,12 @@ impl<R: Replica> Instance<R> {
         }
     }
 
-    /// How long the write that begins now takes, if a flush takes `full`. The node waits for it.
+    /// How long the write that begins now takes, if a flush takes `full`.
     ///
     /// A real server handles all inputs that have arrived, writes their records, and flushes once. Nothing leaves it before the flush, so
     /// others cannot tell it from a server that flushes every record; only the time differs. Here a record written while more inputs wait
     /// is durable at once, and the last one takes the time of the flush.
     pub(super) fn sync_takes(&mut self, full: Duration) -> Duration {
-        self.disk = DiskUse::Writing;
         if self.inbox.is_empty() || self.shared_syncs == SHARED_SYNCS_MAX {
             self.shared_syncs = 0;
             return full;
@@ -223,11 +217,10 @@ impl<R: Replica> Instance<R> {
         loop {
             match self.inbox.pop_front()? {
                 Arrival::Input(input) => return Some(input),
-                Arrival::Timer(timer, arming) => {
-                    if self.timers.run_out(timer, arming) {
-                        return Some(Input::Timeout(timer));
-                    }
+                Arrival::Timer(timer, arming) if self.timers.run_out(timer, arming) => {
+                    return Some(Input::Timeout(timer));
                 }
+                Arrival::Timer(..) => {}
             }
         }
     }
@@ -262,20 +255,8 @@ mod tests {
     }
 
     fn instance() -> Instance<Keeper> {
-        Instance {
-            number: InstanceNumber(1),
-            incarnation: Incarnation(1),
-            replica: Keeper,
-            clock: NodeClock::draw(0, &mut ChaCha8Rng::seed_from_u64(1)),
-            timers: Timers::new(),
-            activity: Activity::Running,
-            pending: VecDeque::new(),
-            inbox: VecDeque::new(),
-            disk: DiskUse::Idle,
-            writing: String::new(),
-            shared_syncs: 0,
-            crash: Crash::NotPlanned,
-        }
+        let clock = NodeClock::draw(0, &mut ChaCha8Rng::seed_from_u64(1));
+        Instance::new(InstanceNumber(1), Incarnation(1), Keeper, clock)
     }
 
     #[test]
@@ -295,12 +276,8 @@ mod tests {
     #[test]
     fn writes_are_combined_up_to_the_next_visible_effect() {
         let mut instance = instance();
-        instance.pending.extend([
-            Effect::Persist(1),
-            Effect::Compact(vec![2]),
-            Effect::Observe(()),
-            Effect::Persist(3),
-        ]);
+        let effects = [Effect::Persist(1), Effect::Compact(vec![2]), Effect::Observe(()), Effect::Persist(3)];
+        instance.pending.extend(effects);
         assert_eq!(instance.next_write(), Some(Write::Append(1)));
         assert_eq!(instance.next_write(), Some(Write::Replace(vec![2])));
         assert_eq!(instance.next_write(), None);

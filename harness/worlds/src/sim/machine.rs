@@ -14,7 +14,7 @@ use nemesis::{
 use rand::RngExt;
 use systems::NodeId;
 
-use super::host::{Activity, Crash, Host, HostId};
+use super::host::{Host, HostId};
 use super::shortage::Shortage;
 use super::time_of_day::TimeOfDay;
 use super::{Due, Protocol, SimWorld};
@@ -28,6 +28,8 @@ const STEP_WITHIN: Duration = Duration::from_millis(20);
 const LAST_EFFECTS_MAX: usize = 4;
 
 impl<P: Protocol> Machine for SimWorld<P> {
+    const KINDS: &'static [&'static str] = P::KINDS;
+
     fn demands(&mut self) -> &mut Demands {
         &mut self.demands
     }
@@ -49,26 +51,18 @@ impl<P: Protocol> Machine for SimWorld<P> {
         self.admin.is_some()
     }
 
-    fn message_kinds(&self) -> &'static [&'static str] {
-        P::KINDS
-    }
-
     fn set_node(&mut self, node: NodeId, wanted: NodeState) -> io::Result<()> {
         let Some(host_id) = self.host_id(node) else { return Ok(()) };
-        let activity = match wanted {
-            NodeState::Down => {
-                self.kill(host_id);
-                return Ok(());
-            }
-            NodeState::Paused => Activity::Paused,
-            NodeState::Running => Activity::Running,
-        };
+        if wanted == NodeState::Down {
+            self.kill(host_id);
+            return Ok(());
+        }
         if self.hosts[host_id.0].state() == NodeState::Down {
             self.crash(host_id);
             self.start_node(host_id);
         }
         if let Some(instance) = &mut self.hosts[host_id.0].instance {
-            instance.activity = activity;
+            instance.is_paused = wanted == NodeState::Paused;
         }
         self.run_node(host_id);
         Ok(())
@@ -89,31 +83,23 @@ impl<P: Protocol> Machine for SimWorld<P> {
     }
 
     fn set_disk_failures(&mut self, node: NodeId, failures: Vec<Failure>) -> io::Result<()> {
-        if let Some(host_id) = self.host_id(node) {
-            self.hosts[host_id.0].set_disk_failures(failures);
-        }
-        Ok(())
+        self.change_host(node, |host| host.set_disk_failures(failures))
     }
 
     fn set_clock(&mut self, node: NodeId, shift: Shift) -> io::Result<()> {
-        if let Some(host_id) = self.host_id(node) {
-            self.hosts[host_id.0].time_of_day = TimeOfDay { shift, set_at: self.now };
-        }
-        Ok(())
+        let time_of_day = TimeOfDay { shift, set_at: self.now };
+        self.change_host(node, |host| host.time_of_day = time_of_day)
     }
 
     fn set_limits(&mut self, node: NodeId, limits: Limits) -> io::Result<()> {
-        if let Some(host_id) = self.host_id(node) {
-            self.hosts[host_id.0].shortage = Shortage::new(limits, self.clients.connected_to(node));
-        }
-        Ok(())
+        let shortage = Shortage::new(limits, self.connected_to(node));
+        self.change_host(node, |host| host.shortage = shortage)
     }
 
     fn set_link(&mut self, link: Link, wanted: LinkState) -> io::Result<()> {
-        let Self { network, queue, now, .. } = self;
         match wanted {
-            LinkState::Cut => network.cut(link),
-            LinkState::Open => network.reconnect(*now, link, |delivery| queue.expect(delivery)),
+            LinkState::Cut => self.network.cut(link),
+            LinkState::Open => self.network.reconnect(self.now, link, self.queue.deliver()),
         }
         Ok(())
     }
@@ -123,9 +109,8 @@ impl<P: Protocol> Machine for SimWorld<P> {
         Ok(())
     }
 
-    fn end_disturbance(&mut self, id: FaultId) -> io::Result<()> {
-        let Self { network, queue, now, .. } = self;
-        network.end_disturbance(*now, id, |delivery| queue.expect(delivery));
+    fn end_disturbance(&mut self, id: FaultId, _: &Disturbance) -> io::Result<()> {
+        self.network.end_disturbance(self.now, id, self.queue.deliver());
         Ok(())
     }
 
@@ -133,41 +118,33 @@ impl<P: Protocol> Machine for SimWorld<P> {
         self.set_goal(members);
     }
 
-    fn settled(&mut self, node: NodeId, _: NodeState) -> io::Result<NodeState> {
+    fn settled(&mut self, node: NodeId, _: NodeState) -> Result<NodeState, String> {
         Ok(self.host_id(node).map_or(NodeState::Down, |host_id| self.hosts[host_id.0].state()))
     }
 
-    fn check_cut(&mut self, link: Link) -> Verification {
-        if self.network.is_cut(link) {
-            Verification::Holds
-        } else {
-            Verification::DoesNot(format!("{link} was not cut"))
-        }
+    fn check_cut(&mut self, link: Link) -> Result<(), String> {
+        if self.network.is_cut(link) { Ok(()) } else { Err(format!("{link} was not cut")) }
     }
 
-    fn check_lost(&mut self, _: NodeId) -> Verification {
-        Verification::Holds
+    fn check_lost(&mut self, _: NodeId) -> Result<(), String> {
+        Ok(())
     }
 
-    fn check_disk(&mut self, node: NodeId, failure: Failure) -> Verification {
+    fn check_disk(&mut self, node: NodeId, failure: Failure) -> Result<(), String> {
         self.check_host(node, failure, |host| host.failures.contains(&failure))
     }
 
-    fn check_clock(&mut self, node: NodeId) -> Verification {
+    fn check_clock(&mut self, node: NodeId) -> Result<(), String> {
         let shift = self.demands.faults.clock(node);
         self.check_host(node, shift, |host| host.time_of_day.shift == shift)
     }
 
-    fn check_limit(&mut self, node: NodeId, limit: Limit) -> Verification {
+    fn check_limit(&mut self, node: NodeId, limit: Limit) -> Result<(), String> {
         self.check_host(node, limit, |host| host.shortage.has(limit))
     }
 
-    fn check_disturbed(&mut self, id: FaultId) -> Verification {
-        if self.network.is_disturbed(id) {
-            Verification::Holds
-        } else {
-            Verification::DoesNot("no message was disturbed".to_owned())
-        }
+    fn check_disturbed(&mut self, id: FaultId, _: &Disturbance) -> Result<(), String> {
+        if self.network.is_disturbed(id) { Ok(()) } else { Err("no message was disturbed".to_owned()) }
     }
 }
 
@@ -202,30 +179,32 @@ impl<P: Protocol> Cluster for SimWorld<P> {
 }
 
 impl<P: Protocol> SimWorld<P> {
+    fn change_host(&mut self, node: NodeId, change: impl FnOnce(&mut Host<P::Replica>)) -> io::Result<()> {
+        if let Some(host) = self.hosts.iter_mut().find(|host| host.node == node) {
+            change(host);
+        }
+        Ok(())
+    }
+
     fn check_host(
         &self,
         node: NodeId,
         fault: impl Display,
         has: impl Fn(&Host<P::Replica>) -> bool,
-    ) -> Verification {
-        if self.hosts.iter().any(|host| host.node == node && has(host)) {
-            return Verification::Holds;
-        }
-        Verification::DoesNot(format!("the simulated {node} does not do this: {fault}"))
+    ) -> Result<(), String> {
+        let holds = self.hosts.iter().any(|host| host.node == node && has(host));
+        if holds { Ok(()) } else { Err(format!("the simulated {node} does not do this: {fault}")) }
     }
 
     /// Kills a node: at once, or in the middle of its next step. A node that is stopped at an event dies exactly there.
     fn kill(&mut self, host_id: HostId) {
-        let Some(instance) =
-            self.hosts[host_id.0].instance.as_mut().filter(|instance| instance.crash == Crash::NotPlanned)
-        else {
-            return;
-        };
+        let instance = self.hosts[host_id.0].instance.as_mut();
+        let Some(instance) = instance.filter(|instance| instance.last_effects.is_none()) else { return };
         let is_at_event = self.halted == Some(host_id);
         if is_at_event || self.config.conditions.mid_step_percent <= self.rng.random_range(0..100) {
             return self.crash(host_id);
         }
-        instance.crash = Crash::AfterEffects(self.rng.random_range(0..=LAST_EFFECTS_MAX));
+        instance.last_effects = Some(self.rng.random_range(0..=LAST_EFFECTS_MAX));
         let (within_us, number) = (self.rng.random_range(0..=STEP_WITHIN.as_micros()), instance.number);
         let at = self.now + Duration::from_micros(u64::try_from(within_us).unwrap_or(0));
         self.queue.schedule(at, Due::Crash { host_id, instance: number });

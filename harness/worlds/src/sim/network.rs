@@ -98,15 +98,8 @@ enum Treatment {
 
 impl<C: Payload> Network<C> {
     pub(super) fn new(conditions: Conditions, seed: u64) -> Self {
-        Self {
-            conditions,
-            seed,
-            lines: HashMap::default(),
-            cuts: BTreeMap::new(),
-            disturbances: BTreeMap::new(),
-            slow: BTreeMap::new(),
-            sent: Vec::new(),
-        }
+        let (lines, cuts, disturbances, slow, sent) = Default::default();
+        Self { conditions, seed, lines, cuts, disturbances, slow, sent }
     }
 
     /// Sends `payload` at `now`. Calls `deliver` for each copy that arrives or waits on a slow link.
@@ -130,27 +123,27 @@ impl<C: Payload> Network<C> {
         for (kind, count) in &self.sent {
             *sent.entry(*kind).or_default() += count;
         }
-        let stalls = self.lines.values().map(Line::stalls).sum();
+        let stalls = self.lines.values().map(|line| line.stalls).sum();
         Traffic { sent, within: now.since(SimTime::default()), stalls }
     }
 
     fn carry(&mut self, now: SimTime, envelope: Envelope, payload: C, mut deliver: impl FnMut(Delivery<C>)) {
-        if let Some(cut) = self.cuts.get_mut(&envelope.link) {
-            return cut.take(envelope, payload);
+        match self.cuts.get_mut(&envelope.link) {
+            Some(Cut::Kept(kept)) => return hold(kept, envelope, payload),
+            Some(Cut::Lost) => return,
+            None => {}
         }
         if self.disturbances.is_empty() && self.slow.is_empty() {
             return deliver(Delivery::Arrives(self.undisturbed_arrival(now, envelope), payload));
         }
         match self.treat(now, envelope, &payload) {
             Treatment::Lost => {}
-            Treatment::HeldBy(fault) => self.hold(fault, envelope, payload),
+            Treatment::HeldBy(fault) => {
+                hold(&mut self.disturbances.get_mut(&fault).expect("it is active").held, envelope, payload);
+            }
             Treatment::Slowed(through, transit) => {
-                self.slow.entry(envelope.link).or_default().push_back(SlowMessage {
-                    through,
-                    envelope,
-                    transit,
-                    payload,
-                });
+                let message = SlowMessage { through, envelope, transit, payload };
+                self.slow.entry(envelope.link).or_default().push_back(message);
                 deliver(Delivery::PassesSlowLink(through, envelope.link));
             }
             Treatment::Carried(transit) => self.exit(now, envelope, transit, payload, deliver),
@@ -160,7 +153,7 @@ impl<C: Payload> Network<C> {
     /// Most messages take this short way.
     fn undisturbed_arrival(&mut self, now: SimTime, envelope: Envelope) -> SimTime {
         let (conditions, line) = (self.conditions, self.line(envelope.link));
-        let transit = Transit { delay: line.latency(now, &conditions), order: Order::Kept, again: None };
+        let transit = line.transit(now, &conditions);
         line.arrival(now, envelope.connection, transit)
     }
 
@@ -185,14 +178,6 @@ impl<C: Payload> Network<C> {
         let through = |slow: &mut SlowMessage<C>| slow.through <= now;
         while let Some(first) = self.slow.get_mut(&link).and_then(|line| line.pop_front_if(through)) {
             self.exit(now, first.envelope, first.transit, first.payload, &mut deliver);
-        }
-    }
-
-    /// The slowness of `link` ends: all messages on it pass at once.
-    fn end_slowness(&mut self, now: SimTime, link: Link, mut deliver: impl FnMut(Delivery<C>)) {
-        self.line(link).end_slowness(now);
-        for slow in self.slow.remove(&link).unwrap_or_default() {
-            self.exit(now, slow.envelope, slow.transit, slow.payload, &mut deliver);
         }
     }
 
@@ -232,32 +217,27 @@ impl<C: Payload> Network<C> {
         let Some(ActiveDisturbance { disturbance, mut held }) = self.disturbances.remove(&fault) else {
             return;
         };
-        match disturbance.fate {
-            Fate::Held { release: Release::Reversed } => held.reverse(),
-            Fate::Slowed { .. } => {
-                let healed = disturbance.links.iter().filter(|link| !self.is_slow(**link));
-                for link in healed.copied().collect::<Vec<Link>>() {
-                    self.end_slowness(now, link, &mut deliver);
-                }
-            }
-            Fate::Held { .. }
-            | Fate::Lost { .. }
-            | Fate::Delayed { .. }
-            | Fate::Doubled { .. }
-            | Fate::Overtaken { .. }
-            | Fate::Corrupted { .. }
-            | Fate::Interrupted { .. } => {}
+        if let Fate::Held { release: Release::Reversed } = disturbance.fate {
+            held.reverse();
+        }
+        if let Fate::Slowed { .. } = disturbance.fate {
+            disturbance.links.into_iter().for_each(|link| self.end_slowness(now, link, &mut deliver));
         }
         for (envelope, payload) in held {
             self.carry(now, envelope, payload, &mut deliver);
         }
     }
 
-    /// Whether an active fault slows `link`.
-    fn is_slow(&self, link: Link) -> bool {
-        self.disturbances.values().any(|ActiveDisturbance { disturbance, .. }| {
-            matches!(disturbance.fate, Fate::Slowed { .. }) && disturbance.links.contains(&link)
-        })
+    /// All messages on `link` pass at once, unless another fault still slows it.
+    fn end_slowness(&mut self, now: SimTime, link: Link, mut deliver: impl FnMut(Delivery<C>)) {
+        let mut others = self.disturbances.values().map(|active| &active.disturbance);
+        if others.any(|other| matches!(other.fate, Fate::Slowed { .. }) && other.links.contains(&link)) {
+            return;
+        }
+        self.line(link).end_slowness(now);
+        for slow in self.slow.remove(&link).unwrap_or_default() {
+            self.exit(now, slow.envelope, slow.transit, slow.payload, &mut deliver);
+        }
     }
 
     /// When the last slow message on the same connection will have passed the link.
@@ -273,15 +253,12 @@ impl<C: Payload> Network<C> {
 
     fn treat(&mut self, now: SimTime, envelope: Envelope, payload: &C) -> Treatment {
         let Envelope { link, kind, .. } = envelope;
-        let fates: Vec<(FaultId, Fate)> = self
-            .disturbances
-            .iter()
-            .filter(|(_, active)| active.disturbance.concerns(link, kind))
-            .map(|(fault, active)| (*fault, active.disturbance.fate))
-            .collect();
+        let concerning =
+            self.disturbances.iter().filter(|(_, active)| active.disturbance.concerns(link, kind));
+        let fates: Vec<_> = concerning.map(|(fault, active)| (*fault, active.disturbance.fate)).collect();
         let (conditions, before) = (self.conditions, self.slow_before(envelope));
         let line = self.line(link);
-        let mut transit = Transit { delay: line.latency(now, &conditions), order: Order::Kept, again: None };
+        let mut transit = line.transit(now, &conditions);
         let mut through = None;
         for (fault, fate) in fates {
             match fate {
@@ -290,19 +267,19 @@ impl<C: Payload> Network<C> {
                     return Treatment::Lost;
                 }
                 Fate::Interrupted { ms } if is_down(now, ms) => return Treatment::Lost,
-                Fate::Lost { .. } | Fate::Corrupted { .. } | Fate::Interrupted { .. } => {}
                 Fate::Delayed { ms_max } => transit.delay += line.up_to_ms(ms_max),
-                Fate::Doubled { percent, ms_max } => {
-                    if line.happens(percent) {
-                        transit.again = Some(line.up_to_ms(ms_max));
-                    }
+                Fate::Doubled { percent, ms_max } if line.happens(percent) => {
+                    transit.again = Some(line.up_to_ms(ms_max))
                 }
-                Fate::Overtaken { percent, ms_max } => {
-                    if line.happens(percent) {
-                        transit.delay += line.up_to_ms(ms_max);
-                        transit.order = Order::Free;
-                    }
+                Fate::Overtaken { percent, ms_max } if line.happens(percent) => {
+                    transit.delay += line.up_to_ms(ms_max);
+                    transit.order = Order::Free;
                 }
+                Fate::Lost { .. }
+                | Fate::Corrupted { .. }
+                | Fate::Interrupted { .. }
+                | Fate::Doubled { .. }
+                | Fate::Overtaken { .. } => {}
                 Fate::Slowed { .. } if line.is_full(now) => return Treatment::Lost,
                 Fate::Slowed { bytes_per_second } => {
                     through = Some(line.occupy(now, payload.bytes(), bytes_per_second));
@@ -316,26 +293,15 @@ impl<C: Payload> Network<C> {
         }
     }
 
-    fn hold(&mut self, fault: FaultId, envelope: Envelope, payload: C) {
-        if let Some(active) = self.disturbances.get_mut(&fault)
-            && active.held.len() < HELD_MAX
-        {
-            active.held.push((envelope, payload));
-        }
-    }
-
     fn line(&mut self, link: Link) -> &mut Line {
         let seed = self.seed;
         self.lines.entry(link).or_insert_with(|| Line::new(seed, link))
     }
 }
 
-impl<C> Cut<C> {
-    fn take(&mut self, envelope: Envelope, payload: C) {
-        match self {
-            Self::Kept(kept) if kept.len() < HELD_MAX => kept.push((envelope, payload)),
-            Self::Kept(_) | Self::Lost => {}
-        }
+fn hold<C>(held: &mut Vec<(Envelope, C)>, envelope: Envelope, payload: C) {
+    if held.len() < HELD_MAX {
+        held.push((envelope, payload));
     }
 }
 

@@ -1,6 +1,5 @@
 //! How simulated nodes run: they start, take one input at a time, have its effects performed, and crash.
 
-use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 use std::vec::Drain;
@@ -13,14 +12,13 @@ use nemesis::Event;
 use oracles::Oracle;
 use rand::{Rng, RngExt};
 use systems::server::EventLine;
-use systems::{Boot, Effect, Incarnation, Input, NodeId, Outbox, Replica};
+use systems::{Boot, Effect, Incarnation, Input, Outbox, Replica};
 
 use super::clock::{NodeClock, SimTime};
 use super::disk::Write;
 use super::events::variant;
-use super::host::{Activity, Arrival, Crash, DiskUse, Host, HostId, Instance, InstanceNumber};
+use super::host::{Arrival, HostId, Instance, InstanceNumber};
 use super::packet::Packet;
-use super::timers::Timers;
 use super::{Due, Observing, Protocol, SimWorld, storm};
 
 /// An incarnation fits into a double, as in the real world.
@@ -36,20 +34,7 @@ impl<P: Protocol> SimWorld<P> {
         let boot = Boot { node: host.node, incarnation, seed: self.rng.next_u64() };
         let clock = NodeClock::draw(self.config.conditions.drift_ppm_max, &mut self.rng);
         let replica = P::Replica::recover(self.protocol.config(), boot, records);
-        host.instance = Some(Instance {
-            number,
-            incarnation,
-            replica,
-            clock,
-            timers: Timers::new(),
-            activity: Activity::Running,
-            shared_syncs: 0,
-            pending: VecDeque::new(),
-            inbox: VecDeque::new(),
-            disk: DiskUse::Idle,
-            writing: String::new(),
-            crash: Crash::NotPlanned,
-        });
+        host.instance = Some(Instance::new(number, incarnation, replica, clock));
         self.receive(host_id, Arrival::Input(Input::Start));
     }
 
@@ -61,9 +46,7 @@ impl<P: Protocol> SimWorld<P> {
         host.disk.crash(&mut self.rng);
         let node = host.node;
         self.witness.note_death(node);
-        for process in self.clients.disconnect(node) {
-            self.break_connection(process, node);
-        }
+        self.disconnect(node);
     }
 
     pub(super) fn receive(&mut self, host_id: HostId, arrival: Arrival<P::Replica>) {
@@ -110,7 +93,7 @@ impl<P: Protocol> SimWorld<P> {
 
     /// Performs `effects` up to the first write, unless the node may stop between two of them. The others are pending.
     fn begin_effects(&mut self, host_id: HostId, mut effects: Drain<'_, Effect<P::Replica>>) {
-        let crashes = self.hosts[host_id.0].instance.as_ref().is_some_and(|it| it.crash != Crash::NotPlanned);
+        let crashes = self.hosts[host_id.0].instance.as_ref().is_some_and(|it| it.last_effects.is_some());
         let may_stop = crashes || self.halted.is_some() || self.demands.watch.is_active();
         let is_write =
             |effect: &Effect<P::Replica>| matches!(effect, Effect::Persist(_) | Effect::Compact(_));
@@ -126,22 +109,19 @@ impl<P: Protocol> SimWorld<P> {
     /// Performs the remaining effects of the last step, until they are done, the node waits for its disk, or it crashes.
     pub(super) fn perform_pending(&mut self, host_id: HostId) {
         while let Some(instance) = &mut self.hosts[host_id.0].instance {
-            if instance.activity == Activity::Paused
-                || instance.disk == DiskUse::Writing
+            if !instance.can_go_on()
                 || self.halted == Some(host_id)
                 || (self.demands.watch.is_active() && self.stops_before_next(host_id))
             {
                 return;
             }
             let Some(instance) = &mut self.hosts[host_id.0].instance else { return };
-            let Some(effect) = instance.pending.pop_front() else {
-                return;
-            };
-            match &mut instance.crash {
-                Crash::NotPlanned => {}
-                Crash::AfterEffects(0) => return self.crash(host_id),
+            let Some(effect) = instance.pending.pop_front() else { return };
+            match &mut instance.last_effects {
+                None => {}
+                Some(0) => return self.crash(host_id),
                 // If the step has fewer effects, the crash happens in a later step.
-                Crash::AfterEffects(effects) => *effects -= 1,
+                Some(effects) => *effects -= 1,
             }
             self.perform(host_id, effect);
         }
@@ -150,8 +130,7 @@ impl<P: Protocol> SimWorld<P> {
     /// A node that was stopped at an event continues with its next effect.
     pub(super) fn continue_node(&mut self, host_id: HostId) {
         let Some(instance) = &mut self.hosts[host_id.0].instance else { return };
-        if instance.activity == Activity::Running
-            && instance.disk == DiskUse::Idle
+        if instance.can_go_on()
             && let Some(effect) = instance.pending.pop_front()
         {
             self.perform(host_id, effect);
@@ -162,7 +141,7 @@ impl<P: Protocol> SimWorld<P> {
     pub(super) fn perform(&mut self, host_id: HostId, effect: Effect<P::Replica>) {
         let host = &mut self.hosts[host_id.0];
         let Some(instance) = &mut host.instance else { return };
-        let (node, number) = (host.node, instance.number);
+        let (node, number, incarnation) = (host.node, instance.number, instance.incarnation);
         match effect {
             Effect::Send { to, message } => {
                 let kind = P::kind(&message);
@@ -171,7 +150,7 @@ impl<P: Protocol> SimWorld<P> {
             }
             Effect::Reply { to, response } => {
                 self.oracle.answer(self.now.0, node, to, &response);
-                self.send(Packet::Response { from: node, to: Process(to.0), response });
+                self.send(Packet::Response { from: node, to: Process(to.0), response: Some(response) });
                 self.notice(host_id, Event::AfterSend, RESPONSE);
             }
             Effect::Arm { timer, after } => {
@@ -184,7 +163,7 @@ impl<P: Protocol> SimWorld<P> {
             Effect::Compact(records) => self.write(host_id, Write::Replace(records)),
             Effect::Observe(event) => {
                 self.notice_observed(host_id, &event);
-                self.observe(node, incarnation_of(&self.hosts[host_id.0]), event);
+                self.observe(EventLine { t: self.now.0, wall: self.now.0, node, incarnation, event });
             }
         }
     }
@@ -198,10 +177,10 @@ impl<P: Protocol> SimWorld<P> {
         let host = &mut self.hosts[host_id.0];
         let Some(instance) = &mut host.instance else { return };
         let watch = &self.demands.watch;
-        instance.writing = match &first {
+        instance.writing = Some(match &first {
             Write::Append(record) if watch.wants(Event::AfterWrite) => variant(record),
             Write::Append(_) | Write::Replace(_) => String::new(),
-        };
+        });
         // Writes are performed one by one while a fault waits for a write.
         let is_alone = watch.wants(Event::BeforeWrite) || watch.wants(Event::AfterWrite);
         let more = std::iter::from_fn(|| if is_alone { None } else { instance.next_write() });
@@ -215,45 +194,30 @@ impl<P: Protocol> SimWorld<P> {
         Duration::from_micros(self.rng.random_range(1..=sync_us_max))
     }
 
-    pub(super) fn observe(
-        &mut self,
-        node: NodeId,
-        incarnation: Incarnation,
-        event: <P::Replica as Replica>::Event,
-    ) {
-        let SimTime(t) = self.now;
-        let line = EventLine { t, wall: t, node, incarnation, event };
+    fn observe(&mut self, line: EventLine<<P::Replica as Replica>::Event>) {
         self.observed += 1;
-        self.witness.observe(node, &line.event);
+        self.witness.observe(line.node, &line.event);
         self.oracle.note(&line);
         if self.config.recording == Recording::Events {
             self.events.push(line);
         }
     }
 
-    pub(super) fn synced(&mut self, host_id: HostId, number: InstanceNumber) {
+    pub(super) fn synced(&mut self, host_id: HostId) {
         let host = &mut self.hosts[host_id.0];
-        if host.instance(number).is_some() {
-            host.disk.sync();
+        host.disk.sync();
+        let written = host.instance.as_mut().and_then(|instance| instance.writing.take());
+        if let Some(kind) = written.filter(|kind| !kind.is_empty()) {
+            self.notice(host_id, Event::AfterWrite, &kind);
         }
-        if let Some(instance) = host.instance(number) {
-            instance.disk = DiskUse::Idle;
-            let written = std::mem::take(&mut instance.writing);
-            if !written.is_empty() {
-                self.notice(host_id, Event::AfterWrite, &written);
-            }
-            self.run_node(host_id);
-        }
+        self.run_node(host_id);
     }
 
     /// The node's process ends although no fault ends it.
     fn exit(&mut self, host_id: HostId, status: String) {
         self.outbox = Outbox::new();
-        self.departures.push(Departure {
-            node: self.hosts[host_id.0].node,
-            status,
-            at: self.now.since(self.start),
-        });
+        let (node, at) = (self.hosts[host_id.0].node, self.now.since(self.start));
+        self.departures.push(Departure { node, status, at });
         self.crash(host_id);
     }
 }
@@ -271,8 +235,4 @@ fn step<R: Replica>(
         let text = panic.downcast_ref::<String>().map(String::as_str);
         text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("without words").to_owned()
     })
-}
-
-fn incarnation_of<R: Replica>(host: &Host<R>) -> Incarnation {
-    host.instance.as_ref().map_or(Incarnation(0), |instance| instance.incarnation)
 }

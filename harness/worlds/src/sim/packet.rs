@@ -1,7 +1,5 @@
 //! Messages between the nodes and clients of a simulated cluster.
 
-use std::fmt::Debug;
-
 use histories::Process;
 use serde::Serialize;
 use systems::{NodeId, Replica};
@@ -20,15 +18,11 @@ pub(super) enum Packet<R: Replica> {
         to: NodeId,
         request: R::Request,
     },
+    /// Without a response it tells the client that its connection to the node was refused or broke.
     Response {
         from: NodeId,
         to: Process,
-        response: R::Response,
-    },
-    /// Tells a client that its connection to a node was refused or broke.
-    Unreachable {
-        to: Process,
-        node: NodeId,
+        response: Option<R::Response>,
     },
 }
 
@@ -37,8 +31,7 @@ impl<R: Replica> Payload for Packet<R> {
         match self {
             Self::Message { message, .. } => length(message),
             Self::Request { request, .. } => length(request),
-            Self::Response { response, .. } => length(response),
-            Self::Unreachable { .. } => 0,
+            Self::Response { response, .. } => response.as_ref().map_or(0, length),
         }
     }
 }

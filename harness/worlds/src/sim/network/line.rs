@@ -22,7 +22,7 @@ pub(super) struct Line {
     /// When a slow link has passed everything sent so far.
     busy_until: SimTime,
     /// Number of messages that were stalled.
-    stalls: u64,
+    pub(super) stalls: u64,
     /// No message stalls before this time. A connection that stalls again and again carries nothing, so it would have to count as cut.
     calm_until: SimTime,
 }
@@ -48,20 +48,17 @@ impl Line {
     pub(super) fn new(seed: u64, link: Link) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         rng.set_stream(stream_of(link));
-        Self {
-            rng,
-            last: BTreeMap::new(),
-            busy_until: SimTime::default(),
-            stalls: 0,
-            calm_until: SimTime::default(),
-        }
+        let (last, busy_until, stalls, calm_until) = Default::default();
+        Self { rng, last, busy_until, stalls, calm_until }
     }
 
-    pub(super) fn latency(&mut self, now: SimTime, conditions: &Conditions) -> Duration {
+    /// How a message travels that no fault affects.
+    pub(super) fn transit(&mut self, now: SimTime, conditions: &Conditions) -> Transit {
         let us = conditions.latency_us + self.rng.random_range(0..=conditions.jitter_us);
         let stall = self.stall(now, conditions);
         // Random nanoseconds keep unrelated events from happening at the same instant.
-        Duration::from_micros(us) + stall + Duration::from_nanos(self.rng.random_range(0..1_000))
+        let delay = Duration::from_micros(us) + stall + Duration::from_nanos(self.rng.random_range(0..1_000));
+        Transit { delay, order: Order::Kept, again: None }
     }
 
     fn stall(&mut self, now: SimTime, conditions: &Conditions) -> Duration {
@@ -73,10 +70,6 @@ impl Line {
         self.stalls += 1;
         self.calm_until = now + stall + conditions.stall();
         stall
-    }
-
-    pub(super) const fn stalls(&self) -> u64 {
-        self.stalls
     }
 
     pub(super) fn happens(&mut self, percent: u32) -> bool {

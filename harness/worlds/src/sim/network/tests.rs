@@ -1,6 +1,3 @@
-use std::collections::BTreeSet;
-use std::time::Duration;
-
 use systems::NodeId;
 
 use super::*;
@@ -23,28 +20,24 @@ fn network(fate: Option<Fate>) -> Network<u32> {
     let conditions = Conditions { jitter_us: 50_000, kept_percent: 100, ..Conditions::default() };
     let mut network = Network::new(conditions, 7);
     if let Some(fate) = fate {
-        let disturbance =
-            Disturbance { links: BTreeSet::from([link()]), kinds: BTreeSet::from(["x".to_owned()]), fate };
-        network.disturb(FaultId(1), disturbance);
+        network.disturb(FaultId(1), Disturbance { links: [link()].into(), kinds: ["x".into()].into(), fate });
     }
     network
 }
 
 /// The messages that arrive of messages 0 to 99, sent 1 ms apart, in order of arrival.
 fn arrivals(network: &mut Network<u32>, kind: &'static str) -> Vec<u32> {
-    let sent = (0..100).map(|number| (SimTime(u64::from(number) * 1_000_000), number));
-    let arrived = passed(network, kind, sent);
-    arrived.into_iter().map(|(_, payload)| payload).collect()
+    payloads(passed(network, kind, (0..100).map(|ms| SimTime(ms * 1_000_000))))
 }
 
-/// The messages that arrive, and when, in order of arrival. Slow links stay slow.
+/// The numbers of the messages that arrive, and when. Slow links stay slow.
 fn passed(
     network: &mut Network<u32>,
     kind: &'static str,
-    sent: impl Iterator<Item = (SimTime, u32)>,
+    sent: impl Iterator<Item = SimTime>,
 ) -> Vec<(SimTime, u32)> {
     let (mut arrived, mut through) = (Vec::new(), Vec::new());
-    for (now, number) in sent {
+    for (now, number) in sent.zip(0..) {
         network.send(now, envelope(kind), number, |delivery| match delivery {
             Delivery::Arrives(at, payload) => arrived.push((at, payload)),
             Delivery::PassesSlowLink(at, _) => through.push(at),
@@ -53,8 +46,16 @@ fn passed(
     for now in through {
         network.pass_slow_link(now, link(), |delivery| arrived.extend(arrival(delivery)));
     }
-    arrived.sort();
     arrived
+}
+
+fn payloads(mut arrived: Vec<(SimTime, u32)>) -> Vec<u32> {
+    arrived.sort();
+    arrived.into_iter().map(|(_, payload)| payload).collect()
+}
+
+fn last_ms(arrived: &[(SimTime, u32)]) -> u64 {
+    arrived.iter().map(|(at, _)| at.0 / 1_000_000).max().expect("something arrives")
 }
 
 fn arrival(delivery: Delivery<u32>) -> Option<(SimTime, u32)> {
@@ -106,20 +107,12 @@ fn each_fate_affects_only_its_kind_of_message() {
 
 #[test]
 fn held_messages_arrive_afterwards_in_order_or_in_reverse() {
-    for (release, reversed) in [(Release::InOrder, false), (Release::Reversed, true)] {
+    for (release, expected) in [(Release::InOrder, all()), (Release::Reversed, (0..100).rev().collect())] {
         let mut network = network(Some(Fate::Held { release }));
         assert!(arrivals(&mut network, "x").is_empty());
         let mut arrived = Vec::new();
-        network.end_disturbance(SimTime(1), FaultId(1), |delivery| {
-            arrived.extend(arrival(delivery));
-        });
-        arrived.sort();
-        let mut expected = all();
-        if reversed {
-            expected.reverse();
-        }
-        let arrived: Vec<u32> = arrived.into_iter().map(|(_, payload)| payload).collect();
-        assert_eq!(arrived, expected);
+        network.end_disturbance(SimTime(1), FaultId(1), |delivery| arrived.extend(arrival(delivery)));
+        assert_eq!(payloads(arrived), expected);
     }
 }
 
@@ -135,28 +128,20 @@ fn a_cut_link_loses_messages_or_delivers_them_after_the_cut() {
 }
 
 #[test]
-fn a_slow_link_takes_as_long_as_its_bytes_need() {
-    let mut network = network(Some(Fate::Slowed { bytes_per_second: 10_000 }));
-    let arrived = passed(&mut network, "x", (0..10).map(|number| (SimTime(0), number)));
-    let last = arrived.last().expect("something arrives").0;
-    let took = last.since(SimTime(0)).as_millis();
+fn a_slow_link_takes_as_long_as_its_bytes_need_and_loses_what_would_wait_too_long() {
+    let slow = || network(Some(Fate::Slowed { bytes_per_second: 10_000 }));
+    let took = last_ms(&passed(&mut slow(), "x", [SimTime(0); 10].into_iter()));
     assert!((1_000..1_100).contains(&took), "{took} ms for 10 x 1000 bytes");
-}
-
-#[test]
-fn messages_that_would_wait_too_long_for_a_slow_link_are_lost() {
-    let mut network = network(Some(Fate::Slowed { bytes_per_second: 10_000 }));
-    let arrived = passed(&mut network, "x", (0..100).map(|number| (SimTime(0), number)));
-    let last = arrived.last().expect("something arrives").0;
+    let arrived = passed(&mut slow(), "x", [SimTime(0); 100].into_iter());
     assert_eq!(arrived.len(), 21);
-    assert!(last.since(SimTime(0)) < Duration::from_millis(2_200));
+    assert!(last_ms(&arrived) < 2_200);
 }
 
 #[test]
 fn messages_on_a_slow_link_arrive_as_soon_as_the_fault_ends() {
     let mut network = network(Some(Fate::Slowed { bytes_per_second: 10 }));
     network.send(SimTime(0), envelope("x"), 1, |delivery| {
-        assert!(arrival(delivery).is_none(), "it takes 100 s");
+        assert!(arrival(delivery).is_none(), "it takes 100 s")
     });
     // Another kind of message is not slowed, but still does not overtake earlier messages on the same connection.
     network.send(SimTime(1), envelope("y"), 2, |delivery| assert!(arrival(delivery).is_none()));
@@ -165,6 +150,5 @@ fn messages_on_a_slow_link_arrive_as_soon_as_the_fault_ends() {
     network.send(SimTime(3), envelope("y"), 3, |delivery| arrived.extend(arrival(delivery)));
     let in_order: Vec<u32> = arrived.iter().map(|(_, payload)| *payload).collect();
     assert_eq!(in_order, [1, 2, 3]);
-    let last = arrived.iter().map(|(at, _)| *at).max().expect("all arrive");
-    assert!(last.since(SimTime(0)) < Duration::from_millis(200));
+    assert!(last_ms(&arrived) < 200);
 }
