@@ -12,28 +12,22 @@ mod answer;
 mod pauses;
 mod pool;
 mod program;
-mod question;
 mod rehearsal;
 
-use std::future::Future;
-use std::path::PathBuf;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use contract::{Addresses, Client, Clients, ClientsConfig, Object, Pause};
+use contract::{Client, Clients, ClientsConfig, Object, Pause};
 use histories::{Function, Invocation, Outcome, Process};
-use nemesis::Roster;
+use serde_json::json;
 use systems::NodeId;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use self::answer::Reply;
-use self::pool::Pool;
 use self::program::Program;
-use self::question::{Question, Scope};
-use crate::Manifest;
-use crate::template::Template;
 
+pub(crate) use self::pool::Pool;
 pub use self::rehearsal::is_mistake;
 
 /// The error with which a client reports that it does not know an operation.
@@ -51,47 +45,18 @@ const ALL_DOWN_PAUSE: Duration = Duration::from_millis(50);
 /// Shortest time until a client reports that its program made a mistake.
 const MISTAKE_TIME_MIN: Duration = Duration::from_millis(100);
 
-/// How client programs are started.
-#[derive(Debug, Clone)]
-pub struct Launch {
-    /// The shell command for each node.
-    pub commands: Vec<(NodeId, String)>,
-    /// Address of each node, as the questions name it.
-    pub addresses: Addresses,
-    /// Working directory.
-    pub directory: PathBuf,
-    /// Folder for what the programs write to standard error.
-    pub logs: PathBuf,
-    /// Whether a client can read each replica separately.
-    pub copies: Copies,
-    /// How long one operation may take.
-    pub timeout: Duration,
-    /// How long the system may take to answer its first operations.
-    pub starts_within: Duration,
-}
-
-/// Whether a client can read each replica separately.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Copies {
-    Readable,
-    Hidden,
-}
-
 /// Opens clients that are programs.
-#[derive(Debug)]
-pub struct ForeignClients {
-    config: ClientsConfig,
-    pool: Arc<Pool>,
+#[derive(Debug, Clone)]
+pub(crate) struct ForeignClients {
+    pub(crate) config: ClientsConfig,
+    pub(crate) nodes: Vec<NodeId>,
+    pub(crate) pool: Arc<Pool>,
 }
 
 struct ForeignClient {
-    pool: Arc<Pool>,
-    /// The process that it belongs to in the history.
-    process: Option<Process>,
+    all: ForeignClients,
+    purpose: Purpose,
     node: NodeId,
-    scope: Scope,
-    object: Object,
-    isolation: Option<&'static str>,
     program: Option<Program>,
     asked: u64,
     /// Nodes that refused a connection since the last answer.
@@ -100,56 +65,21 @@ struct ForeignClient {
     answered_by: Option<NodeId>,
 }
 
-impl Launch {
-    /// How to start the clients that `manifest` describes, in `directory`.
-    #[must_use]
-    pub fn new(manifest: &Manifest, roster: &Roster, addresses: &Addresses, directory: PathBuf) -> Self {
-        let command =
-            |node: &NodeId| (*node, Template::new(manifest, *node, addresses).fill(&manifest.client));
-        Self {
-            commands: roster.replicas.iter().map(command).collect(),
-            addresses: addresses.clone(),
-            logs: directory.join("clients"),
-            directory,
-            copies: if manifest.replicas { Copies::Readable } else { Copies::Hidden },
-            timeout: manifest.timeout.0,
-            starts_within: manifest.starts_within.0,
-        }
-    }
-}
-
-impl Launch {
-    /// The node with this name or address.
-    fn node_called(&self, name: &str) -> Option<NodeId> {
-        let mut nodes = self.addresses.0.iter();
-        nodes
-            .find(|(node, address)| node.as_str() == name || address.ip().to_string() == name)
-            .map(|(node, _)| *node)
-    }
-
-    /// The next node, in a circle.
-    fn after(&self, node: NodeId) -> NodeId {
-        let nodes = self.commands.iter().map(|(name, _)| *name);
-        nodes.clone().cycle().skip_while(|name| *name != node).nth(1).expect("there is a node")
-    }
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    /// It belongs to this process of the history.
+    Load(Process),
+    Rehearsal,
+    /// Its node must answer from its own copy.
+    Alone,
 }
 
 impl ForeignClients {
-    /// Clients that are started with `launch`.
-    #[must_use]
-    pub fn new(launch: Launch, config: ClientsConfig) -> Self {
-        Self { config, pool: Arc::new(Pool::new(launch)) }
-    }
-
-    fn client(&self, process: Option<Process>, node: NodeId, scope: Scope) -> ForeignClient {
-        let pool = Arc::clone(&self.pool);
+    fn client(&self, purpose: Purpose, node: NodeId) -> ForeignClient {
         ForeignClient {
-            pool,
-            process,
+            all: self.clone(),
+            purpose,
             node,
-            scope,
-            object: self.config.object,
-            isolation: self.config.isolation,
             program: None,
             asked: 0,
             refusals: 0,
@@ -158,8 +88,19 @@ impl ForeignClients {
     }
 
     fn node_of(&self, process: Process) -> NodeId {
-        let nodes: Vec<NodeId> = self.pool.launch().commands.iter().map(|(node, _)| *node).collect();
-        node_of(&nodes, self.config.concurrency, process)
+        node_of(&self.nodes, self.config.concurrency, process)
+    }
+
+    /// The node with this name or address.
+    fn node_called(&self, name: &str) -> Option<NodeId> {
+        let mut nodes = self.pool.addresses.0.iter();
+        let called = nodes.find(|(node, address)| node.as_str() == name || address.ip().to_string() == name);
+        called.map(|(node, _)| *node)
+    }
+
+    /// The next node, in a circle.
+    fn after(&self, node: NodeId) -> NodeId {
+        *self.nodes.iter().cycle().skip_while(|name| **name != node).nth(1).expect("there is a node")
     }
 }
 
@@ -178,7 +119,7 @@ pub(crate) fn node_of(nodes: &[NodeId], concurrency: u64, process: Process) -> N
 
 impl Clients for ForeignClients {
     fn open(&self, process: Process) -> Box<dyn Client> {
-        Box::new(self.client(Some(process), self.node_of(process), Scope::Cluster))
+        Box::new(self.client(Purpose::Load(process), self.node_of(process)))
     }
 
     fn reads_with(&self) -> Function {
@@ -186,8 +127,7 @@ impl Clients for ForeignClients {
     }
 
     fn open_alone(&self, node: NodeId) -> Option<Box<dyn Client>> {
-        let client = || -> Box<dyn Client> { Box::new(self.client(None, node, Scope::Alone)) };
-        (self.pool.launch().copies == Copies::Readable).then(client)
+        self.pool.manifest.replicas.then(|| Box::new(self.client(Purpose::Alone, node)) as Box<dyn Client>)
     }
 
     fn pause(&self, pause: Pause) {
@@ -200,9 +140,12 @@ impl Clients for ForeignClients {
 
     fn rehearse<'a>(&'a self) -> Pin<Box<dyn Future<Output = Result<(), String>> + 'a>> {
         let processes = (0..self.config.concurrency).map(Process);
-        let clients =
-            processes.map(|process| self.client(None, self.node_of(process), Scope::Cluster)).collect();
-        Box::pin(rehearsal::rehearse(clients, self.config.object, self.pool.launch().starts_within))
+        let clients = processes.map(|process| self.client(Purpose::Rehearsal, self.node_of(process)));
+        Box::pin(rehearsal::rehearse(
+            clients.collect(),
+            self.config.object,
+            self.pool.manifest.starts_within.0,
+        ))
     }
 }
 
@@ -233,28 +176,22 @@ impl ForeignClient {
 
     /// Asks a program. It is ended if it says anything but an answer.
     async fn attempt(&mut self, invocation: &Invocation) -> Result<Outcome, String> {
-        let address = self.pool.launch().addresses.0.get(&self.node).expect("every node has an address");
-        let node = (self.node, address.ip());
-        let question = Question::new(self.asked, node, self.scope, self.object, invocation);
-        let question = question.with_isolation(self.isolation).line();
         let mut program = self.ready_program()?;
-        let is_read = timeout(READS_WITHIN, program.ask(&question)).await;
+        let is_read = timeout(READS_WITHIN, program.ask(self.question(invocation).as_bytes())).await;
         is_read.unwrap_or_else(|_| Err("the client does not read its standard input".to_owned()))?;
         let Some(line) = self.await_answer(&mut program, self.waits_in(invocation)).await else {
-            self.pool.await_late_answer(program);
+            self.all.pool.await_late_answer(program);
             return Err("timeout".to_owned());
         };
-        let Reply { outcome, node } = answer::read(&line?, self.asked, invocation, self.object)?;
-        self.answered_by = match node {
-            Some(node) => self.pool.launch().node_called(&node),
-            None => Some(self.node),
-        };
-        if matches!(&outcome, Outcome::Fail { error, .. } if error == REFUSED) && self.scope == Scope::Cluster
+        let Reply { outcome, node } = answer::read(&line?, self.asked, invocation, self.all.config.object)?;
+        self.answered_by = node.map_or(Some(self.node), |name| self.all.node_called(&name));
+        if matches!(&outcome, Outcome::Fail { error, .. } if error == REFUSED)
+            && self.purpose != Purpose::Alone
         {
-            self.pool.put(program);
-            self.node = self.pool.launch().after(self.node);
+            self.all.pool.put(program);
+            self.node = self.all.after(self.node);
             self.refusals += 1;
-            if self.refusals.is_multiple_of(self.pool.launch().commands.len()) {
+            if self.refusals.is_multiple_of(self.all.nodes.len()) {
                 // Every node is down. A real client would not try thousands of times a second, either.
                 sleep(ALL_DOWN_PAUSE).await;
             }
@@ -265,31 +202,51 @@ impl ForeignClient {
         Ok(outcome)
     }
 
+    /// One line of a program's standard input.
+    fn question(&self, Invocation { process, f, key, value }: &Invocation) -> String {
+        let ClientsConfig { object, isolation, .. } = self.all.config;
+        // An operation of a user's own workload is called what the workload calls it.
+        let (f, key) = if object == Object::Own { (&*key.0, "") } else { (f.name(), &*key.0) };
+        let ip = self.all.pool.addresses.0[&self.node].ip();
+        let mut question = json!({
+            "id": self.asked, "process": process.0, "node": self.node, "ip": ip,
+            "object": object.name(), "f": f, "key": key, "value": value,
+        });
+        if self.purpose == Purpose::Alone {
+            question["alone"] = json!(true);
+        }
+        if let Some(isolation) = isolation {
+            question["isolation"] = json!(isolation);
+        }
+        format!("{question}\n")
+    }
+
     /// The program of this client, or another one if it has none, or has said more than its answers.
     fn ready_program(&mut self) -> Result<Program, String> {
         let own = self.program.take().filter(|program| !program.has_said_more());
-        let program = own.map_or_else(|| self.pool.take(self.node), Ok);
+        let program = own.map_or_else(|| self.all.pool.take(self.node), Ok);
         let program = program.map_err(|error| format!("the client cannot be started: {error}"))?;
-        if let Some(process) = self.process {
-            self.pool.pauses().serve(process, program.group);
+        if let Purpose::Load(process) = self.purpose {
+            self.all.pool.pauses().serving.insert(process, program.group);
         }
         Ok(program)
     }
 
     /// How long a transaction is to stay open by itself.
     fn waits_in(&self, invocation: &Invocation) -> Duration {
-        let accesses = invocation.value.as_array().filter(|_| self.object == Object::Database);
+        let accesses = invocation.value.as_array().filter(|_| self.all.config.object == Object::Database);
         let wait = |access: &serde_json::Value| access[1].as_u64().filter(|_| access[0] == "wait");
         Duration::from_millis(accesses.into_iter().flatten().filter_map(wait).sum())
     }
 
     /// The next line of `program`, or none after the time-out. Time in which the program was stopped does not count.
     async fn await_answer(&self, program: &mut Program, waits: Duration) -> Option<Result<Vec<u8>, String>> {
+        let pool = &self.all.pool;
         loop {
-            let pauses = self.pool.pauses().ended;
-            match timeout(self.pool.launch().timeout + waits, program.answer()).await {
+            let pauses = pool.pauses().ended;
+            match timeout(pool.manifest.timeout.0 + waits, program.answer()).await {
                 Ok(line) => return Some(line),
-                Err(_) if pauses != self.pool.pauses().ended => {}
+                Err(_) if pauses != pool.pauses().ended => {}
                 Err(_) => return None,
             }
         }
@@ -298,51 +255,31 @@ impl ForeignClient {
 
 impl Drop for ForeignClient {
     fn drop(&mut self) {
-        if let Some(process) = self.process {
-            self.pool.pauses().leave(process);
+        if let Purpose::Load(process) = self.purpose {
+            self.all.pool.pauses().serving.remove(&process);
         }
         if let Some(program) = self.program.take() {
-            self.pool.put(program);
+            self.all.pool.put(program);
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
     use super::*;
 
     #[test]
     fn every_node_gets_two_clients_and_one_of_them_writes() {
-        for nodes in 1..=9 {
-            let commands = (1..=nodes).map(|number| (NodeId::replica(number), String::new())).collect();
-            let launch = Launch {
-                commands,
-                addresses: Addresses(std::collections::BTreeMap::new()),
-                directory: PathBuf::new(),
-                logs: PathBuf::new(),
-                copies: Copies::Hidden,
-                timeout: Duration::ZERO,
-                starts_within: Duration::ZERO,
-            };
-            let config = ClientsConfig {
-                concurrency: 2 * nodes as u64,
-                object: Object::Register,
-                flaw: None,
-                isolation: None,
-                locks: contract::Locks::Returned,
-            };
-            let clients = ForeignClients::new(launch, config);
-            // In workloads, one process in three only reads.
-            let writers = (0..config.concurrency).filter(|number| number % 3 != 2);
-            let reached: BTreeSet<NodeId> = writers.map(|number| clients.node_of(Process(number))).collect();
-            assert_eq!(reached.len(), nodes, "of {nodes} nodes");
-            let clients = &clients;
-            let of = |node| {
-                (0..config.concurrency).filter(move |number| clients.node_of(Process(*number)) == node)
-            };
-            assert!((1..=nodes).all(|number| of(NodeId::replica(number)).count() == 2), "of {nodes} nodes");
+        for count in 1..=9 {
+            let nodes: Vec<NodeId> = (1..=count).map(NodeId::replica).collect();
+            let concurrency = 2 * count as u64;
+            for node in &nodes {
+                let is_here = |number: &u64| node_of(&nodes, concurrency, Process(*number)) == *node;
+                let clients: Vec<u64> = (0..concurrency).filter(is_here).collect();
+                assert_eq!(clients.len(), 2, "{node} of {count} nodes");
+                // In workloads, one process in three only reads.
+                assert!(clients.iter().any(|number| number % 3 != 2), "{node} of {count} nodes");
+            }
         }
     }
 }

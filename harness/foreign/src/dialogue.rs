@@ -1,18 +1,20 @@
 //! Programs that users write beside a workload: one draws operations, question by question, another judges a whole history.
+//! What they write to standard error reaches the user.
 #![expect(clippy::disallowed_methods, reason = "they are real processes, with limits in time")]
 
 use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::io::{self, Read, Seek, Write};
 use std::os::fd::AsFd;
-use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
+use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 use std::time::{Duration, Instant};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{MemfdFlags, memfd_create};
-use rustix::process::{Pid, PidfdFlags, Signal, kill_process_group, pidfd_open};
+use rustix::process::{Pid, PidfdFlags, pidfd_open};
 use serde_json::Value;
+
+use crate::shell::{end, shell};
 
 /// How long a program may take for an answer, its start included.
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(10);
@@ -53,8 +55,8 @@ impl Dialogue {
     /// # Errors
     /// A sentence, when the program has ended, or says nothing.
     pub fn ask(&mut self, question: &Value) -> Result<String, String> {
-        let ended = |_| "the program that draws operations has ended".to_owned();
-        writeln!(self.questions, "{question}").map_err(ended)?;
+        let failed = |how: &str| format!("the program that draws operations {how}");
+        writeln!(self.questions, "{question}").map_err(|_| failed("has ended"))?;
         let give_up = Instant::now() + ANSWER_TIME_MAX;
         loop {
             if let Some(end) = self.said.iter().position(|byte| *byte == b'\n') {
@@ -63,16 +65,12 @@ impl Dialogue {
             }
             let left = give_up.saturating_duration_since(Instant::now());
             if left.is_zero() || ANSWER_BYTES_MAX < self.said.len() {
-                return Err(format!(
-                    "the program that draws operations gave no answer within {ANSWER_TIME_MAX:?}"
-                ));
+                return Err(failed(&format!("gave no answer within {ANSWER_TIME_MAX:?}")));
             }
-            let limit = Timespec::try_from(left).expect("it is a few seconds");
-            let mut source = [PollFd::from_borrowed_fd(self.answers.as_fd(), PollFlags::IN)];
-            if poll(&mut source, Some(&limit)).is_ok_and(|ready| 0 < ready) {
+            if await_readable(&self.answers, left).unwrap_or(false) {
                 let mut part = [0; 4096];
                 match self.answers.read(&mut part).map_err(|error| error.to_string())? {
-                    0 => return Err("the program that draws operations has ended".to_owned()),
+                    0 => return Err(failed("has ended")),
                     length => self.said.extend(&part[..length]),
                 }
             }
@@ -107,24 +105,23 @@ pub fn print_of(command: &str, folder: &Path, input: &[u8]) -> Result<String, St
             end(&mut child);
             return Err(format!("`{command}` did not end within {JUDGE_TIME_MAX:?}, or printed too much"));
         }
-        await_end(&child, LOOK_AGAIN).map_err(failed)?;
+        let process = pidfd_open(Pid::from_child(&child), PidfdFlags::empty()).map_err(io::Error::from);
+        process.and_then(|process| await_readable(process, LOOK_AGAIN)).map_err(failed)?;
     };
     end(&mut child);
     if !status.success() {
         return Err(format!("`{command}` failed: {status}"));
     }
     let mut text = Vec::new();
-    printed.seek(SeekFrom::Start(0)).map_err(failed)?;
+    printed.rewind().map_err(failed)?;
     printed.take(ANSWER_BYTES_MAX as u64).read_to_end(&mut text).map_err(failed)?;
     String::from_utf8(text).map_err(|_| format!("`{command}` printed something else than text"))
 }
 
-/// Waits until `child` ends, at most for `limit`.
-fn await_end(child: &Child, limit: Duration) -> io::Result<()> {
-    let process = pidfd_open(Pid::from_child(child), PidfdFlags::empty())?;
-    let limit = Timespec::try_from(limit).expect("it is a moment");
-    poll(&mut [PollFd::new(&process, PollFlags::IN)], Some(&limit))?;
-    Ok(())
+/// Waits at most for `limit` until a pipe has something to read, or a process has ended. Returns whether that is so.
+fn await_readable(source: impl AsFd, limit: Duration) -> io::Result<bool> {
+    let limit = Timespec::try_from(limit).expect("it is a few seconds");
+    Ok(0 < poll(&mut [PollFd::new(&source, PollFlags::IN)], Some(&limit))?)
 }
 
 /// An empty file in memory.
@@ -134,22 +131,6 @@ fn file() -> io::Result<File> {
 
 fn has_too_much(printed: &File) -> bool {
     printed.metadata().is_ok_and(|printed| ANSWER_BYTES_MAX as u64 <= printed.len())
-}
-
-/// What it writes to standard error reaches the user.
-fn shell(command: &str, folder: &Path) -> Command {
-    let mut shell = Command::new("sh");
-    shell.arg("-c").arg(command).current_dir(folder).process_group(0);
-    shell
-}
-
-/// Ends a program and everything that it has started.
-fn end(child: &mut Child) {
-    if let Some(group) = i32::try_from(child.id()).ok().and_then(Pid::from_raw) {
-        // This fails only if all of them have ended.
-        let _ = kill_process_group(group, Signal::KILL);
-    }
-    let _ = child.wait();
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use crate::manifest::Manifest;
 
 /// Collects the log lines that match an alarm pattern of the manifest, and the version of the system.
 #[derive(Debug)]
-pub struct Alarms {
+pub(crate) struct Alarms {
     /// Whether the manifest has alarms. Without them the lines prove nothing, and none is counted.
     watched: bool,
     events: u64,
@@ -30,7 +30,7 @@ struct Alarm {
 
 impl Alarms {
     /// `None` if the manifest asks for neither alarms nor a version.
-    pub fn of(manifest: &Manifest) -> Option<Self> {
+    pub(crate) fn of(manifest: &Manifest) -> Option<Self> {
         let watched = !manifest.alarms.is_empty();
         let asked = watched || manifest.version.is_some();
         asked.then_some(Self { watched, events: 0, alarms: BTreeMap::new(), version: None })
@@ -80,10 +80,11 @@ mod tests {
         let node = "n1".parse().expect("it is a name");
         alarms.read(node, r#"{"t":1,"wall":1,"node":"n1","incarnation":1,"event":{"version":"server 7"}}"#);
         let history = History::builder().finish();
+        let clients = contract::Lifetime::Process;
         Some(alarms.examine(&RunFacts {
             history: &history,
             began_ns: 0,
-            clients: contract::Lifetime::Process,
+            clients,
             quiet: None,
             traffic: None,
         }))

@@ -12,17 +12,25 @@
 pub mod client;
 pub mod dialogue;
 pub mod event;
-pub mod examiner;
+mod examiner;
 pub mod maelstrom;
 pub mod manifest;
 pub mod node;
 pub mod package;
+mod shell;
 pub mod shipped;
 pub mod starter;
 pub mod system;
-pub mod template;
+mod template;
 pub mod witness;
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub use manifest::{Manifest, ManifestError};
 pub use package::{Package, is_manifest};
 pub use system::Foreign;
+
+/// Locks `mutex`, also after a panic of another thread.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -5,7 +5,6 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
-use std::str::FromStr;
 use std::time::Duration;
 
 use contract::Delivery;
@@ -13,6 +12,7 @@ use histories::Function;
 use nemesis::span::Span;
 use nemesis::{Mistake, UnknownName};
 use regex_lite::Regex;
+use serde::de::Error;
 use serde::{Deserialize, Deserializer};
 
 use crate::maelstrom::Settings;
@@ -32,40 +32,6 @@ const TIMEOUT_MAX: Duration = Duration::from_mins(1);
 
 /// The longest time in which a system may start, recover or notice a failure.
 const TIME_MAX: Duration = Duration::from_hours(24);
-
-/// Every key of a manifest.
-pub const KEYS: [&str; 30] = [
-    "format",
-    "summary",
-    "version",
-    "nodes",
-    "spares",
-    "durable",
-    "delivery",
-    "protocol",
-    "run",
-    "files",
-    "lists",
-    "include",
-    "env",
-    "user",
-    "private",
-    "readable",
-    "setup",
-    "ready",
-    "primary",
-    "alarms",
-    "client",
-    "offers",
-    "timeout",
-    "replicas",
-    "needs",
-    "starts-within",
-    "recovers-within",
-    "detects-within",
-    "availability",
-    "maelstrom",
-];
 
 /// What tribunal knows about a system.
 #[derive(Debug, Clone, Deserialize)]
@@ -127,7 +93,7 @@ pub struct Manifest {
     #[serde(default)]
     pub delivery: Delivery,
     /// How long a client may take for one operation.
-    #[serde(default = "two_seconds")]
+    #[serde(default = "seconds::<2>")]
     pub timeout: Time,
     /// Whether clients can read one replica by itself.
     #[serde(default)]
@@ -136,13 +102,13 @@ pub struct Manifest {
     #[serde(default)]
     pub needs: BTreeMap<String, String>,
     /// How long all nodes may take to be ready after their start.
-    #[serde(default = "one_minute")]
+    #[serde(default = "seconds::<60>")]
     pub starts_within: Time,
     /// How long the system may take to answer again after a fault that it survives.
-    #[serde(default = "twenty_seconds")]
+    #[serde(default = "seconds::<20>")]
     pub recovers_within: Time,
     /// How long nodes wait for a silent node before they replace it.
-    #[serde(default = "one_second")]
+    #[serde(default = "seconds::<1>")]
     pub detects_within: Time,
     /// The share of all operations that the system serves under any fault, from 0 to 1.
     pub availability: Option<f64>,
@@ -202,17 +168,17 @@ impl Manifest {
     /// When it is not valid TOML, has an unknown key, lacks a required one, or a value is not allowed.
     pub fn parse(file: &str, text: &str) -> Result<Self, ManifestError> {
         let manifest: Self = toml::from_str(text).map_err(|error| explain(file, text, &error))?;
+        let refuse = |line, message| Err(ManifestError { file: file.to_owned(), line, message });
         if manifest.protocol.is_none() && line_of_key(text, "client").is_none() {
-            return Err(ManifestError { file: file.to_owned(), line: None, message: missing("client") });
+            return refuse(None, missing("client"));
         }
         if let Some((key, message)) = manifest.first_invalid_value() {
-            return Err(ManifestError { file: file.to_owned(), line: line_of_key(text, key), message });
+            return refuse(line_of_key(text, key), message);
         }
         if let Some((word, name)) = manifest.misspelt() {
-            let line =
-                text.lines().position(|line| line.contains(&format!("{{{word}}}"))).map(|index| index + 1);
+            let line = text.lines().position(|line| line.contains(&format!("{{{word}}}")));
             let message = format!("{{{word}}} stands for nothing, did you mean {{{name}}}?");
-            return Err(ManifestError { file: file.to_owned(), line, message });
+            return refuse(line.map(|index| index + 1), message);
         }
         Ok(manifest)
     }
@@ -237,70 +203,51 @@ impl Manifest {
     }
 
     fn commands(&self) -> impl Iterator<Item = &String> {
-        let primary = match &self.primary {
+        let optional = [&self.setup, &self.ready, &self.version].into_iter().flatten();
+        [&self.run, &self.client].into_iter().chain(optional).chain(self.primary_command())
+    }
+
+    /// The command that succeeds on the primary, if there is one.
+    pub(crate) const fn primary_command(&self) -> Option<&String> {
+        match &self.primary {
             Some(Primary::Command(command)) => Some(command),
             Some(Primary::Log(_)) | None => None,
-        };
-        [
-            Some(&self.run),
-            Some(&self.client),
-            self.setup.as_ref(),
-            self.ready.as_ref(),
-            self.version.as_ref(),
-            primary,
-        ]
-        .into_iter()
-        .flatten()
+        }
     }
 
     /// The first value that is not allowed: its key, and a sentence that says why.
     fn first_invalid_value(&self) -> Option<(&'static str, String)> {
-        if self.format != FORMAT {
-            let message = format!(
-                "format {} is not known to this version of tribunal, which reads format {FORMAT}",
-                self.format
-            );
-            return Some(("format", message));
-        }
-        if self.nodes == 0 {
-            return Some(("nodes", "a system has at least 1 node, such as nodes = 3".to_owned()));
-        }
-        if NODES_MAX < self.nodes {
-            let message = format!("{} nodes are too many: the most is {NODES_MAX}", self.nodes);
-            return Some(("nodes", message));
-        }
-        if self.spares.is_some_and(|spares| self.nodes <= spares) {
-            let message = format!("at most {} of {} nodes can be spared", self.nodes - 1, self.nodes);
-            return Some(("spares", message));
-        }
-        if self.run.trim().is_empty() {
-            return Some(("run", "the command that runs a node is empty".to_owned()));
-        }
-        if self.protocol.is_some() && !self.client.is_empty() {
-            return Some(("client", "a program that speaks a protocol needs no client".to_owned()));
-        }
-        if self.protocol.is_none() && self.client.trim().is_empty() {
-            return Some(("client", "the command that runs a client is empty".to_owned()));
-        }
-        if let Some(share) = self.availability.filter(|share| !(0.0..=1.0).contains(share)) {
-            return Some(("availability", format!("{share} is no share from 0 to 1, such as 0.99")));
-        }
-        if let Some(wrong) = self.time_out_of_bounds() {
-            return Some(wrong);
-        }
-        let named = [("private", &self.private), ("readable", &self.readable)];
-        let mut folders =
-            named.into_iter().flat_map(|(key, folders)| folders.iter().map(move |folder| (key, folder)));
-        let (key, relative) = folders.find(|(_, folder)| !folder.is_absolute())?;
-        let message = format!(
-            "{:?} is not a folder of the machine; write its whole path, such as \"/var/lib/x\"",
-            relative
-        );
-        Some((key, message))
+        let Self { format, nodes, .. } = *self;
+        Some(if format != FORMAT {
+            let known = format!("this version of tribunal, which reads format {FORMAT}");
+            ("format", format!("format {format} is not known to {known}"))
+        } else if nodes == 0 {
+            ("nodes", "a system has at least 1 node, such as nodes = 3".to_owned())
+        } else if NODES_MAX < nodes {
+            ("nodes", format!("{nodes} nodes are too many: the most is {NODES_MAX}"))
+        } else if self.spares.is_some_and(|spares| nodes <= spares) {
+            ("spares", format!("at most {} of {nodes} nodes can be spared", nodes - 1))
+        } else if self.run.trim().is_empty() {
+            ("run", "the command that runs a node is empty".to_owned())
+        } else if self.protocol.is_some() && !self.client.is_empty() {
+            ("client", "a program that speaks a protocol needs no client".to_owned())
+        } else if self.protocol.is_none() && self.client.trim().is_empty() {
+            ("client", "the command that runs a client is empty".to_owned())
+        } else if let Some(share) = self.availability.filter(|share| !(0.0..=1.0).contains(share)) {
+            ("availability", format!("{share} is no share from 0 to 1, such as 0.99"))
+        } else {
+            return self.time_out_of_bounds().or_else(|| self.relative_folder());
+        })
     }
-}
 
-impl Manifest {
+    fn relative_folder(&self) -> Option<(&'static str, String)> {
+        [("private", &self.private), ("readable", &self.readable)].into_iter().find_map(|(key, folders)| {
+            let relative = folders.iter().find(|folder| !folder.is_absolute())?;
+            let advice = "write its whole path, such as \"/var/lib/x\"";
+            Some((key, format!("{relative:?} is not a folder of the machine; {advice}")))
+        })
+    }
+
     /// The first time that is too short or too long.
     fn time_out_of_bounds(&self) -> Option<(&'static str, String)> {
         let times = [
@@ -329,28 +276,23 @@ fn three() -> usize {
     3
 }
 
-fn one_second() -> Time {
-    Time(Duration::from_secs(1))
+fn seconds<const COUNT: u64>() -> Time {
+    Time(Duration::from_secs(COUNT))
 }
 
-fn two_seconds() -> Time {
-    Time(Duration::from_secs(2))
-}
-
-fn twenty_seconds() -> Time {
-    Time(Duration::from_secs(20))
-}
-
-fn one_minute() -> Time {
-    Time(Duration::from_secs(60))
+/// Every key of a manifest.
+fn keys() -> Vec<String> {
+    let schema: serde_json::Value = serde_json::from_str(SCHEMA).expect("the schema is JSON");
+    schema["properties"].as_object().expect("it has properties").keys().cloned().collect()
 }
 
 /// Turns an error of the TOML parser into a sentence that says what to write.
 fn explain(file: &str, text: &str, error: &toml::de::Error) -> ManifestError {
     let (said, mistake) = (error.message(), Mistake::of(text, error));
     let name = said.split('`').nth(1).unwrap_or_default();
-    let message = if said.starts_with("unknown field") && said.contains("`run`") && !KEYS.contains(&name) {
-        UnknownName::new("key", name, KEYS).to_string()
+    let is_key = keys().iter().any(|key| key == name);
+    let message = if said.starts_with("unknown field") && said.contains("`run`") && !is_key {
+        UnknownName::new("key", name, keys()).to_string()
     } else if said.starts_with("missing field") {
         missing(name)
     } else if said.contains("untagged enum Primary") {
@@ -397,22 +339,21 @@ impl std::error::Error for ManifestError {}
 impl<'de> Deserialize<'de> for Pattern {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
-        let pattern = Regex::new(&text).map_err(|error| {
-            serde::de::Error::custom(format!("{text:?} is not a regular expression: {error}"))
-        })?;
-        Ok(Self(pattern))
+        let refuse = |error| Error::custom(format!("{text:?} is not a regular expression: {error}"));
+        Regex::new(&text).map(Self).map_err(refuse)
     }
 }
 
 impl<'de> Deserialize<'de> for Time {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let text = String::deserialize(deserializer)?;
-        Span::from_str(&text).map(|Span(time)| Self(time)).map_err(serde::de::Error::custom)
+        String::deserialize(deserializer)?.parse().map(|Span(time)| Self(time)).map_err(Error::custom)
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
 
     fn refusal(text: &str) -> String {
@@ -440,29 +381,27 @@ mod tests {
             "run = 'a'\n",
             "x.toml: the key \"client\" is missing: the command that runs a client, such as",
         );
-        check("run = 'a'\nclient = 'b'\nnodes = 0", "x.toml, line 3: a system has at least 1 node");
-        check("run = 'a'\nclient = 'b'\nnodes = 'x'", "x.toml, line 3: string \"x\" is not a whole number");
-        check("run = 'a'\nclient = 'b'\ntimeout = 'x'", "x.toml, line 3: \"x\" is not a time");
-        check("run = 'a'\nclient = 'b'\nalarms = ['(']", "x.toml, line 3: \"(\" is not a regular expression");
-        check("run = 'a'\nclient = 'b'\nprimary = 3", "x.toml, line 3: write a command");
-        check(
-            "run = 'a'\nclient = 'b'\nprivate = ['var']",
-            "x.toml, line 3: \"var\" is not a folder of the machine",
-        );
         check(
             "run = 'a'\nclient = 'b {nmae}'",
             "x.toml, line 2: {nmae} stands for nothing, did you mean {name}?",
         );
-        check("run = 'a'\nclient = 'b'\nnodes = 51", "x.toml, line 3: 51 nodes are too many: the most is 50");
-        check("run = 'a'\nclient = 'b'\ntimeout = '90s'", "x.toml, line 3: 90s is not possible");
-        check(
-            "run = 'a'\nclient = 'b'\ndetects-within = '0s'",
-            "x.toml, line 3: 0ns is not possible: it is more than 0, and at most a day",
-        );
-        check("run = 'a'\nclient = 'b'\nprotocol = 'http'", "x.toml, line 3: unknown variant `http`");
         check("run = 'a'\nclient = 'b'\nprotocol = 'maelstrom'", "x.toml, line 2: a program that speaks");
-        check("run = 'a'\nclient = 'b'\navailability = 99", "x.toml, line 3: 99 is no share from 0 to 1");
         check("format = 9\nrun = 'a'\nclient = 'b'", "x.toml, line 1: format 9 is not known");
+        for (line, expected) in [
+            ("nodes = 0", "a system has at least 1 node"),
+            ("nodes = 'x'", "string \"x\" is not a whole number"),
+            ("nodes = 51", "51 nodes are too many: the most is 50"),
+            ("timeout = 'x'", "\"x\" is not a time"),
+            ("timeout = '90s'", "90s is not possible"),
+            ("detects-within = '0s'", "0ns is not possible: it is more than 0, and at most a day"),
+            ("alarms = ['(']", "\"(\" is not a regular expression"),
+            ("primary = 3", "write a command"),
+            ("private = ['var']", "\"var\" is not a folder of the machine"),
+            ("protocol = 'http'", "unknown variant `http`"),
+            ("availability = 99", "99 is no share from 0 to 1"),
+        ] {
+            check(&format!("run = 'a'\nclient = 'b'\n{line}"), &format!("x.toml, line 3: {expected}"));
+        }
     }
 
     #[test]
@@ -473,13 +412,9 @@ mod tests {
 
     #[test]
     fn every_key_is_known_and_described_to_editors() {
-        let schema: serde_json::Value = serde_json::from_str(SCHEMA).expect("the schema is JSON");
-        let described: Vec<&String> =
-            schema["properties"].as_object().expect("it has properties").keys().collect();
-        assert_eq!(described, KEYS);
-        for key in KEYS {
-            let told = refusal(&format!("run = 'a'\nclient = 'b'\n{key} = -1.5"));
-            assert!(!told.contains("unknown key"), "{told}");
-        }
+        // The parser lists the fields, each in backticks, behind the unknown one.
+        let error = toml::from_str::<Manifest>("unknown = 1").expect_err("it is refused");
+        let fields: BTreeSet<&str> = error.message().split('`').skip(3).step_by(2).collect();
+        assert_eq!(fields, keys().iter().map(String::as_str).collect());
     }
 }

@@ -28,6 +28,7 @@ use self::tail::Tail;
 use crate::event::{Event, EventLog};
 use crate::maelstrom::carrier::Carrier;
 use crate::manifest::{Primary, Protocol};
+use crate::package::room_for;
 use crate::template::Template;
 use crate::{Manifest, Package};
 
@@ -67,72 +68,55 @@ pub struct NodeConfig {
     pub seed: u64,
 }
 
-impl NodeConfig {
-    /// Whether it is the first node, which sets the cluster up.
-    fn is_first(&self) -> bool {
-        self.addresses.0.keys().next() == Some(&self.node)
-    }
-}
-
 /// Runs the node until its last process ends. Returns the exit code of its command.
 ///
 /// # Errors
 /// When the manifest or a file cannot be read, or the command cannot be started.
 pub fn run(config: &NodeConfig) -> io::Result<u8> {
     let package = Package::load(&config.manifest).map_err(io::Error::other)?;
-    let home = config.data.parent().unwrap_or(&config.data);
+    let (manifest, data) = (&package.manifest, &config.data);
+    let home = data.parent().unwrap_or(data);
     // The servers can only read it.
     let records = entrusted_folder()?.unwrap_or_else(|| home.to_owned());
     let named = without_quotes(home)?;
-    let data = named.join(config.data.file_name().unwrap_or_default());
-    let template = Template::new(&package.manifest, config.node, &config.addresses).with_paths(&named, &data);
-    let user = package.manifest.user.as_deref().map(find_user).transpose()?.flatten();
-    set_up(&package, &template, &config.data)?;
+    let template = Template::new(manifest, config.node, &config.addresses)
+        .with_paths(&named, &named.join(data.file_name().unwrap_or_default()));
+    let user = manifest.user.as_deref().map(find_user).transpose()?.flatten();
+    set_up(&package, &template, data)?;
+    let mut server = command(&manifest.run, manifest, &template, data);
     if let Some(user) = &user {
-        change_owner(&config.data, user)?;
+        change_owner(data, user)?;
+        server.uid(user.uid.as_raw()).gid(user.gid.as_raw());
+    }
+    if manifest.protocol.is_some() {
+        server.stdin(Stdio::piped()).stdout(Stdio::piped());
     }
     let is_stopping = Arc::<AtomicBool>::default();
     signal_hook::flag::register(SIGTERM, Arc::clone(&is_stopping))?;
     let mut log = EventLog::open(&records.join(config.events.file_name().unwrap_or_default()), config.node)?;
     log.write(Event::Started)?;
-    let mut server =
-        command(&package.manifest.run, &package.manifest, &template, &config.data, user.as_ref());
-    if package.manifest.protocol.is_some() {
-        Carrier::prepare(&mut server);
-    }
-    let mut server = start(server)?;
-    let carrier = package
-        .manifest
-        .protocol
-        .map(|Protocol::Maelstrom| Carrier::start(&mut server, config, package.manifest.maelstrom));
-    let probe = |text: &str, name: &str, pace| {
-        let command = command(text, &package.manifest, &template, &config.data, None);
-        Probe::new(command, &records.join(name), pace)
+    let without_shell =
+        |error: io::Error| io::Error::new(error.kind(), format!("failed to start a shell: {error}"));
+    let mut server = server.spawn().map_err(without_shell)?;
+    let carrier =
+        manifest.protocol.map(|Protocol::Maelstrom| Carrier::start(&mut server, config, manifest.maelstrom));
+    let probe = |text: Option<&String>, name: &str, pace| {
+        text.map(|text| Probe::new(command(text, manifest, &template, data), &records.join(name), pace))
     };
-    let setup =
-        package.manifest.setup.as_ref().filter(|_| config.is_first() && !home.join(SETUP_DONE).exists());
+    // The first node sets the cluster up.
+    let is_first = config.addresses.0.keys().next() == Some(&config.node);
+    let setup = manifest.setup.as_ref().filter(|_| is_first && !home.join(SETUP_DONE).exists());
     let watch = Watch {
         carrier: carrier.transpose()?,
-        setup: setup.map(|setup| {
-            let pace = Pace { every: SETUP_EVERY, limit: package.manifest.starts_within.0 };
-            probe(setup, "setup.log", pace)
-        }),
-        ready: package.manifest.ready.as_ref().map(|ready| probe(ready, "ready.log", READY)),
-        primary: match &package.manifest.primary {
-            Some(Primary::Command(primary)) => Some(probe(primary, "primary.log", PRIMARY)),
-            Some(Primary::Log(_)) | None => None,
-        },
+        setup: probe(setup, "setup.log", Pace { every: SETUP_EVERY, limit: manifest.starts_within.0 }),
+        ready: probe(manifest.ready.as_ref(), "ready.log", READY),
+        primary: probe(manifest.primary_command(), "primary.log", PRIMARY),
+        version: probe(manifest.version.as_ref().filter(|_| is_first), VERSION, READY),
         records: &records,
-        version: package
-            .manifest
-            .version
-            .as_ref()
-            .filter(|_| config.is_first())
-            .map(|version| probe(version, VERSION, READY)),
         tails: ["stdout.log", "stderr.log"].map(|name| Tail::at_end(home.join(name))),
-        manifest: &package.manifest,
+        manifest,
         is_stopping,
-        role: Role::Other,
+        role: Event::LostPrimary,
         log,
     };
     watch.until_end(server)
@@ -153,24 +137,11 @@ fn without_quotes(home: &Path) -> io::Result<PathBuf> {
 }
 
 /// A shell that runs `text` in the node's data folder.
-fn command(
-    text: &str,
-    manifest: &Manifest,
-    template: &Template,
-    data: &Path,
-    user: Option<&User>,
-) -> Command {
+fn command(text: &str, manifest: &Manifest, template: &Template, data: &Path) -> Command {
     let mut command = Command::new("sh");
     command.arg("-c").arg(template.fill(text)).current_dir(data).stdin(Stdio::null()).env("HOME", data);
     command.envs(manifest.env.iter().map(|(name, value)| (name, template.fill(value))));
-    if let Some(user) = user {
-        command.uid(user.uid.as_raw()).gid(user.gid.as_raw());
-    }
     command
-}
-
-fn start(mut server: Command) -> io::Result<Child> {
-    server.spawn().map_err(|error| io::Error::new(error.kind(), format!("failed to start a shell: {error}")))
 }
 
 /// Looks up a user. `None` if this process may not change its user.
@@ -178,29 +149,19 @@ fn find_user(name: &str) -> io::Result<Option<User>> {
     if !nix::unistd::geteuid().is_root() {
         return Ok(None);
     }
-    match User::from_name(name)? {
-        Some(user) => Ok(Some(user)),
-        None => Err(io::Error::other(format!("there is no user {name:?} on this machine"))),
-    }
+    let unknown = || io::Error::other(format!("there is no user {name:?} on this machine"));
+    User::from_name(name)?.ok_or_else(unknown).map(Some)
 }
 
 /// Writes the manifest's `files` to the data folder and links the other files there. Only before the first start, because servers rewrite
 /// their files.
 fn set_up(package: &Package, template: &Template, data: &Path) -> io::Result<()> {
     let folder = package.folder.as_deref().expect("a node's manifest is a file");
-    for (name, text) in &package.manifest.files {
-        let path = data.join(name);
-        if !path.exists() {
-            path.parent().map_or(Ok(()), fs::create_dir_all)?;
-            fs::write(path, template.fill(text))?;
-        }
+    for (name, text) in package.manifest.files.iter().filter(|(name, _)| !data.join(name).exists()) {
+        fs::write(room_for(data, name)?, template.fill(text))?;
     }
-    for name in package.files() {
-        let path = data.join(name);
-        if !path.exists() {
-            path.parent().map_or(Ok(()), fs::create_dir_all)?;
-            symlink(folder.join(name), path)?;
-        }
+    for name in package.files().filter(|name| !data.join(name).exists()) {
+        symlink(folder.join(name), room_for(data, name)?)?;
     }
     Ok(())
 }
@@ -219,18 +180,12 @@ fn change_owner(path: &Path, user: &User) -> io::Result<()> {
     Ok(())
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Role {
-    Primary,
-    Other,
-}
-
 /// What is monitored of a running server.
 struct Watch<'a> {
     /// The folder of its logs, and of what it remembers.
     records: &'a Path,
     /// Carries the messages of a program that speaks a protocol, and knows whether it is ready.
-    carrier: Option<Carrier>,
+    carrier: Option<Arc<Carrier>>,
     /// Runs until it has succeeded once, before `ready`.
     setup: Option<Probe>,
     /// Runs until it has succeeded once.
@@ -242,7 +197,8 @@ struct Watch<'a> {
     manifest: &'a Manifest,
     /// Whether the node was asked to end (SIGTERM), like every process in it. This one waits for the others.
     is_stopping: Arc<AtomicBool>,
-    role: Role,
+    /// The last event about its role.
+    role: Event,
     log: EventLog,
 }
 
@@ -251,14 +207,13 @@ impl Watch<'_> {
         let mut is_silent = self.setup.is_none() && self.ready.is_none();
         loop {
             self.read_logs()?;
-            let is_greeted = self.carrier.as_ref().map_or(Ok(true), Carrier::is_ready)?;
+            let is_greeted = self.carrier.as_deref().map_or(Ok(true), Carrier::is_ready)?;
             if is_silent && is_greeted {
                 self.log.write(Event::Ready)?;
                 is_silent = false;
             }
-            match server.try_wait()? {
-                Some(status) if self.has_ended(status) => return Ok(code(status)),
-                Some(_) | None => {}
+            if let Some(status) = server.try_wait()?.filter(|status| self.has_ended(*status)) {
+                return Ok(code(status));
             }
             self.probe()?;
             self.note_version()?;
@@ -281,20 +236,17 @@ impl Watch<'_> {
                     self.log.write(Event::Ready)?;
                 }
             }
-            return Ok(());
-        }
-        if let Some(ready) = &mut self.ready {
+        } else if let Some(ready) = &mut self.ready {
             if ready.poll()? == Some(true) {
                 self.ready = None;
                 self.log.write(Event::Ready)?;
             }
-            return Ok(());
+        } else if let Some(primary) = &mut self.primary
+            && let Some(is_primary) = primary.poll()?
+        {
+            self.note_role(if is_primary { Event::BecamePrimary } else { Event::LostPrimary })?;
         }
-        match self.primary.as_mut().map(Probe::poll).transpose()?.flatten() {
-            Some(true) => self.note_role(Role::Primary),
-            Some(false) => self.note_role(Role::Other),
-            None => Ok(()),
-        }
+        Ok(())
     }
 
     /// Logs the first line that the version command prints.
@@ -309,15 +261,9 @@ impl Watch<'_> {
         line.map_or(Ok(()), |line| self.log.write(Event::Version(shortened(line))))
     }
 
-    fn note_role(&mut self, role: Role) -> io::Result<()> {
-        if self.role == role {
-            return Ok(());
-        }
-        self.role = role;
-        self.log.write(match role {
-            Role::Primary => Event::BecamePrimary,
-            Role::Other => Event::LostPrimary,
-        })
+    fn note_role(&mut self, role: Event) -> io::Result<()> {
+        let before = std::mem::replace(&mut self.role, role.clone());
+        if before == role { Ok(()) } else { self.log.write(role) }
     }
 
     fn read_logs(&mut self) -> io::Result<()> {
@@ -325,9 +271,9 @@ impl Watch<'_> {
         for (place, line) in lines.into_iter().enumerate() {
             if let Some(Primary::Log(roles)) = &self.manifest.primary {
                 if roles.gained.0.is_match(&line) {
-                    self.note_role(Role::Primary)?;
+                    self.note_role(Event::BecamePrimary)?;
                 } else if roles.lost.0.is_match(&line) {
-                    self.note_role(Role::Other)?;
+                    self.note_role(Event::LostPrimary)?;
                 }
             }
             if self.manifest.alarms.iter().any(|alarm| alarm.0.is_match(&line)) {

@@ -113,13 +113,9 @@ impl Package {
         let folder = self.folder.clone().unwrap_or_default();
         let places: Vec<PathBuf> = [folder].into_iter().chain(program_folders()).collect();
         let commands = [&self.manifest.run, &self.manifest.client];
-        let words = commands
-            .into_iter()
-            .flat_map(|command| command.split(SEPARATORS))
-            .filter(|word| !word.is_empty());
-        words.filter_map(move |word| {
-            let mut candidates = places.iter().map(|place| place.join(word));
-            candidates.find_map(|path| {
+        let words = commands.into_iter().flat_map(|command| command.split(SEPARATORS));
+        words.filter(|word| !word.is_empty()).filter_map(move |word| {
+            places.iter().map(|place| place.join(word)).find_map(|path| {
                 let file = fs::metadata(&path).ok().filter(fs::Metadata::is_file)?;
                 Some((path, file.len(), file.modified().ok()))
             })
@@ -133,14 +129,9 @@ impl Package {
     pub fn save(&self, folder: &Path) -> io::Result<PathBuf> {
         fs::create_dir_all(folder)?;
         for (name, content) in &self.files {
-            let path = folder.join(name);
-            path.parent().map_or(Ok(()), fs::create_dir_all)?;
             match content {
-                Content::Disk(source) => {
-                    fs::copy(source, &path)?;
-                    make_executable(&path)?;
-                }
-                Content::Program(text) => fs::write(&path, text)?,
+                Content::Disk(source) => copy_file(source, &room_for(folder, name)?)?,
+                Content::Program(text) => fs::write(room_for(folder, name)?, text)?,
             }
         }
         // Not with_extension, which would make kv-1.toml of kv-1.2.
@@ -150,8 +141,16 @@ impl Package {
     }
 }
 
-/// Lets everybody execute a program. Archives and stores for artifacts lose the mode of files.
-fn make_executable(path: &Path) -> io::Result<()> {
+/// The path of the file `name` in `folder`. Makes the folders on the way to it.
+pub(crate) fn room_for(folder: &Path, name: impl AsRef<Path>) -> io::Result<PathBuf> {
+    let path = folder.join(name);
+    path.parent().map_or(Ok(()), fs::create_dir_all)?;
+    Ok(path)
+}
+
+/// Lets everybody execute the copy of a program. Archives and stores for artifacts lose the mode of files.
+fn copy_file(source: &Path, path: &Path) -> io::Result<()> {
+    fs::copy(source, path)?;
     let mut begin = Vec::new();
     fs::File::open(path)?.take(4).read_to_end(&mut begin)?;
     if begin.starts_with(b"#!") || begin == b"\x7fELF" {
@@ -166,13 +165,7 @@ fn make_executable(path: &Path) -> io::Result<()> {
 /// # Errors
 /// When a file cannot be read or written.
 pub fn copy(files: &[PathBuf], from: &Path, to: &Path) -> io::Result<()> {
-    for name in files {
-        let path = to.join(name);
-        path.parent().map_or(Ok(()), fs::create_dir_all)?;
-        fs::copy(from.join(name), &path)?;
-        make_executable(&path)?;
-    }
-    Ok(())
+    files.iter().try_for_each(|name| copy_file(&from.join(name), &room_for(to, name)?))
 }
 
 /// The files in `folder` that `commands` name, and the `included` ones.
@@ -219,55 +212,43 @@ fn add(folder: &Path, path: &Path, found: &mut Vec<PathBuf>) -> io::Result<()> {
 mod tests {
     use super::*;
 
-    #[test]
-    fn a_saved_package_has_every_file_that_its_commands_name() {
-        let source = tempfile::tempdir().expect("a folder");
-        let write = |name: &str, text: &str| {
-            let path = source.path().join(name);
-            fs::create_dir_all(path.parent().expect("a file has a folder")).expect("a folder");
-            fs::write(path, text).expect("a file");
-        };
-        write(
-            "kv.toml",
-            "run = 'exec ./bin/server --conf=kv.conf'\nclient = \"python3 'client.py'\"\ninclude = ['lib']",
-        );
-        for name in ["bin/server", "kv.conf", "client.py", "lib/a/b.py", "secret.txt"] {
-            write(name, name);
-        }
-        let target = tempfile::tempdir().expect("a folder");
-        let saved = Package::load(&source.path().join("kv.toml")).expect("it is whole").save(target.path());
-        let again = Package::load(&saved.expect("it is written")).expect("it is whole");
-        let files: Vec<String> = again.files().map(|file| file.display().to_string()).collect();
-        assert_eq!(files, ["bin/server", "client.py", "kv.conf", "lib/a/b.py"]);
-        assert_eq!(again.name, "kv");
+    /// Writes a file. Returns its path.
+    fn write(folder: &Path, name: &str, text: &str) -> PathBuf {
+        let path = room_for(folder, name).unwrap();
+        fs::write(&path, text).unwrap();
+        path
     }
 
     #[test]
-    fn a_name_may_have_dots_and_capital_letters() {
-        let (source, target) =
-            (tempfile::tempdir().expect("a folder"), tempfile::tempdir().expect("a folder"));
-        for (file, name) in [("kv-1.2.toml", "kv-1.2"), ("KV.TOML", "KV")] {
-            let path = source.path().join(file);
-            fs::write(&path, "run = 'a'\nclient = 'b'").expect("a file");
-            let package = Package::load(&path).expect("it is whole");
+    fn a_saved_package_has_its_name_and_every_file_that_its_commands_name() {
+        let text =
+            "run = 'exec ./bin/server --conf=kv.conf'\nclient = \"python3 'client.py'\"\ninclude = ['lib']";
+        for (file, name) in [("kv.toml", "kv"), ("kv-1.2.toml", "kv-1.2"), ("KV.TOML", "KV")] {
+            let (source, target) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+            for name in ["bin/server", "kv.conf", "client.py", "lib/a/b.py", "secret.txt"] {
+                write(source.path(), name, name);
+            }
+            let path = write(source.path(), file, text);
+            let package = Package::load(&path).unwrap();
             assert_eq!(package.path, path.canonicalize().ok());
-            let again =
-                Package::load(&package.save(target.path()).expect("it is written")).expect("it is whole");
+            let again = Package::load(&package.save(target.path()).unwrap()).unwrap();
+            assert_eq!(
+                Vec::from_iter(again.files()),
+                ["bin/server", "client.py", "kv.conf", "lib/a/b.py"].map(Path::new)
+            );
             assert_eq!([package.name, again.name], [name, name]);
         }
     }
 
     #[test]
     fn a_program_that_was_built_again_is_another_build() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let write = |name: &str, text: &str| fs::write(folder.path().join(name), text).expect("a file");
-        fs::create_dir(folder.path().join("test")).expect("a folder");
-        write("test/kv.toml", "run = '../server'\nclient = 'cat'");
-        write("server", "one");
-        let digest = || Package::load(&folder.path().join("test/kv.toml")).expect("it is whole").digest();
+        let folder = tempfile::tempdir().unwrap();
+        let manifest = write(folder.path(), "test/kv.toml", "run = '../server'\nclient = 'cat'");
+        write(folder.path(), "server", "one");
+        let digest = || Package::load(&manifest).unwrap().digest();
         let before = digest();
         assert_eq!(digest(), before);
-        write("server", "another");
+        write(folder.path(), "server", "another");
         assert_ne!(digest(), before);
     }
 

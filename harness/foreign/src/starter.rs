@@ -1,8 +1,6 @@
 //! The files that `tribunal init` writes: a manifest, and a client in the user's language. They work immediately, with an example server if
 //! the user names none.
 
-use std::fmt::Write;
-
 /// File names with contents.
 pub type Files = Vec<(String, String)>;
 
@@ -28,6 +26,15 @@ pub struct Answers {
 
 /// The server of the tutorial.
 const SERVER: &str = include_str!("../shipped/register/server.py");
+
+/// What a manifest says about the user's own server.
+const OWN_SERVER: &str = r#"# {name}, {names}, {ip}, {data} and {n1.ip} are replaced. This repeats a text for every node:
+# lists.peers = "{name}=http://{ip}:7000,"
+run = COMMAND
+# Succeeds when a node can serve:
+# ready = "curl -sf http://{ip}:7000/health"
+# Succeeds on the primary:
+# primary = "curl -sf http://{ip}:7000/role | grep leader""#;
 
 impl Language {
     /// All languages, in the order in which they are offered.
@@ -86,30 +93,16 @@ pub fn files(answers: &Answers) -> Files {
     files
 }
 
-fn manifest(answers: &Answers) -> String {
-    let mut text = format!(
-        "# Describes {} to tribunal. All keys: tribunal help manifest\nnodes = {}\n",
-        answers.name, answers.nodes
-    );
-    let mut put = |line: &str| writeln!(text, "{line}").expect("writing to memory cannot fail");
-    match &answers.run {
-        Some(run) => {
-            put(
-                "# {name}, {names}, {ip}, {data} and {n1.ip} are replaced. This repeats a text for every node:",
-            );
-            put("# lists.peers = \"{name}=http://{ip}:7000,\"");
-            put(&format!("run = {}", toml::Value::from(run.as_str())));
-            put("# Succeeds when a node can serve:\n# ready = \"curl -sf http://{ip}:7000/health\"");
-            put("# Succeeds on the primary:\n# primary = \"curl -sf http://{ip}:7000/role | grep leader\"");
-        }
-        None => {
-            put("run = \"exec python3 server.py {names}\"");
-            put("ready = \"grep -q serving {log}\"");
-        }
-    }
-    put(&format!("client = {}", toml::Value::from(answers.language.command())));
-    put("offers = [\"read\", \"write\"]");
-    text
+fn manifest(Answers { name, run, nodes, language }: &Answers) -> String {
+    let server = match run {
+        Some(run) => OWN_SERVER.replace("COMMAND", &toml::Value::from(run.as_str()).to_string()),
+        None => "run = \"exec python3 server.py {names}\"\nready = \"grep -q serving {log}\"".to_owned(),
+    };
+    let client = toml::Value::from(language.command());
+    format!(
+        "# Describes {name} to tribunal. All keys: tribunal help manifest\nnodes = {nodes}\n{server}\n\
+         client = {client}\noffers = [\"read\", \"write\"]\n"
+    )
 }
 
 #[cfg(test)]

@@ -17,7 +17,7 @@ use systems::NodeId;
 use systems::claims::{Claims, FaultKind, Promise, Spares, Survival};
 
 use crate::Package;
-use crate::client::{ForeignClients, Launch};
+use crate::client::{ForeignClients, Pool};
 use crate::examiner::Alarms;
 use crate::maelstrom::{Hub, MaelstromClients, message};
 use crate::manifest::Protocol;
@@ -64,12 +64,6 @@ impl Foreign {
         Self { package, claims, hub: OnceLock::new() }
     }
 
-    /// Its manifest and files.
-    #[must_use]
-    pub const fn package(&self) -> &Package {
-        &self.package
-    }
-
     /// A node's view of the machine's files: it can write to its data and to its private folders. Beside its data lie logs, which its servers
     /// can only read.
     fn files(&self, place: &Place) -> io::Result<Files> {
@@ -114,8 +108,13 @@ impl System for Foreign {
     }
 
     fn offers(&self, f: Function) -> bool {
-        let manifest = &self.package.manifest;
-        manifest.offers.as_ref().map_or_else(|| offers(manifest.protocol, f), |offers| offers.contains(&f))
+        match (&self.package.manifest.offers, self.package.manifest.protocol) {
+            (Some(offers), _) => offers.contains(&f),
+            (None, Some(Protocol::Maelstrom)) => {
+                matches!(f, Function::Read | Function::Write | Function::Cas | Function::Txn)
+            }
+            (None, None) => f != Function::Txn,
+        }
     }
 
     fn delivery(&self) -> Delivery {
@@ -200,25 +199,18 @@ impl System for Foreign {
     }
 
     fn clients(&self, roster: &Roster, addresses: &Addresses, config: ClientsConfig) -> Box<dyn Clients> {
-        if let Some(hub) = self.hub.get() {
-            return Box::new(MaelstromClients {
-                hub: Arc::clone(hub),
-                nodes: roster.replicas.clone(),
-                config,
-                timeout: self.package.manifest.timeout.0,
-            });
+        let (manifest, nodes) = (&self.package.manifest, roster.replicas.clone());
+        if let Some(hub) = self.hub.get().cloned() {
+            return Box::new(MaelstromClients { hub, nodes, config, timeout: manifest.timeout.0 });
         }
-        let launch = Launch::new(&self.package.manifest, roster, addresses, self.folder());
-        Box::new(ForeignClients::new(launch, config))
+        let pool = Arc::new(Pool::new(manifest.clone(), addresses.clone(), self.folder()));
+        Box::new(ForeignClients { config, nodes, pool })
     }
 
     fn witness(&self, roster: &Roster) -> Box<dyn Witness> {
-        let leadership = match self.package.manifest.primary {
-            Some(_) => Leadership::Known,
-            None => Leadership::Unknown,
-        };
-        let durability =
-            if self.package.manifest.durable { Durability::Durable } else { Durability::Volatile };
+        let manifest = &self.package.manifest;
+        let leadership = if manifest.primary.is_some() { Leadership::Known } else { Leadership::Unknown };
+        let durability = if manifest.durable { Durability::Durable } else { Durability::Volatile };
         Box::new(ForeignWitness::new(roster, leadership, durability))
     }
 
@@ -228,16 +220,6 @@ impl System for Foreign {
 
     fn examiner(&self, _: &Roster) -> Option<Box<dyn Examiner>> {
         Alarms::of(&self.package.manifest).map(|alarms| Box::new(alarms) as Box<dyn Examiner>)
-    }
-}
-
-/// Whether a client does `f` if its manifest does not say it.
-const fn offers(protocol: Option<Protocol>, f: Function) -> bool {
-    match protocol {
-        Some(Protocol::Maelstrom) => {
-            matches!(f, Function::Read | Function::Write | Function::Cas | Function::Txn)
-        }
-        None => !matches!(f, Function::Txn),
     }
 }
 

@@ -4,31 +4,33 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::LazyLock;
 
 use contract::Addresses;
+use regex_lite::{Captures, Regex};
 use systems::NodeId;
 
 use crate::Manifest;
 
 /// The names that always have a value. `n1.ip` and similar names also do.
-pub const NAMES: [&str; 7] = ["name", "names", "ip", "number", "nodes", "data", "log"];
+pub(crate) const NAMES: [&str; 7] = ["name", "names", "ip", "number", "nodes", "data", "log"];
 
 /// How similar a word in braces must be to a known name to count as a misspelling.
 const LIKENESS_MIN: f64 = 0.7;
 
+/// A word in braces, with the `$` before it if there is one.
+static BRACED: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"(\$?)\{([\w.-]+)\}").expect("it is a regular expression"));
+
 /// The values of the names on one node.
 #[derive(Debug, Clone)]
-pub struct Template {
+pub(crate) struct Template {
     values: BTreeMap<String, String>,
 }
 
 impl Template {
     /// The names that every command may use, on `node`.
-    ///
-    /// # Panics
-    /// When `node` has no address.
-    #[must_use]
-    pub fn new(manifest: &Manifest, node: NodeId, addresses: &Addresses) -> Self {
+    pub(crate) fn new(manifest: &Manifest, node: NodeId, addresses: &Addresses) -> Self {
         let names: Vec<&str> = addresses.0.keys().map(NodeId::as_str).collect();
         let mut values = BTreeMap::from([("names".to_owned(), names.join(" "))]);
         for (peer, address) in &addresses.0 {
@@ -45,8 +47,7 @@ impl Template {
     }
 
     /// Adds the names of paths, which exist only on the node.
-    #[must_use]
-    pub fn with_paths(mut self, home: &Path, data: &Path) -> Self {
+    pub(crate) fn with_paths(mut self, home: &Path, data: &Path) -> Self {
         let log = format!("{} {}", home.join("stdout.log").display(), home.join("stderr.log").display());
         self.values.insert("data".to_owned(), data.display().to_string());
         self.values.insert("log".to_owned(), log);
@@ -54,35 +55,18 @@ impl Template {
     }
 
     /// `text` with every known name replaced.
-    #[must_use]
-    pub fn fill(&self, text: &str) -> String {
-        let mut filled = String::with_capacity(text.len());
-        let mut rest = text;
-        while let Some(start) = rest.find('{') {
-            let (before, braced) = rest.split_at(start);
-            filled.push_str(before);
-            let value = name_in_braces(braced).and_then(|name| Some((name, self.values.get(name)?)));
-            match value.filter(|_| !before.ends_with('$')) {
-                Some((name, value)) => {
-                    filled.push_str(value);
-                    rest = &braced[name.len() + 2..];
-                }
-                None => {
-                    filled.push('{');
-                    rest = &braced[1..];
-                }
-            }
-        }
-        filled.push_str(rest);
-        filled
+    pub(crate) fn fill(&self, text: &str) -> String {
+        let fill = |braced: &Captures<'_>| {
+            let value = name_in(braced).and_then(|name| self.values.get(name));
+            value.map_or(&braced[0], String::as_str).to_owned()
+        };
+        BRACED.replace_all(text, fill).into_owned()
     }
 }
 
 /// The first word in braces of `text` that looks like a misspelling of one of `names`, and that name.
 pub(crate) fn misspelt<'a>(text: &'a str, names: &[&'a str]) -> Option<(&'a str, &'a str)> {
-    let opened = text.match_indices('{').filter(|(start, _)| !text[..*start].ends_with('$'));
-    let mut words = opened.filter_map(|(start, _)| name_in_braces(&text[start..]));
-    words.find_map(|word| {
+    BRACED.captures_iter(text).filter_map(|braced| name_in(&braced)).find_map(|word| {
         let likeness = |name: &str| strsim::normalized_damerau_levenshtein(word, name);
         let nearest = names.iter().max_by(|a, b| likeness(a).total_cmp(&likeness(b)))?;
         (word != *nearest && LIKENESS_MIN <= likeness(nearest)).then_some((word, *nearest))
@@ -100,11 +84,9 @@ fn of_node(node: NodeId, addresses: &Addresses) -> BTreeMap<String, String> {
     ])
 }
 
-/// `name` when `text` begins with `{name}`.
-fn name_in_braces(text: &str) -> Option<&str> {
-    let name = text.strip_prefix('{')?.split_once('}')?.0;
-    let is_part = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_');
-    (!name.is_empty() && name.chars().all(is_part)).then_some(name)
+/// The word in braces, unless it belongs to the shell.
+fn name_in<'a>(braced: &Captures<'a>) -> Option<&'a str> {
+    braced.get(2).filter(|_| braced[1].is_empty()).map(|word| word.as_str())
 }
 
 #[cfg(test)]

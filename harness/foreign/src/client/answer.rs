@@ -8,6 +8,10 @@ use serde_json::{Value, json};
 /// The longest part of a wrong answer that is shown, in characters.
 const SHOWN_MAX: usize = 200;
 
+/// The operations whose result is what the client answers. That of the others is their argument.
+const ANSWERED: [Function; 6] =
+    [Function::Read, Function::Get, Function::Dequeue, Function::Contains, Function::Acquire, Function::Txn];
+
 /// One line of a client's standard output. It has exactly one of the first three fields.
 #[derive(Debug, Deserialize)]
 struct Answer {
@@ -47,15 +51,7 @@ pub(super) fn read(line: &[u8], id: u64, invocation: &Invocation, object: Object
     }
     let outcome = match answer {
         Ok(Answer { ok: Some(value), fail: None, info: None, .. }) => {
-            let answers = matches!(
-                invocation.f,
-                Function::Read
-                    | Function::Get
-                    | Function::Dequeue
-                    | Function::Contains
-                    | Function::Acquire
-                    | Function::Txn
-            );
+            let answers = ANSWERED.contains(&invocation.f);
             Outcome::Ok(if answers { plain(value, object) } else { invocation.value.clone() })
         }
         Ok(Answer { ok: None, fail: Some(error), info: None, saw, .. }) => {
@@ -76,11 +72,10 @@ fn plain(value: Value, object: Object) -> Value {
     match (object, value) {
         (Object::List | Object::Set, Value::Null) => json!([]),
         (Object::Text, Value::Null) => json!(""),
-        (Object::Text, value) => value,
         (Object::Set, Value::Array(items)) => {
             items.into_iter().map(|item| plain(item, Object::Register)).collect()
         }
-        (Object::List | Object::Database | Object::Own, value) => value,
+        (Object::Text | Object::List | Object::Database | Object::Own, value) => value,
         (_, Value::String(text)) => number(text),
         (_, value) => value,
     }
@@ -108,12 +103,8 @@ mod tests {
         check(Function::Write, Object::Register, r#"{"ok": "anything"}"#, Outcome::Ok(json!(7)));
         let saw = Outcome::Fail { error: "precondition-failed".into(), saw: Some(json!(4)) };
         check(Function::Cas, Object::Register, r#"{"fail": "precondition-failed", "saw": "4"}"#, saw);
-        check(
-            Function::Write,
-            Object::Register,
-            r#"{"info": "lost"}"#,
-            Outcome::Info { error: "lost".into() },
-        );
+        let unknown = Outcome::Info { error: "lost".into() };
+        check(Function::Write, Object::Register, r#"{"info": "lost"}"#, unknown);
     }
 
     #[test]

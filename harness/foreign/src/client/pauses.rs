@@ -5,42 +5,27 @@ use std::collections::BTreeMap;
 use contract::Pause;
 use histories::Process;
 use nemesis::lab::{NodeState, group_state};
-use rustix::process::{Pid, Signal, kill_process_group};
+use rustix::process::{Pid, Signal};
+
+use crate::shell::signal;
 
 #[derive(Debug, Default)]
 pub(super) struct Pauses {
     /// The process group of each client's program.
-    serving: BTreeMap<Process, Pid>,
+    pub(super) serving: BTreeMap<Process, Pid>,
     stopped: BTreeMap<Process, Pid>,
     /// Number of pauses that have ended.
     pub(super) ended: u64,
 }
 
 impl Pauses {
-    /// Records that a program serves `process`.
-    pub(super) fn serve(&mut self, process: Process, group: Option<Pid>) {
-        match group {
-            Some(group) => drop(self.serving.insert(process, group)),
-            None => self.leave(process),
-        }
-    }
-
-    /// Records that the client of `process` has no program any more.
-    pub(super) fn leave(&mut self, process: Process) {
-        self.serving.remove(&process);
-    }
-
     pub(super) fn set(&mut self, pause: Pause) {
         self.ended += u64::from(!self.stopped.is_empty());
         for group in std::mem::take(&mut self.stopped).into_values() {
             signal(group, Signal::CONT);
         }
-        self.stopped = self
-            .serving
-            .iter()
-            .filter(|(process, _)| pause.includes(**process))
-            .map(|(process, group)| (*process, *group))
-            .collect();
+        self.stopped = self.serving.clone();
+        self.stopped.retain(|process, _| pause.includes(*process));
         self.stopped.values().for_each(|group| signal(*group, Signal::STOP));
     }
 
@@ -54,9 +39,4 @@ impl Pauses {
             None => Ok(()),
         }
     }
-}
-
-fn signal(group: Pid, signal: Signal) {
-    // It may have ended meanwhile.
-    let _ = kill_process_group(group, signal);
 }

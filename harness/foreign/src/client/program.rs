@@ -1,17 +1,20 @@
 //! A running client program.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, OpenOptions};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
+use nemesis::lab::plain;
 use rustix::io::ioctl_fionread;
-use rustix::process::{Pid, Signal, kill_process_group};
+use rustix::process::{Pid, Signal};
 use systems::NodeId;
-use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 use tokio::time::{Instant, sleep};
+
+use crate::shell::{shell, signal};
 
 /// The longest time from a program's start until it reads its first line.
 const START_TIME_MAX: Duration = Duration::from_secs(30);
@@ -32,25 +35,17 @@ const LAST_BYTES: u64 = 64 << 10;
 #[derive(Debug)]
 pub(super) struct Program {
     pub(super) node: NodeId,
-    pub(super) group: Option<Pid>,
+    pub(super) group: Pid,
     child: Child,
     questions: ChildStdin,
     answers: BufReader<ChildStdout>,
     /// The beginning of a line that it has not finished.
     line: Vec<u8>,
-    stage: Stage,
+    /// Whether it has read a question. Until then it may still be loading its libraries.
+    has_read: bool,
     errors: PathBuf,
     /// Length of the error file when the program was started.
     errors_begin: u64,
-}
-
-/// Whether a program is ready for operations.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Stage {
-    /// It may still be loading its libraries.
-    Starting,
-    /// It has read a question.
-    Serving,
 }
 
 impl Program {
@@ -58,11 +53,11 @@ impl Program {
     pub(super) fn start(node: NodeId, command: &str, directory: &Path, errors: PathBuf) -> io::Result<Self> {
         let log = OpenOptions::new().create(true).append(true).open(&errors)?;
         let errors_begin = log.metadata()?.len();
-        let mut shell = Command::new("sh");
-        shell.arg("-c").arg(command).current_dir(directory).process_group(0).kill_on_drop(true);
-        shell.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::from(log));
-        let mut child = shell.spawn()?;
-        let group = child.id().and_then(|id| i32::try_from(id).ok()).and_then(Pid::from_raw);
+        let mut shell = Command::from(shell(command, directory));
+        let mut child =
+            shell.kill_on_drop(true).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(log).spawn()?;
+        let group =
+            child.id().and_then(|id| Pid::from_raw(id.cast_signed())).expect("nobody has waited for it");
         let questions = child.stdin.take().expect("its standard input is a pipe");
         let answers = BufReader::new(child.stdout.take().expect("its standard output is a pipe"));
         Ok(Self {
@@ -72,7 +67,7 @@ impl Program {
             questions,
             answers,
             line: Vec::new(),
-            stage: Stage::Starting,
+            has_read: false,
             errors,
             errors_begin,
         })
@@ -83,16 +78,8 @@ impl Program {
         if self.questions.write_all(line).await.is_err() {
             return Err(self.last_words().await);
         }
-        if self.stage == Stage::Starting {
-            self.await_reading().await?;
-            self.stage = Stage::Serving;
-        }
-        Ok(())
-    }
-
-    async fn await_reading(&mut self) -> Result<(), String> {
         let give_up = Instant::now() + START_TIME_MAX;
-        while ioctl_fionread(&self.questions).is_ok_and(|waiting| 0 < waiting) {
+        while !self.has_read && ioctl_fionread(&self.questions).is_ok_and(|waiting| 0 < waiting) {
             if matches!(self.child.try_wait(), Ok(Some(_))) {
                 return Err(self.last_words().await);
             }
@@ -103,6 +90,7 @@ impl Program {
             }
             sleep(LOOK_AGAIN).await;
         }
+        self.has_read = true;
         Ok(())
     }
 
@@ -115,22 +103,15 @@ impl Program {
 
     /// The next line of its output. If this is cancelled the next call goes on with the same line.
     pub(super) async fn answer(&mut self) -> Result<Vec<u8>, String> {
-        loop {
-            let (taken, is_whole) = match self.answers.fill_buf().await {
-                Ok([]) | Err(_) => return Err(self.last_words().await),
-                Ok(bytes) => {
-                    let end = bytes.iter().position(|byte| *byte == b'\n');
-                    self.line.extend_from_slice(&bytes[..end.unwrap_or(bytes.len())]);
-                    (end.map_or(bytes.len(), |end| end + 1), end.is_some())
-                }
-            };
-            self.answers.consume(taken);
-            if is_whole {
-                return Ok(std::mem::take(&mut self.line));
-            }
-            if ANSWER_BYTES_MAX < self.line.len() {
-                return Err(format!("the client's answer is longer than {ANSWER_BYTES_MAX} bytes"));
-            }
+        let room = (ANSWER_BYTES_MAX + 1 - self.line.len()) as u64;
+        // After an error the line is incomplete, as at the end of the output.
+        let _ = (&mut self.answers).take(room).read_until(b'\n', &mut self.line).await;
+        if self.line.pop_if(|last| *last == b'\n').is_some() {
+            Ok(std::mem::take(&mut self.line))
+        } else if ANSWER_BYTES_MAX < self.line.len() {
+            Err(format!("the client's answer is longer than {ANSWER_BYTES_MAX} bytes"))
+        } else {
+            Err(self.last_words().await)
         }
     }
 
@@ -140,32 +121,19 @@ impl Program {
             Ok(Ok(status)) => status.to_string(),
             Ok(Err(_)) | Err(_) => "output closed".to_owned(),
         };
-        let said = read_from(&self.errors, self.errors_begin).unwrap_or_default();
-        match said.lines().rev().find(|line| !line.trim().is_empty()) {
-            Some(line) => format!("the client died: {}", line.trim()),
-            None => format!("the client died: {status}"),
-        }
+        let written =
+            fs::metadata(&self.errors).map_or(0, |file| file.len().saturating_sub(self.errors_begin));
+        let said = plain::read_end(&self.errors, written.min(LAST_BYTES)).unwrap_or_default();
+        let said = String::from_utf8_lossy(&said);
+        format!(
+            "the client died: {}",
+            said.lines().map(str::trim).rfind(|line| !line.is_empty()).unwrap_or(&status)
+        )
     }
 }
 
 impl Drop for Program {
     fn drop(&mut self) {
-        // The shell may have started further processes. They are in its process group.
-        if let Some(group) = self.group {
-            let _ = kill_process_group(group, Signal::KILL);
-        }
+        signal(self.group, Signal::KILL);
     }
-}
-
-fn read_from(path: &Path, begin: u64) -> io::Result<String> {
-    use std::io::{Read, Seek, SeekFrom};
-    let length = fs::metadata(path)?.len();
-    if length == begin {
-        return Ok(String::new());
-    }
-    let mut file = File::open(path)?;
-    file.seek(SeekFrom::Start(begin.max(length.saturating_sub(LAST_BYTES))))?;
-    let mut bytes = Vec::new();
-    file.read_to_end(&mut bytes)?;
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
 }

@@ -44,36 +44,29 @@ pub(super) async fn rehearse(
     object: Object,
     within: Duration,
 ) -> Result<(), String> {
-    if object == Object::Own {
-        // Only the workload knows its operations.
-        return Ok(());
-    }
-    let give_up = Instant::now() + within;
-    let operations: &[(Function, Value)] = match object {
-        Object::Register => &[(Function::Write, json!(1)), (Function::Cas, json!([1, 2]))],
-        Object::List => &[(Function::Append, json!("t0"))],
-        Object::Set => &[(Function::Add, json!(1))],
-        Object::Queue => &[(Function::Enqueue, json!(1))],
-        Object::Counter => &[(Function::Inc, json!(1))],
-        Object::Text => &[(Function::Put, json!("p0")), (Function::Append, json!("t0"))],
-        // The fence of the rehearsal's own lock is not known, and it need not be free again.
-        Object::Lock | Object::Own => &[],
-        Object::Database => &[(Function::Txn, json!([["append", "rehearsal", 1], ["r", "rehearsal", null]]))],
-    };
-    let look = match object {
-        Object::Queue => (Function::Dequeue, Value::Null),
-        Object::Lock => (Function::Acquire, json!("rehearsal")),
-        Object::Text => (Function::Get, Value::Null),
-        Object::Database => (Function::Txn, json!([["r", "rehearsal", null]])),
-        Object::Register | Object::List | Object::Set | Object::Counter | Object::Own => {
-            (Function::Read, Value::Null)
+    let read = (Function::Read, Value::Null);
+    let (look, operations): (_, &[(Function, Value)]) = match object {
+        Object::Register => (read, &[(Function::Write, json!(1)), (Function::Cas, json!([1, 2]))]),
+        Object::List => (read, &[(Function::Append, json!("t0"))]),
+        Object::Set => (read, &[(Function::Add, json!(1))]),
+        Object::Counter => (read, &[(Function::Inc, json!(1))]),
+        Object::Queue => ((Function::Dequeue, Value::Null), &[(Function::Enqueue, json!(1))]),
+        Object::Text => {
+            ((Function::Get, Value::Null), &[(Function::Put, json!("p0")), (Function::Append, json!("t0"))])
         }
+        // The fence of the rehearsal's own lock is not known, and it need not be free again.
+        Object::Lock => ((Function::Acquire, json!(KEY)), &[]),
+        Object::Database => (
+            (Function::Txn, json!([["r", KEY, null]])),
+            &[(Function::Txn, json!([["append", KEY, 1], ["r", KEY, null]]))],
+        ),
+        // Only the workload knows its operations.
+        Object::Own => return Ok(()),
     };
+    let give_up = Instant::now() + within;
     let reading = |mut client: ForeignClient| {
         let look = look.clone();
-        tokio::task::spawn_local(async move {
-            attempt(&mut client, object, &look, give_up).await.map(|()| client)
-        })
+        tokio::task::spawn_local(async move { attempt(&mut client, &look, give_up).await.map(|()| client) })
     };
     let mut ready = Vec::new();
     for client in clients.into_iter().map(reading).collect::<Vec<_>>() {
@@ -81,7 +74,7 @@ pub(super) async fn rehearse(
     }
     if let Some(client) = ready.first_mut() {
         for operation in operations {
-            attempt(client, object, operation, give_up).await?;
+            attempt(client, operation, give_up).await?;
         }
     }
     Ok(())
@@ -90,11 +83,10 @@ pub(super) async fn rehearse(
 /// Repeats an operation until it is answered.
 async fn attempt(
     client: &mut ForeignClient,
-    object: Object,
     (f, value): &(Function, Value),
     give_up: Instant,
 ) -> Result<(), String> {
-    let key = format!("{KEY}-{}", object.name()).as_str().into();
+    let key = format!("{KEY}-{}", client.all.config.object.name()).as_str().into();
     let invocation = Invocation { process: Process(0), f: *f, key, value: value.clone() };
     loop {
         let error = match client.ask(&invocation).await {

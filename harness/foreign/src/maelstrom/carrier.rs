@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, Read};
 use std::net::{TcpListener, TcpStream};
-use std::process::{Child, ChildStdout, Stdio};
+use std::process::Child;
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, OnceLock};
 use std::thread;
@@ -32,49 +32,40 @@ const SHOWN_MAX: usize = 200;
 /// Carries the messages of one program.
 #[derive(Debug)]
 pub(crate) struct Carrier {
-    /// What the program answered to its first message, or how it broke the protocol.
-    greeting: Arc<OnceLock<()>>,
-    mistake: Arc<OnceLock<String>>,
-}
-
-/// Where the messages of the program go.
-struct Ways {
     node: NodeId,
-    /// To the program itself.
+    /// The way to the program itself.
     own: Sender<Message>,
     peers: BTreeMap<String, Sender<(Instant, Message)>>,
     clients: Sender<Outward>,
+    /// Set when the program has answered its first message.
+    greeted: OnceLock<()>,
+    /// How it broke the protocol.
+    mistake: OnceLock<String>,
 }
 
 impl Carrier {
-    /// How a program is started whose messages are carried.
-    pub(crate) fn prepare(command: &mut std::process::Command) {
-        command.stdin(Stdio::piped()).stdout(Stdio::piped());
-    }
-
-    /// Begins to carry the messages of `program`.
-    ///
-    /// # Errors
-    /// When the node cannot listen at its address.
-    pub(crate) fn start(program: &mut Child, config: &NodeConfig, settings: Settings) -> io::Result<Self> {
+    /// Begins to carry the messages of `program`, whose input and output are pipes. Fails if the node cannot listen at its address.
+    pub(crate) fn start(
+        program: &mut Child,
+        config: &NodeConfig,
+        settings: Settings,
+    ) -> io::Result<Arc<Self>> {
         let NodeConfig { node, ref addresses, seed, .. } = *config;
         let (input, output) = program.stdin.take().zip(program.stdout.take()).expect("both are pipes");
         let (own, arrivals) = channel();
-        let clients = to_clients();
         let peers = addresses.0.iter().filter(|(peer, _)| **peer != node);
         let peers = peers.map(|(peer, address)| (peer.to_string(), to_node(*address))).collect();
-        let greeted = own.send(greeting(node, addresses));
-        greeted.expect("the inbox exists");
+        own.send(greeting(node, addresses)).expect("the inbox exists");
         let listener = TcpListener::bind(addresses.0[&node])?;
-        let carrier = Self { greeting: Arc::default(), mistake: Arc::default() };
-        let (greeting, mistake) = (Arc::clone(&carrier.greeting), Arc::clone(&carrier.mistake));
-        let ways = Ways { node, own: own.clone(), peers, clients: clients.clone() };
+        let (greeted, mistake) = Default::default();
+        let carrier = Arc::new(Self { node, own, peers, clients: to_clients(), greeted, mistake });
+        let (inward, outward) = (Arc::clone(&carrier), Arc::clone(&carrier));
         thread::spawn(move || Inbox::new(settings, seed).deliver(&arrivals, input));
-        thread::spawn(move || accept(&listener, &own, &clients));
+        thread::spawn(move || inward.accept(&listener));
         thread::spawn(move || {
             let mut output = BufReader::new(output);
-            if let Err(said) = ways.carry(&mut output, &greeting) {
-                mistake.get_or_init(|| said);
+            if let Err(said) = outward.carry(&mut output) {
+                outward.mistake.get_or_init(|| said);
                 // The program's complaint about a closed pipe would hide its mistake.
                 let _ = io::copy(&mut output, &mut io::sink());
             }
@@ -82,14 +73,61 @@ impl Carrier {
         Ok(carrier)
     }
 
-    /// Whether the program is ready.
-    ///
-    /// # Errors
-    /// When it has said something that is no message.
+    /// Whether the program is ready. Fails if it has said something that is no message.
     pub(crate) fn is_ready(&self) -> io::Result<bool> {
         match self.mistake.get() {
             Some(mistake) => Err(io::Error::other(mistake.clone())),
-            None => Ok(self.greeting.get().is_some()),
+            None => Ok(self.greeted.get().is_some()),
+        }
+    }
+
+    /// Carries everything that the program says. The error is a line that is no message.
+    fn carry(&self, output: &mut impl BufRead) -> Result<(), String> {
+        let mut line = Vec::new();
+        while let Ok(1..) = output.take(BYTES_MAX as u64).read_until(b'\n', &mut line) {
+            if !line.trim_ascii().is_empty() {
+                self.send(serde_json::from_slice(&line).map_err(|_| no_message(&line))?)?;
+            }
+            line.clear();
+        }
+        Ok(())
+    }
+
+    fn send(&self, message: Message) -> Result<(), String> {
+        // A channel is closed only if its thread has ended, and then this process ends, too.
+        if message.dest == GREETER {
+            if message.kind() != "init_ok" {
+                return Err(format!("the program answered `init` with {}", json!(message.body)));
+            }
+            self.greeted.get_or_init(|| ());
+        } else if message.dest == self.node.as_str() {
+            let _ = self.own.send(message);
+        } else if let Some(peer) = self.peers.get(&message.dest) {
+            let _ = peer.send((Instant::now(), message));
+        } else {
+            let _ = self.clients.send(Outward::Message(message));
+        }
+        Ok(())
+    }
+
+    /// Hands everything that arrives to the program.
+    fn accept(self: Arc<Self>, listener: &TcpListener) {
+        for stream in listener.incoming().flatten() {
+            let carrier = Arc::clone(&self);
+            // After an error, the other side opens the connection again.
+            thread::spawn(move || carrier.read(stream));
+        }
+    }
+
+    fn read(&self, mut stream: TcpStream) -> io::Result<()> {
+        connection::prepare(&stream)?;
+        loop {
+            let message = receive(&mut stream)?;
+            if message.src == CLIENTS {
+                self.clients.send(Outward::Connection(stream.try_clone()?)).map_err(io::Error::other)?;
+            } else {
+                self.own.send(message).map_err(io::Error::other)?;
+            }
         }
     }
 }
@@ -100,73 +138,10 @@ fn greeting(node: NodeId, addresses: &Addresses) -> Message {
     Message { src: GREETER.to_owned(), dest: node.to_string(), body: body(init) }
 }
 
-impl Ways {
-    /// Carries everything that the program says. The error is a line that is no message.
-    fn carry(&self, output: &mut BufReader<ChildStdout>, greeting: &OnceLock<()>) -> Result<(), String> {
-        let mut line = Vec::new();
-        while output
-            .by_ref()
-            .take(BYTES_MAX as u64)
-            .read_until(b'\n', &mut line)
-            .is_ok_and(|length| 0 < length)
-        {
-            if !line.trim_ascii().is_empty() {
-                let message = serde_json::from_slice(&line).map_err(|_| no_message(&line))?;
-                self.send(message, greeting)?;
-            }
-            line.clear();
-        }
-        Ok(())
-    }
-
-    fn send(&self, message: Message, greeting: &OnceLock<()>) -> Result<(), String> {
-        // A channel is closed only if its thread has ended, and then this process ends, too.
-        if message.dest == GREETER {
-            if message.kind() != "init_ok" {
-                return Err(format!("the program answered `init` with {}", json!(message.body)));
-            }
-            greeting.get_or_init(|| ());
-        } else if message.dest == self.node.as_str() {
-            let _ = self.own.send(message);
-        } else if let Some(peer) = self.peers.get(&message.dest) {
-            let _ = peer.send((Instant::now(), message));
-        } else {
-            let _ = self.clients.send(Outward::Message(message));
-        }
-        Ok(())
-    }
-}
-
 fn no_message(line: &[u8]) -> String {
     let shown: String = String::from_utf8_lossy(line).trim().chars().take(SHOWN_MAX).collect();
     format!(
         "the program printed {shown:?}, which is no message such as {{\"src\":..,\"dest\":..,\"body\":{{\"type\":..}}}}; \
          it has to log to standard error"
     )
-}
-
-/// Hands everything that arrives to the program.
-fn accept(listener: &TcpListener, own: &Sender<Message>, clients: &Sender<Outward>) {
-    for stream in listener.incoming().flatten() {
-        let (own, clients) = (own.clone(), clients.clone());
-        thread::spawn(move || {
-            // The other side opens the connection again.
-            let _ = read(stream, &own, &clients);
-        });
-    }
-}
-
-fn read(mut stream: TcpStream, own: &Sender<Message>, clients: &Sender<Outward>) -> io::Result<()> {
-    connection::prepare(&stream)?;
-    loop {
-        let message = receive(&mut stream)?;
-        let gone = if message.src == CLIENTS {
-            clients.send(Outward::Connection(stream.try_clone()?)).is_err()
-        } else {
-            own.send(message).is_err()
-        };
-        if gone {
-            return Ok(());
-        }
-    }
 }

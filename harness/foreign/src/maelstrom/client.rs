@@ -1,6 +1,5 @@
 //! Clients that send messages to programs written for Maelstrom.
 
-use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,7 +18,7 @@ use crate::client::{REFUSED, node_of};
 const BROADCAST: &str = "broadcast";
 
 /// Opens clients, each of which talks to one node.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct MaelstromClients {
     pub(crate) hub: Arc<Hub>,
     pub(crate) nodes: Vec<NodeId>,
@@ -29,25 +28,18 @@ pub(crate) struct MaelstromClients {
 }
 
 struct MaelstromClient {
-    hub: Arc<Hub>,
+    all: MaelstromClients,
     name: String,
     node: NodeId,
-    object: Object,
-    timeout: Duration,
 }
 
 impl Clients for MaelstromClients {
     fn open(&self, process: Process) -> Box<dyn Client> {
         // A successor talks to the same node, as in Maelstrom.
         let first = Process(process.0 % self.config.concurrency);
-        Box::new(MaelstromClient {
-            hub: Arc::clone(&self.hub),
-            // The numbers begin with 1, as in Maelstrom.
-            name: format!("c{}", process.0 + 1),
-            node: node_of(&self.nodes, self.config.concurrency, first),
-            object: self.config.object,
-            timeout: self.timeout,
-        })
+        let node = node_of(&self.nodes, self.config.concurrency, first);
+        // The numbers begin with 1, as in Maelstrom.
+        Box::new(MaelstromClient { all: self.clone(), name: format!("c{}", process.0 + 1), node })
     }
 }
 
@@ -63,15 +55,16 @@ impl Client for MaelstromClient {
 
 impl MaelstromClient {
     async fn ask(&self, invocation: &Invocation) -> Outcome {
-        if self.object == Object::Own && &*invocation.key.0 == BROADCAST {
-            self.hub.survey(self.timeout).await;
+        let MaelstromClients { ref hub, config: ClientsConfig { object, .. }, timeout, .. } = self.all;
+        if object == Object::Own && &*invocation.key.0 == BROADCAST {
+            hub.survey(timeout).await;
         }
-        let (request, connected_by) = (request(self.object, invocation), Instant::now() + LOST_AFTER * 2);
-        let Some(question) = self.hub.ask(&self.name, self.node, request, connected_by).await else {
+        let (request, connected_by) = (request(object, invocation), Instant::now() + LOST_AFTER * 2);
+        let Some(question) = hub.ask(&self.name, self.node, request, connected_by).await else {
             return Outcome::Fail { error: REFUSED.to_owned(), saw: None };
         };
-        match question.answer(Instant::now() + self.timeout).await {
-            Some(answer) => outcome(self.object, invocation, &answer),
+        match question.answer(Instant::now() + timeout).await {
+            Some(answer) => outcome(object, invocation, &answer),
             None => Outcome::Info { error: "timeout".to_owned() },
         }
     }

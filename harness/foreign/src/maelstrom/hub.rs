@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::net::{SocketAddr, TcpStream};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 
@@ -18,34 +19,29 @@ use super::connection::{self, TRY_AGAIN};
 use super::message::{Body, Message, body, receive, send};
 use super::services::Services;
 use super::topology::Topology;
+use crate::lock;
 
 /// The client that tells the nodes their neighbours.
 const SURVEYOR: &str = "c00";
 
 /// Connects clients and services with all nodes.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Hub {
     connections: BTreeMap<NodeId, Mutex<Option<TcpStream>>>,
-    state: Mutex<State>,
+    services: Mutex<Services>,
+    /// The last number of a request.
+    asked: AtomicU64,
+    waiting: Mutex<BTreeMap<u64, oneshot::Sender<Body>>>,
     topology: Topology,
     /// Set when all nodes have confirmed their neighbours, or had the time.
     surveyed: OnceCell<()>,
-}
-
-#[derive(Debug, Default)]
-struct State {
-    services: Services,
-    /// The last number of a request.
-    asked: u64,
-    waiting: BTreeMap<u64, oneshot::Sender<Body>>,
 }
 
 impl Hub {
     /// Connects with the nodes at `addresses`, whenever they run.
     pub(crate) fn open(addresses: &Addresses, topology: Topology) -> Arc<Self> {
         let connections = addresses.0.keys().map(|node| (*node, Mutex::default())).collect();
-        let hub =
-            Arc::new(Self { connections, state: Mutex::default(), topology, surveyed: OnceCell::new() });
+        let hub = Arc::new(Self { connections, topology, ..Self::default() });
         for (node, address) in &addresses.0 {
             let (hub, node, address) = (Arc::clone(&hub), *node, *address);
             thread::spawn(move || hub.keep_connected(node, address));
@@ -72,11 +68,8 @@ impl Hub {
 
     fn ask_now(&self, client: &str, node: NodeId, mut body: Body) -> io::Result<Question<'_>> {
         let (sender, answer) = oneshot::channel();
-        let number = self.with(|state| {
-            state.asked += 1;
-            state.waiting.insert(state.asked, sender);
-            state.asked
-        });
+        let number = self.asked.fetch_add(1, Ordering::Relaxed) + 1;
+        lock(&self.waiting).insert(number, sender);
         let question = Question { hub: self, number, answer };
         body.insert("msg_id".to_owned(), json!(number));
         self.send(node, &Message { src: client.to_owned(), dest: node.to_string(), body })?;
@@ -103,21 +96,15 @@ impl Hub {
         body(json!({"type": "topology", "topology": self.topology.neighbours(&nodes)}))
     }
 
-    fn with<T>(&self, change: impl FnOnce(&mut State) -> T) -> T {
-        change(&mut self.state.lock().unwrap_or_else(PoisonError::into_inner))
-    }
-
     fn send(&self, node: NodeId, message: &Message) -> io::Result<()> {
-        let mut connection = self.connections[&node].lock().unwrap_or_else(PoisonError::into_inner);
-        let stream = connection.as_mut().ok_or(io::ErrorKind::NotConnected)?;
-        send(stream, message)
+        send(lock(&self.connections[&node]).as_mut().ok_or(io::ErrorKind::NotConnected)?, message)
     }
 
     fn keep_connected(&self, node: NodeId, address: SocketAddr) {
         loop {
             // The node is down or cut off.
             let _ = self.converse(node, address);
-            *self.connections[&node].lock().unwrap_or_else(PoisonError::into_inner) = None;
+            *lock(&self.connections[&node]) = None;
             thread::sleep(TRY_AGAIN);
         }
     }
@@ -127,7 +114,7 @@ impl Hub {
         let mut stream = connection::open(address)?;
         let hello = body(json!({"type": "hello"}));
         send(&mut stream, &Message { src: CLIENTS.to_owned(), dest: node.to_string(), body: hello })?;
-        *self.connections[&node].lock().unwrap_or_else(PoisonError::into_inner) = Some(stream.try_clone()?);
+        *lock(&self.connections[&node]) = Some(stream.try_clone()?);
         if self.surveyed.initialized() {
             // It may have started again.
             self.ask_now(SURVEYOR, node, self.neighbours())?;
@@ -142,12 +129,12 @@ impl Hub {
 
     /// Passes a message on. Returns what a service answers.
     fn hear(&self, message: Message) -> Option<Message> {
-        if let Some(body) = self.with(|state| state.services.answer(&message)) {
+        if let Some(body) = lock(&self.services).answer(&message) {
             return message.answered(body);
         }
         let asked = message.in_reply_to()?;
         // Whoever asked may have given up.
-        let _ = self.with(|state| state.waiting.remove(&asked))?.send(message.body);
+        let _ = lock(&self.waiting).remove(&asked)?.send(message.body);
         None
     }
 }
@@ -168,7 +155,6 @@ impl Question<'_> {
 
 impl Drop for Question<'_> {
     fn drop(&mut self) {
-        let number = self.number;
-        self.hub.with(|state| state.waiting.remove(&number));
+        lock(&self.hub.waiting).remove(&self.number);
     }
 }

@@ -8,7 +8,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use serde_json::{Value, json};
 
 use super::message::{Body, Message, body};
-use super::store::{Change, Store, carry_out, key};
+use super::store::{Store, carry_out, key};
 
 /// How many states of `seq-kv` can still be read.
 const STATES_MAX: usize = 100;
@@ -45,7 +45,7 @@ impl Services {
 
 fn apply(store: &mut Store, key: String, request: &Body) -> Body {
     let (change, answer) = carry_out(request, store.get(&key));
-    if let Change::Set(value) = change {
+    if let Some(value) = change {
         store.insert(key, value);
     }
     answer
@@ -76,10 +76,7 @@ impl Sequential {
         let is_read = message.kind() == "read";
         let state = if is_read { seen + chance(message) % (self.newest + 1 - seen) } else { self.newest };
         let (change, answer) = carry_out(&message.body, self.value(&key, state));
-        let state = match change {
-            Change::None => state,
-            Change::Set(value) => self.add(key, value),
-        };
+        let state = change.map_or(state, |value| self.add(key, value));
         self.seen.insert(message.src.clone(), state);
         answer
     }
@@ -114,7 +111,7 @@ impl LastWriteWins {
         let (copy, other) = (chance % COPIES, chance / COPIES % COPIES);
         self.time += 1;
         let (change, answer) = carry_out(&message.body, self.copies[copy].get(&key).map(|(_, value)| value));
-        if let Change::Set(value) = change {
+        if let Some(value) = change {
             self.copies[copy].insert(key.clone(), (self.time, value));
         }
         let held = |copy: usize| self.copies[copy].get(&key).cloned();
@@ -137,53 +134,45 @@ mod tests {
         services.answer(&message).map_or(Value::Null, |answer| json!(answer))
     }
 
+    fn write(services: &mut Services, service: &str, value: i64) {
+        ask(services, service, "n1", json!({"type": "write", "key": "x", "value": value, "msg_id": value}));
+    }
+
+    /// What `program` reads with its request `number`, or -1.
+    fn read(services: &mut Services, service: &str, program: &str, number: i64) -> i64 {
+        let answer = ask(services, service, program, json!({"type": "read", "key": "x", "msg_id": number}));
+        answer["value"].as_i64().unwrap_or(-1)
+    }
+
     #[test]
     fn a_linearizable_store_shows_each_write_at_once() {
-        let mut services = Services::default();
+        let services = &mut Services::default();
         for value in 0..10 {
-            ask(&mut services, "lin-kv", "n1", json!({"type": "write", "key": "x", "value": value}));
-            let read = ask(&mut services, "lin-kv", "n2", json!({"type": "read", "key": "x"}));
-            assert_eq!(read["value"], value);
+            write(services, "lin-kv", value);
+            assert_eq!(read(services, "lin-kv", "n2", value), value);
         }
-        assert_eq!(ask(&mut services, "lin-tso", "n1", json!({"type": "ts"}))["ts"], 1);
-        assert_eq!(ask(&mut services, "n2", "n1", json!({"type": "read", "key": "x"})), Value::Null);
-        assert_eq!(ask(&mut services, "lin-kv", "n1", json!({"type": "read"}))["code"], 12);
+        assert_eq!(ask(services, "lin-tso", "n1", json!({"type": "ts"}))["ts"], 1);
+        assert_eq!(ask(services, "n2", "n1", json!({"type": "read", "key": "x"})), Value::Null);
+        assert_eq!(ask(services, "lin-kv", "n1", json!({"type": "read"}))["code"], 12);
     }
 
     #[test]
     fn a_sequential_store_shows_old_states_but_never_goes_back() {
-        let mut services = Services::default();
-        let (mut old, mut last) = (0, -1);
+        let (services, mut reads) = (&mut Services::default(), Vec::new());
         for value in 0..300 {
-            ask(&mut services, "seq-kv", "n1", json!({"type": "write", "key": "x", "value": value}));
-            let own =
-                ask(&mut services, "seq-kv", "n1", json!({"type": "read", "key": "x", "msg_id": value}));
-            assert_eq!(own["value"], value, "it reads its own write");
-            let read =
-                ask(&mut services, "seq-kv", "n2", json!({"type": "read", "key": "x", "msg_id": value}));
-            let read = read["value"].as_i64().unwrap_or(-1);
-            assert!(last <= read);
-            old += u64::from(read < value);
-            last = read;
+            write(services, "seq-kv", value);
+            assert_eq!(read(services, "seq-kv", "n1", value), value, "it reads its own write");
+            reads.push(read(services, "seq-kv", "n2", value));
         }
-        assert!(0 < old);
+        assert!(reads.is_sorted());
+        assert!(reads.iter().zip(0..).any(|(read, written)| *read < written));
     }
 
     #[test]
     fn copies_agree_on_the_last_write_in_the_end() {
-        let mut services = Services::default();
-        for value in 0..20 {
-            ask(
-                &mut services,
-                "lww-kv",
-                "n1",
-                json!({"type": "write", "key": "x", "value": value, "msg_id": value}),
-            );
-        }
-        let reads = (0..200).map(|number| {
-            ask(&mut services, "lww-kv", "n2", json!({"type": "read", "key": "x", "msg_id": number}))["value"].clone()
-        });
-        let reads: Vec<Value> = reads.collect();
+        let services = &mut Services::default();
+        (0..20).for_each(|value| write(services, "lww-kv", value));
+        let reads: Vec<i64> = (0..200).map(|number| read(services, "lww-kv", "n2", number)).collect();
         assert!(reads.iter().any(|value| *value != 19));
         assert!(reads[150..].iter().all(|value| *value == 19));
     }

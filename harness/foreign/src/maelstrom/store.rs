@@ -12,35 +12,25 @@ const MALFORMED: u64 = 12;
 const NO_SUCH_KEY: u64 = 20;
 const PRECONDITION_FAILED: u64 = 22;
 
-/// What a request does to its key.
-#[derive(Debug, PartialEq)]
-pub(super) enum Change {
-    /// It reads, or fails.
-    None,
-    Set(Value),
-}
-
 /// Values by key.
 pub(super) type Store = BTreeMap<String, Value>;
 
-/// What a `request` means for a key with the value `now`, and the answer.
-pub(super) fn carry_out(request: &Body, now: Option<&Value>) -> (Change, Body) {
+/// The new value that a `request` gives a key with the value `now`, unless it reads or fails; and the answer.
+pub(super) fn carry_out(request: &Body, now: Option<&Value>) -> (Option<Value>, Body) {
     let field = |name: &str| request.get(name).cloned().unwrap_or_default();
     let done = |kind: &str| body(json!({"type": kind}));
     let kind = request.get("type").and_then(Value::as_str).unwrap_or_default();
     match (kind, now) {
-        ("read", Some(value)) => (Change::None, body(json!({"type": "read_ok", "value": value}))),
-        ("write", _) => (Change::Set(field("value")), done("write_ok")),
-        ("cas", None) if field("create_if_not_exists") == json!(true) => {
-            (Change::Set(field("to")), done("cas_ok"))
-        }
-        ("cas", Some(value)) if *value == field("from") => (Change::Set(field("to")), done("cas_ok")),
+        ("read", Some(value)) => (None, body(json!({"type": "read_ok", "value": value}))),
+        ("write", _) => (Some(field("value")), done("write_ok")),
+        ("cas", None) if field("create_if_not_exists") == json!(true) => (Some(field("to")), done("cas_ok")),
+        ("cas", Some(value)) if *value == field("from") => (Some(field("to")), done("cas_ok")),
         ("cas", Some(value)) => {
             let text = format!("expected {}, but had {value}", field("from"));
-            (Change::None, error(PRECONDITION_FAILED, &text))
+            (None, error(PRECONDITION_FAILED, &text))
         }
-        ("read" | "cas", None) => (Change::None, error(NO_SUCH_KEY, "key does not exist")),
-        _ => (Change::None, error(NOT_SUPPORTED, &format!("there is no request {kind:?}"))),
+        ("read" | "cas", None) => (None, error(NO_SUCH_KEY, "key does not exist")),
+        _ => (None, error(NOT_SUPPORTED, &format!("there is no request {kind:?}"))),
     }
 }
 
@@ -63,20 +53,20 @@ mod tests {
 
     #[test]
     fn requests_read_write_and_compare() {
-        let check = |request: Value, now: Option<Value>, change: Change, answer: &str| {
+        let check = |request: Value, now: Option<Value>, change: Option<Value>, answer: &str| {
             let (changed, answered) = carry_out(&body(request), now.as_ref());
             assert_eq!(changed, change);
             assert!(json!(answered).to_string().contains(answer), "{answered:?}");
         };
         let cas = json!({"type": "cas", "from": 1, "to": 2});
-        check(json!({"type": "read"}), Some(json!(1)), Change::None, "\"value\":1");
-        check(json!({"type": "read"}), None, Change::None, "\"code\":20");
-        check(json!({"type": "write", "value": [3]}), None, Change::Set(json!([3])), "write_ok");
-        check(cas.clone(), Some(json!(1)), Change::Set(json!(2)), "cas_ok");
-        check(cas.clone(), Some(json!(3)), Change::None, "\"code\":22");
-        check(cas, None, Change::None, "\"code\":20");
+        check(json!({"type": "read"}), Some(json!(1)), None, "\"value\":1");
+        check(json!({"type": "read"}), None, None, "\"code\":20");
+        check(json!({"type": "write", "value": [3]}), None, Some(json!([3])), "write_ok");
+        check(cas.clone(), Some(json!(1)), Some(json!(2)), "cas_ok");
+        check(cas.clone(), Some(json!(3)), None, "\"code\":22");
+        check(cas, None, None, "\"code\":20");
         let create = json!({"type": "cas", "from": 1, "to": 2, "create_if_not_exists": true});
-        check(create, None, Change::Set(json!(2)), "cas_ok");
-        check(json!({"type": "delete"}), None, Change::None, "\"code\":10");
+        check(create, None, Some(json!(2)), "cas_ok");
+        check(json!({"type": "delete"}), None, None, "\"code\":10");
     }
 }

@@ -67,10 +67,7 @@ mod tests {
         check(Topology::Grid, 1, json!({"n0": []}));
         check(Topology::Line, 3, json!({"n0": ["n1"], "n1": ["n0", "n2"], "n2": ["n1"]}));
         check(Topology::Total, 3, json!({"n0": ["n1", "n2"], "n1": ["n0", "n2"], "n2": ["n0", "n1"]}));
-        check(
-            Topology::Tree2,
-            4,
-            json!({"n0": ["n1", "n2"], "n1": ["n0", "n3"], "n2": ["n0"], "n3": ["n1"]}),
-        );
+        let tree = json!({"n0": ["n1", "n2"], "n1": ["n0", "n3"], "n2": ["n0"], "n3": ["n1"]});
+        check(Topology::Tree2, 4, tree);
     }
 }

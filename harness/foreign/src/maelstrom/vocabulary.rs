@@ -174,32 +174,17 @@ mod tests {
             check(Object::Register, (f, "k3", value), request, answer, outcome);
         };
         let read = json!({"type": "read", "key": 3});
-        check(
-            Function::Read,
-            json!(null),
-            read.clone(),
-            json!({"type": "read_ok", "value": 7}),
-            Outcome::Ok(json!(7)),
-        );
-        check(
-            Function::Read,
-            json!(null),
-            read,
-            json!({"type": "error", "code": 20}),
-            Outcome::Ok(json!(null)),
-        );
+        let found = json!({"type": "read_ok", "value": 7});
+        check(Function::Read, json!(null), read.clone(), found, Outcome::Ok(json!(7)));
+        let missing = json!({"type": "error", "code": 20});
+        check(Function::Read, json!(null), read, missing, Outcome::Ok(json!(null)));
         let mismatch = Outcome::Fail { error: PRECONDITION_FAILED.into(), saw: None };
         let cas = json!({"type": "cas", "key": 3, "from": 1, "to": 2});
         check(Function::Cas, json!([1, 2]), cas, json!({"type": "error", "code": 22}), mismatch);
         let write = json!({"type": "write", "key": 3, "value": 1});
         let unknown = Outcome::Info { error: "error 13: crash".into() };
-        check(
-            Function::Write,
-            json!(1),
-            write,
-            json!({"type": "error", "code": 13, "text": "crash"}),
-            unknown,
-        );
+        let crash = json!({"type": "error", "code": 13, "text": "crash"});
+        check(Function::Write, json!(1), write, crash, unknown);
     }
 
     #[test]

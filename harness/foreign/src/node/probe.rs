@@ -4,10 +4,10 @@ use std::fs::File;
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command};
 use std::time::{Duration, Instant};
 
-use rustix::process::{Pid, Signal, kill_process_group};
+use crate::shell::end;
 
 /// A command that is run repeatedly.
 #[derive(Debug)]
@@ -45,7 +45,7 @@ impl Probe {
             State::Waiting { until } if Instant::now() < *until => Ok(None),
             State::Waiting { .. } => {
                 let output = File::create(&self.output)?;
-                self.command.stdout(Stdio::from(output.try_clone()?)).stderr(Stdio::from(output));
+                self.command.stdout(output.try_clone()?).stderr(output);
                 let child = self.command.process_group(0).spawn()?;
                 self.state = State::Running { child, since: Instant::now() };
                 Ok(None)
@@ -53,7 +53,7 @@ impl Probe {
             State::Running { child, since } => {
                 let overdue = self.pace.limit < since.elapsed();
                 if overdue {
-                    end(child)?;
+                    end(child);
                 }
                 let Some(status) = child.try_wait()? else { return Ok(None) };
                 self.state = State::Waiting { until: Instant::now() + self.pace.every };
@@ -61,13 +61,4 @@ impl Probe {
             }
         }
     }
-}
-
-/// Kills a run and every process that it has started.
-fn end(child: &mut Child) -> io::Result<()> {
-    if let Some(group) = i32::try_from(child.id()).ok().and_then(Pid::from_raw) {
-        // This fails only if the run has already ended.
-        let _ = kill_process_group(group, Signal::KILL);
-    }
-    child.wait().map(drop)
 }
