@@ -1,9 +1,6 @@
 //! Clients for the scenarios: one that finds the primary, and one that asks a single server once.
 
-use std::collections::BTreeMap;
-use std::net::SocketAddr;
-use std::sync::mpsc::{Receiver, channel};
-use std::thread;
+use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use adapters::pb::Pb;
@@ -20,22 +17,32 @@ use tokio::runtime::{Builder, Runtime};
 const RESEND_AFTER: Duration = Duration::from_millis(400);
 
 /// How long a client of a single server waits for an answer.
-pub(crate) const DIRECT_PATIENCE: Duration = Duration::from_secs(4);
+const DIRECT_PATIENCE: Duration = Duration::from_secs(4);
 
-/// A client that finds the primary and repeats its request, with the same request number, until its time limit.
-pub(crate) struct Client {
+/// A client that waits for the end of each operation. By default it finds the primary and repeats its request, with the same request
+/// number, until its time limit.
+pub(crate) struct Client<S: Session = Retry<PrimaryFinder>> {
     runtime: Runtime,
-    connection: Connection<Retry<PrimaryFinder>>,
-    limit: Duration,
+    connection: Connection<S>,
+}
+
+impl<S: Session<Op = Op>> Client<S> {
+    fn new(session: S, id: ClientId, addresses: &Addresses) -> Self {
+        let runtime =
+            Builder::new_current_thread().enable_all().build().expect("the system gives an event queue");
+        Self { runtime, connection: Connection::new(session, id, addresses.0.clone()) }
+    }
+
+    pub(crate) fn invoke(&mut self, op: Op) -> Conclusion<S::Answer> {
+        self.runtime.block_on(self.connection.invoke(op))
+    }
 }
 
 impl Client {
-    pub(crate) fn new(number: u64, addresses: &Addresses, limit: Duration) -> Self {
+    pub(crate) fn patient(id: ClientId, addresses: &Addresses, limit: Duration) -> Self {
         let patience =
             Patience { resend_after: RESEND_AFTER, give_up_after: limit, persistence: Persistence::Retry };
-        let session = Retry::new(PrimaryFinder::new(Pb::service()), patience);
-        let connection = Connection::new(session, ClientId(number), addresses.0.clone());
-        Self { runtime: runtime(), connection, limit }
+        Self::new(Retry::new(PrimaryFinder::new(Pb::service()), patience), id, addresses)
     }
 
     pub(crate) fn put(&mut self, key: &str, value: &str) {
@@ -54,15 +61,15 @@ impl Client {
         }
     }
 
-    /// The result of a get of `key` within the time limit.
-    pub(crate) fn try_get(&mut self, key: &str) -> Conclusion<Answer> {
-        self.runtime.block_on(self.connection.invoke(get(key)))
+    #[track_caller]
+    pub(crate) fn expect(&mut self, key: &str, value: &str) {
+        assert_eq!(self.get(key).as_deref(), Some(value), "of {key}");
     }
 
     fn answered(&mut self, op: Op) -> Answer {
-        match self.runtime.block_on(self.connection.invoke(op.clone())) {
+        match self.invoke(op.clone()) {
             Conclusion::Answered(answer) => answer,
-            other => panic!("{op:?} was not answered within {:?}: {other:?}", self.limit),
+            other => panic!("{op:?} was not answered within its time limit: {other:?}"),
         }
     }
 }
@@ -75,55 +82,28 @@ pub(crate) enum Reply {
     Nothing,
 }
 
-/// A client that sends each request once, to one server.
-pub(crate) struct DirectClient {
-    runtime: Runtime,
-    connection: Connection<DirectSession>,
-}
-
-impl DirectClient {
-    pub(crate) fn new(number: u64, addresses: &Addresses, to: NodeId) -> Self {
-        let peers: BTreeMap<NodeId, SocketAddr> = addresses.0.clone();
-        let session = DirectSession { to, request: RequestNumber(0) };
-        Self { runtime: runtime(), connection: Connection::new(session, ClientId(number), peers) }
+impl Client<DirectSession> {
+    pub(crate) fn direct(id: ClientId, addresses: &Addresses, to: NodeId) -> Self {
+        Self::new(DirectSession { to, request: RequestNumber(0) }, id, addresses)
     }
 
     /// The server's reply to a get of `key`.
-    pub(crate) fn get(&mut self, key: &str) -> Reply {
-        match self.runtime.block_on(self.connection.invoke(get(key))) {
+    pub(crate) fn ask(&mut self, key: &str) -> Reply {
+        match self.invoke(get(key)) {
             Conclusion::Answered(said) => said,
             Conclusion::NeverSent | Conclusion::Unknown => Reply::Nothing,
         }
     }
 
-    /// Sends a get of `key` without waiting for the reply.
-    pub(crate) fn get_meanwhile(mut self, key: &'static str) -> Pending {
-        let (tell, said) = channel();
-        thread::spawn(move || tell.send(self.get(key)));
-        Pending { said }
+    /// The same without waiting for the reply.
+    pub(crate) fn ask_meanwhile(mut self, key: &'static str) -> JoinHandle<Reply> {
+        thread::spawn(move || self.ask(key))
     }
 }
 
-/// A request without a reply so far.
-pub(crate) struct Pending {
-    said: Receiver<Reply>,
-}
-
-impl Pending {
-    /// Waits for the reply.
-    pub(crate) fn reply(self) -> Reply {
-        let limit = DIRECT_PATIENCE * 2;
-        self.said.recv_timeout(limit).expect("a session concludes within its own limit")
-    }
-
-    /// Whether there is no reply yet.
-    pub(crate) fn is_open(&self) -> bool {
-        self.said.try_recv().is_err()
-    }
-}
-
+/// Sends each request once, to one server.
 #[derive(Debug, Clone)]
-struct DirectSession {
+pub(crate) struct DirectSession {
     to: NodeId,
     request: RequestNumber,
 }
@@ -141,17 +121,11 @@ impl Session for DirectSession {
                 out.arm((), DIRECT_PATIENCE);
                 return out.send(self.to, Request::Do { request: self.request, op });
             }
-            SessionInput::Response { response: Response::Done { request, answer }, .. }
-                if request == self.request =>
-            {
-                Reply::Answer(answer)
-            }
-            SessionInput::Response { response: Response::Refused { request, refusal }, .. }
-                if request == self.request =>
-            {
-                Reply::Refusal(refusal)
-            }
-            SessionInput::Response { .. } => return,
+            SessionInput::Response { response, .. } => match response {
+                Response::Done { request, answer } if request == self.request => Reply::Answer(answer),
+                Response::Refused { request, refusal } if request == self.request => Reply::Refusal(refusal),
+                _ => return,
+            },
             SessionInput::Unreachable(_) | SessionInput::Timeout(()) => Reply::Nothing,
         };
         out.disarm(());
@@ -159,10 +133,6 @@ impl Session for DirectSession {
     }
 }
 
-fn get(key: &str) -> Op {
+pub(crate) fn get(key: &str) -> Op {
     Op::Get { key: key.to_owned() }
-}
-
-fn runtime() -> Runtime {
-    Builder::new_current_thread().enable_all().build().expect("the system gives an event queue")
 }

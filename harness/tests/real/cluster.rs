@@ -5,26 +5,24 @@ mod hyperqueue;
 mod s3;
 mod slurm;
 
-use std::fs;
-use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
-use serde_json::Value;
-use tempfile::TempDir;
+use serde_json::{Map, Value};
 
-use crate::runner::Test;
+use crate::marks::{Process, processes};
+use crate::program::Place;
 use crate::wait::await_some;
 
 /// A test, and whether what it needs is installed.
 pub(crate) struct Installed {
     pub(crate) name: &'static str,
-    pub(crate) test: Test,
+    pub(crate) test: fn(),
     pub(crate) is_possible: fn() -> bool,
 }
 
-pub(crate) const TESTS: &[Installed] = &[slurm::TEST, hyperqueue::TEST, s3::TEST];
+pub(crate) const TESTS: [Installed; 3] = [slurm::TEST, hyperqueue::TEST, s3::TEST];
 
 /// How long a daemon may take to start.
 const STARTS_WITHIN: Duration = Duration::from_secs(60);
@@ -40,56 +38,39 @@ time-limit = "3s"
 runs = 48
 "#;
 
-/// A folder with a campaign that was run on one machine, and daemons that end with this.
+/// A place with a campaign that was run on one machine, and daemons that end with this.
 struct Site {
-    folder: TempDir,
+    place: Place,
     daemons: Vec<Child>,
-    /// Variables of the environment for all programs.
-    variables: Vec<(&'static str, String)>,
 }
 
 impl Site {
     fn new() -> Self {
-        let folder = tempfile::tempdir().expect("there is room for temporary files");
-        let site = Self { folder, daemons: Vec::new(), variables: Vec::new() };
-        fs::write(site.path("ci.toml"), FLAWED).expect("the folder can be written");
-        site.expect(1, "campaign ci.toml --seed 3");
-        site
-    }
-
-    fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
-    }
-
-    fn command(&self, program: impl AsRef<Path>) -> Command {
-        let mut command = Command::new(program.as_ref());
-        command.envs(self.variables.iter().cloned()).current_dir(self.folder.path());
+        let mut place = Place::new();
         // HyperQueue leaves sockets in the folder for temporary files.
-        command.env("TMPDIR", self.folder.path());
-        command
+        place.variables.push(("TMPDIR", place.path("").display().to_string()));
+        place.write("ci.toml", FLAWED);
+        place.call("campaign ci.toml --seed 3").exits(1);
+        Self { place, daemons: Vec::new() }
     }
 
-    /// Starts a daemon and returns its process.
-    fn daemon(&mut self, program: impl AsRef<Path>, args: &[&str]) -> &mut Child {
-        let mut command = self.command(program);
-        let daemon = command.args(args).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
-        self.daemons.push(daemon.spawn().expect("it is installed"));
-        self.daemons.last_mut().expect("it was added")
+    /// Starts a daemon and returns its id.
+    fn daemon(&mut self, program: &str, args: &str) -> i32 {
+        let mut command = self.place.command(program);
+        command.args(args.split(' ')).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
+        self.daemons.push_mut(command.spawn().expect("it is installed")).id().cast_signed()
     }
 
-    /// `tribunal` with the words of `line`.
-    fn tribunal(&self, line: &str) -> Command {
-        let mut command = self.command(env!("CARGO_BIN_EXE_tribunal"));
-        command.args(line.split(' '));
-        command
-    }
-
-    /// Runs `tribunal`, which must exit with `code`. Returns what it printed.
-    fn expect(&self, code: i32, line: &str) -> String {
-        let output = self.tribunal(line).output().expect("the program can be started");
-        let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-        assert_eq!(output.status.code(), Some(code), "{line}: {said}");
-        said
+    /// Submits the campaign to `scheduler`. It must come to the same although `harm` is done to the first process that works on it.
+    fn submit(&self, scheduler: &str, harm: impl FnOnce(Process)) {
+        self.place.call("campaign plan ci.toml --seed 3 --shards 4 --folder shared").exits(0);
+        let submitted = self.place.begin(&format!("campaign submit {scheduler} shared --processors 1"));
+        let words = ["work".to_owned(), self.place.path("shared").display().to_string()];
+        let works = |process: &Process| words.iter().all(|word| process.arguments.contains(word));
+        harm(await_some(STARTS_WITHIN, || processes().find(works)).expect("somebody works on the campaign"));
+        // The campaign has failures.
+        submitted.end_of_many().exits(1);
+        self.expect_the_same("shared");
     }
 
     /// Expects the campaign in `folder` to have the same runs and the same failing seeds as on one machine.
@@ -98,34 +79,11 @@ impl Site {
     }
 
     /// The failing seeds of the campaign in `folder`, and the number of its runs.
-    fn result(&self, folder: &str) -> (Value, Value) {
-        let text = fs::read(self.path(folder).join("summary.json")).expect("there is a summary");
-        let summary: Value = serde_json::from_slice(&text).expect("it is JSON");
-        let total = &summary["total"];
+    fn result(&self, folder: &str) -> (Map<String, Value>, Value) {
+        let total = &self.place.json(&format!("{folder}/summary.json"))["total"];
         let failures = total["failures"].as_object().expect("an object");
         let seeds = failures.iter().map(|(signature, group)| (signature.clone(), group["seeds"].clone()));
-        (seeds.collect::<serde_json::Map<_, _>>().into(), total["cells"][0]["runs"].clone())
-    }
-
-    /// Waits until a process works on a shard of the campaign in `folder`, and returns its id.
-    fn worker(&self, folder: &str) -> u32 {
-        let works = |id: &u32| {
-            let command = fs::read_to_string(format!("/proc/{id}/cmdline")).unwrap_or_default();
-            let path = self.path(folder).display().to_string();
-            command.split('\0').any(|word| word == "work") && command.split('\0').any(|word| word == path)
-        };
-        let find = || {
-            let processes = fs::read_dir("/proc").expect("it can be read").flatten();
-            processes.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).find(works)
-        };
-        await_some(STARTS_WITHIN, find).unwrap_or_else(|| panic!("nobody works on {folder}"))
-    }
-
-    /// Kills a process, as a machine does that loses its power.
-    fn kill(id: u32) {
-        let id = Pid::from_raw(id.cast_signed()).expect("it is a process");
-        // It has ended already then.
-        let _ = kill_process(id, Signal::KILL);
+        (seeds.collect(), total["cells"][0]["runs"].clone())
     }
 }
 
@@ -136,6 +94,12 @@ impl Drop for Site {
             drop(daemon.kill().and_then(|()| daemon.wait()));
         }
     }
+}
+
+/// Kills a process, as a machine does that loses its power.
+fn kill(id: i32) {
+    // It has ended already then.
+    let _ = kill_process(Pid::from_raw(id).expect("it is a process"), Signal::KILL);
 }
 
 /// Whether this user can start a program. It may lie in a folder that only another user may read.

@@ -43,16 +43,9 @@ pub(crate) fn repeated() {
 }
 
 pub(crate) fn repeated_and_unreliable() {
-    crash_repeatedly(
-        &Impairment {
-            // Two lost packets in a row delay a ping beyond the view service's time-out. At this rate that is rare, so that the kills stay
-            // within what the system claims to survive.
-            loss_ppm: 5_000,
-            ..Impairment::NONE
-        },
-        Appends::ToSharedKey,
-        12,
-    );
+    // Two lost packets in a row delay a ping beyond the view service's time-out. At this rate that is rare, so that the kills stay within
+    // what the system claims to survive.
+    crash_repeatedly(&Impairment { loss_ppm: 5_000, ..Impairment::NONE }, Appends::ToSharedKey, 12);
 }
 
 fn crash_repeatedly(shape: &Impairment, appends: Appends, seed: u64) {
@@ -81,7 +74,7 @@ fn crash_repeatedly(shape: &Impairment, appends: Appends, seed: u64) {
     expect_appends(&mut trial, appends, &rounds);
     let mut client = trial.client();
     client.put("last", "words");
-    assert_eq!(client.get("last").as_deref(), Some("words"));
+    client.expect("last", "words");
 }
 
 /// Whether a client ended because it got no answer, and not because an answer was wrong.
@@ -105,11 +98,13 @@ fn kill_and_restart(trial: &mut Trial, seed: u64) -> usize {
     let end = Instant::now() + SPAN;
     let mut kills = 0;
     while Instant::now() < end {
-        assert!(await_that(LIMIT, || trial.is_formed()), "no server could be spared: {:?}", trial.lost());
+        assert!(
+            await_that(LIMIT, || trial.observer().formed()),
+            "no server could be spared: {:?}",
+            trial.lost()
+        );
         let servers: Vec<_> = trial.expendable().into_iter().filter(|node| *node != Pb::service()).collect();
-        let Some(victim) = servers.choose(&mut rng) else {
-            continue;
-        };
+        let Some(victim) = servers.choose(&mut rng) else { continue };
         trial.kill(*victim);
         kills += 1;
         sleep(Duration::from_millis(rng.random_range(0..=DOWN_MS_MAX)));

@@ -5,18 +5,17 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use libtest_mimic::Failed;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use rustix::process::{Signal, kill_process};
 
-use crate::marks::{Holder, Mark, foreign_namespaces, holders, reap_orphans, surroundings};
-use crate::program::{Place, Running, User};
-use crate::results::{history, results};
+use crate::marks::{Mark, Process, foreign_namespaces, holders, processes, reap_orphans, surroundings};
+use crate::program::{Ended, Place, Running};
+use crate::results::{recorded, results};
 use crate::runner::Test;
 use crate::wait::{await_some, await_that, sleep};
 
-pub(crate) const TESTS: &[(&str, Test)] = &[
+pub(crate) const TESTS: &[Test] = &[
     ("a_killed_outer_process_leaves_nothing_but_a_readable_journal", || kill_at_all_moments(Victim::Outer)),
     ("a_killed_engine_leaves_nothing_but_a_readable_journal", || kill_at_all_moments(Victim::Engine)),
     ("a_signal_ends_a_series_of_runs_and_the_results_report_it", interrupt),
@@ -50,7 +49,8 @@ enum Hit {
 const UNKNOWN: i32 = 2;
 
 /// A series that is much longer than the test.
-const SERIES: [&str; 6] = ["--nemesis", "partition,pause,kill", "--time-limit", "60s", "--test-count", "3"];
+const SERIES: &str =
+    "--system pb --workload register --nemesis partition,pause,kill --time-limit 60s --test-count 3";
 
 /// Which process is killed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,29 +67,24 @@ enum Part {
     Aftermath,
 }
 
-fn kill_at_all_moments(victim: Victim) -> Result<(), Failed> {
+fn kill_at_all_moments(victim: Victim) {
     let mut rng = ChaCha8Rng::seed_from_u64(victim as u64);
     let before = surroundings();
     let mut tries_left = TOO_LATE_MAX;
     for part in [Part::Setup, Part::Load, Part::Aftermath] {
         let mut hits = 0;
         while hits < KILLS_EACH {
-            let place = Place::new(User::Caller);
+            let place = Place::new();
             let moment = Duration::from_millis(rng.random_range(0..part.span_ms()));
             match kill_at(&place, victim, part, moment) {
                 Ok(Hit::InTime) => hits += 1,
                 // The run was faster than expected. Try another moment.
-                Ok(Hit::TooLate) => tries_left = tries_left.checked_sub(1).ok_or("no kill came in time")?,
-                Err(problem) => {
-                    let folder = place.keep();
-                    let what = format!("{victim:?} killed {moment:?} into {part:?}");
-                    return Err(format!("{what}: {problem}; see {}", folder.display()).into());
-                }
+                Ok(Hit::TooLate) => tries_left = tries_left.checked_sub(1).expect("a kill comes in time"),
+                Err(problem) => panic!("{victim:?} killed {moment:?} into {part:?}: {problem}"),
             }
         }
     }
     assert_eq!(surroundings(), before, "mounts or network devices are left");
-    Ok(())
 }
 
 impl Part {
@@ -113,9 +108,8 @@ impl Part {
 }
 
 fn kill_at(place: &Place, victim: Victim, part: Part, moment: Duration) -> Result<Hit, String> {
-    let load = format!("{LOAD_S}s");
-    let faults = ["--nemesis", "partition,pause,kill", "--nemesis-interval", "300ms"];
-    let run = place.start(&[&["--workload", "append", "--time-limit", &load], &faults[..]].concat());
+    let faults = "--nemesis partition,pause,kill --nemesis-interval 300ms";
+    let run = place.start("run", &format!("--system pb --workload append --time-limit {LOAD_S}s {faults}"));
     if !await_that(LIMIT, || part.has_begun(place)) {
         return Err(format!("it did not come so far: {:?}", run.end()));
     }
@@ -130,8 +124,7 @@ fn kill_at(place: &Place, victim: Victim, part: Part, moment: Duration) -> Resul
     };
     leftovers.expect_gone()?;
     // If the journal cannot be parsed, the panic shows why.
-    let recorded =
-        newest(place).and_then(|folder| history(&folder)).map(|history| history.operations().len());
+    let recorded = newest(place).and_then(|folder| recorded(&folder));
     match (part, recorded) {
         (Part::Load | Part::Aftermath, None | Some(0)) => Err("nothing was recorded".to_owned()),
         (Part::Setup | Part::Load | Part::Aftermath, _) => Ok(hit),
@@ -160,20 +153,20 @@ struct Leftovers {
     mark: Mark,
     store: String,
     namespaces: BTreeSet<PathBuf>,
-    holders: BTreeSet<Holder>,
+    holders: BTreeSet<Process>,
 }
 
 impl Leftovers {
     fn of(run: &Running, place: &Place) -> Self {
         let namespaces = foreign_namespaces(&run.mark.processes());
         let holders = holders(&namespaces);
-        let store = place.store().to_string_lossy().into_owned();
+        let store = place.path("store").to_string_lossy().into_owned();
         Self { mark: run.mark.clone(), store, namespaces, holders }
     }
 
     fn expect_gone(&self) -> Result<(), String> {
         let still_inside =
-            || -> Vec<Holder> { holders(&self.namespaces).intersection(&self.holders).cloned().collect() };
+            || -> Vec<Process> { holders(&self.namespaces).intersection(&self.holders).cloned().collect() };
         let gone = await_that(LEFTOVER_LIMIT, || {
             reap_orphans();
             self.mark.processes().is_empty() && still_inside().is_empty() && !is_named(&self.store)
@@ -188,9 +181,7 @@ impl Leftovers {
 
 /// Whether the arguments of any process contain `store`.
 fn is_named(store: &str) -> bool {
-    let entries = fs::read_dir("/proc").expect("/proc is mounted").flatten();
-    let mut lines = entries.filter_map(|entry| fs::read(entry.path().join("cmdline")).ok());
-    lines.any(|line| String::from_utf8_lossy(&line).contains(store))
+    processes().any(|process| process.arguments.iter().any(|argument| argument.contains(store)))
 }
 
 /// The latest run, if there is one.
@@ -206,53 +197,48 @@ fn last_time_ns(place: &Place) -> Option<u64> {
     last["t"].as_u64()
 }
 
-fn interrupt() -> Result<(), Failed> {
-    for signal in [Signal::INT, Signal::TERM] {
-        let place = Place::new(User::Caller);
-        let run =
-            place.start(&[&["--workload", "register", "--nemesis-interval", "500ms"], &SERIES[..]].concat());
-        let begun = await_that(LIMIT, || last_time_ns(&place).is_some_and(|t| 500_000_000 <= t));
-        assert!(begun, "the load did not begin: {:?}", run.end());
-        let leftovers = Leftovers::of(&run, &place);
-        run.signal(signal);
-        let ended = run.end();
-        leftovers.expect_gone()?;
-        assert_eq!(place.runs().len(), 1, "the series went on: {}", ended.said);
-        let folder = place.latest();
-        let results = results(&folder);
-        assert_eq!((ended.code, &results["verdict"]), (Some(UNKNOWN), &"unknown".into()), "{results:#}");
-        let reason = results["reason"].as_str().expect("it says why");
-        assert!(reason.contains("interrupted"), "{reason}");
-        let recorded = history(&folder).expect("it has a journal").operations().len();
-        assert!(100 < recorded, "{recorded} operations were recorded");
-        assert_eq!(u64::try_from(recorded).ok(), results["ops"]["invoked"].as_u64());
-    }
-    Ok(())
+/// Sends `signal` to a series as soon as it `has_begun`. It must end with its first run, and leave nothing.
+fn interrupt_series(
+    place: &Place,
+    options: &str,
+    signal: Signal,
+    has_begun: impl Fn(&Running) -> bool,
+) -> Ended {
+    let run = place.start("run", &format!("{SERIES} {options}"));
+    assert!(await_that(LIMIT, || has_begun(&run)), "it did not come so far: {:?}", run.end());
+    let leftovers = Leftovers::of(&run, place);
+    run.signal(signal);
+    let ended = run.end();
+    assert_eq!(leftovers.expect_gone(), Ok(()));
+    assert_eq!(place.runs().len(), 1, "the series went on: {}", ended.said);
+    ended
 }
 
-fn interrupt_setup() -> Result<(), Failed> {
-    let place = Place::new(User::Caller);
-    let run = place.start(&[&["--workload", "register"], &SERIES[..]].concat());
-    let mark = run.mark.clone();
-    assert!(await_that(LIMIT, || mark.process("node").is_some()), "there is no node: {:?}", run.end());
-    let leftovers = Leftovers::of(&run, &place);
-    run.signal(Signal::INT);
-    let ended = run.end();
-    leftovers.expect_gone()?;
-    assert_eq!(place.runs().len(), 1, "the series went on: {}", ended.said);
+fn interrupt() {
+    for signal in [Signal::INT, Signal::TERM] {
+        let place = Place::new();
+        let has_begun = |_: &Running| Some(500_000_000) <= last_time_ns(&place);
+        interrupt_series(&place, "--nemesis-interval 500ms", signal, has_begun).exits(UNKNOWN);
+        let results = results(&place.latest());
+        assert_eq!(results["verdict"], "unknown", "{results:#}");
+        assert!(results["reason"].as_str().is_some_and(|why| why.contains("interrupted")), "{results:#}");
+        let recorded = recorded(&place.latest()).expect("it has a journal");
+        assert!(100 < recorded, "{recorded} operations were recorded");
+        assert_eq!(results["ops"]["invoked"], recorded);
+    }
+}
+
+fn interrupt_setup() {
+    let place = Place::new();
+    let ended = interrupt_series(&place, "", Signal::INT, |run| run.mark.process("node").is_some());
     assert_ne!(ended.code, Some(0), "{}", ended.said);
-    Ok(())
 }
 
 /// As on a full disk. A folder has the name of the results, so that this works as root, too.
-fn results_unwritable() -> Result<(), Failed> {
-    let place = Place::new(User::Caller);
-    let run = place.start(&["--workload", "register", "--time-limit", "2s"]);
+fn results_unwritable() {
+    let place = Place::new();
+    let run = place.start("run", "--system pb --workload register --time-limit 2s");
     assert!(await_that(LIMIT, || last_time_ns(&place).is_some()), "the load did not begin: {:?}", run.end());
-    fs::create_dir(newest(&place).expect("there is a run").join("results.json"))?;
-    let ended = run.end();
-    let told = ["VALID with seed ", "the run was not kept: ", "results.json"];
-    assert!(told.iter().all(|words| ended.said.contains(words)), "{}", ended.said);
-    assert_eq!(ended.code, Some(255), "{}", ended.said);
-    Ok(())
+    fs::create_dir(newest(&place).expect("there is a run").join("results.json")).expect("it is new");
+    run.end().exits(255).says(&["VALID with seed ", "the run was not kept: ", "results.json"]);
 }

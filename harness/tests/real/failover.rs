@@ -4,56 +4,47 @@ use std::time::{Duration, Instant};
 
 use systems::{Conclusion, NodeId};
 
+use crate::clients::get;
 use crate::trial::{ClusterConfig, Pair, Trial};
 
 /// How long a client must get no answer.
 const SILENCE: Duration = Duration::from_secs(2);
 
-const OLD: [(&str, &str); 3] = [("1", "v1"), ("2", "v2"), ("3", "v3")];
-
-/// Starts two of three servers, and puts some values.
-fn pair_with_values() -> (Trial, Pair) {
+/// Starts two of three servers, puts some values, and kills the primary. Its backup has all of them.
+fn fail_over() -> (Trial, Pair) {
     let mut trial = Trial::open(&ClusterConfig { servers: 3, started: 2, flaw: None });
     let pair = trial.await_pair();
     let mut client = trial.client();
-    for (key, value) in OLD {
+    for (key, value) in [("1", "v1"), ("2", "v2"), ("3", "v3")] {
         client.put(key, value);
     }
     client.append("1", "+");
     client.append("4", "new");
+    trial.kill(pair.primary);
+    trial.await_primary(pair.backup);
+    let mut client = trial.client();
+    for (key, value) in [("1", "v1+"), ("2", "v2"), ("3", "v3"), ("4", "new")] {
+        client.expect(key, value);
+    }
+    assert_eq!(client.get("5"), None);
     (trial, pair)
 }
 
-fn expect_old_values(trial: &mut Trial) {
-    let mut client = trial.client();
-    for (key, value) in [("1", "v1+"), ("2", "v2"), ("3", "v3"), ("4", "new")] {
-        assert_eq!(client.get(key).as_deref(), Some(value), "of {key}");
-    }
-    assert_eq!(client.get("5"), None);
-}
-
 pub(crate) fn primary_dies() {
-    let (mut trial, Pair { primary, backup }) = pair_with_values();
-    trial.kill(primary);
-    trial.await_primary(backup);
-    expect_old_values(&mut trial);
-    let mut client = trial.client();
-    client.put("2", "later");
+    let (mut trial, Pair { backup, .. }) = fail_over();
+    trial.client().put("2", "later");
     // The third server replaces the first, and then the second.
     let third = NodeId::replica(3);
     trial.start(third);
     trial.await_pair_that("the new one is backup", |pair| pair == Pair { primary: backup, backup: third });
     trial.kill(backup);
     trial.await_primary(third);
-    assert_eq!(trial.client().get("2").as_deref(), Some("later"));
-    assert_eq!(trial.client().get("1").as_deref(), Some("v1+"));
+    trial.client().expect("2", "later");
+    trial.client().expect("1", "v1+");
 }
 
 pub(crate) fn last_server_dies() {
-    let (mut trial, Pair { primary, backup }) = pair_with_values();
-    trial.kill(primary);
-    trial.await_primary(backup);
-    expect_old_values(&mut trial);
+    let (mut trial, Pair { primary, backup }) = fail_over();
     trial.kill(backup);
     let third = NodeId::replica(3);
     trial.start(third);
@@ -68,10 +59,7 @@ pub(crate) fn last_server_dies() {
 }
 
 pub(crate) fn last_server_returns() {
-    let (mut trial, Pair { primary, backup }) = pair_with_values();
-    trial.kill(primary);
-    trial.await_primary(backup);
-    expect_old_values(&mut trial);
+    let (mut trial, Pair { primary, backup }) = fail_over();
     // No other server can take over or answer.
     trial.kill(backup);
     trial.start(backup);
@@ -86,7 +74,7 @@ pub(crate) fn last_server_returns() {
 
 fn expect_silence(trial: &mut Trial) {
     let begin = Instant::now();
-    let conclusion = trial.client_for(SILENCE).try_get("1");
+    let conclusion = trial.client_for(SILENCE).invoke(get("1"));
     assert!(!matches!(conclusion, Conclusion::Answered(_)), "a server answered: {conclusion:?}");
     assert!(SILENCE <= begin.elapsed(), "the client gave up before its time: {conclusion:?}");
 }

@@ -15,10 +15,9 @@ use crate::runner::{self, this_binary};
 /// The first argument that selects [`main`].
 pub(crate) const ROLE: &str = "library";
 
-pub(crate) const TESTS: &[(&str, runner::Test)] =
+pub(crate) const TESTS: &[runner::Test] =
     &[("a_program_makes_runs_in_both_worlds_through_the_library", || {
-        assert!(this_binary().arg(ROLE).status()?.success());
-        Ok(())
+        assert!(this_binary().arg(ROLE).status().is_ok_and(|status| status.success()));
     })];
 
 pub(crate) fn main() -> ExitCode {

@@ -14,20 +14,13 @@ pub(crate) const MARK: &str = "TRIBUNAL_TEST_MARK";
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Mark(pub(crate) String);
 
-/// A process that carries a mark.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Marked {
-    pub(crate) pid: i32,
-    pub(crate) arguments: Vec<String>,
-}
-
-/// A process in a namespace.
+/// A process of this machine.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Holder {
-    pid: i32,
+pub(crate) struct Process {
+    pub(crate) pid: i32,
     /// Start time, in hundredths of a second since the machine was started.
     started: u64,
-    arguments: String,
+    pub(crate) arguments: Vec<String>,
 }
 
 impl Mark {
@@ -37,24 +30,33 @@ impl Mark {
     }
 
     /// All processes with this mark that are not zombies.
-    pub(crate) fn processes(&self) -> Vec<Marked> {
-        let wanted = format!("{MARK}={}", self.0);
-        let carries = |pid: &i32| {
-            let environment = fs::read(format!("/proc/{pid}/environ")).unwrap_or_default();
-            environment.split(|byte| *byte == 0).any(|variable| variable == wanted.as_bytes())
-        };
-        processes().filter(carries).filter_map(describe).collect()
+    pub(crate) fn processes(&self) -> Vec<Process> {
+        processes().filter(|process| process.variable(MARK).as_ref() == Some(&self.0)).collect()
     }
 
     /// The process with this mark whose first argument is `role`.
     pub(crate) fn process(&self, role: &str) -> Option<Pid> {
-        let is = |process: &Marked| process.arguments.get(1).is_some_and(|argument| argument == role);
+        let is = |process: &Process| process.arguments.get(1).is_some_and(|argument| argument == role);
         self.processes().into_iter().find(is).and_then(|process| Pid::from_raw(process.pid))
     }
 }
 
+impl Process {
+    /// The value of a variable of its environment.
+    pub(crate) fn variable(&self, name: &str) -> Option<String> {
+        let value = |variable: &String| Some(variable.strip_prefix(name)?.strip_prefix('=')?.to_owned());
+        words(self.pid, "environ")?.iter().find_map(value)
+    }
+}
+
+pub(crate) fn processes() -> impl Iterator<Item = Process> {
+    let entries = fs::read_dir("/proc").expect("/proc is mounted").flatten();
+    let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+    pids.filter_map(|pid| Some(Process { pid, started: start_of(pid)?, arguments: words(pid, "cmdline")? }))
+}
+
 /// The namespaces of these processes that are not ours, as `net:[4026532000]`.
-pub(crate) fn foreign_namespaces(marked: &[Marked]) -> BTreeSet<PathBuf> {
+pub(crate) fn foreign_namespaces(marked: &[Process]) -> BTreeSet<PathBuf> {
     let ours = namespaces_of(std::process::id().cast_signed());
     marked.iter().flat_map(|process| namespaces_of(process.pid)).filter(|name| !ours.contains(name)).collect()
 }
@@ -62,21 +64,14 @@ pub(crate) fn foreign_namespaces(marked: &[Marked]) -> BTreeSet<PathBuf> {
 /// The processes in these namespaces, with their start times.
 ///
 /// The kernel reuses the numbers of ended namespaces. So a process that was not in one of them at first does not belong to the run.
-pub(crate) fn holders(namespaces: &BTreeSet<PathBuf>) -> BTreeSet<Holder> {
-    let is_inside = |pid: &i32| !namespaces_of(*pid).is_disjoint(namespaces);
-    let holder = |pid: i32| {
-        let arguments = describe(pid)?.arguments.join(" ");
-        Some(Holder { pid, started: start_of(pid)?, arguments })
-    };
-    processes().filter(is_inside).filter_map(holder).collect()
+pub(crate) fn holders(namespaces: &BTreeSet<PathBuf>) -> BTreeSet<Process> {
+    processes().filter(|process| !namespaces_of(process.pid).is_disjoint(namespaces)).collect()
 }
 
 /// The mounts and network devices that this process sees.
 pub(crate) fn surroundings() -> String {
     let devices = fs::read_dir("/sys/class/net").into_iter().flatten().flatten();
-    let mut devices: Vec<String> =
-        devices.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
-    devices.sort();
+    let devices: BTreeSet<_> = devices.map(|entry| entry.file_name()).collect();
     let mounts = fs::read_to_string("/proc/self/mountinfo").expect("/proc is mounted");
     format!("{devices:?}\n{mounts}")
 }
@@ -86,15 +81,10 @@ pub(crate) fn reap_orphans() {
     while let Ok(Some(_)) = waitpid(None, WaitOptions::NOHANG) {}
 }
 
-fn processes() -> impl Iterator<Item = i32> {
-    let entries = fs::read_dir("/proc").expect("/proc is mounted").flatten();
-    entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok())
-}
-
-fn describe(pid: i32) -> Option<Marked> {
-    let line = fs::read(format!("/proc/{pid}/cmdline")).ok()?;
-    let line = String::from_utf8_lossy(&line);
-    Some(Marked { pid, arguments: line.split_terminator('\0').map(str::to_owned).collect() })
+/// The words in a `file` of a process.
+fn words(pid: i32, file: &str) -> Option<Vec<String>> {
+    let bytes = fs::read(format!("/proc/{pid}/{file}")).ok()?;
+    Some(String::from_utf8_lossy(&bytes).split_terminator('\0').map(str::to_owned).collect())
 }
 
 fn namespaces_of(pid: i32) -> BTreeSet<PathBuf> {

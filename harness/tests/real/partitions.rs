@@ -1,13 +1,13 @@
 //! An old primary that has not noticed that it was replaced (MIT 6.824 lab 2B, `TestPartition1` and `TestPartition2`).
 
+use std::thread::JoinHandle;
 use std::time::Duration;
 
-use adapters::pb::Pb;
 use nemesis::lab::Impairment;
 use systems::NodeId;
 use systems::service::kv::Answer;
 
-use crate::clients::{DirectClient, Reply};
+use crate::clients::{Client, DirectSession, Reply};
 use crate::trial::{ClusterConfig, LIMIT, Pair, Trial};
 use crate::wait::await_that;
 
@@ -15,12 +15,12 @@ use crate::wait::await_that;
 const UNDER_WAY: Duration = Duration::from_millis(3_000);
 
 /// Starts a pair and puts 1 at `a`. Also returns a client that has read this value from the primary.
-fn pair_that_serves(config: &ClusterConfig) -> (Trial, Pair, DirectClient) {
-    let mut trial = Trial::open(config);
+fn pair_that_serves(servers: usize, flaw: Option<&'static str>) -> (Trial, Pair, Client<DirectSession>) {
+    let mut trial = Trial::open(&ClusterConfig { servers, started: servers, flaw });
     let pair = trial.await_pair();
     trial.client().put("a", "1");
     let mut direct = trial.direct(pair.primary);
-    assert_eq!(direct.get("a"), answer("1"), "the primary serves");
+    assert_eq!(direct.ask("a"), answer("1"), "the primary serves");
     (trial, pair, direct)
 }
 
@@ -28,83 +28,79 @@ fn answer(value: &str) -> Reply {
     Reply::Answer(Answer::Value(Some(value.to_owned())))
 }
 
-/// A paused primary receives a get, and is replaced before it continues. Returns its reply.
-fn ask_paused_primary(config: &ClusterConfig) -> (Reply, Trial, NodeId) {
-    let (mut trial, Pair { primary: old, backup: new }, direct) = pair_that_serves(config);
-    trial.cut(old, Pb::service());
-    trial.pause(old);
+#[track_caller]
+fn expect_no_answer(said: &Reply) {
+    assert!(!matches!(said, Reply::Answer(_)), "a server that is not primary any more said {said:?}");
+}
+
+/// The primary `old` is cut off from the view service and paused. Then a get reaches it.
+fn pause_before_get(trial: &mut Trial, old: NodeId, direct: Client<DirectSession>) -> JoinHandle<Reply> {
+    trial.cut(old);
+    trial.lab.pause(old).expect("it runs");
     let before = trial.requests_arrived(old);
-    let pending = direct.get_meanwhile("a");
+    let pending = direct.ask_meanwhile("a");
     assert!(await_that(LIMIT, || before < trial.requests_arrived(old)), "the get did not reach {old}");
+    pending
+}
+
+/// A paused primary receives a get, and is replaced before it continues. Returns its reply.
+fn ask_paused_primary(flaw: Option<&'static str>) -> (Reply, Trial, NodeId) {
+    let (mut trial, Pair { primary: old, backup: new }, direct) = pair_that_serves(2, flaw);
+    let pending = pause_before_get(&mut trial, old, direct);
     trial.await_primary(new);
     trial.client().put("a", "111");
-    assert!(pending.is_open(), "a paused node has answered");
-    trial.resume(old);
-    (pending.reply(), trial, old)
+    assert!(!pending.is_finished(), "a paused node has answered");
+    trial.lab.resume(old).expect("it is paused");
+    (pending.join().expect("a session concludes"), trial, old)
 }
 
 pub(crate) fn get_at_paused_primary() {
-    let (said, mut trial, old) = ask_paused_primary(&ClusterConfig { servers: 2, started: 2, flaw: None });
-    assert!(!matches!(said, Reply::Answer(_)), "{old} was not primary any more and said {said:?}");
-    assert_eq!(trial.client().get("a").as_deref(), Some("111"));
+    let (said, mut trial, old) = ask_paused_primary(None);
+    expect_no_answer(&said);
+    trial.client().expect("a", "111");
     // It also gives no answer to a second request, nor after it is connected to the view service again.
     let mut direct = trial.direct(old);
-    assert!(!matches!(direct.get("a"), Reply::Answer(_)));
-    trial.reconnect(old, Pb::service());
+    expect_no_answer(&direct.ask("a"));
+    trial.reconnect(old);
     trial.await_pair_that("the old primary is backup", |pair| pair.backup == old);
-    assert!(matches!(direct.get("a"), Reply::Refusal(_)), "a backup refuses");
-    assert_eq!(trial.client().get("a").as_deref(), Some("111"));
+    assert!(matches!(direct.ask("a"), Reply::Refusal(_)), "a backup refuses");
+    trial.client().expect("a", "111");
 }
 
 /// Proves that the scenario detects the bug: a primary with the flaw answers.
 pub(crate) fn get_answered_by_flawed_primary() {
-    let flaw = Some("pb-get-local-read");
-    let (said, ..) = ask_paused_primary(&ClusterConfig { servers: 2, started: 2, flaw });
+    let (said, ..) = ask_paused_primary(Some("pb-get-local-read"));
     assert_eq!(said, answer("1"), "this primary reads locally");
 }
 
 pub(crate) fn get_long_under_way() {
-    let config = ClusterConfig { servers: 2, started: 2, flaw: None };
-    let (mut trial, Pair { primary: old, backup: new }, direct) = pair_that_serves(&config);
+    let (mut trial, Pair { primary: old, backup: new }, direct) = pair_that_serves(2, None);
     trial.shape_requests(old, &Impairment { delay: UNDER_WAY, ..Impairment::NONE });
     let before = trial.requests_arrived(old);
-    let pending = direct.get_meanwhile("a");
-    trial.cut(old, Pb::service());
+    let pending = direct.ask_meanwhile("a");
+    trial.cut(old);
     trial.await_primary(new);
     trial.client().put("a", "111");
-    assert_eq!(
-        trial.requests_arrived(old),
-        before,
-        "the get arrived too early, so the scenario shows nothing"
-    );
-    let said = pending.reply();
+    assert_eq!(trial.requests_arrived(old), before, "the get came too early: the scenario shows nothing");
+    expect_no_answer(&pending.join().expect("a session concludes"));
     assert!(before < trial.requests_arrived(old), "the get arrived in the end");
-    assert!(!matches!(said, Reply::Answer(_)), "{old} was not primary any more and said {said:?}");
-    assert_eq!(trial.client().get("a").as_deref(), Some("111"));
+    trial.client().expect("a", "111");
 }
 
 pub(crate) fn successor_dies() {
-    let config = ClusterConfig { servers: 3, started: 3, flaw: None };
-    let (mut trial, Pair { primary: old, backup: second }, direct) = pair_that_serves(&config);
-    trial.cut(old, Pb::service());
-    trial.pause(old);
-    let before = trial.requests_arrived(old);
-    let pending = direct.get_meanwhile("a");
-    assert!(await_that(LIMIT, || before < trial.requests_arrived(old)), "the get did not reach {old}");
-    let third = trial
-        .await_pair_that("the old backup and the idle one", |pair| {
-            pair.primary == second && pair.backup != old
-        })
-        .backup;
+    let (mut trial, Pair { primary: old, backup: second }, direct) = pair_that_serves(3, None);
+    let pending = pause_before_get(&mut trial, old, direct);
+    let is_without_old = |pair: Pair| pair.primary == second && pair.backup != old;
+    let third = trial.await_pair_that("the old backup and the idle one", is_without_old).backup;
     trial.client().put("a", "2");
     trial.kill(second);
-    trial.resume(old);
-    let said = pending.reply();
-    assert!(!matches!(said, Reply::Answer(_)), "{old} has no backup to confirm it and said {said:?}");
+    trial.lab.resume(old).expect("it is paused");
+    // It has no backup to confirm an answer.
+    expect_no_answer(&pending.join().expect("a session concludes"));
     trial.await_primary(third);
-    assert_eq!(trial.client().get("a").as_deref(), Some("2"));
-    trial.reconnect(old, Pb::service());
+    trial.client().expect("a", "2");
+    trial.reconnect(old);
     trial.await_pair_that("the old primary is backup", |pair| pair == Pair { primary: third, backup: old });
-    assert!(matches!(trial.direct(old).get("a"), Reply::Refusal(_)), "a backup refuses");
-    assert_eq!(trial.client().get("a").as_deref(), Some("2"));
+    assert!(matches!(trial.direct(old).ask("a"), Reply::Refusal(_)), "a backup refuses");
+    trial.client().expect("a", "2");
 }

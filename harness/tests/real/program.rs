@@ -1,10 +1,10 @@
 //! Calls the program as users do.
 
-use std::fs;
+use std::fs::{self, File, Permissions};
 use std::os::unix::fs::{PermissionsExt, chown};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
@@ -12,177 +12,209 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::marks::{MARK, Mark};
-use crate::wait::await_some;
+use crate::wait::await_that;
+
+/// The folder of the schedules that tests use.
+pub(crate) const SCHEDULES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/real");
 
 /// The id of a user without privileges.
 const UNPRIVILEGED: u32 = 65_534;
 
-/// Time limit for a run. Longer runs are ended.
-const LIMIT: Duration = Duration::from_secs(90);
+/// Time limits for a run or a scenario, and for a command that may make many runs. Longer ones are ended.
+const RUN_TIME_MAX: Duration = Duration::from_secs(90);
+const COMMAND_TIME_MAX: Duration = Duration::from_mins(15);
 
-/// The user who calls the program.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum User {
-    /// The user who runs the tests.
-    Caller,
-    /// A user without privileges; only root can select it.
-    Unprivileged,
-}
-
-/// A folder with a store, and a copy of the program that this user may run.
+/// A folder in which the program is called. It is kept if the test fails.
 pub(crate) struct Place {
     folder: TempDir,
     program: PathBuf,
-    user: User,
+    /// Who calls the program, if not the user who runs the tests.
+    user: Option<u32>,
+    /// Variables of the environment for all programs.
+    pub(crate) variables: Vec<(&'static str, String)>,
 }
 
-/// A run in progress.
+/// A program in progress.
 pub(crate) struct Running {
     outer: Child,
     /// The mark of all its processes.
     pub(crate) mark: Mark,
-    said: PathBuf,
+    /// The files of its standard output and standard error.
+    outputs: [PathBuf; 2],
 }
 
-/// A finished run.
+/// A program that has ended.
 #[derive(Debug)]
 pub(crate) struct Ended {
     pub(crate) code: Option<i32>,
+    /// Its standard output.
+    pub(crate) printed: String,
+    /// That, and its standard error.
     pub(crate) said: String,
 }
 
 impl Place {
-    pub(crate) fn new(user: User) -> Self {
+    pub(crate) fn new() -> Self {
         let folder = tempfile::tempdir().expect("there is room for temporary files");
-        let built = PathBuf::from(env!("CARGO_BIN_EXE_tribunal"));
-        let program = match user {
-            User::Caller => built,
-            User::Unprivileged => prepare_for_all_users(folder.path(), &built),
-        };
-        Self { folder, program, user }
+        Self { folder, program: env!("CARGO_BIN_EXE_tribunal").into(), user: None, variables: Vec::new() }
     }
 
-    /// The folder of all runs.
-    pub(crate) fn store(&self) -> PathBuf {
-        self.folder.path().join("store")
+    /// A place of a user without privileges, with a copy of the program that this user may run. Only root can make it.
+    pub(crate) fn unprivileged() -> Self {
+        let mut place = Self::new();
+        let copy = place.path("tribunal");
+        fs::copy(&place.program, &copy).expect("there is room for a copy of the program");
+        place.set_mode("", 0o755);
+        chown(place.path(""), Some(UNPRIVILEGED), Some(UNPRIVILEGED)).expect("root may give things away");
+        (place.program, place.user) = (copy, Some(UNPRIVILEGED));
+        place
     }
 
-    /// Where a schedule may be kept.
-    pub(crate) fn schedule(&self) -> PathBuf {
-        self.folder.path().join("schedule.toml")
+    pub(crate) fn path(&self, name: &str) -> PathBuf {
+        self.folder.path().join(name)
+    }
+
+    /// Writes a file, and makes the folders on the way to it. Returns its path.
+    pub(crate) fn write(&self, name: &str, content: impl AsRef<[u8]>) -> PathBuf {
+        let path = self.path(name);
+        let folder = fs::create_dir_all(path.parent().expect("a file has a folder"));
+        folder.and_then(|()| fs::write(&path, content)).expect("the folder can be written");
+        path
+    }
+
+    pub(crate) fn set_mode(&self, name: &str, mode: u32) {
+        fs::set_permissions(self.path(name), Permissions::from_mode(mode)).expect("it is ours");
+    }
+
+    #[track_caller]
+    pub(crate) fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.path(name)).unwrap_or_else(|error| panic!("{name}: {error}"))
+    }
+
+    #[track_caller]
+    pub(crate) fn json(&self, name: &str) -> Value {
+        serde_json::from_str(&self.read(name)).expect("it is JSON")
     }
 
     /// The folder of the last run.
     pub(crate) fn latest(&self) -> PathBuf {
-        self.store().join("latest").canonicalize().expect("a run has begun")
+        self.path("store/latest").canonicalize().expect("a run has begun")
     }
 
     /// The folders of all runs, in order of their names.
     pub(crate) fn runs(&self) -> Vec<PathBuf> {
-        let entries = |folder: &Path| {
+        let folders = |folder: PathBuf| {
             let found = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
-            let mut folders: Vec<PathBuf> =
-                found.filter(|path| path.is_dir() && !path.is_symlink()).collect();
-            folders.sort();
-            folders
+            found.filter(|path| path.is_dir() && !path.is_symlink())
         };
-        entries(&self.store()).iter().flat_map(|named| entries(named)).collect()
+        let mut runs: Vec<PathBuf> = folders(self.path("store")).flat_map(folders).collect();
+        runs.sort();
+        runs
     }
 
-    /// Starts `tribunal run` on pb with these additional options.
-    pub(crate) fn start(&self, options: &[&str]) -> Running {
-        self.start_on("pb", options)
+    /// Executes `tribunal run` with these options, and waits for its end.
+    pub(crate) fn run(&self, options: &str) -> Ended {
+        self.start("run", options).end()
     }
 
-    /// Executes a campaign with this file, and waits for its end.
-    pub(crate) fn campaign(&self, file: &str) -> Ended {
-        let path = self.folder.path().join("campaign.toml");
-        fs::write(&path, file).expect("the folder can be written");
-        self.start_command(&["campaign", path.to_str().expect("a temporary folder has a plain name")], &[])
-            .end()
+    /// Starts a command that keeps its runs in the store.
+    pub(crate) fn start(&self, command: &str, options: &str) -> Running {
+        self.begin(&format!("{command} --progress plain --store {:?} {options}", self.path("store")))
     }
 
-    fn start_on(&self, system: &str, options: &[&str]) -> Running {
-        self.start_command(&["run", "--system", system], options)
+    /// Executes `tribunal` with the words of `line`, and waits for its end.
+    pub(crate) fn call(&self, line: &str) -> Ended {
+        self.begin(line).end_of_many()
     }
 
-    fn start_command(&self, command_line: &[&str], options: &[&str]) -> Running {
-        let mark = Mark::fresh();
-        let said = self.folder.path().join(format!("said-{}", mark.0));
-        let out = fs::File::create(&said).expect("the folder can be written");
-        let mut command = Command::new(&self.program);
-        command.args(command_line).args(["--progress", "plain", "--store"]).arg(self.store()).args(options);
-        command.env(MARK, &mark.0).current_dir(self.folder.path()).stdin(Stdio::null());
-        command.stdout(out.try_clone().expect("a file can be opened twice")).stderr(out);
-        if self.user == User::Unprivileged {
-            command.uid(UNPRIVILEGED).gid(UNPRIVILEGED);
+    /// Starts `tribunal` with the words of `line`, as a shell would split it.
+    pub(crate) fn begin(&self, line: &str) -> Running {
+        self.spawn(self.command(&self.program).args(shlex::split(line).expect("all quotes are closed")))
+    }
+
+    /// A command that works in this place.
+    pub(crate) fn command(&self, program: impl AsRef<Path>) -> Command {
+        let mut command = Command::new(program.as_ref());
+        command.envs(self.variables.iter().cloned()).current_dir(self.folder.path());
+        if let Some(user) = self.user {
+            command.uid(user).gid(user);
         }
-        let outer = command.spawn().expect("the program can be started");
-        Running { outer, mark, said }
+        command
     }
 
-    /// Executes `tribunal run` on pb with these additional options, and waits for its end.
-    pub(crate) fn run(&self, options: &[&str]) -> Ended {
-        self.start(options).end()
+    pub(crate) fn spawn(&self, command: &mut Command) -> Running {
+        let mark = Mark::fresh();
+        let outputs = ["stdout", "stderr"].map(|name| self.path(&format!("{name}-{}", mark.0)));
+        let [out, err] =
+            outputs.each_ref().map(|path| File::create(path).expect("the folder can be written"));
+        let outer = command.env(MARK, &mark.0).stdin(Stdio::null()).stdout(out).stderr(err).spawn();
+        Running { outer: outer.expect("the program can be started"), mark, outputs }
     }
+}
 
-    /// Executes another command that keeps its run in a store, and waits for its end.
-    pub(crate) fn command(&self, name: &[&str], options: &[&str]) -> Ended {
-        self.start_command(name, options).end()
-    }
-
-    /// Executes `tribunal run` on another system, and waits for its end.
-    pub(crate) fn run_on(&self, system: &str, options: &[&str]) -> Ended {
-        self.start_on(system, options).end()
-    }
-
-    /// The output of `tribunal list WHAT --json`.
-    pub(crate) fn list(&self, what: &str) -> Vec<Value> {
-        let output = Command::new(&self.program).args(["list", what, "--json"]).output();
-        let output = output.expect("the program can be started");
-        serde_json::from_slice(&output.stdout).expect("--json gives JSON")
-    }
-
-    /// Keeps the folder so that a failure can be analysed.
-    pub(crate) fn keep(self) -> PathBuf {
-        self.folder.keep()
+impl Drop for Place {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            self.folder.disable_cleanup(true);
+            eprintln!("The files of the test are kept in {}", self.folder.path().display());
+        }
     }
 }
 
 impl Running {
-    /// Waits for the end.
-    pub(crate) fn end(mut self) -> Ended {
-        let status = await_some(LIMIT, || self.try_end());
-        if status.is_none() {
+    /// Waits for the end of a run or a scenario.
+    pub(crate) fn end(self) -> Ended {
+        self.end_within(RUN_TIME_MAX)
+    }
+
+    /// Waits for the end of a command that may make many runs.
+    pub(crate) fn end_of_many(self) -> Ended {
+        self.end_within(COMMAND_TIME_MAX)
+    }
+
+    fn end_within(mut self, limit: Duration) -> Ended {
+        let is_over = await_that(limit, || self.is_over());
+        if !is_over {
             self.signal(Signal::KILL);
-            drop(self.outer.wait());
         }
-        let said = fs::read_to_string(&self.said).unwrap_or_default();
-        assert!(status.is_some(), "a run was not over after {LIMIT:?}:\n{said}");
-        Ended { code: status.and_then(|status| status.code()), said }
+        let code = self.outer.wait().expect("it is our child").code();
+        let [printed, errors] = self.outputs.map(|path| fs::read_to_string(path).unwrap_or_default());
+        let said = format!("{printed}{errors}");
+        assert!(is_over, "it was not over after {limit:?}:\n{said}");
+        Ended { code, printed, said }
     }
 
     /// Whether the process that was started has ended.
     pub(crate) fn is_over(&mut self) -> bool {
-        self.try_end().is_some()
-    }
-
-    fn try_end(&mut self) -> Option<ExitStatus> {
-        self.outer.try_wait().expect("it is our child")
+        self.outer.try_wait().expect("it is our child").is_some()
     }
 
     /// Sends a signal to the process that was started.
     pub(crate) fn signal(&self, signal: Signal) {
-        let pid = Pid::from_child(&self.outer);
-        kill_process(pid, signal).expect("it has not been waited for");
+        kill_process(Pid::from_child(&self.outer), signal).expect("it has not been waited for");
     }
 }
 
-/// Lets every user work in `folder`, and copies the program into it so that every user can run it.
-fn prepare_for_all_users(folder: &Path, built: &Path) -> PathBuf {
-    let program = folder.join("tribunal");
-    fs::copy(built, &program).expect("there is room for a copy of the program");
-    fs::set_permissions(folder, fs::Permissions::from_mode(0o755)).expect("the folder is ours");
-    chown(folder, Some(UNPRIVILEGED), Some(UNPRIVILEGED)).expect("root may give things away");
-    program
+impl Ended {
+    #[track_caller]
+    pub(crate) fn exits(self, code: i32) -> Self {
+        assert_eq!(self.code, Some(code), "{}", self.said);
+        self
+    }
+
+    /// Checks that it said all of `texts`.
+    #[track_caller]
+    pub(crate) fn says(self, texts: &[&str]) -> Self {
+        for text in texts {
+            assert!(self.said.contains(text), "{text:?} is missing:\n{}", self.said);
+        }
+        self
+    }
+
+    /// Checks that it said none of `texts`.
+    #[track_caller]
+    pub(crate) fn omits(self, texts: &[&str]) -> Self {
+        assert!(!texts.iter().any(|text| self.said.contains(text)), "one of {texts:?} is in:\n{}", self.said);
+        self
+    }
 }

@@ -1,6 +1,5 @@
 //! Checks results.json and the other files of a run, which scripts rely on.
 
-use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::BufReader;
 use std::path::Path;
@@ -8,34 +7,7 @@ use std::path::Path;
 use histories::History;
 use serde_json::Value;
 
-/// The fields of results.json, and of the objects in it.
-const FIELDS: [&str; 19] = [
-    "format",
-    "system",
-    "workload",
-    "nemesis",
-    "world",
-    "seed",
-    "flaw",
-    "commit",
-    "verdict",
-    "cause",
-    "ops",
-    "by_f",
-    "under_fault",
-    "faults",
-    "recovery_ns",
-    "longest_unavailable_ns",
-    "checkers",
-    "anomalies",
-    "durations_ms",
-];
-const COUNTS: [&str; 4] = ["invoked", "ok", "fail", "info"];
-const FAULT: [&str; 9] =
-    ["id", "family", "fault", "target", "nodes", "begin_ns", "end_ns", "verified", "resolved"];
-const CHECKER: [&str; 5] = ["name", "verdict", "ms", "checked_keys", "certificate"];
-const ANOMALY: [&str; 4] = ["kind", "key", "ops", "sentence"];
-const DURATIONS: [&str; 5] = ["setup", "load", "recover", "check", "teardown"];
+use crate::program::Place;
 
 /// The results of the run in `folder`.
 pub(crate) fn results(folder: &Path) -> Value {
@@ -44,35 +16,40 @@ pub(crate) fn results(folder: &Path) -> Value {
     serde_json::from_str(&text).expect("results.json is JSON")
 }
 
+/// The elements of a list.
+#[track_caller]
+pub(crate) fn list(value: &Value) -> &[Value] {
+    value.as_array().expect("a list")
+}
+
 /// Checks that every documented field exists.
 pub(crate) fn expect_fields(results: &Value) {
-    has("results.json", results, &FIELDS);
-    has("ops", &results["ops"], &COUNTS);
-    has("durations_ms", &results["durations_ms"], &DURATIONS);
-    for counts in values(&results["by_f"]) {
-        has("by_f", counts, &COUNTS[1..]);
-    }
-    for counts in values(&results["under_fault"]) {
-        has("under_fault", counts, &["ok"]);
-    }
-    for (name, fields) in [("faults", &FAULT[..]), ("checkers", &CHECKER[..]), ("anomalies", &ANOMALY[..])] {
-        for element in results[name].as_array().expect("a list") {
-            has(name, element, fields);
-        }
-    }
-    let recoveries = results["recovery_ns"].as_array().map(Vec::len);
-    assert_eq!(recoveries, results["faults"].as_array().map(Vec::len), "a recovery for each fault");
+    let values = |name: &str| results[name].as_object().expect("an object").values();
+    has(
+        [results],
+        "format system workload nemesis world seed flaw commit verdict cause ops by_f under_fault",
+    );
+    has([results], "faults recovery_ns longest_unavailable_ns checkers anomalies durations_ms");
+    has([&results["ops"]], "invoked ok fail info");
+    has([&results["durations_ms"]], "setup load recover check teardown");
+    has(values("by_f"), "ok fail info");
+    has(values("under_fault"), "ok");
+    has(list(&results["faults"]), "id family fault target nodes begin_ns end_ns verified resolved");
+    has(list(&results["checkers"]), "name verdict ms checked_keys certificate");
+    has(list(&results["anomalies"]), "kind key ops sentence");
+    assert_eq!(
+        list(&results["recovery_ns"]).len(),
+        list(&results["faults"]).len(),
+        "a recovery for each fault"
+    );
 }
 
-fn has(name: &str, value: &Value, fields: &[&str]) {
-    let object = value.as_object().unwrap_or_else(|| panic!("{name} is {value}"));
-    for field in fields {
-        assert!(object.contains_key(*field), "{name} has no {field}: {value}");
+#[track_caller]
+fn has<'a>(objects: impl IntoIterator<Item = &'a Value>, fields: &str) {
+    for object in objects {
+        let missing = fields.split(' ').find(|field| object.get(field).is_none());
+        assert_eq!(missing, None, "a field is missing in {object}");
     }
-}
-
-fn values(object: &Value) -> impl Iterator<Item = &Value> {
-    object.as_object().expect("an object").values()
 }
 
 /// Checks that every file of the run in `folder` exists, including those of `nodes`.
@@ -83,33 +60,26 @@ pub(crate) fn expect_files(folder: &Path, nodes: &[&str]) {
     for file in files.map(str::to_owned).into_iter().chain(of_nodes) {
         assert!(folder.join(&file).exists(), "{} has no {file}", folder.display());
     }
-    let left: BTreeSet<String> = fs::read_dir(folder)
-        .expect("the folder is there")
-        .flatten()
-        .map(|entry| entry.file_name().to_string_lossy().into_owned())
-        .filter(|name| name.ends_with(".new"))
-        .collect();
-    assert_eq!(left, BTreeSet::new(), "half-written files are left");
+    for entry in fs::read_dir(folder).expect("the folder is there").flatten() {
+        assert!(!entry.file_name().to_string_lossy().ends_with(".new"), "{entry:?} is half-written");
+    }
 }
 
-/// Checks that the messages around the anomaly were recorded in `folder` with their names and lengths.
-pub(crate) fn expect_messages(folder: &Path) {
-    let text =
-        fs::read_to_string(folder.join("messages.jsonl")).expect("a run that is not valid has messages");
+/// Checks that the messages around the anomaly of the last run were recorded with their names and lengths.
+pub(crate) fn expect_messages(place: &Place) {
+    let text = place.read("store/latest/messages.jsonl");
     let messages = text.lines().map(|line| serde_json::from_str(line).expect("each line is JSON"));
     let messages: Vec<Value> = messages.collect();
     let is_request = |message: &Value| message["kind"] == "request" && message["from"] == "clients";
     assert!(messages.iter().any(is_request), "no request: {messages:?}");
-    assert!(
-        messages.iter().any(|message| message["kind"] == "Ping"),
-        "no ping of the view service: {messages:?}"
-    );
+    assert!(messages.iter().any(|message| message["kind"] == "Ping"), "no ping: {messages:?}");
     assert!(messages.iter().all(|message| 0 < message["bytes"].as_u64().unwrap_or(0)), "{messages:?}");
 }
 
-/// The recorded history in `folder` up to its last complete line; `None` if the run ended before it had a journal.
-pub(crate) fn history(folder: &Path) -> Option<History> {
+/// The number of operations in the journal in `folder`, up to its last complete line; `None` if the run ended before it had one.
+pub(crate) fn recorded(folder: &Path) -> Option<u64> {
     let journal = File::open(folder.join("journal.jsonl")).ok()?;
     let parsed = History::parse(BufReader::new(journal), "journal.jsonl");
-    Some(parsed.unwrap_or_else(|error| panic!("{}: {error}", folder.display())).history)
+    Some(parsed.unwrap_or_else(|error| panic!("{}: {error}", folder.display())).history.operations().len()
+        as u64)
 }

@@ -3,14 +3,14 @@
 use std::process::{Command, ExitCode};
 use std::sync::{LockResult, Mutex, PoisonError, RwLock};
 
-use libtest_mimic::{Arguments, Failed, Trial};
+use libtest_mimic::{Arguments, Trial};
 use nemesis::lab;
 use rustix::process::{geteuid, getpid, set_child_subreaper};
 
 use crate::{DOCTOR, cluster, deaths, flaws, foreign, library, maelstrom, runs, scenario, strangers};
 
-/// A test that runs in the runner itself.
-pub(crate) type Test = fn() -> Result<(), Failed>;
+/// A test: the claim that is its name, and the function that panics unless it holds.
+pub(crate) type Test = (&'static str, fn());
 
 /// Each test starts a cluster, and waits for it most of the time.
 const AT_A_TIME: usize = 2;
@@ -18,14 +18,20 @@ const AT_A_TIME: usize = 2;
 /// Tests that kill the program look for processes, mounts and devices that it left behind, so nothing else may run.
 static MACHINE: RwLock<()> = RwLock::new(());
 
-fn beside_others(test: impl FnOnce() -> Result<(), Failed>) -> Result<(), Failed> {
-    let _shared = in_turn(|| MACHINE.read());
-    test()
+fn beside_others(name: &str, test: impl FnOnce() + Send + 'static) -> Trial {
+    Trial::test(name, || {
+        let _shared = in_turn(|| MACHINE.read());
+        test();
+        Ok(())
+    })
 }
 
-fn alone(test: Test) -> Result<(), Failed> {
-    let _exclusive = in_turn(|| MACHINE.write());
-    test()
+fn alone(&(name, test): &Test) -> Trial {
+    Trial::test(name, move || {
+        let _exclusive = in_turn(|| MACHINE.write());
+        test();
+        Ok(())
+    })
 }
 
 /// Lets nobody overtake a test that waits for the machine. Otherwise it can wait until the end, while all others share one thread.
@@ -40,24 +46,16 @@ pub(crate) fn run() -> ExitCode {
     arguments.test_threads = Some(AT_A_TIME);
     set_child_subreaper(Some(getpid())).expect("any process may adopt orphans");
     let possible = arguments.list || is_possible();
-    let deaths = deaths::TESTS.iter().map(|(name, test)| Trial::test(*name, move || alone(*test)));
-    let confined = scenario::ALL
-        .iter()
-        .map(|(name, _)| Trial::test(*name, move || beside_others(|| scenario::confined(name))));
+    let confined = scenario::ALL.iter().map(|(name, _)| beside_others(name, || scenario::confined(name)));
     let whole =
-        [runs::TESTS, flaws::TESTS, foreign::TESTS, strangers::TESTS, maelstrom::TESTS, library::TESTS]
-            .into_iter()
-            .flatten();
-    let whole = whole.map(|(name, test)| Trial::test(*name, move || beside_others(test)));
-    let everywhere = deaths.chain(confined).chain(whole);
+        [runs::TESTS, flaws::TESTS, foreign::TESTS, strangers::TESTS, maelstrom::TESTS, library::TESTS];
+    let whole = whole.into_iter().flatten().map(|(name, test)| beside_others(name, test));
+    let everywhere = deaths::TESTS.iter().map(alone).chain(confined).chain(whole);
     let has_other_users = arguments.list || runs::has_other_users();
     let (name, test) = runs::UNPRIVILEGED;
-    let unprivileged =
-        Trial::test(name, move || beside_others(test)).with_ignored_flag(!possible || !has_other_users);
-    let on_cluster = cluster::TESTS.iter().map(|installed| {
-        Trial::test(installed.name, || beside_others(installed.test))
-            .with_ignored_flag(!(installed.is_possible)())
-    });
+    let unprivileged = beside_others(name, test).with_ignored_flag(!possible || !has_other_users);
+    let on_cluster =
+        cluster::TESTS.map(|it| beside_others(it.name, it.test).with_ignored_flag(!(it.is_possible)()));
     let trials = everywhere.map(|trial| trial.with_ignored_flag(!possible)).chain([unprivileged]);
     libtest_mimic::run(&arguments, trials.chain(on_cluster).collect()).exit_code()
 }

@@ -1,26 +1,20 @@
 //! Scenarios that run inside a lab, each in its own engine process.
 
-use std::fs::{self, File};
 use std::path::PathBuf;
-use std::process::{ExitCode, Stdio};
-use std::time::Duration;
+use std::process::ExitCode;
 
-use libtest_mimic::Failed;
 use nemesis::lab::{self, EngineCommand};
 
-use crate::runner::this_binary;
-use crate::wait::await_some;
+use crate::program::Place;
+use crate::runner::{Test, this_binary};
 use crate::{ENGINE, OUTER, crashes, failover, partitions};
 
 /// The environment variable with the folder where a scenario may write.
 const SCRATCH: &str = "TRIBUNAL_TEST_SCRATCH";
 
-/// Time limit for a scenario. Longer ones are ended.
-const LIMIT: Duration = Duration::from_secs(90);
-
 /// All scenarios by name. A name states what must hold.
 #[rustfmt::skip]
-pub(crate) const ALL: &[(&str, fn())] = &[
+pub(crate) const ALL: &[Test] = &[
     ("pb4_the_backup_of_a_dead_primary_has_every_value", failover::primary_dies),
     ("pb5_a_new_server_does_not_answer_after_the_last_one_died", failover::last_server_dies),
     ("pb5_the_last_server_does_not_answer_after_it_restarts_empty", failover::last_server_returns),
@@ -33,42 +27,15 @@ pub(crate) const ALL: &[(&str, fn())] = &[
 ];
 
 /// Runs a scenario in its own outer process.
-pub(crate) fn confined(name: &str) -> Result<(), Failed> {
-    let scratch = tempfile::tempdir()?;
-    let said = scratch.path().join("said");
-    let out = File::create(&said)?;
-    let mut outer = this_binary()
-        .args([OUTER, name])
-        .env(SCRATCH, scratch.path())
-        .stdin(Stdio::null())
-        .stdout(out.try_clone()?)
-        .stderr(out)
-        .spawn()?;
-    let ended = await_some(LIMIT, || outer.try_wait().transpose());
-    if ended.is_none() {
-        outer.kill()?;
-        outer.wait()?;
-    }
-    match ended.transpose()? {
-        Some(status) if status.success() => Ok(()),
-        status => {
-            let said = fs::read_to_string(said).unwrap_or_default();
-            let how = status.map_or_else(|| format!("not over after {LIMIT:?}"), |status| status.to_string());
-            Err(format!("{how}; its nodes' logs lie in {}\n{said}", scratch.keep().display()).into())
-        }
-    }
+pub(crate) fn confined(name: &str) {
+    let place = Place::new();
+    place.spawn(this_binary().args([OUTER, name]).env(SCRATCH, place.path(""))).end().exits(0);
 }
 
 /// The outer process of a scenario.
 pub(crate) fn outer(name: &str) -> ExitCode {
     let args = [ENGINE, name].map(Into::into).to_vec();
-    match lab::confine(&EngineCommand { args, env: Vec::new() }) {
-        Ok(code) => ExitCode::from(code),
-        Err(error) => {
-            eprintln!("{error}");
-            ExitCode::FAILURE
-        }
-    }
+    lab::confine(&EngineCommand { args, env: Vec::new() }).unwrap_or_else(|error| panic!("{error}")).into()
 }
 
 /// The engine of a scenario.

@@ -1,8 +1,9 @@
 //! A primary/backup cluster in the lab whose faults are injected by the scenario.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::net::{IpAddr, SocketAddr};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use adapters::Own;
@@ -10,14 +11,14 @@ use adapters::pb::Pb;
 use contract::{Addresses, NodeOptions, Place, System};
 use nemesis::Link;
 use nemesis::lab::{Files, Impairment, Lab, LabConfig, NodeCommand, NodeState};
-use systems::NodeId;
-use systems::pb::{Event, Observer, View};
+use systems::pb::{Event, Observer};
 use systems::server::EventLine;
+use systems::{ClientId, NodeId};
 use worlds::real::event_log::EventLog;
 
-use crate::clients::{Client, DirectClient};
+use crate::clients::{Client, DirectSession};
 use crate::scenario::scratch;
-use crate::wait::await_that;
+use crate::wait::{await_some, await_that};
 
 /// Every node listens on this port.
 const PORT: u16 = 7000;
@@ -27,7 +28,7 @@ pub(crate) const LIMIT: Duration = Duration::from_secs(20);
 
 /// A cluster, its logs, and the faults that can be injected into it.
 pub(crate) struct Trial {
-    lab: Lab,
+    pub(crate) lab: Lab,
     commands: BTreeMap<NodeId, NodeCommand>,
     addresses: Addresses,
     logs: BTreeMap<NodeId, EventLog>,
@@ -70,44 +71,33 @@ impl Trial {
 
     /// Starts a node, or restarts it with its data.
     pub(crate) fn start(&mut self, node: NodeId) {
-        let command = self.commands.get(&node).expect("it is one of the nodes");
-        self.lab.start(node, command).unwrap_or_else(|error| panic!("{node} is not started: {error}"));
+        self.lab
+            .start(node, &self.commands[&node])
+            .unwrap_or_else(|error| panic!("{node} is not started: {error}"));
     }
 
     /// Kills a node.
     pub(crate) fn kill(&mut self, node: NodeId) {
         self.lab.kill(node).unwrap_or_else(|error| panic!("{node} is not killed: {error}"));
-        self.read_logs();
-        self.observer.note_death(node);
+        self.observer().note_death(node);
     }
 
-    /// Pauses a node.
-    pub(crate) fn pause(&mut self, node: NodeId) {
-        self.lab.pause(node).unwrap_or_else(|error| panic!("{node} is not paused: {error}"));
-    }
-
-    /// Resumes a node.
-    pub(crate) fn resume(&mut self, node: NodeId) {
-        self.lab.resume(node).unwrap_or_else(|error| panic!("{node} does not go on: {error}"));
-    }
-
-    /// Cuts both directions between two hosts.
-    pub(crate) fn cut(&self, one: NodeId, other: NodeId) {
-        for link in both(one, other) {
-            self.lab.cut(link).expect("there is such a link");
-        }
+    /// Cuts `node` off from the view service.
+    pub(crate) fn cut(&self, node: NodeId) {
+        to_service(node).into_iter().try_for_each(|link| self.lab.cut(link)).expect("there are such links");
     }
 
     /// Undoes [`Trial::cut`].
-    pub(crate) fn reconnect(&self, one: NodeId, other: NodeId) {
-        for link in both(one, other) {
-            self.lab.reconnect(link).expect("there is such a link");
-        }
+    pub(crate) fn reconnect(&self, node: NodeId) {
+        to_service(node)
+            .into_iter()
+            .try_for_each(|link| self.lab.reconnect(link))
+            .expect("there are such links");
     }
 
     /// Impairs the link from the clients to a node.
     pub(crate) fn shape_requests(&self, node: NodeId, shape: &Impairment) {
-        self.lab.set_impairment(self.requests(node), shape).expect("there is such a link");
+        self.lab.set_impairment(Link { from: clients(), to: node }, shape).expect("there is such a link");
     }
 
     /// Impairs every link, including those of the clients.
@@ -122,11 +112,11 @@ impl Trial {
 
     /// Number of packets of the clients that a node's kernel has received.
     pub(crate) fn requests_arrived(&self, node: NodeId) -> u64 {
-        self.lab.counters(self.requests(node)).expect("there is such a link").forwarded
+        self.lab.counters(Link { from: clients(), to: node }).expect("there is such a link").forwarded
     }
 
     /// The running servers, as the lab sees them.
-    pub(crate) fn running(&self) -> Vec<NodeId> {
+    fn running(&self) -> BTreeSet<NodeId> {
         let is_up = |node: &NodeId| self.lab.state(*node).is_ok_and(|state| state != NodeState::Down);
         self.commands.keys().copied().filter(is_up).collect()
     }
@@ -139,8 +129,8 @@ impl Trial {
     /// Waits for a pair for which `is` returns true. `told` describes it.
     pub(crate) fn await_pair_that(&mut self, told: &str, is: impl Fn(Pair) -> bool) -> Pair {
         self.await_logs(&format!("a pair: {told}"), |observer| {
-            let pair = observer.formed().then(|| observer.newest().and_then(Pair::of)).flatten();
-            pair.filter(|pair| is(*pair))
+            let view = observer.newest().filter(|_| observer.formed())?;
+            Some(Pair { primary: view.primary.node, backup: view.backup?.node }).filter(|pair| is(*pair))
         })
     }
 
@@ -154,36 +144,26 @@ impl Trial {
 
     /// Waits until `node` has started this many times.
     pub(crate) fn await_lives(&mut self, node: NodeId, count: usize) {
-        let path = events(node);
-        let lives = || {
-            let text = fs::read_to_string(&path).unwrap_or_default();
-            text.lines().filter(|line| line.contains("\"started\"")).count()
-        };
+        let lives = || fs::read_to_string(events(node)).unwrap_or_default().matches("\"started\"").count();
         assert!(await_that(LIMIT, || count <= lives()), "{node} has not begun {count} lives");
     }
 
     /// The nodes of which any one may be killed now, as the system claims.
     pub(crate) fn expendable(&mut self) -> Vec<NodeId> {
-        self.read_logs();
-        self.observer.expendable(&self.running().into_iter().collect()).into_iter().collect()
-    }
-
-    /// Whether the newest view has a backup with the whole state.
-    pub(crate) fn is_formed(&mut self) -> bool {
-        self.read_logs();
-        self.observer.formed()
+        let running = self.running();
+        self.observer().expendable(&running).into_iter().collect()
     }
 
     /// Why the cluster will never answer again, by its own claims.
     pub(crate) fn lost(&mut self) -> Option<String> {
-        self.read_logs();
-        self.observer.lost(&self.running().into_iter().collect())
+        let running = self.running();
+        self.observer().lost(&running)
     }
 
     /// A new client that repeats requests for at most `limit`.
     pub(crate) fn client_for(&mut self, limit: Duration) -> Client {
         self.clients_opened += 1;
-        Client::new(self.clients_opened, &self.addresses, limit)
+        Client::patient(ClientId(self.clients_opened), &self.addresses, limit)
     }
 
     /// A new client with the usual time limit.
@@ -192,26 +172,13 @@ impl Trial {
     }
 
     /// A client that talks only to `node`.
-    pub(crate) fn direct(&mut self, node: NodeId) -> DirectClient {
+    pub(crate) fn direct(&mut self, node: NodeId) -> Client<DirectSession> {
         self.clients_opened += 1;
-        DirectClient::new(self.clients_opened, &self.addresses, node)
+        Client::direct(ClientId(self.clients_opened), &self.addresses, node)
     }
 
-    fn requests(&self, node: NodeId) -> Link {
-        Link { from: clients(), to: node }
-    }
-
-    fn await_logs<T>(&mut self, what: &str, see: impl Fn(&Observer) -> Option<T>) -> T {
-        let mut seen = None;
-        await_that(LIMIT, || {
-            self.read_logs();
-            seen = see(&self.observer);
-            seen.is_some()
-        });
-        seen.unwrap_or_else(|| panic!("{what} did not come about: {:?}", self.observer))
-    }
-
-    fn read_logs(&mut self) {
+    /// The observer, after it has read everything that the nodes reported.
+    pub(crate) fn observer(&mut self) -> &mut Observer {
         for (node, log) in &mut self.logs {
             for line in log.fresh_lines().expect("a log can be read") {
                 if let Ok(line) = serde_json::from_str::<EventLine<Event>>(&line) {
@@ -219,6 +186,12 @@ impl Trial {
                 }
             }
         }
+        &mut self.observer
+    }
+
+    fn await_logs<T>(&mut self, what: &str, see: impl Fn(&Observer) -> Option<T>) -> T {
+        let seen = await_some(LIMIT, || see(self.observer()));
+        seen.unwrap_or_else(|| panic!("{what} did not come about: {:?}", self.observer))
     }
 }
 
@@ -229,21 +202,15 @@ pub(crate) struct Pair {
     pub(crate) backup: NodeId,
 }
 
-impl Pair {
-    fn of(view: &View) -> Option<Self> {
-        view.backup.map(|backup| Self { primary: view.primary.node, backup: backup.node })
-    }
-}
-
 fn clients() -> NodeId {
     Own(Pb).roster(1).clients
 }
 
-fn both(one: NodeId, other: NodeId) -> [Link; 2] {
-    [Link { from: one, to: other }, Link { from: other, to: one }]
+fn to_service(node: NodeId) -> [Link; 2] {
+    [Link { from: node, to: Pb::service() }, Link { from: Pb::service(), to: node }]
 }
 
-fn events(node: NodeId) -> std::path::PathBuf {
+fn events(node: NodeId) -> PathBuf {
     scratch().join(node.as_str()).join("events.jsonl")
 }
 

@@ -2,17 +2,13 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader};
-use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Stdio};
 
-use super::{Installed, Site};
+use super::{Installed, Site, kill};
 
 pub(super) const TEST: Installed = Installed {
     name: "a_campaign_on_hyperqueue_comes_to_the_same_although_a_worker_dies",
-    test: || {
-        campaign();
-        Ok(())
-    },
+    test: campaign,
     is_possible,
 };
 
@@ -61,23 +57,16 @@ fn is_possible() -> bool {
 
 fn campaign() {
     let mut site = Site::new();
-    fs::create_dir(site.path("server")).expect("the folder can be written");
-    let cluster =
-        site.command("python3").args(["-c", CLUSTER]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
-    let mut cluster = cluster.expect("it is installed");
+    fs::create_dir(site.place.path("server")).expect("the folder can be written");
+    let mut python = site.place.command("python3");
+    python.args(["-c", CLUSTER]).stdin(Stdio::piped()).stdout(Stdio::piped());
+    let cluster = site.daemons.push_mut(python.spawn().expect("it is installed"));
     let said = BufReader::new(cluster.stdout.take().expect("it is piped")).lines();
-    site.daemons.push(cluster);
     assert!(said.map_while(Result::ok).any(|line| line == "ready"), "HyperQueue does not start");
 
-    fs::write(site.path("hq"), HQ).expect("the folder can be written");
-    fs::set_permissions(site.path("hq"), PermissionsExt::from_mode(0o755)).expect("it is ours");
+    site.place.write("hq", HQ);
+    site.place.set_mode("hq", 0o755);
     let path = std::env::var("PATH").expect("there is a path");
-    site.variables.push(("PATH", format!("{}:{path}", site.path("").display())));
-    site.expect(0, "campaign plan ci.toml --seed 3 --shards 4 --folder shared");
-    let submitted = site.tribunal("campaign submit hyperqueue shared --processors 1").spawn();
-    let mut submitted = submitted.expect("the program can be started");
-    Site::kill(site.worker("shared"));
-    let status = submitted.wait().expect("it was started");
-    assert_eq!(status.code(), Some(1), "a task was killed, and the campaign has failures");
-    site.expect_the_same("shared");
+    site.place.variables.push(("PATH", format!("{}:{path}", site.place.path("").display())));
+    site.submit("hyperqueue", |worker| kill(worker.pid));
 }

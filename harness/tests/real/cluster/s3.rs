@@ -2,17 +2,13 @@
 
 use std::fs;
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
-use std::process::Command;
 
 use super::{Installed, STARTS_WITHIN, Site, has};
 use crate::wait::await_that;
 
 pub(super) const TEST: Installed = Installed {
     name: "a_campaign_over_an_s3_store_comes_to_the_same",
-    test: || {
-        campaign();
-        Ok(())
-    },
+    test: campaign,
     is_possible: || has("moto_server") && has("rclone"),
 };
 
@@ -22,7 +18,7 @@ const MANUAL: &str = include_str!("../../../../docs/reference/campaign.md");
 fn campaign() {
     let mut site = Site::new();
     let port = free_port();
-    site.daemon("moto_server", &["-H", "127.0.0.1", "-p", &port.to_string()]);
+    site.daemon("moto_server", &format!("-H 127.0.0.1 -p {port}"));
     let is_up = || TcpStream::connect((Ipv4Addr::LOCALHOST, port)).is_ok();
     assert!(await_that(STARTS_WITHIN, is_up), "the store does not start");
     let settings = [
@@ -34,14 +30,14 @@ fn campaign() {
         ("RCLONE_CONFIG_STORE_SECRET_ACCESS_KEY", "test".to_owned()),
         ("NO_PROXY", "127.0.0.1".to_owned()),
     ];
-    site.variables.extend(settings);
+    site.place.variables.extend(settings);
     shell(&site, "", "rclone mkdir store:bucket");
-    site.expect(0, "campaign plan ci.toml --seed 3 --shards 2 --folder nightly");
+    site.place.call("campaign plan ci.toml --seed 3 --shards 2 --folder nightly").exits(0);
     shell(&site, "", &documented("first"));
     for shard in ["0", "1"] {
         shell(&site, shard, &documented("each machine").replace("$SHARD", shard));
     }
-    fs::rename(site.path("nightly"), site.path("planned")).expect("it can be moved");
+    fs::rename(site.place.path("nightly"), site.place.path("planned")).expect("it can be moved");
     shell(&site, "", &documented("at last"));
     site.expect_the_same("nightly");
 }
@@ -56,11 +52,11 @@ fn documented(when: &str) -> String {
 
 /// Runs commands in a folder of the site, which stands for a machine.
 fn shell(site: &Site, machine: &str, commands: &str) {
-    let folder = site.path(machine);
+    let folder = site.place.path(machine);
     fs::create_dir_all(&folder).expect("the folder can be written");
     let program = env!("CARGO_BIN_EXE_tribunal");
     let script = format!("tribunal() {{ {program:?} \"$@\"; }}\n{commands}");
-    let mut bash: Command = site.command("bash");
+    let mut bash = site.place.command("bash");
     let output = bash.args(["-c", &script]).env_remove("AWS_CA_BUNDLE").current_dir(folder).output();
     let output = output.expect("there is a shell");
     // Merging exits with the verdict.
