@@ -1,14 +1,18 @@
 //! All nodes apply the same commands in the same order: no slot is skipped, every state is the same after a slot, and nothing that was
 //! durable is lost (I3, I8, I10, I12).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::fmt::Display;
 
 use histories::AnomalyKind;
+use systems::group::Members;
 use systems::service::Digest;
 use systems::{NodeId, Slot};
 
 use super::Findings;
+use super::catch_up::CatchUp;
 use super::instance::Instance;
+use super::votes::Votes;
 
 /// Maximum number of slots to remember if a node is far behind. It is compared again when it has caught up: digests are chained, so a
 /// difference remains visible.
@@ -17,42 +21,30 @@ const SLOTS_MAX: u64 = 1 << 18;
 /// Number of events between two removals of slots that are no longer needed.
 const EVENTS_BETWEEN_REMOVALS: u64 = 1 << 12;
 
-/// What was applied in each slot, and the progress of each node.
+/// What was applied in each slot, and the progress of each node. `V` is a view or a ballot.
 #[derive(Debug, Clone)]
-pub(super) struct AppliedLog {
-    /// Slots are remembered until all these nodes have applied them.
-    members: BTreeSet<NodeId>,
-    slots: BTreeMap<Slot, First>,
+pub(super) struct AppliedLog<V> {
+    /// Only what they have chosen may be applied.
+    pub(super) votes: Votes<V>,
+    /// Slots are remembered until all its members have applied them.
+    pub(super) catch_up: CatchUp,
+    /// The last slot that any node has applied.
+    pub(super) highest: Slot,
+    /// Each slot as it was applied first.
+    slots: BTreeMap<Slot, Applied>,
     nodes: BTreeMap<NodeId, Progress>,
-    highest: Slot,
-    /// Slots through this one were removed from memory.
-    forgotten: Slot,
     events: u64,
 }
 
 /// A slot as a node applied it.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Applied {
+    pub(super) by: Instance,
     pub(super) slot: Slot,
     /// Digest of the value in the slot, if known.
     pub(super) value: Option<Digest>,
     /// Digest of the state after the slot.
     pub(super) state: Digest,
-}
-
-/// Whether a node applied a slot like the first node that did.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Agreement {
-    Same,
-    Different,
-}
-
-/// The first instance that applied a slot, and what it did.
-#[derive(Debug, Clone, Copy)]
-struct First {
-    value: Option<Digest>,
-    state: Digest,
-    by: Instance,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -65,61 +57,44 @@ struct Progress {
     has_diverged: bool,
 }
 
-impl AppliedLog {
-    pub(super) fn new(members: &BTreeSet<NodeId>) -> Self {
+impl<V: Copy + Ord + Display> AppliedLog<V> {
+    /// `noun` is what the protocol calls a `V`.
+    pub(super) fn new(noun: &'static str, members: &Members) -> Self {
         Self {
-            members: members.clone(),
+            votes: Votes::new(noun),
+            catch_up: CatchUp::new(members.iter()),
+            highest: Slot::ZERO,
             slots: BTreeMap::new(),
             nodes: BTreeMap::new(),
-            highest: Slot::ZERO,
-            forgotten: Slot::ZERO,
             events: 0,
         }
     }
 
-    pub(super) fn change_members(&mut self, members: &BTreeSet<NodeId>) {
-        self.members.clone_from(members);
-    }
-
-    /// `instance` started with the state after slot `applied`.
-    pub(super) fn start(
-        &mut self,
-        instance: Instance,
-        applied: Slot,
-        state: Digest,
-        findings: &mut Findings,
-    ) {
-        let node = instance.node;
-        let durable = self.nodes.get(&node).map_or(Slot::ZERO, |former| former.durable);
-        if applied < durable {
+    /// An instance started with the state after `slot`.
+    pub(super) fn start(&mut self, by: Instance, slot: Slot, state: Digest, findings: &mut Findings) {
+        let (node, durable) = (by.node, self.progress(by).durable);
+        if slot < durable {
             let sentence = format!(
-                "{node} restarted with its state after slot {applied} although everything through slot {durable} had been durable"
+                "{node} restarted with its state after slot {slot} although everything through slot {durable} had been durable"
             );
             findings.add(AnomalyKind::Forgotten, sentence);
         }
-        self.progress(instance).applied = applied;
-        self.compare(instance, Applied { slot: applied, value: None, state }, findings);
+        self.reach(Applied { by, slot, value: None, state }, findings);
+        self.votes.use_chosen(node, slot, None, "restarted with", findings);
     }
 
-    /// `instance` replaced its state by a snapshot of another node, taken after slot `through`.
-    pub(super) fn install(
-        &mut self,
-        instance: Instance,
-        through: Slot,
-        state: Digest,
-        findings: &mut Findings,
-    ) {
-        let applied = self.progress(instance).applied;
-        if through < applied {
+    /// An instance replaced its state by a snapshot of another node, taken after `slot`.
+    pub(super) fn install(&mut self, by: Instance, slot: Slot, state: Digest, findings: &mut Findings) {
+        let (node, before) = (by.node, self.progress(by).applied);
+        if slot < before {
             let sentence = format!(
-                "{} installed a snapshot through slot {through} although it had applied slot {applied} already",
-                instance.node
+                "{node} installed a snapshot through slot {slot} although it had applied slot {before} already"
             );
             findings.add(AnomalyKind::Forgotten, sentence);
         }
-        self.progress(instance).applied = through;
-        self.compare(instance, Applied { slot: through, value: None, state }, findings);
-        self.persist(instance, through);
+        self.reach(Applied { by, slot, value: None, state }, findings);
+        self.persist(by, slot);
+        self.votes.use_chosen(node, slot, None, "installed a snapshot through", findings);
     }
 
     /// Everything through slot `through` is durable at `instance`.
@@ -128,14 +103,8 @@ impl AppliedLog {
         progress.durable = through.max(progress.durable);
     }
 
-    /// `instance` applied a slot.
-    pub(super) fn apply(
-        &mut self,
-        instance: Instance,
-        applied: Applied,
-        findings: &mut Findings,
-    ) -> Agreement {
-        let (node, slot, before) = (instance.node, applied.slot, self.progress(instance).applied);
+    pub(super) fn apply(&mut self, applied: Applied, findings: &mut Findings) {
+        let (node, slot, before) = (applied.by.node, applied.slot, self.progress(applied.by).applied);
         if before.next() < slot {
             let sentence = format!(
                 "{node} applied slot {slot} directly after slot {before} and skipped a part of the log"
@@ -146,36 +115,34 @@ impl AppliedLog {
                 format!("{node} applied slot {slot} again although it had applied slot {before} already");
             findings.add(AnomalyKind::Forgotten, sentence);
         }
-        self.progress(instance).applied = slot;
         self.highest = self.highest.max(slot);
-        self.compare(instance, applied, findings)
+        // If the node applied something else than the others, that has already been reported.
+        if self.reach(applied, findings) {
+            self.votes.use_chosen(node, slot, applied.value, "applied", findings);
+        }
     }
 
-    /// The last slot that `node` has applied.
-    pub(super) fn applied(&self, node: NodeId) -> Slot {
-        self.nodes.get(&node).map_or(Slot::ZERO, |progress| progress.applied)
-    }
-
-    /// The last slot that any node has applied.
-    pub(super) const fn highest(&self) -> Slot {
-        self.highest
-    }
-
-    /// Counts an event. From time to time it removes old slots from memory, and returns the last removed one.
-    pub(super) fn remove_old(&mut self) -> Option<Slot> {
+    /// An event of `node` at `t` was examined. From time to time this removes old slots from memory, and returns the last removed one.
+    pub(super) fn finish_event(&mut self, t: u64, node: NodeId) -> Option<Slot> {
+        self.catch_up.note(t, node, self.applied(node), self.highest);
         self.events += 1;
         self.events.is_multiple_of(EVENTS_BETWEEN_REMOVALS).then(|| self.remove())
     }
 
     /// Removes the slots that all members have passed, and those that exceed the limit.
     fn remove(&mut self) -> Slot {
-        let passed = self.members.iter().map(|node| self.applied(*node)).min().unwrap_or_default();
+        let passed = self.catch_up.members().map(|node| self.applied(node)).min().unwrap_or_default();
         // The last slot that all have applied stays: a node that restarts there is compared with it.
         let passed = Slot(passed.0.saturating_sub(1));
         let excess = Slot(self.highest.0.saturating_sub(SLOTS_MAX));
-        self.forgotten = self.forgotten.max(passed).max(excess);
-        self.slots = self.slots.split_off(&self.forgotten.next());
-        self.forgotten
+        self.votes.remove_through(passed.max(excess));
+        self.slots = self.slots.split_off(&self.votes.forgotten.next());
+        self.votes.forgotten
+    }
+
+    /// The last slot that `node` has applied.
+    fn applied(&self, node: NodeId) -> Slot {
+        self.nodes.get(&node).map_or(Slot::ZERO, |progress| progress.applied)
     }
 
     fn progress(&mut self, instance: Instance) -> &mut Progress {
@@ -187,16 +154,15 @@ impl AppliedLog {
         progress
     }
 
-    /// Compares the state of `instance` after a slot with that of the first node that got there.
-    fn compare(&mut self, instance: Instance, applied: Applied, findings: &mut Findings) -> Agreement {
-        let Applied { slot, value, state } = applied;
-        let Some(first) = self.first(instance, applied) else { return Agreement::Same };
+    /// An instance has the state after a slot. Returns whether it agrees with the first node that got there.
+    fn reach(&mut self, applied: Applied, findings: &mut Findings) -> bool {
+        let Applied { by, slot, value, state } = applied;
+        self.progress(by).applied = slot;
+        let Some(first) = self.first(applied) else { return true };
         let other_value = matches!((first.value, value), (Some(first), Some(value)) if first != value);
-        if first.state == state && !other_value {
-            return Agreement::Same;
-        }
-        if !std::mem::replace(&mut self.progress(instance).has_diverged, true) {
-            let (node, other) = (instance.node, instance.refer_to(first.by));
+        let agrees = first.state == state && !other_value;
+        if !agrees && !std::mem::replace(&mut self.progress(by).has_diverged, true) {
+            let (node, other) = (by.node, by.refer_to(first.by));
             let sentence = if other_value {
                 format!("{node} applied another command in slot {slot} than {other}")
             } else {
@@ -204,17 +170,17 @@ impl AppliedLog {
             };
             findings.add(AnomalyKind::DivergentState, sentence);
         }
-        Agreement::Different
+        agrees
     }
 
     /// What the first node did in this slot. `None` if that was removed from memory.
-    fn first(&mut self, by: Instance, Applied { slot, value, state }: Applied) -> Option<First> {
-        if slot == Slot::ZERO {
-            return Some(First { value: None, state: Digest::default(), by });
+    fn first(&mut self, applied: Applied) -> Option<Applied> {
+        if applied.slot == Slot::ZERO {
+            return Some(Applied { value: None, state: Digest::default(), ..applied });
         }
-        (self.forgotten < slot).then(|| {
-            let first = self.slots.entry(slot).or_insert(First { value, state, by });
-            first.value = first.value.or(value);
+        (self.votes.forgotten < applied.slot).then(|| {
+            let first = self.slots.entry(applied.slot).or_insert(applied);
+            first.value = first.value.or(applied.value);
             *first
         })
     }
@@ -222,31 +188,24 @@ impl AppliedLog {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
+    use systems::group::Members;
     use systems::service::Digest;
     use systems::{Incarnation, NodeId, Slot};
 
-    use super::{Agreement, Applied, AppliedLog, SLOTS_MAX};
-    use crate::Findings;
-    use crate::instance::Instance;
+    use super::{Applied, AppliedLog, Findings, Instance, SLOTS_MAX};
 
-    fn instance(number: usize) -> Instance {
-        Instance { node: NodeId::replica(number), incarnation: Incarnation(0) }
-    }
-
-    fn applied(slot: u64) -> Applied {
-        Applied { slot: Slot(slot), value: None, state: Digest::of(&slot.to_le_bytes()) }
+    fn applied(node: usize, slot: u64) -> Applied {
+        let by = Instance { node: NodeId::replica(node), incarnation: Incarnation(0) };
+        Applied { by, slot: Slot(slot), value: None, state: Digest::of(&slot.to_le_bytes()) }
     }
 
     /// Nodes 1 to `active` of three have applied everything through `last`.
-    fn log(active: usize, last: u64) -> AppliedLog {
-        let members: BTreeSet<NodeId> = (1..=3).map(NodeId::replica).collect();
-        let (mut log, mut findings) = (AppliedLog::new(&members), Findings::default());
+    fn log(active: usize, last: u64) -> AppliedLog<u64> {
+        let members = Members::new((1..=3).map(NodeId::replica));
+        let (mut log, mut findings) = (AppliedLog::new("view", &members), Findings::default());
+        log.votes.choose_through(Slot(last));
         for slot in 1..=last {
-            for node in 1..=active {
-                log.apply(instance(node), applied(slot), &mut findings);
-            }
+            (1..=active).for_each(|node| log.apply(applied(node, slot), &mut findings));
         }
         log.remove();
         assert!(findings.found.is_empty(), "{findings:?}");
@@ -264,7 +223,7 @@ mod tests {
         let mut log = log(1, SLOTS_MAX + 1_000);
         assert_eq!(log.slots.len() as u64, SLOTS_MAX);
         let mut findings = Findings::default();
-        assert_eq!(log.apply(instance(2), applied(1), &mut findings), Agreement::Same);
+        log.apply(applied(2, 1), &mut findings);
         assert!(findings.found.is_empty(), "a removed slot was compared: {findings:?}");
     }
 }

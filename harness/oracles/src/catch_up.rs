@@ -2,10 +2,11 @@
 //!
 //! `applied_log` checks that nodes have equal states at equal slots. This module finds nodes that never get there.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 
 use contract::examination::RunFacts;
 use histories::{Anomaly, AnomalyKind};
+use systems::group::Members;
 use systems::{NodeId, Slot};
 
 use super::{anomaly, time};
@@ -24,9 +25,8 @@ const INTERVALS_MAX: usize = 1 << 14;
 pub(super) struct CatchUp {
     /// The last slot that any node had applied.
     highest: Progress,
-    nodes: BTreeMap<NodeId, Watched>,
-    /// Only these nodes have to catch up.
-    members: BTreeSet<NodeId>,
+    /// Only members have to catch up.
+    members: BTreeMap<NodeId, Watched>,
 }
 
 /// The last applied slot at the end of each interval in which something happened.
@@ -48,24 +48,27 @@ struct Watched {
 }
 
 impl CatchUp {
-    pub(super) fn new(members: &BTreeSet<NodeId>) -> Self {
-        let nodes = members.iter().map(|node| (*node, Watched::default())).collect();
-        Self { highest: Progress::default(), nodes, members: members.clone() }
+    pub(super) fn new(members: impl Iterator<Item = NodeId>) -> Self {
+        let members = members.map(|node| (node, Watched::default())).collect();
+        Self { highest: Progress::default(), members }
     }
 
     /// The members change at `t`. New members get time to catch up.
-    pub(super) fn change_members(&mut self, t: u64, members: &BTreeSet<NodeId>) {
-        self.nodes.retain(|node, _| members.contains(node));
-        for &node in members.difference(&self.members) {
-            self.nodes.insert(node, Watched { joined: t, ..Watched::default() });
+    pub(super) fn change_members(&mut self, t: u64, members: &Members) {
+        self.members.retain(|node, _| members.contains(*node));
+        for node in members.iter() {
+            self.members.entry(node).or_insert(Watched { joined: t, ..Watched::default() });
         }
-        self.members.clone_from(members);
+    }
+
+    pub(super) fn members(&self) -> impl Iterator<Item = NodeId> {
+        self.members.keys().copied()
     }
 
     /// `node` logged an event at `t`. It had applied the log through `applied`, and the most advanced node through `highest`.
     pub(super) fn note(&mut self, t: u64, node: NodeId, applied: Slot, highest: Slot) {
         self.highest.note(t, highest);
-        if let Some(watched) = self.nodes.get_mut(&node) {
+        if let Some(watched) = self.members.get_mut(&node) {
             watched.last_event = t;
             watched.applied.note(t, applied);
         }
@@ -80,7 +83,7 @@ impl CatchUp {
             return Vec::new();
         }
         let goal = self.highest.at((deadline / INTERVAL_NS).saturating_sub(1));
-        let lagging = self.nodes.iter().filter_map(|(node, watched)| {
+        let lagging = self.members.iter().filter_map(|(node, watched)| {
             let applied = watched.applied.at(to / INTERVAL_NS);
             let lags = from <= watched.last_event && watched.joined <= deadline && applied < goal;
             lags.then(|| {

@@ -5,9 +5,10 @@ use std::fmt::Display;
 
 use histories::AnomalyKind;
 use systems::NodeId;
+use systems::group::Members;
 
 use super::Findings;
-use super::quorum::{Voters, names};
+use super::quorum::{names, shortfall};
 
 /// Maximum number of elections to remember.
 const ELECTIONS_MAX: usize = 1 << 12;
@@ -46,14 +47,13 @@ impl<V: Copy + Ord + Display> Elections<V> {
     }
 
     /// `node` acts as leader of `view`. The first time it does, a quorum must have voted for it.
-    pub(super) fn lead(&mut self, view: V, node: NodeId, voters: &Voters, findings: &mut Findings) {
+    pub(super) fn lead(&mut self, view: V, node: NodeId, voters: &Members, findings: &mut Findings) {
         let (noun, voted) = (self.noun, self.voted);
         let Some(election) = self.election(view).filter(|election| !election.is_over) else {
             return;
         };
         election.is_over = true;
-        if !voters.has_quorum(&election.votes) {
-            let tally = voters.tally(&election.votes);
+        if let Some(tally) = shortfall(voters, &election.votes) {
             let sentence = format!("{node} led {noun} {view} before a quorum had {voted}: {tally} had");
             findings.add(AnomalyKind::BrokenSuccession, sentence);
         }

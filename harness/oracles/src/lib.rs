@@ -56,14 +56,8 @@ pub struct FromLines<R: Replica, O> {
 pub struct Findings {
     /// Time of the current event, by the clock of the event logs.
     now: u64,
-    found: Vec<Finding>,
-}
-
-#[derive(Debug, Clone)]
-struct Finding {
-    kind: AnomalyKind,
-    t: u64,
-    sentence: String,
+    /// With times by the same clock.
+    found: Vec<Anomaly>,
 }
 
 impl<R: Replica, O: Oracle<R>> FromLines<R, O> {
@@ -89,11 +83,8 @@ impl<R: Replica, O: Oracle<R>> Examiner for FromLines<R, O> {
         for line in &self.lines {
             self.oracle.note(line);
         }
-        Examination {
-            events: self.lines.len() as u64,
-            anomalies: self.oracle.conclude(hindsight),
-            version: None,
-        }
+        let anomalies = self.oracle.conclude(hindsight);
+        Examination { events: self.lines.len() as u64, anomalies, version: None }
     }
 }
 
@@ -103,7 +94,7 @@ impl Findings {
     fn add(&mut self, kind: AnomalyKind, sentence: String) {
         let known = self.found.iter().filter(|finding| finding.kind == kind).count();
         if known < FINDINGS_PER_KIND_MAX {
-            self.found.push(Finding { kind, t: self.now, sentence });
+            self.found.push(Anomaly { at_ns: Some(self.now), ..anomaly(kind, sentence) });
         }
     }
 
@@ -116,9 +107,10 @@ impl Findings {
     /// The violations, with the times of the history.
     #[must_use]
     pub fn anomalies(&self, hindsight: &RunFacts<'_>) -> Vec<Anomaly> {
-        let anomaly = |Finding { kind, t, sentence }: &Finding| {
-            let sentence = format!("at {}, {sentence}", time(*t, hindsight));
-            Anomaly { at_ns: Some(t.saturating_sub(hindsight.began_ns)), ..anomaly(*kind, sentence) }
+        let anomaly = |found: &Anomaly| {
+            let t = found.at_ns.expect("a finding has a time");
+            let sentence = format!("at {}, {}", time(t, hindsight), found.sentence);
+            Anomaly { at_ns: Some(t.saturating_sub(hindsight.began_ns)), ..anomaly(found.kind, sentence) }
         };
         self.found.iter().map(anomaly).collect()
     }

@@ -23,79 +23,79 @@
 mod message_budget;
 mod reads;
 
+use std::time::Duration;
+
 use contract::examination::RunFacts;
 use histories::{Anomaly, AnomalyKind};
-use systems::group::{CommandId, Response};
+use systems::group::{CommandId, Members, Response};
 use systems::paxos::{Ballot, Cause, Config, Event, Node, Role, Round};
 use systems::server::EventLine;
 use systems::service::kv::Answer;
 use systems::service::{Digest, Outcome};
 use systems::{ClientId, NodeId, Slot};
 
-use self::message_budget::MessageBudget;
 use self::reads::Reads;
-use super::applied_log::{Agreement, Applied, AppliedLog};
-use super::catch_up::CatchUp;
+use super::applied_log::{Applied, AppliedLog};
 use super::elections::Elections;
 use super::instance::Instance;
 use super::latest_views::LatestViews;
 use super::leaders::Leaders;
-use super::quorum::Voters;
 use super::requests::Requests;
 use super::view_change_votes::ViewChangeVotes;
 use super::view_changes::ViewChanges;
-use super::votes::{Proposal, Votes};
+use super::votes::Proposal;
 use super::{Findings, Oracle};
 
 /// Judges one cluster.
 #[derive(Debug, Clone)]
 pub struct PaxosOracle {
-    voters: Voters,
+    voters: Members,
+    pre_vote: bool,
+    beat_interval: Duration,
     findings: Findings,
     leaders: Leaders<Ballot>,
     promises: LatestViews<Ballot>,
     rounds: LatestViews<Round>,
     elections: Elections<Ballot>,
-    votes: Votes<Ballot>,
-    log: AppliedLog,
+    log: AppliedLog<Ballot>,
     requests: Requests<Slot>,
     reads: Reads,
-    pre_vote: bool,
     round_votes: ViewChangeVotes<Round>,
     leader_changes: ViewChanges<Round>,
-    catch_up: CatchUp,
-    budget: MessageBudget,
 }
 
 impl PaxosOracle {
     /// An oracle for the cluster of `config`.
     #[must_use]
     pub fn new(config: &Config) -> Self {
-        let voters = Voters::new(config.members.iter().copied());
+        let voters = Members::new(config.members.iter().copied());
         Self {
             findings: Findings::default(),
             leaders: Leaders::new("leader of ballot"),
             promises: LatestViews::new("ballot", "promised"),
             rounds: LatestViews::new("round", "reached"),
             elections: Elections::new("ballot", "promised it"),
-            votes: Votes::new("ballot"),
-            log: AppliedLog::new(voters.members()),
+            log: AppliedLog::new("ballot", &voters),
             requests: Requests::new("slot"),
             reads: Reads::default(),
             pre_vote: config.pre_vote,
             round_votes: ViewChangeVotes::new("round"),
             leader_changes: ViewChanges::new("rounds", 0),
-            catch_up: CatchUp::new(voters.members()),
-            budget: MessageBudget::new(config),
+            beat_interval: config.beat_interval,
             voters,
         }
     }
 
-    fn observe(&mut self, t: u64, instance: Instance, event: &Event) {
-        let node = instance.node;
-        match event {
+    fn observe(&mut self, line: &EventLine<Event>) {
+        let (t, node, instance) = (line.t, line.node, Instance::of(line));
+        match &line.event {
             Event::Started { promised, committed, digest, .. } => {
-                self.start(instance, *promised, *committed, *digest);
+                self.rounds.forget(node);
+                match promised {
+                    Some(ballot) => self.promise(node, *ballot, "restarted in"),
+                    None => self.promises.restart_without(node, &mut self.findings),
+                }
+                self.log.start(instance, *committed, *digest, &mut self.findings);
             }
             Event::Rotated { round, cause, .. } => {
                 self.rounds.reach(node, *round, "went to", &mut self.findings);
@@ -114,12 +114,8 @@ impl PaxosOracle {
             Event::TookOver { ballot, quorum, .. } => {
                 self.elections.claim(*ballot, node, quorum, &mut self.findings);
             }
-            Event::Proposed { ballot, first, values } => {
-                self.propose(instance, *ballot, proposals(*ballot, *first, values));
-            }
-            Event::Accepted { ballot, first, values } => {
-                self.accept(node, *ballot, proposals(*ballot, *first, values));
-            }
+            Event::Proposed { ballot, first, values } => self.propose(instance, *ballot, *first, values),
+            Event::Accepted { ballot, first, values } => self.accept(node, *ballot, *first, values),
             Event::Learned { first, values, .. } => {
                 let after = first.plus(values.len());
                 self.log.persist(instance, Slot(after.0.saturating_sub(1)));
@@ -129,34 +125,22 @@ impl PaxosOracle {
                     self.reads.apply(*slot);
                 }
                 if let (Some(command), Some(outcome)) = (command, outcome) {
-                    self.requests.execute(t, node, *slot, *command, *outcome);
+                    self.requests.execute(line, *slot, *command, *outcome);
                 }
-                self.apply(instance, Applied { slot: *slot, value: Some(*value), state: *digest });
+                let applied = Applied { by: instance, slot: *slot, value: Some(*value), state: *digest };
+                self.log.apply(applied, &mut self.findings);
             }
             Event::ReadAsked { command } => self.reads.arrive(node, *command),
             Event::ReadAnswered { command, after } => {
-                self.requests.execute(t, node, *after, *command, Outcome::Before);
+                self.requests.execute(line, *after, *command, Outcome::Before);
                 self.reads.answer(node, *command, *after, &mut self.findings);
-                self.budget.read();
             }
             Event::Installed { through, digest, .. } => {
                 self.log.install(instance, *through, *digest, &mut self.findings);
-                self.votes.use_through(node, *through, "installed a snapshot through", &mut self.findings);
             }
             Event::Compacted { through, .. } => self.log.persist(instance, *through),
             Event::SteppedDown { .. } | Event::Ignored { .. } | Event::Halted { .. } => {}
         }
-    }
-
-    fn start(&mut self, instance: Instance, promised: Option<Ballot>, committed: Slot, state: Digest) {
-        let node = instance.node;
-        self.rounds.forget(node);
-        match promised {
-            Some(ballot) => self.promise(node, ballot, "restarted in"),
-            None => self.promises.restart_without(node, &mut self.findings),
-        }
-        self.log.start(instance, committed, state, &mut self.findings);
-        self.votes.use_through(node, committed, "restarted with", &mut self.findings);
     }
 
     /// `node` accepts nothing in earlier ballots from now on.
@@ -176,23 +160,18 @@ impl PaxosOracle {
         self.leaders.act(ballot, instance, &mut self.findings);
     }
 
-    fn propose(
-        &mut self,
-        instance: Instance,
-        ballot: Ballot,
-        proposals: impl Iterator<Item = Proposal<Ballot>>,
-    ) {
+    fn propose(&mut self, instance: Instance, ballot: Ballot, first: Slot, values: &[Digest]) {
         self.lead(instance, ballot);
         self.elections.lead(ballot, instance.node, &self.voters, &mut self.findings);
-        for proposal in proposals {
-            self.votes.propose(instance.node, proposal, &mut self.findings);
+        for proposal in proposals(ballot, first, values) {
+            self.log.votes.propose(instance.node, proposal, &mut self.findings);
         }
     }
 
-    fn accept(&mut self, node: NodeId, ballot: Ballot, proposals: impl Iterator<Item = Proposal<Ballot>>) {
+    fn accept(&mut self, node: NodeId, ballot: Ballot, first: Slot, values: &[Digest]) {
         self.promise(node, ballot, "accepted a value in");
-        for proposal in proposals {
-            if !self.votes.is_proposed(proposal) {
+        for proposal in proposals(ballot, first, values) {
+            if !self.log.votes.is_proposed(proposal) {
                 let slot = proposal.slot;
                 let sentence = format!(
                     "{node} accepted a value for slot {slot} in ballot {ballot} that {} had not proposed",
@@ -200,15 +179,7 @@ impl PaxosOracle {
                 );
                 self.findings.add(AnomalyKind::Invented, sentence);
             }
-            self.votes.accept(node, proposal, &self.voters, &mut self.findings);
-        }
-    }
-
-    fn apply(&mut self, instance: Instance, applied: Applied) {
-        // If the node applied something else than the others, that has already been reported.
-        if self.log.apply(instance, applied, &mut self.findings) == Agreement::Same {
-            let Applied { slot, value, .. } = applied;
-            self.votes.use_chosen(instance.node, slot, value, "applied", &mut self.findings);
+            self.log.votes.accept(node, proposal, &self.voters, &mut self.findings);
         }
     }
 }
@@ -216,11 +187,8 @@ impl PaxosOracle {
 impl Oracle<Node> for PaxosOracle {
     fn note(&mut self, line: &EventLine<Event>) {
         self.findings.now = line.t;
-        self.observe(line.t, Instance::of(line), &line.event);
-        self.catch_up.note(line.t, line.node, self.log.applied(line.node), self.log.highest());
-        if let Some(passed) = self.log.remove_old() {
-            self.votes.remove_through(passed);
-        }
+        self.observe(line);
+        self.log.finish_event(line.t, line.node);
     }
 
     fn answer(&mut self, t: u64, from: NodeId, client: ClientId, response: &Response<Answer>) {
@@ -234,9 +202,9 @@ impl Oracle<Node> for PaxosOracle {
     fn conclude(&self, hindsight: &RunFacts<'_>) -> Vec<Anomaly> {
         let mut anomalies = self.findings.anomalies(hindsight);
         anomalies.extend(self.requests.conclude(hindsight));
-        anomalies.extend(self.catch_up.conclude(hindsight));
+        anomalies.extend(self.log.catch_up.conclude(hindsight));
         anomalies.extend(self.leader_changes.conclude(hindsight));
-        anomalies.extend(self.budget.conclude(hindsight, self.log.highest(), &self.leader_changes));
+        anomalies.extend(self.chatter(hindsight));
         anomalies
     }
 }

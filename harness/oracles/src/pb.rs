@@ -18,19 +18,21 @@
 mod execution;
 mod succession;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use contract::examination::RunFacts;
 use histories::{Anomaly, AnomalyKind};
 use systems::group::CommandId;
-use systems::pb::{Config, Event, Node, Response, Role};
+use systems::pb::{Config, Event, Node, Response, Role, ViewNumber};
 use systems::server::EventLine;
+use systems::service::Digest;
 use systems::{ClientId, NodeId};
 
-use self::execution::{Executed, Execution, Position};
+use self::execution::{Operation, Position};
 use self::succession::Succession;
 use super::instance::Instance;
+use super::leaders::Leaders;
 use super::requests::Requests;
 use super::{Findings, Oracle, anomaly};
 
@@ -54,7 +56,12 @@ pub struct PbOracle {
     ping_interval: Duration,
     findings: Findings,
     succession: Succession,
-    execution: Execution,
+    primaries: Leaders<ViewNumber>,
+    /// The backup of each view, and the state with which it started.
+    backups: BTreeMap<ViewNumber, (Instance, Digest)>,
+    /// The first execution of each operation.
+    operations: BTreeMap<Position, Operation>,
+    states: BTreeMap<Instance, Digest>,
     requests: Requests<Position>,
     /// The incarnations of the servers.
     instances: BTreeSet<Instance>,
@@ -69,16 +76,14 @@ impl PbOracle {
             servers: config.servers.len() as u64,
             ping_interval: config.ping_interval,
             findings: Findings::default(),
-            succession: Succession::default(),
-            execution: Execution::default(),
+            succession: Succession::new(),
+            primaries: Leaders::new("primary of view"),
+            backups: BTreeMap::new(),
+            operations: BTreeMap::new(),
+            states: BTreeMap::new(),
             requests: Requests::new("operation"),
             instances: BTreeSet::new(),
         }
-    }
-
-    /// How often a server was started again.
-    fn restarts(&self) -> u64 {
-        (self.instances.len() as u64).saturating_sub(self.servers)
     }
 
     /// Whether the view service received too many pings.
@@ -86,9 +91,10 @@ impl PbOracle {
         let traffic = hindsight.traffic.as_ref()?;
         let pings = traffic.sent.get("Ping").copied().unwrap_or(0);
         let intervals = (traffic.within.as_nanos() / self.ping_interval.as_nanos().max(1)) as u64 + 1;
+        let restarts = (self.instances.len() as u64).saturating_sub(self.servers);
         let max = self.servers * intervals * PINGS_PER_INTERVAL_MAX
-            + self.succession.view_changes().count() * PINGS_PER_VIEW_MAX
-            + self.restarts() * PINGS_PER_RESTART_MAX
+            + self.succession.view_changes.count() * PINGS_PER_VIEW_MAX
+            + restarts * PINGS_PER_RESTART_MAX
             + PINGS_AT_START_MAX;
         (max < pings).then(|| {
             let sentence =
@@ -102,31 +108,29 @@ impl Oracle<Node> for PbOracle {
     fn note(&mut self, line: &EventLine<Event>) {
         self.findings.now = line.t;
         self.instances.insert(Instance::of(line));
-        let (t, findings, instance) = (line.t, &mut self.findings, Instance::of(line));
+        let (findings, instance) = (&mut self.findings, Instance::of(line));
         match &line.event {
-            Event::ViewAnnounced { view } => self.succession.announce(t, view, findings),
+            Event::ViewAnnounced { view } => self.succession.announce(view, findings),
             Event::ViewRecovered { view, acknowledgement } => {
-                self.succession.recover(t, view, *acknowledgement, findings);
+                self.succession.recover(view, *acknowledgement, findings);
             }
             Event::ViewAcknowledged { view } => self.succession.acknowledge(*view, findings),
             Event::ViewInstalled { view, .. } => self.succession.enter(instance, view, findings),
             Event::Synchronised { view, digest, .. } => {
-                self.succession.synchronise(*view, instance);
-                self.execution.synchronise(*view, instance, *digest);
+                self.succession.synchronised.insert((*view, instance));
+                self.backups.insert(*view, (instance, *digest));
+                self.states.insert(instance, *digest);
             }
-            Event::Ready { view, digest } => {
-                self.execution.take_over(*view, instance, *digest, findings);
-            }
+            Event::Ready { view, digest } => self.take_over(*view, instance, *digest),
             Event::Executed { view, sequence, role, client, request, outcome, digest } => {
                 let position = Position { view: *view, sequence: *sequence };
                 let request = CommandId { client: *client, number: *request };
-                let executed = Executed { position, request, state: *digest };
+                let operation = self.execute(instance, position, request, *digest);
                 match role {
-                    Role::Backup => self.execution.execute_as_backup(instance, executed, findings),
+                    Role::Backup => operation.backup = Some(instance),
                     Role::Primary | Role::Idle => {
-                        let backup = self.succession.backup(*view);
-                        self.execution.execute_as_primary(instance, executed, backup, findings);
-                        self.requests.execute(t, line.node, position, request, *outcome);
+                        self.execute_as_primary(instance, position, request);
+                        self.requests.execute(line, position, request, *outcome);
                     }
                 }
             }
@@ -151,7 +155,7 @@ impl Oracle<Node> for PbOracle {
     fn conclude(&self, hindsight: &RunFacts<'_>) -> Vec<Anomaly> {
         let mut anomalies = self.findings.anomalies(hindsight);
         anomalies.extend(self.requests.conclude(hindsight));
-        anomalies.extend(self.succession.view_changes().conclude(hindsight));
+        anomalies.extend(self.succession.view_changes.conclude(hindsight));
         anomalies.extend(self.chatter(hindsight));
         anomalies
     }

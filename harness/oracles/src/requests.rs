@@ -9,11 +9,12 @@ use contract::examination::RunFacts;
 use histories::history::Ending;
 use histories::{Anomaly, AnomalyKind, Function, Operation, Process, plain};
 use systems::group::CommandId;
+use systems::server::EventLine;
 use systems::service::kv::Answer;
 use systems::service::{Outcome, RequestNumber};
 use systems::{ClientId, NodeId};
 
-use super::{FINDINGS_PER_KIND_MAX, Findings, time};
+use super::{FINDINGS_PER_KIND_MAX, Findings, anomaly, time};
 
 /// All requests that were executed, at log positions `P`.
 #[derive(Debug, Clone)]
@@ -44,21 +45,13 @@ impl<P: Copy + PartialEq + Display> Requests<P> {
         Self { noun, executed: BTreeMap::new(), answers: BTreeMap::new() }
     }
 
-    /// `node` executed `request` at `position`.
-    pub(super) fn execute(
-        &mut self,
-        t: u64,
-        node: NodeId,
-        position: P,
-        request: CommandId,
-        outcome: Outcome,
-    ) {
+    /// `line` says that its node executed request `id` at `position`.
+    pub(super) fn execute<E>(&mut self, line: &EventLine<E>, position: P, id: CommandId, outcome: Outcome) {
         if matches!(outcome, Outcome::Stale | Outcome::Expired) {
             return;
         }
-        let execution = Execution { t, node, position };
-        let executed =
-            self.executed.entry(request).or_insert(Executed { first: execution, effects: [None; 2] });
+        let execution = Execution { t: line.t, node: line.node, position };
+        let executed = self.executed.entry(id).or_insert(Executed { first: execution, effects: [None; 2] });
         let is_known = executed.effects.iter().flatten().any(|known| known.position == position);
         if outcome == Outcome::Now
             && !is_known
@@ -68,22 +61,16 @@ impl<P: Copy + PartialEq + Display> Requests<P> {
         }
     }
 
-    /// `node` sent `answer` to the client of `request`.
-    pub(super) fn answer(
-        &mut self,
-        node: NodeId,
-        request: CommandId,
-        answer: &Answer,
-        findings: &mut Findings,
-    ) {
+    /// `node` sent `answer` to the client of request `id`.
+    pub(super) fn answer(&mut self, node: NodeId, id: CommandId, answer: &Answer, findings: &mut Findings) {
         if matches!(answer, Answer::Value(_)) {
             return;
         }
-        let (other, first) = self.answers.entry(request).or_insert_with(|| (node, answer.clone()));
+        let (other, first) = self.answers.entry(id).or_insert_with(|| (node, answer.clone()));
         if first != answer {
             let (first, answer) = (describe(first), describe(answer));
             let sentence =
-                format!("{node} answered {request} with {answer}, but {other} had answered with {first}");
+                format!("{node} answered {id} with {answer}, but {other} had answered with {first}");
             findings.add(AnomalyKind::AnswersDiffer, sentence);
         }
     }
@@ -93,21 +80,14 @@ impl<P: Copy + PartialEq + Display> Requests<P> {
         if hindsight.clients != Lifetime::Process {
             return Vec::new();
         }
-        let early =
-            requests(hindsight).filter_map(|(id, operation)| self.answered_early(id, &operation, hindsight));
-        let twice =
-            requests(hindsight).filter_map(|(id, operation)| self.applied_twice(id, &operation, hindsight));
+        let early = requests(hindsight).filter_map(|(id, op)| self.answered_early(id, &op, hindsight));
+        let twice = requests(hindsight).filter_map(|(id, op)| self.applied_twice(id, &op, hindsight));
         early.take(FINDINGS_PER_KIND_MAX).chain(twice.take(FINDINGS_PER_KIND_MAX)).collect()
     }
 
     /// Whether a client received an answer before any node had executed its request.
-    fn answered_early(
-        &self,
-        id: CommandId,
-        operation: &Operation<'_>,
-        hindsight: &RunFacts<'_>,
-    ) -> Option<Anomaly> {
-        let answered = matches!(operation.ending, Ending::Ok(_)).then_some(operation.completed)??;
+    fn answered_early(&self, id: CommandId, op: &Operation<'_>, hindsight: &RunFacts<'_>) -> Option<Anomaly> {
+        let answered = matches!(op.ending, Ending::Ok(_)).then_some(op.completed)??;
         let answered = hindsight.began_ns + answered.0;
         let first = self.executed.get(&id).map(|executed| executed.first);
         if first.is_some_and(|first| first.t <= answered) {
@@ -117,30 +97,25 @@ impl<P: Copy + PartialEq + Display> Requests<P> {
             Some(Execution { t, node, .. }) => format!("{node} was the first, at {}", time(t, hindsight)),
             None => "no node ever did".to_owned(),
         };
-        let (operation_name, answered) = (name(operation), time(answered, hindsight));
-        let by = operation.node.map_or_else(String::new, |node| format!(" by {node}"));
+        let (operation_name, answered) = (name(op), time(answered, hindsight));
+        let by = op.node.map_or_else(String::new, |node| format!(" by {node}"));
         let sentence = format!(
             "{operation_name} was answered{by} at {answered} before any node had executed it: {executed}"
         );
-        Some(evidence(AnomalyKind::NotReplicated, operation, sentence))
+        Some(evidence(AnomalyKind::NotReplicated, op, sentence))
     }
 
     /// Whether a write took effect at two positions.
-    fn applied_twice(
-        &self,
-        id: CommandId,
-        operation: &Operation<'_>,
-        hindsight: &RunFacts<'_>,
-    ) -> Option<Anomaly> {
+    fn applied_twice(&self, id: CommandId, op: &Operation<'_>, hindsight: &RunFacts<'_>) -> Option<Anomaly> {
         let [Some(first), Some(second)] = self.executed.get(&id)?.effects else { return None };
         let effect = |Execution { t, node, position }: Execution<P>| {
             format!("{} {position} (by {node} at {})", self.noun, time(t, hindsight))
         };
-        let writes = !matches!(operation.f, Function::Read | Function::Get);
+        let writes = !matches!(op.f, Function::Read | Function::Get);
         writes.then(|| {
-            let (operation_name, first, second) = (name(operation), effect(first), effect(second));
+            let (operation_name, first, second) = (name(op), effect(first), effect(second));
             let sentence = format!("{operation_name} took effect twice, as {first} and as {second}");
-            evidence(AnomalyKind::AppliedTwice, operation, sentence)
+            evidence(AnomalyKind::AppliedTwice, op, sentence)
         })
     }
 }
@@ -176,5 +151,5 @@ fn name(Operation { f, process, key, .. }: &Operation<'_>) -> String {
 /// An anomaly with an operation of a client as evidence.
 fn evidence(kind: AnomalyKind, operation: &Operation<'_>, sentence: String) -> Anomaly {
     let key = operation.key.map(ToString::to_string);
-    Anomaly { kind, key, ops: vec![operation.index], sentence, at_ns: None }
+    Anomaly { key, ops: vec![operation.index], ..anomaly(kind, sentence) }
 }

@@ -84,12 +84,13 @@ impl RsmOracle {
             reached: BTreeMap::new(),
             requests: Requests::new("command"),
             view_changes: ViewChanges::new("views", config.nodes.len() as u64),
-            catch_up: CatchUp::new(&config.nodes.iter().copied().collect()),
+            catch_up: CatchUp::new(config.nodes.iter().copied()),
         }
     }
 
-    fn observe(&mut self, t: u64, node: NodeId, event: &Event) {
-        match event {
+    fn observe(&mut self, line: &EventLine<Event>) {
+        let node = line.node;
+        match &line.event {
             Event::Started { synced, state, .. } => {
                 self.synced.entry((*synced, node)).or_insert(*state);
                 self.recovered.insert(node, state.executed.0);
@@ -103,7 +104,7 @@ impl RsmOracle {
                 self.promises.reach(node, *ballot, "promised", &mut self.findings);
             }
             Event::Accepted { ballot, next } => self.accept(node, *ballot, next),
-            Event::Installed { view } => self.install(t, node, view),
+            Event::Installed { view } => self.install(line.t, node, view),
             Event::Synced { view, state } => {
                 self.synced.insert((*view, node), *state);
             }
@@ -115,7 +116,7 @@ impl RsmOracle {
                         self.executed.entry(*stamp).or_default().insert(node, *state);
                     }
                     Role::Primary => {
-                        self.requests.execute(t, node, state.executed, *command, *outcome);
+                        self.requests.execute(line, state.executed, *command, *outcome);
                         self.show(node, *stamp, *state);
                     }
                 }
@@ -232,7 +233,7 @@ impl RsmOracle {
 impl Oracle<Node<KeyValue>> for RsmOracle {
     fn note(&mut self, line: &EventLine<Event>) {
         self.findings.now = line.t;
-        self.observe(line.t, line.node, &line.event);
+        self.observe(line);
         let through = self.reached.get(&line.node).copied().unwrap_or_default();
         let highest = self.seen.keys().next_back().copied().unwrap_or_default();
         self.catch_up.note(line.t, line.node, Slot(through), Slot(highest));

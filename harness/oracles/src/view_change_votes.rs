@@ -7,9 +7,10 @@ use std::fmt::Display;
 
 use histories::AnomalyKind;
 use systems::NodeId;
+use systems::group::Members;
 
 use super::Findings;
-use super::quorum::Voters;
+use super::quorum::shortfall;
 
 /// The votes for later views.
 #[derive(Debug, Clone)]
@@ -34,11 +35,13 @@ impl<V: Copy + Ord + Default + Display> ViewChangeVotes<V> {
     }
 
     /// `node` left its view and entered `view`. Only the first node to enter a view needs a quorum; the others follow it.
-    pub(super) fn enter(&mut self, node: NodeId, view: V, voters: &Voters, findings: &mut Findings) {
+    pub(super) fn enter(&mut self, node: NodeId, view: V, voters: &Members, findings: &mut Findings) {
         let votes = self.latest.iter().filter(|(_, latest)| view <= **latest);
         let votes: BTreeSet<NodeId> = votes.map(|(node, _)| *node).collect();
-        if self.entered < view && !voters.has_quorum(&votes) {
-            let (noun, tally) = (self.noun, voters.tally(&votes));
+        if self.entered < view
+            && let Some(tally) = shortfall(voters, &votes)
+        {
+            let noun = self.noun;
             let sentence =
                 format!("{node} entered {noun} {view} before a quorum had voted for it: {tally} had");
             findings.add(AnomalyKind::OutOfTurn, sentence);

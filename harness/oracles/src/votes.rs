@@ -7,11 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use histories::AnomalyKind;
+use systems::group::Members;
 use systems::service::Digest;
 use systems::{NodeId, Slot};
 
 use super::Findings;
-use super::quorum::{Voters, names};
+use super::quorum::{has_quorum, names};
 
 /// The values that were proposed and accepted in each slot. `V` is a view or a ballot.
 #[derive(Debug, Clone)]
@@ -20,7 +21,7 @@ pub(super) struct Votes<V> {
     noun: &'static str,
     slots: BTreeMap<Slot, Contents<V>>,
     /// Slots through this one were removed from memory.
-    forgotten: Slot,
+    pub(super) forgotten: Slot,
     /// Everything through this slot was chosen, even where no node has reported the value.
     chosen_through: Slot,
 }
@@ -33,18 +34,12 @@ pub(super) struct Proposal<V> {
     pub(super) value: Digest,
 }
 
-/// Whether a quorum has accepted a proposal.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Acceptance {
-    Chosen,
-    Pending,
-}
-
 #[derive(Debug, Clone)]
 struct Contents<V> {
     /// One for each view, in any order.
     candidates: Vec<Candidate<V>>,
-    chosen: Option<Chosen<V>>,
+    /// With the first view in which it was chosen.
+    chosen: Option<Proposal<V>>,
     /// Whether a conflict was reported. Further ones in the same slot follow from it.
     has_conflict: bool,
 }
@@ -62,13 +57,6 @@ struct Candidate<V> {
     acceptors: Vec<NodeId>,
 }
 
-#[derive(Debug, Clone, Copy)]
-struct Chosen<V> {
-    /// The first view in which it was chosen.
-    view: V,
-    value: Digest,
-}
-
 impl<V: Copy + Ord + Display> Votes<V> {
     pub(super) const fn new(noun: &'static str) -> Self {
         Self { noun, slots: BTreeMap::new(), forgotten: Slot::ZERO, chosen_through: Slot::ZERO }
@@ -76,8 +64,7 @@ impl<V: Copy + Ord + Display> Votes<V> {
 
     /// `node` made a proposal.
     pub(super) fn propose(&mut self, node: NodeId, proposal: Proposal<V>, findings: &mut Findings) {
-        self.check(node, proposal, findings);
-        if let Some(candidate) = self.candidate(proposal) {
+        if let Some(candidate) = self.check(node, proposal, findings) {
             candidate.is_proposed = true;
         }
     }
@@ -89,37 +76,27 @@ impl<V: Copy + Ord + Display> Votes<V> {
             || candidate.is_some_and(|candidate| candidate.is_proposed && candidate.value == value)
     }
 
-    /// `node` accepted a proposal, durably.
+    /// `node` accepted a proposal, durably. Returns whether it is a new acceptor, with which a quorum has accepted.
     pub(super) fn accept(
         &mut self,
         node: NodeId,
         proposal: Proposal<V>,
-        voters: &Voters,
+        voters: &Members,
         findings: &mut Findings,
-    ) -> Acceptance {
-        self.check(node, proposal, findings);
-        let Some(candidate) = self.candidate(proposal) else { return Acceptance::Pending };
-        if candidate.acceptors.contains(&node) {
-            return Acceptance::Pending;
-        }
+    ) -> bool {
+        let candidate = self.check(node, proposal, findings);
+        let Some(candidate) = candidate.filter(|one| !one.acceptors.contains(&node)) else { return false };
         candidate.acceptors.push(node);
-        if !voters.has_quorum(&candidate.acceptors) {
-            return Acceptance::Pending;
+        let is_chosen = has_quorum(voters, &candidate.acceptors);
+        if is_chosen {
+            self.choose(proposal, findings);
         }
-        self.choose(proposal, findings);
-        Acceptance::Chosen
+        is_chosen
     }
 
     /// A quorum has the same log through `slot`.
     pub(super) fn choose_through(&mut self, slot: Slot) {
         self.chosen_through = self.chosen_through.max(slot);
-    }
-
-    /// `node` used everything through `slot`, which must have been chosen. `action` continues the sentence "n1 ..": `applied`.
-    pub(super) fn use_through(&self, node: NodeId, slot: Slot, action: &str, findings: &mut Findings) {
-        if Slot::ZERO < slot {
-            self.use_chosen(node, slot, None, action, findings);
-        }
     }
 
     /// `node` used `value` (or an unknown one) as the chosen value of `slot`. `action` continues the sentence "n1 ..": `applied`.
@@ -181,62 +158,56 @@ impl<V: Copy + Ord + Display> Votes<V> {
         }
     }
 
-    fn candidate(&mut self, Proposal { view, slot, value }: Proposal<V>) -> Option<&mut Candidate<V>> {
-        let mut candidates = self.slots.get_mut(&slot)?.candidates.iter_mut();
-        candidates.find(|candidate| candidate.view == view && candidate.value == value)
-    }
-
-    /// `node` proposed or accepted a value: it must be the only one of its view, and the one that an earlier view has chosen.
-    fn check(&mut self, node: NodeId, Proposal { view, slot, value }: Proposal<V>, findings: &mut Findings) {
+    /// `node` proposed or accepted a value: it must be the only one of its view, and the one that an earlier view has chosen. Returns the
+    /// candidate of the view if it has this value.
+    fn check(
+        &mut self,
+        node: NodeId,
+        new: Proposal<V>,
+        findings: &mut Findings,
+    ) -> Option<&mut Candidate<V>> {
+        let (noun, Proposal { view, slot, value }) = (self.noun, new);
         if slot <= self.forgotten {
-            return;
+            return None;
         }
-        let noun = self.noun;
-        let contents = self.slots.entry(slot).or_default();
+        let empty = Contents { candidates: Vec::new(), chosen: None, has_conflict: false };
+        let contents = self.slots.entry(slot).or_insert(empty);
+        let own = Candidate { view, value, from: node, is_proposed: false, acceptors: Vec::new() };
         match contents.candidate(view) {
-            None => contents.candidates.push(Candidate {
-                view,
-                value,
-                from: node,
-                is_proposed: false,
-                acceptors: Vec::new(),
-            }),
+            None => contents.candidates.push(own),
             Some(first) if first.value != value => {
                 let from = first.from;
                 let sentence = format!(
                     "{noun} {view} has two values for slot {slot}: one was seen first at {from}, another at {node}"
                 );
-                return contents.report(sentence, findings);
+                contents.report(sentence, findings);
+                return None;
             }
             Some(_) => {}
         }
-        if let Some(chosen) = contents.chosen
-            && chosen.view < view
-            && chosen.value != value
-        {
+        if let Some(chosen) = contents.chosen.filter(|chosen| chosen.view < view && chosen.value != value) {
             let earlier = chosen.view;
             let sentence = format!(
                 "{node} used another value for slot {slot} in {noun} {view} than was chosen in {noun} {earlier}"
             );
             contents.report(sentence, findings);
         }
+        contents.candidates.iter_mut().find(|candidate| candidate.view == view)
     }
 
-    fn choose(&mut self, Proposal { view, slot, value }: Proposal<V>, findings: &mut Findings) {
-        let noun = self.noun;
-        let contents = self.slots.entry(slot).or_default();
-        let first = *contents.chosen.get_or_insert(Chosen { view, value });
+    fn choose(&mut self, proposal: Proposal<V>, findings: &mut Findings) {
+        let (noun, Proposal { view, slot, value }) = (self.noun, proposal);
+        let contents = self.slots.get_mut(&slot).expect("a quorum has just accepted it");
+        let first = *contents.chosen.get_or_insert(proposal);
         if view < first.view {
-            contents.chosen = Some(Chosen { view, value });
+            contents.chosen = Some(proposal);
         }
         let other = (first.value != value).then_some(first.view);
         let others = contents.candidates.iter().filter(|other| view <= other.view && other.value != value);
         if let Some(other) = other.or(others.map(|other| other.view).min()) {
-            let accepted = |one: &&Candidate<V>| one.view == view && one.value == value;
-            let quorum = contents.candidates.iter().find(accepted).map(|one| names(&one.acceptors));
+            let quorum = names(contents.candidate(view).into_iter().flat_map(|chosen| &chosen.acceptors));
             let sentence = format!(
-                "{} accepted a value for slot {slot} in {noun} {view} although {noun} {other} has another one",
-                quorum.unwrap_or_else(|| "a quorum".to_owned())
+                "{quorum} accepted a value for slot {slot} in {noun} {view} although {noun} {other} has another one"
             );
             contents.report(sentence, findings);
         }
@@ -248,19 +219,11 @@ impl<V: PartialEq> Contents<V> {
     fn candidate(&self, view: V) -> Option<&Candidate<V>> {
         self.candidates.iter().find(|candidate| candidate.view == view)
     }
-}
 
-impl<V> Contents<V> {
     fn report(&mut self, sentence: String, findings: &mut Findings) {
         if !std::mem::replace(&mut self.has_conflict, true) {
             findings.add(AnomalyKind::TwoValues, sentence);
         }
-    }
-}
-
-impl<V> Default for Contents<V> {
-    fn default() -> Self {
-        Self { candidates: Vec::new(), chosen: None, has_conflict: false }
     }
 }
 
@@ -269,19 +232,16 @@ mod tests {
     use systems::service::Digest;
     use systems::{NodeId, Slot};
 
-    use super::{Acceptance, Proposal, Votes};
-    use crate::Findings;
-    use crate::quorum::Voters;
+    use super::{Findings, Members, Proposal, Votes};
 
     #[test]
     fn slots_that_all_nodes_have_applied_are_removed() {
-        let voters = Voters::new((1..=3).map(NodeId::replica));
+        let voters = Members::new((1..=3).map(NodeId::replica));
         let (mut votes, mut findings) = (Votes::new("ballot"), Findings::default());
         for slot in 1..=1_000 {
             let proposal = Proposal { view: 1, slot: Slot(slot), value: Digest::of(b"a") };
             votes.accept(NodeId::replica(1), proposal, &voters, &mut findings);
-            let second = votes.accept(NodeId::replica(2), proposal, &voters, &mut findings);
-            assert_eq!(second, Acceptance::Chosen);
+            assert!(votes.accept(NodeId::replica(2), proposal, &voters, &mut findings), "it is chosen");
         }
         votes.remove_through(Slot(999));
         assert_eq!(votes.slots.len(), 1);

@@ -25,115 +25,111 @@
 mod commits;
 mod epochs;
 mod logs;
-mod participation;
 mod reads;
 mod reports;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use contract::examination::RunFacts;
 use histories::{Anomaly, AnomalyKind};
-use systems::group::{CommandId, Members, Response};
+use systems::group::{CommandId, Epoch, Members, Response};
 use systems::server::EventLine;
+use systems::service::Outcome;
 use systems::service::kv::{Answer, KeyValue};
-use systems::service::{Digest, Outcome};
 use systems::vr::event::Logged;
-use systems::vr::{Config, Event, Node, Report, Role, View};
+use systems::vr::{Config, Event, Node, Nonce, Report, Role, View};
 use systems::{ClientId, NodeId, Slot};
 
 use self::commits::Committed;
-use self::epochs::{Entrant, Epochs};
+use self::epochs::Started;
 use self::logs::{Entry, Logs, Snapshot};
-use self::participation::Participation;
 use self::reads::Reads;
-use self::reports::Reports;
-use super::applied_log::{Agreement, Applied, AppliedLog};
-use super::catch_up::CatchUp;
+use super::applied_log::{Applied, AppliedLog};
 use super::elections::Elections;
 use super::instance::Instance;
 use super::latest_views::LatestViews;
 use super::requests::Requests;
 use super::view_change_votes::ViewChangeVotes;
 use super::view_changes::ViewChanges;
-use super::votes::Votes;
 use super::{Findings, Oracle};
 
 /// Judges one group.
 #[derive(Debug, Clone)]
 pub struct VrOracle {
     findings: Findings,
-    epochs: Epochs,
+    /// All epochs that a replica has entered.
+    epochs: BTreeMap<Epoch, Started>,
     views: LatestViews<View>,
     view_change_votes: ViewChangeVotes<View>,
-    reports: Reports,
+    /// The reports to the primary of each view.
+    reports: BTreeMap<View, BTreeMap<NodeId, Report>>,
     elections: Elections<View>,
-    participation: Participation,
+    /// Recovering replicas, with the nonce of the last attempt.
+    recovering: BTreeMap<NodeId, Nonce>,
+    /// Replicas that are not members of their epoch.
+    outside: BTreeSet<NodeId>,
     logs: Logs,
-    votes: Votes<View>,
     /// The last committed entry.
     committed: Option<Committed>,
-    applied: AppliedLog,
+    applied: AppliedLog<View>,
     requests: Requests<Slot>,
     reads: Reads,
     view_changes: ViewChanges<View>,
-    catch_up: CatchUp,
 }
 
 impl VrOracle {
     /// An oracle for the group of `config`.
     #[must_use]
     pub fn new(config: &Config) -> Self {
-        let members: BTreeSet<NodeId> = config.members.iter().copied().collect();
+        let members = Members::new(config.members.iter().copied());
         Self {
             findings: Findings::default(),
             views: LatestViews::new("view", "entered"),
             view_change_votes: ViewChangeVotes::new("view"),
-            reports: Reports::default(),
+            reports: BTreeMap::new(),
             elections: Elections::new("view", "sent it a DOVIEWCHANGE"),
-            participation: Participation::default(),
+            recovering: BTreeMap::new(),
+            outside: BTreeSet::new(),
             logs: Logs::default(),
-            votes: Votes::new("view"),
             committed: None,
-            applied: AppliedLog::new(&members),
+            applied: AppliedLog::new("view", &members),
             requests: Requests::new("slot"),
             reads: Reads::default(),
             view_changes: ViewChanges::new("views", 0),
-            catch_up: CatchUp::new(&members),
-            epochs: Epochs::new(Members::new(members)),
+            epochs: BTreeMap::from([(Epoch::FIRST, Started { members, after: Entry::default() })]),
         }
     }
 
-    fn observe(&mut self, t: u64, instance: Instance, event: &Event) {
-        let node = instance.node;
-        match event {
+    fn observe(&mut self, line: &EventLine<Event>) {
+        let (node, instance) = (line.node, Instance::of(line));
+        match &line.event {
             Event::Started { view, log_view, op, prefix, snapshot, digest, .. } => {
-                self.restore_snapshot(instance, *snapshot, *digest);
+                self.applied.start(instance, *snapshot, *digest, &mut self.findings);
                 self.restart(node, *view, *log_view, Entry { slot: *op, prefix: *prefix });
             }
-            Event::Recovering { nonce } => self.participation.recover(node, *nonce),
-            Event::Recovered { nonce, .. } => {
-                self.participation.finish_recovery(instance, *nonce, &mut self.findings);
+            Event::Recovering { nonce } => {
+                self.recovering.insert(node, *nonce);
             }
-            Event::Outside { .. } => self.participation.exclude(node),
+            Event::Recovered { nonce, .. } => self.finish_recovery(instance, *nonce),
+            Event::Outside { .. } => {
+                self.outside.insert(node);
+            }
             Event::EpochBegan { view, members, op, prefix, .. } => {
-                self.enter_epoch(t, node, *view, members, Entry { slot: *op, prefix: *prefix });
+                self.enter_epoch(node, *view, members, Entry { slot: *op, prefix: *prefix });
             }
             Event::Suspected { view } => {
                 self.take_part(node, "voted for another view");
                 self.view_change_votes.vote(node, *view);
             }
-            Event::ViewEntered { view } => self.enter_view(t, node, *view),
+            Event::ViewEntered { view } => self.enter_view(node, *view),
             Event::Reported { view, report } => self.report(node, *view, *report),
-            Event::LogChosen { view, reports, from } => {
-                self.act_as_primary(node, *view);
-                self.reports.choose(node, *view, reports, *from, &mut self.findings);
-            }
+            Event::LogChosen { view, reports, from } => self.choose_log(node, *view, reports, *from),
             Event::SnapshotInstalled { base, digest } => {
                 let base = Entry { slot: base.op, prefix: base.prefix };
                 self.logs.receive_snapshot(node, Snapshot { base, state: *digest });
             }
             Event::Installed { view, role, after, entries } => {
-                self.install(instance, (*view, *role), *after, entries);
+                self.install(instance, *view, *role, *after, entries);
             }
             Event::Normal { .. } => self.take_part(node, "became normal"),
             Event::Appended { view, after, entries } => self.append(node, *view, *after, entries),
@@ -141,17 +137,22 @@ impl VrOracle {
             Event::Committed { view, op } => {
                 self.act_as_primary(node, *view);
                 self.take_part(node, "committed an entry");
-                self.votes.use_chosen(node, *op, None, "committed", &mut self.findings);
+                self.applied.votes.use_chosen(node, *op, None, "committed", &mut self.findings);
             }
             Event::Executed { view, op, role, client, number, outcome, digest } => {
                 let request = CommandId { client: *client, number: *number };
-                self.requests.execute(t, node, *op, request, *outcome);
+                self.requests.execute(line, *op, request, *outcome);
+                if *role == Role::Primary {
+                    self.act_as_primary(node, *view);
+                    self.reads.apply(node, *view, *op);
+                }
                 let value = self.logs.prefix(node, *op);
-                self.apply(instance, (*view, *role), Applied { slot: *op, value, state: *digest });
+                let applied = Applied { by: instance, slot: *op, value, state: *digest };
+                self.applied.apply(applied, &mut self.findings);
             }
             Event::ReadLocally { view, op, client, number } => {
                 let request = CommandId { client: *client, number: *number };
-                self.requests.execute(t, node, *op, request, Outcome::Before);
+                self.requests.execute(line, *op, request, Outcome::Before);
                 self.act_as_primary(node, *view);
                 self.reads.answer(node, *view, request, *op, &mut self.findings);
             }
@@ -164,12 +165,6 @@ impl VrOracle {
         }
     }
 
-    /// `instance` started with a snapshot of the state after slot `through`.
-    fn restore_snapshot(&mut self, instance: Instance, through: Slot, state: Digest) {
-        self.applied.start(instance, through, state, &mut self.findings);
-        self.votes.use_through(instance.node, through, "restarted with", &mut self.findings);
-    }
-
     /// `node` started in `view`, with a log that ends with `last` and belongs to `log_view`.
     fn restart(&mut self, node: NodeId, view: View, log_view: View, last: Entry) {
         self.views.reach(node, view, "restarted in", &mut self.findings);
@@ -178,59 +173,39 @@ impl VrOracle {
                 format!("{node} restarted in view {view} with the log of view {log_view}, a later one");
             self.findings.add(AnomalyKind::OutOfTurn, sentence);
         }
-        self.participation.start(node);
+        self.recovering.remove(&node);
+        self.outside.remove(&node);
         self.view_change_votes.vote(node, view);
         self.logs.start(node, log_view, last, &mut self.findings);
         self.count_entries(node, log_view, Slot::ZERO);
     }
 
-    /// `node` entered the epoch that started after the log entry `start`, and has the log of `view`.
-    fn enter_epoch(&mut self, t: u64, node: NodeId, view: View, members: &[NodeId], start: Entry) {
-        // After a restart, a replica may have entered a later view of the epoch than the one whose log it has.
-        let is_back = self.views.latest(node).is_some_and(|latest| latest.epoch == view.epoch);
-        if !is_back {
-            self.views.reach(node, view, "entered the epoch of", &mut self.findings);
-        }
-        self.participation.enter_epoch(node);
-        self.view_change_votes.vote(node, view);
-        self.logs.enter_epoch(node, View::first_of(view.epoch), start);
-        if self.epochs.enter(node, view.epoch, members, start, &mut self.findings) == Entrant::First {
-            let Entry { slot, prefix } = start;
-            let action = "started an epoch after";
-            self.votes.use_chosen(node, slot, Some(prefix), action, &mut self.findings);
-            let members = members.iter().copied().collect();
-            self.applied.change_members(&members);
-            self.catch_up.change_members(t, &members);
+    /// An instance has finished its recovery with the answers to the attempt `nonce`.
+    fn finish_recovery(&mut self, Instance { node, incarnation }: Instance, nonce: Nonce) {
+        if self.recovering.remove(&node) != Some(nonce) || nonce.incarnation != incarnation {
+            let sentence = format!("{node} recovered with answers that belong to an earlier attempt");
+            self.findings.add(AnomalyKind::OutOfTurn, sentence);
         }
     }
 
     /// `node` left its view for `view`.
-    fn enter_view(&mut self, t: u64, node: NodeId, view: View) {
+    fn enter_view(&mut self, node: NodeId, view: View) {
         self.take_part(node, "entered a view");
         self.views.reach(node, view, "entered", &mut self.findings);
-        if let Some(voters) = self.epochs.voters(view) {
-            self.view_change_votes.enter(node, view, voters, &mut self.findings);
+        if let Some(epoch) = self.epochs.get(&view.epoch) {
+            self.view_change_votes.enter(node, view, &epoch.members, &mut self.findings);
         }
-        self.view_changes.start(t, view);
-    }
-
-    /// `node` reported its log to the primary of `view` (DOVIEWCHANGE).
-    fn report(&mut self, node: NodeId, view: View, report: Report) {
-        self.take_part(node, "reported its log");
-        self.views.reach(node, view, "reported its log to", &mut self.findings);
-        self.elections.vote(view, node);
-        self.reports.add(node, view, report, self.logs.end(node), &mut self.findings);
+        self.view_changes.start(self.findings.now, view);
     }
 
     /// `instance` has the log of `view` from now on: `entries` replace what followed `after`.
-    fn install(&mut self, instance: Instance, (view, role): (View, Role), after: Slot, entries: &[Logged]) {
+    fn install(&mut self, instance: Instance, view: View, role: Role, after: Slot, entries: &[Logged]) {
         let node = instance.node;
         self.views.reach(node, view, "installed the log of", &mut self.findings);
         self.take_part(node, "installed a log");
         self.view_change_votes.vote(node, view);
         if let Some(Snapshot { base, state }) = self.logs.snapshot(node) {
             self.applied.install(instance, base.slot, state, &mut self.findings);
-            self.votes.use_through(node, base.slot, "installed a snapshot through", &mut self.findings);
         }
         if role == Role::Primary {
             self.act_as_primary(node, view);
@@ -245,8 +220,8 @@ impl VrOracle {
     /// `node` starts `view` as its primary. The first view of a later epoch follows from the change of members and needs no reports.
     fn start_view(&mut self, node: NodeId, view: View) {
         let is_elected = view == View::FIRST || view != View::first_of(view.epoch);
-        if let Some(voters) = self.epochs.voters(view).filter(|_| is_elected) {
-            self.elections.lead(view, node, voters, &mut self.findings);
+        if let Some(epoch) = self.epochs.get(&view.epoch).filter(|_| is_elected) {
+            self.elections.lead(view, node, &epoch.members, &mut self.findings);
         }
     }
 
@@ -271,21 +246,9 @@ impl VrOracle {
         }
     }
 
-    fn apply(&mut self, instance: Instance, (view, role): (View, Role), applied: Applied) {
-        let (node, Applied { slot, value, .. }) = (instance.node, applied);
-        if role == Role::Primary {
-            self.act_as_primary(node, view);
-            self.reads.apply(node, view, slot);
-        }
-        // If the replica applied something else than the others, that has already been reported.
-        if self.applied.apply(instance, applied, &mut self.findings) == Agreement::Same {
-            self.votes.use_chosen(node, slot, value, "applied", &mut self.findings);
-        }
-    }
-
     /// `node` did what only the primary of `view` may do.
     fn act_as_primary(&mut self, node: NodeId, view: View) {
-        let Some(primary) = self.epochs.primary(view) else {
+        let Some(primary) = self.epochs.get(&view.epoch).map(|epoch| epoch.members.primary_of(view)) else {
             let epoch = view.epoch;
             let sentence = format!("{node} acted as primary of view {view} before epoch {epoch} had started");
             return self.findings.add(AnomalyKind::BrokenSuccession, sentence);
@@ -296,19 +259,25 @@ impl VrOracle {
         }
     }
 
+    /// A replica must not take part while it recovers, or is not a member. `action` continues the sentence "n1 ..": `confirmed entries`.
     fn take_part(&mut self, node: NodeId, action: &str) {
-        self.participation.take_part(node, action, &mut self.findings);
+        if self.recovering.contains_key(&node) {
+            let sentence = format!("{node} {action} before it had finished its recovery");
+            self.findings.add(AnomalyKind::OutOfTurn, sentence);
+        }
+        if self.outside.contains(&node) {
+            let sentence = format!("{node} {action} although it is not a member of its epoch");
+            self.findings.add(AnomalyKind::OutOfTurn, sentence);
+        }
     }
 }
 
 impl Oracle<Node<KeyValue>> for VrOracle {
     fn note(&mut self, line: &EventLine<Event>) {
         self.findings.now = line.t;
-        self.observe(line.t, Instance::of(line), &line.event);
+        self.observe(line);
         self.reads.finish_event(line.node);
-        self.catch_up.note(line.t, line.node, self.applied.applied(line.node), self.applied.highest());
-        if let Some(passed) = self.applied.remove_old() {
-            self.votes.remove_through(passed);
+        if let Some(passed) = self.applied.finish_event(line.t, line.node) {
             self.logs.remove_before(passed);
         }
     }
@@ -324,7 +293,7 @@ impl Oracle<Node<KeyValue>> for VrOracle {
     fn conclude(&self, hindsight: &RunFacts<'_>) -> Vec<Anomaly> {
         let mut anomalies = self.findings.anomalies(hindsight);
         anomalies.extend(self.requests.conclude(hindsight));
-        anomalies.extend(self.catch_up.conclude(hindsight));
+        anomalies.extend(self.applied.catch_up.conclude(hindsight));
         anomalies.extend(self.view_changes.conclude(hindsight));
         anomalies
     }

@@ -17,6 +17,8 @@ const READS_MAX: usize = 1 << 16;
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Reads {
+    /// Number of reads that were answered.
+    pub(super) answered: u64,
     /// The last slot that any leader has applied.
     applied: Slot,
     /// What the answers to each waiting read must contain at least. A client may repeat a read, and a node answers all copies in the order
@@ -40,23 +42,17 @@ impl Reads {
 
     /// `node` answered a read from its state after slot `state`.
     pub(super) fn answer(&mut self, node: NodeId, request: CommandId, state: Slot, findings: &mut Findings) {
-        if let Some(expected) = self.take((node, request))
-            && state < expected
-        {
+        self.answered += 1;
+        let Entry::Occupied(mut copies) = self.waiting.entry((node, request)) else { return };
+        let expected = copies.get_mut().pop_front().expect("a read waits while it has a copy");
+        if copies.get().is_empty() {
+            copies.remove();
+        }
+        if state < expected {
             let sentence = format!(
                 "{node} answered a read ({request}) from its state after slot {state} although a leader had applied slot {expected} before the read arrived"
             );
             findings.add(AnomalyKind::StaleAnswer, sentence);
         }
-    }
-
-    /// What the next answer to this read must contain.
-    fn take(&mut self, read: (NodeId, CommandId)) -> Option<Slot> {
-        let Entry::Occupied(mut copies) = self.waiting.entry(read) else { return None };
-        let first = copies.get_mut().pop_front();
-        if copies.get().is_empty() {
-            copies.remove();
-        }
-        first
     }
 }

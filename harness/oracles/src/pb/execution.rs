@@ -1,6 +1,5 @@
 //! What the servers executed, in which order, and which state they had afterwards.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use histories::AnomalyKind;
@@ -9,9 +8,8 @@ use systems::group::CommandId;
 use systems::pb::ViewNumber;
 use systems::service::Digest;
 
-use crate::Findings;
+use super::PbOracle;
 use crate::instance::Instance;
-use crate::leaders::Leaders;
 
 /// The number of an operation within a view.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -20,60 +18,20 @@ pub(super) struct Position {
     pub(super) sequence: Slot,
 }
 
-/// An operation as a server executed it.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Executed {
-    pub(super) position: Position,
-    pub(super) request: CommandId,
-    /// Digest of the state after it.
-    pub(super) state: Digest,
-}
-
-/// Everything that was executed so far.
-#[derive(Debug, Clone)]
-pub(super) struct Execution {
-    operations: BTreeMap<Position, Operation>,
-    primaries: Leaders<ViewNumber>,
-    /// The backup of each view, and the state with which it started.
-    backups: BTreeMap<ViewNumber, (Instance, Digest)>,
-    states: BTreeMap<Instance, Digest>,
-}
-
 /// The first execution of an operation.
 #[derive(Debug, Clone, Copy)]
-struct Operation {
+pub(super) struct Operation {
     request: CommandId,
+    /// Digest of the state after it.
     state: Digest,
     by: Instance,
-    backup: Option<Instance>,
+    /// The last instance that executed it as backup.
+    pub(super) backup: Option<Instance>,
 }
 
-impl Default for Execution {
-    fn default() -> Self {
-        Self {
-            operations: BTreeMap::new(),
-            primaries: Leaders::new("primary of view"),
-            backups: BTreeMap::new(),
-            states: BTreeMap::new(),
-        }
-    }
-}
-
-impl Execution {
-    /// `backup` has received the whole state from the primary of `view`.
-    pub(super) fn synchronise(&mut self, view: ViewNumber, backup: Instance, state: Digest) {
-        self.backups.insert(view, (backup, state));
-        self.states.insert(backup, state);
-    }
-
+impl PbOracle {
     /// `primary` starts to execute operations of `view`.
-    pub(super) fn take_over(
-        &mut self,
-        view: ViewNumber,
-        primary: Instance,
-        state: Digest,
-        findings: &mut Findings,
-    ) {
+    pub(super) fn take_over(&mut self, view: ViewNumber, primary: Instance, state: Digest) {
         let node = primary.node;
         let empty = (view == ViewNumber::FIRST).then(Digest::default);
         let former = self.states.get(&primary).copied().or(empty);
@@ -83,51 +41,40 @@ impl Execution {
                 Some(_) => "with another state than it had before",
             };
             let sentence = format!("{node} took over as primary of view {view} {problem}");
-            findings.add(AnomalyKind::BrokenSuccession, sentence);
+            self.findings.add(AnomalyKind::BrokenSuccession, sentence);
         }
         if let Some((backup, _)) = self.backups.get(&view).filter(|(_, received)| *received != state) {
             let sentence = format!(
                 "{}, the backup of view {view}, started with another state than its primary {node}",
                 backup.node
             );
-            findings.add(AnomalyKind::DivergentState, sentence);
+            self.findings.add(AnomalyKind::DivergentState, sentence);
         }
         self.states.insert(primary, state);
-        self.primaries.act(view, primary, findings);
+        self.primaries.act(view, primary, &mut self.findings);
     }
 
-    pub(super) fn execute_as_backup(
-        &mut self,
-        backup: Instance,
-        executed: Executed,
-        findings: &mut Findings,
-    ) {
-        self.execute(backup, executed, findings).backup = Some(backup);
-    }
-
-    /// `primary` executed an operation. The `backup` of the view, if it has one, must have done so before.
-    pub(super) fn execute_as_primary(
-        &mut self,
-        primary: Instance,
-        executed: Executed,
-        backup: Option<Instance>,
-        findings: &mut Findings,
-    ) {
-        let replicated_by = self.execute(primary, executed, findings).backup;
-        let position = executed.position;
-        self.primaries.act(position.view, primary, findings);
-        if let Some(backup) = backup.filter(|backup| replicated_by != Some(*backup)) {
+    /// `primary` has executed an operation. The backup of the view, if it has one, must have done so before.
+    pub(super) fn execute_as_primary(&mut self, primary: Instance, position: Position, request: CommandId) {
+        self.primaries.act(position.view, primary, &mut self.findings);
+        let replicated_by = self.operations[&position].backup;
+        if let Some(backup) = self.succession.backup(position.view).filter(|it| replicated_by != Some(*it)) {
             let sentence = format!(
-                "{} executed {}, operation {position}, as primary before its backup {} had",
-                primary.node, executed.request, backup.node
+                "{} executed {request}, operation {position}, as primary before its backup {} had",
+                primary.node, backup.node
             );
-            findings.add(AnomalyKind::NotReplicated, sentence);
+            self.findings.add(AnomalyKind::NotReplicated, sentence);
         }
     }
 
-    /// Compares the operation with its first execution.
-    fn execute(&mut self, instance: Instance, executed: Executed, findings: &mut Findings) -> &mut Operation {
-        let Executed { position, request, state } = executed;
+    /// Compares an operation with its first execution, and returns that.
+    pub(super) fn execute(
+        &mut self,
+        instance: Instance,
+        position: Position,
+        request: CommandId,
+        state: Digest,
+    ) -> &mut Operation {
         self.states.insert(instance, state);
         let first = Operation { request, state, by: instance, backup: None };
         let first = self.operations.entry(position).or_insert(first);
@@ -138,11 +85,11 @@ impl Execution {
                 "{node} executed {request} as operation {position}, but {other} had executed {} there",
                 first.request
             );
-            findings.add(AnomalyKind::DivergentState, sentence);
+            self.findings.add(AnomalyKind::DivergentState, sentence);
         } else if first.state != state {
             let other = instance.refer_to(first.by);
             let sentence = format!("{node} had another state after operation {position} than {other}");
-            findings.add(AnomalyKind::DivergentState, sentence);
+            self.findings.add(AnomalyKind::DivergentState, sentence);
         }
         first
     }

@@ -15,11 +15,11 @@ use crate::view_changes::ViewChanges;
 #[derive(Debug, Clone)]
 pub(super) struct Succession {
     announced: Vec<Announced>,
-    view_changes: ViewChanges<ViewNumber>,
+    pub(super) view_changes: ViewChanges<ViewNumber>,
     /// The last view that each server entered, and the instance that did.
     entered: BTreeMap<NodeId, (Instance, ViewNumber)>,
     /// Backups that have received the whole state, with the view in which they did.
-    synchronised: BTreeSet<(ViewNumber, Instance)>,
+    pub(super) synchronised: BTreeSet<(ViewNumber, Instance)>,
 }
 
 #[derive(Debug, Clone)]
@@ -28,8 +28,8 @@ struct Announced {
     acknowledgement: Acknowledgement,
 }
 
-impl Default for Succession {
-    fn default() -> Self {
+impl Succession {
+    pub(super) const fn new() -> Self {
         Self {
             announced: Vec::new(),
             view_changes: ViewChanges::new("views", 0),
@@ -37,11 +37,9 @@ impl Default for Succession {
             synchronised: BTreeSet::new(),
         }
     }
-}
 
-impl Succession {
     /// The view service announced a new view.
-    pub(super) fn announce(&mut self, t: u64, view: &View, findings: &mut Findings) {
+    pub(super) fn announce(&mut self, view: &View, findings: &mut Findings) {
         if let Some(former) = self.announced.last()
             && let Err((kind, problem)) = may_follow(former, view)
         {
@@ -49,27 +47,21 @@ impl Succession {
                 format!("the view service announced view {view} after view {}: {problem}", former.view);
             findings.add(kind, sentence);
         }
-        self.view_changes.start(t, view.number);
+        self.view_changes.start(findings.now, view.number);
         self.announced.push(Announced { view: view.clone(), acknowledgement: Acknowledgement::Pending });
     }
 
     /// The view service restarted with `view` on its disk. It logs a new view before that is durable, so its last view may be missing, but
     /// only if no server had been told of it.
-    pub(super) fn recover(
-        &mut self,
-        t: u64,
-        view: &View,
-        acknowledgement: Acknowledgement,
-        findings: &mut Findings,
-    ) {
+    pub(super) fn recover(&mut self, view: &View, acknowledgement: Acknowledgement, findings: &mut Findings) {
         if let [.., former, last] = self.announced.as_slice()
             && former.view == *view
-            && !self.is_entered(last.view.number)
+            && self.entered.values().all(|(_, entered)| *entered != last.view.number)
         {
             self.announced.pop();
         }
         if self.announced.last().is_none_or(|last| last.view != *view) {
-            self.announce(t, view, findings);
+            self.announce(view, findings);
         }
         let known = self.announced.last().map(|last| last.acknowledgement);
         if acknowledgement == Acknowledgement::Given && known == Some(Acknowledgement::Pending) {
@@ -115,26 +107,13 @@ impl Succession {
         }
     }
 
-    /// `backup` has received the whole state from the primary of `view`.
-    pub(super) fn synchronise(&mut self, view: ViewNumber, backup: Instance) {
-        self.synchronised.insert((view, backup));
-    }
-
     /// The backup of a view, if it has one.
     pub(super) fn backup(&self, number: ViewNumber) -> Option<Instance> {
         self.find(number)?.view.backup.map(instance)
     }
 
-    pub(super) const fn view_changes(&self) -> &ViewChanges<ViewNumber> {
-        &self.view_changes
-    }
-
     fn find(&self, number: ViewNumber) -> Option<&Announced> {
         self.announced.iter().rev().find(|announced| announced.view.number == number)
-    }
-
-    fn is_entered(&self, view: ViewNumber) -> bool {
-        self.entered.values().any(|(_, entered)| *entered == view)
     }
 }
 

@@ -7,7 +7,7 @@ use systems::{NodeId, Slot};
 
 use super::VrOracle;
 use super::logs::Entry;
-use crate::votes::{Acceptance, Proposal};
+use crate::votes::Proposal;
 
 /// An entry, and the first view in which it was committed.
 #[derive(Debug, Clone, Copy)]
@@ -21,7 +21,7 @@ impl VrOracle {
     pub(super) fn count_proposals(&mut self, node: NodeId, after: Slot, entries: &[Logged]) {
         for (slot, entry) in after.next().run(entries.len()).zip(entries) {
             let proposal = Proposal { view: entry.stamp, slot, value: entry.prefix };
-            self.votes.propose(node, proposal, &mut self.findings);
+            self.applied.votes.propose(node, proposal, &mut self.findings);
         }
     }
 
@@ -31,7 +31,7 @@ impl VrOracle {
         let mut slot = after.max(committed).next();
         while slot <= self.logs.last(node) {
             // An unreported entry is the one that other replicas have there, because a view has one log.
-            let prefix = self.logs.prefix(node, slot).or_else(|| self.votes.value(view, slot));
+            let prefix = self.logs.prefix(node, slot).or_else(|| self.applied.votes.value(view, slot));
             if let Some(prefix) = prefix {
                 self.accept(node, view, Entry { slot, prefix });
             }
@@ -43,9 +43,9 @@ impl VrOracle {
     fn accept(&mut self, node: NodeId, view: View, entry: Entry) {
         let unreported = self.logs.unreported_holders(view, entry.slot);
         for acceptor in unreported.into_iter().chain([node]) {
-            let Some(voters) = self.epochs.voters(view) else { return };
+            let Some(epoch) = self.epochs.get(&view.epoch) else { return };
             let proposal = Proposal { view, slot: entry.slot, value: entry.prefix };
-            if self.votes.accept(acceptor, proposal, voters, &mut self.findings) == Acceptance::Chosen {
+            if self.applied.votes.accept(acceptor, proposal, &epoch.members, &mut self.findings) {
                 self.commit(Committed { view, entry });
             }
         }
@@ -55,7 +55,7 @@ impl VrOracle {
     fn commit(&mut self, committed: Committed) {
         let Committed { view, entry: Entry { slot, .. } } = committed;
         // Logs that are equal in one slot are equal up to there.
-        self.votes.choose_through(slot);
+        self.applied.votes.choose_through(slot);
         for (node, later) in self.logs.shorter_in_later_views(view, slot) {
             let sentence = format!(
                 "{node} has the log of view {later} without slot {slot}, which was committed in view {view}"

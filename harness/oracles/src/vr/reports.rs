@@ -1,67 +1,55 @@
 //! In a view change each replica reports its log to the new primary (DOVIEWCHANGE), which starts with the newest one (I11).
 
-use std::collections::BTreeMap;
-
 use histories::AnomalyKind;
 use systems::NodeId;
 use systems::vr::{Report, View};
 
+use super::VrOracle;
 use super::logs::LogEnd;
-use crate::Findings;
 
 /// Maximum number of views to remember; the latest ones are kept.
 const VIEWS_MAX: usize = 1 << 10;
 
-/// The reports to the primary of each view.
-#[derive(Debug, Clone, Default)]
-pub(super) struct Reports {
-    views: BTreeMap<View, BTreeMap<NodeId, Report>>,
-}
-
-impl Reports {
-    /// `node` reported its log to the primary of `view`. Its events say that the log ends at `actual`.
-    pub(super) fn add(
-        &mut self,
-        node: NodeId,
-        view: View,
-        report: Report,
-        actual: Option<LogEnd>,
-        findings: &mut Findings,
-    ) {
+impl VrOracle {
+    /// `node` reported its log to the primary of `view`.
+    pub(super) fn report(&mut self, node: NodeId, view: View, report: Report) {
+        self.take_part(node, "reported its log");
+        self.views.reach(node, view, "reported its log to", &mut self.findings);
+        self.elections.vote(view, node);
         let Report { log_view, op, commit, .. } = report;
         if view <= log_view {
             let sentence =
                 format!("{node} reported to view {view} a log of view {log_view}, which is not earlier");
-            findings.add(AnomalyKind::OutOfTurn, sentence);
+            self.findings.add(AnomalyKind::OutOfTurn, sentence);
         } else if op < commit {
             let sentence = format!(
                 "{node} reported to view {view} that slot {commit} is committed although its log ends at slot {op}"
             );
-            findings.add(AnomalyKind::OutOfTurn, sentence);
+            self.findings.add(AnomalyKind::OutOfTurn, sentence);
         }
         let reported = LogEnd { view: log_view, slot: op };
-        if let Some(actual) = actual.filter(|actual| *actual != reported) {
+        if let Some(actual) = self.logs.end(node).filter(|actual| *actual != reported) {
             let sentence = format!(
                 "{node} reported to view {view} that its log ends at {reported}, but it ends at {actual}"
             );
-            findings.add(AnomalyKind::Forgotten, sentence);
+            self.findings.add(AnomalyKind::Forgotten, sentence);
         }
-        self.views.entry(view).or_default().insert(node, report);
-        if VIEWS_MAX < self.views.len() {
-            self.views.pop_first();
+        self.reports.entry(view).or_default().insert(node, report);
+        if VIEWS_MAX < self.reports.len() {
+            self.reports.pop_first();
         }
     }
 
     /// `node` starts `view` with the log of `from`, which it chose by these reports.
-    pub(super) fn choose(
-        &self,
+    pub(super) fn choose_log(
+        &mut self,
         node: NodeId,
         view: View,
         reports: &[(NodeId, Report)],
         from: NodeId,
-        findings: &mut Findings,
     ) {
-        let Some(sent) = self.views.get(&view) else { return };
+        self.act_as_primary(node, view);
+        let Some(sent) = self.reports.get(&view) else { return };
         let end = |report: &Report| LogEnd { view: report.log_view, slot: report.op };
         let invented = reports.iter().find(|(sender, report)| sent.get(sender).map(end) != Some(end(report)));
         let chosen = reports.iter().find(|(sender, _)| *sender == from);
@@ -78,6 +66,6 @@ impl Reports {
         } else {
             return;
         };
-        findings.add(AnomalyKind::BrokenSuccession, format!("{node} started view {view} {problem}"));
+        self.findings.add(AnomalyKind::BrokenSuccession, format!("{node} started view {view} {problem}"));
     }
 }
