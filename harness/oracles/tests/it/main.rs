@@ -6,6 +6,7 @@ mod rsm;
 mod vr;
 
 use std::collections::BTreeMap;
+use std::marker::PhantomData;
 use std::time::Duration;
 
 use contract::Lifetime;
@@ -24,15 +25,18 @@ use systems::{ClientId, Incarnation, NodeId, Replica};
 /// Time between two steps of a script, in nanoseconds.
 const STEP_NS: u64 = 1_000_000;
 
+/// The only client that writes.
+const CLIENT: u64 = 7;
+
 /// Feeds an oracle with events, and builds the history of the clients beside it.
 struct Script<R: Replica, O> {
     oracle: O,
     now: u64,
-    restarts: BTreeMap<NodeId, u64>,
+    restarts: BTreeMap<usize, u64>,
     history: Builder,
     quiet: Option<Window>,
     traffic: Option<Traffic>,
-    replica: std::marker::PhantomData<R>,
+    replica: PhantomData<R>,
 }
 
 impl<R: Replica, O: Oracle<R>> Script<R, O> {
@@ -44,33 +48,27 @@ impl<R: Replica, O: Oracle<R>> Script<R, O> {
             history: History::builder(),
             quiet: None,
             traffic: None,
-            replica: std::marker::PhantomData,
+            replica: PhantomData,
         }
     }
 
     /// `node` logs an event.
     fn log(mut self, node: usize, event: R::Event) -> Self {
         self.now += STEP_NS;
-        let line = EventLine {
-            t: self.now,
-            wall: self.now,
-            node: NodeId::replica(node),
-            incarnation: self.incarnation(node),
-            event,
-        };
-        self.oracle.note(&line);
+        let incarnation = Incarnation(100 * node as u64 + self.restarts.get(&node).unwrap_or(&0));
+        self.oracle.note(&EventLine { t: self.now, wall: self.now, node: n(node), incarnation, event });
         self
     }
 
-    /// `node` is killed. Its next event comes from another incarnation.
-    fn kill(mut self, node: usize) -> Self {
-        *self.restarts.entry(NodeId::replica(node)).or_default() += 1;
-        self
+    /// One of `nodes` after another logs the same event.
+    fn each(self, nodes: &[usize], event: R::Event) -> Self {
+        nodes.iter().fold(self, |script, node| script.log(*node, event.clone()))
     }
 
-    fn incarnation(&self, node: usize) -> Incarnation {
-        let restarts = self.restarts.get(&NodeId::replica(node)).copied();
-        Incarnation(100 * node as u64 + restarts.unwrap_or(0))
+    /// `node` is killed, and its next incarnation logs that it has `started`.
+    fn restart(mut self, node: usize, started: R::Event) -> Self {
+        *self.restarts.entry(node).or_default() += 1;
+        self.log(node, started)
     }
 
     fn wait(mut self, ms: u64) -> Self {
@@ -78,21 +76,18 @@ impl<R: Replica, O: Oracle<R>> Script<R, O> {
         self
     }
 
-    /// A client calls an append.
-    fn call(mut self, client: u64) -> Self {
+    /// The client calls an append.
+    fn call(mut self) -> Self {
         self.now += STEP_NS;
-        self.history
-            .ask(Time(self.now), client, Function::Append, "k", json!("x"))
-            .expect("a client has one operation at a time");
+        let asked = self.history.ask(Time(self.now), CLIENT, Function::Append, "k", json!("x"));
+        asked.expect("a client has one operation at a time");
         self
     }
 
-    /// A client receives the answer that its append is done.
-    fn done(mut self, client: u64) -> Self {
+    /// The client receives the answer that its append is done.
+    fn done(mut self) -> Self {
         self.now += STEP_NS;
-        self.history
-            .answer(Time(self.now), client, Outcome::Ok(json!(null)))
-            .expect("the client has called an operation");
+        self.history.answer(Time(self.now), CLIENT, Outcome::Ok(json!(null))).expect("the client has called");
         self
     }
 
@@ -117,14 +112,9 @@ impl<R: Replica, O: Oracle<R>> Script<R, O> {
     }
 
     fn conclude(self) -> Vec<Anomaly> {
-        let history = self.history.finish();
-        self.oracle.conclude(&RunFacts {
-            history: &history,
-            began_ns: 0,
-            clients: Lifetime::Process,
-            quiet: self.quiet,
-            traffic: self.traffic,
-        })
+        let Self { oracle, history, quiet, traffic, .. } = self;
+        let history = &history.finish();
+        oracle.conclude(&RunFacts { history, began_ns: 0, clients: Lifetime::Process, quiet, traffic })
     }
 
     /// The oracle finds nothing wrong.
@@ -148,10 +138,10 @@ impl<R: Replica, O: Oracle<R>> Script<R, O> {
 }
 
 impl<R: Replica<Response = Response<Answer>>, O: Oracle<R>> Script<R, O> {
-    /// `node` sends `answer` to a client.
-    fn answer(mut self, node: usize, client: u64, number: u64, answer: Answer) -> Self {
-        let response = Response::Answered { number: RequestNumber(number), answer };
-        self.oracle.answer(self.now, NodeId::replica(node), ClientId(client), &response);
+    /// `node` sends `answer` to the first request of the client.
+    fn answer(mut self, node: usize, answer: Answer) -> Self {
+        let response = Response::Answered { number: RequestNumber(1), answer };
+        self.oracle.answer(self.now, n(node), ClientId(CLIENT), &response);
         self
     }
 }
@@ -160,12 +150,20 @@ impl<R: Replica<Response = Response<Answer>>, O: Oracle<R>> Script<R, O> {
 fn names_time_and_node(Anomaly { kind, sentence, .. }: &Anomaly) -> bool {
     let words: Vec<&str> = sentence.split(|char: char| !char.is_alphanumeric()).collect();
     let has_time = words.windows(2).any(|pair| pair[0].parse::<u64>().is_ok() && pair[1] == "s");
-    let has_node = (1..=5).any(|node| words.contains(&NodeId::replica(node).as_str()));
+    let has_node = (1..=5).any(|node| words.contains(&n(node).as_str()));
     match kind {
         AnomalyKind::Chatter => true,
         AnomalyKind::ViewChurn => has_time,
         _ => has_time && has_node,
     }
+}
+
+fn n(number: usize) -> NodeId {
+    NodeId::replica(number)
+}
+
+fn nodes(numbers: &[usize]) -> Vec<NodeId> {
+    numbers.iter().copied().map(n).collect()
 }
 
 /// Digest of a text. It stands for a value, a log or a state.

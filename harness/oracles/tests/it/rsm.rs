@@ -2,30 +2,27 @@
 //!
 //! Requests are letters. A state is named by the text of all requests that led to it.
 
-use histories::AnomalyKind;
+use histories::AnomalyKind::{
+    AppliedTwice, BrokenSuccession, DivergentState, Invented, NotReplicated, TwoPrimaries, ViewRegressed,
+};
 use oracles::rsm::RsmOracle;
 use systems::paxos::{Ballot, CommandId, Round};
+use systems::rsm::Role::{Backup, Primary};
 use systems::rsm::{Config, Event, Node, Role, StateId, View, ViewNumber, Viewstamp};
 use systems::service::kv::KeyValue;
 use systems::service::{Outcome, RequestNumber};
-use systems::{ClientId, NodeId, Slot};
+use systems::{ClientId, Slot};
 
-use super::digest;
+use super::{CLIENT, digest, n, nodes};
 
 type Script = super::Script<Node<KeyValue>, RsmOracle>;
 
-const CLIENT: u64 = 7;
-
 fn ballot(round: u64) -> Ballot {
-    Ballot { round: Round(round), node: NodeId::replica(1) }
+    Ballot { round: Round(round), node: n(1) }
 }
 
 fn view(number: u64, members: &[usize], primary: usize) -> View {
-    View {
-        number: ViewNumber(number),
-        members: members.iter().map(|&node| NodeId::replica(node)).collect(),
-        primary: NodeId::replica(primary),
-    }
+    View { number: ViewNumber(number), members: nodes(members), primary: n(primary) }
 }
 
 fn state(text: &str) -> StateId {
@@ -70,15 +67,13 @@ fn executed(role: Role, number: u64, text: &str) -> Event {
 
 /// View 2 of n1 and n2 is decided and installed.
 fn joined() -> Script {
-    let nodes = (1..=3).map(NodeId::replica).collect();
     let second = view(2, &[1, 2], 1);
-    Script::new(RsmOracle::new(&Config::new(nodes)))
+    Script::new(RsmOracle::new(&Config::new(nodes(&[1, 2, 3]))))
         .log(1, serving(1, ""))
         .log(1, promised(1))
         .log(1, proposed(1, &second))
         .log(1, accepted(1, &second))
-        .log(1, installed(&second))
-        .log(2, installed(&second))
+        .each(&[1, 2], installed(&second))
 }
 
 /// n1 serves clients in view 2.
@@ -88,34 +83,27 @@ fn served() -> Script {
 
 /// Both members have executed `a`.
 fn one_executed() -> Script {
-    served().log(2, executed(Role::Backup, 1, "a")).log(1, executed(Role::Primary, 1, "a"))
+    served().log(2, executed(Backup, 1, "a")).log(1, executed(Primary, 1, "a"))
 }
 
 /// n1 and n2 decide on `next` and install it.
 fn decided(script: Script, next: &View) -> Script {
-    script
-        .log(1, proposed(2, next))
-        .log(1, accepted(2, next))
-        .log(2, accepted(2, next))
-        .log(1, installed(next))
-        .log(2, installed(next))
+    script.log(1, proposed(2, next)).each(&[1, 2], accepted(2, next)).each(&[1, 2], installed(next))
 }
 
 #[test]
 fn a_client_is_answered_after_all_members_have_executed_the_same() {
     one_executed().holds();
+    served().log(1, executed(Primary, 1, "a")).breaks(NotReplicated, "before n2 had executed the same");
     served()
-        .log(1, executed(Role::Primary, 1, "a"))
-        .breaks(AnomalyKind::NotReplicated, "before n2 had executed the same");
-    served()
-        .log(2, executed(Role::Backup, 1, "b"))
-        .log(1, executed(Role::Primary, 1, "a"))
-        .breaks(AnomalyKind::NotReplicated, "before n2 had executed the same");
+        .log(2, executed(Backup, 1, "b"))
+        .log(1, executed(Primary, 1, "a"))
+        .breaks(NotReplicated, "before n2 had executed the same");
 }
 
 #[test]
 fn a_view_change_ends_when_all_members_are_in_sync() {
-    joined().log(1, serving(2, "")).breaks(AnomalyKind::NotReplicated, "before n2 had its state");
+    joined().log(1, serving(2, "")).breaks(NotReplicated, "before n2 had its state");
 }
 
 #[test]
@@ -123,11 +111,9 @@ fn a_primary_that_serves_late_does_not_affect_the_next_view() {
     let (third, fourth) = (view(3, &[1, 2, 3], 2), view(4, &[1, 3], 3));
     decided(served(), &third)
         .log(3, installed(&third))
-        .log(1, synced(3, ""))
-        .log(3, synced(3, ""))
+        .each(&[1, 3], synced(3, ""))
         .log(3, proposed(3, &fourth))
-        .log(1, accepted(3, &fourth))
-        .log(3, accepted(3, &fourth))
+        .each(&[1, 3], accepted(3, &fourth))
         .log(1, installed(&fourth))
         .log(1, synced(4, ""))
         .log(2, serving(3, ""))
@@ -138,10 +124,7 @@ fn a_primary_that_serves_late_does_not_affect_the_next_view() {
 
 #[test]
 fn only_the_primary_of_a_view_serves_clients() {
-    joined()
-        .log(1, synced(2, ""))
-        .log(2, serving(2, ""))
-        .breaks(AnomalyKind::TwoPrimaries, "n2 served clients in view 2");
+    joined().log(1, synced(2, "")).log(2, serving(2, "")).breaks(TwoPrimaries, "n2 served clients in view 2");
 }
 
 #[test]
@@ -151,29 +134,28 @@ fn members_of_the_view_before_decide_on_a_view() {
     served()
         .log(1, proposed(2, &next))
         .log(3, accepted(2, &next))
-        .breaks(AnomalyKind::BrokenSuccession, "n3 voted for view 3");
+        .breaks(BrokenSuccession, "n3 voted for view 3");
     served()
         .log(1, proposed(2, &next))
         .log(1, accepted(2, &next))
         .log(1, installed(&next))
-        .breaks(AnomalyKind::BrokenSuccession, "no majority");
+        .breaks(BrokenSuccession, "no majority");
 }
 
 #[test]
 fn a_primary_was_in_the_view_before() {
-    decided(served(), &view(3, &[1, 2, 3], 3))
-        .breaks(AnomalyKind::BrokenSuccession, "n3 became primary of view 3");
+    decided(served(), &view(3, &[1, 2, 3], 3)).breaks(BrokenSuccession, "n3 became primary of view 3");
 }
 
 #[test]
 fn a_node_accepts_what_was_proposed_and_nothing_below_its_promise() {
     let next = view(3, &[1, 2, 3], 1);
-    served().log(2, accepted(2, &next)).breaks(AnomalyKind::Invented, "was not proposed");
+    served().log(2, accepted(2, &next)).breaks(Invented, "was not proposed");
     served()
         .log(1, proposed(2, &next))
         .log(2, promised(3))
         .log(2, accepted(2, &next))
-        .breaks(AnomalyKind::ViewRegressed, "n2");
+        .breaks(ViewRegressed, "n2");
 }
 
 #[test]
@@ -183,20 +165,20 @@ fn states_that_clients_have_seen_are_not_lost() {
     decided(one_executed(), &next)
         .log(2, synced(3, "b"))
         .log(1, serving(3, "b"))
-        .breaks(AnomalyKind::DivergentState, "another state after 1 commands");
+        .breaks(DivergentState, "another state after 1 commands");
 }
 
 #[test]
 fn a_write_takes_effect_once() {
     let twice = |number| {
         served()
-            .call(CLIENT)
-            .log(2, executed(Role::Backup, 1, "a"))
-            .log(1, executed(Role::Primary, 1, "a"))
-            .log(2, executed(Role::Backup, number, "aa"))
-            .log(1, executed(Role::Primary, number, "aa"))
-            .done(CLIENT)
+            .call()
+            .log(2, executed(Backup, 1, "a"))
+            .log(1, executed(Primary, 1, "a"))
+            .log(2, executed(Backup, number, "aa"))
+            .log(1, executed(Primary, number, "aa"))
+            .done()
     };
     twice(2).holds();
-    twice(1).breaks(AnomalyKind::AppliedTwice, "took effect twice");
+    twice(1).breaks(AppliedTwice, "took effect twice");
 }

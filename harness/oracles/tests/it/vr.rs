@@ -2,30 +2,35 @@
 //!
 //! Commands are letters. A log, and the state after it, is the text of its commands.
 
-use histories::AnomalyKind;
+use histories::AnomalyKind::{
+    AnswersDiffer, AppliedTwice, BrokenSuccession, DivergentState, Forgotten, Hole, NotReplicated, OutOfTurn,
+    StaleAnswer, TwoPrimaries, TwoValues, ViewChurn, ViewRegressed,
+};
 use oracles::vr::VrOracle;
 use systems::service::kv::{Answer, KeyValue};
 use systems::service::{Outcome, RequestNumber};
+use systems::vr::Role::{Backup, Primary};
 use systems::vr::event::{Logged, Recovery};
 use systems::vr::{Base, Config, Event, Node, Nonce, Report, Role, View};
-use systems::{ClientId, Incarnation, NodeId, Slot};
+use systems::{ClientId, Incarnation, Slot};
 
-use super::digest;
+use super::{CLIENT, digest, n, nodes};
 
-type Script = super::Script<Node<KeyValue>, VrOracle>;
+pub(super) type Script = super::Script<Node<KeyValue>, VrOracle>;
 
-const CLIENT: u64 = 7;
+pub(super) const V0: View = View::FIRST;
+const V1: View = View::in_first_epoch(1);
 
-fn started(view: u64, log_view: u64, log: &str) -> Event {
+pub(super) fn started(view: View, log_view: View, log: &str) -> Event {
     started_after(view, log_view, log, "")
 }
 
-fn started_after(view: u64, log_view: u64, log: &str, snapshot: &str) -> Event {
+fn started_after(view: View, log_view: View, log: &str, snapshot: &str) -> Event {
     Event::Started {
-        node: NodeId::replica(1),
+        node: n(1),
         incarnation: Incarnation(0),
-        view: View::in_first_epoch(view),
-        log_view: View::in_first_epoch(log_view),
+        view,
+        log_view,
         op: op(log),
         prefix: digest(log),
         snapshot: op(snapshot),
@@ -33,75 +38,63 @@ fn started_after(view: u64, log_view: u64, log: &str, snapshot: &str) -> Event {
     }
 }
 
-fn op(log: &str) -> Slot {
+pub(super) fn op(log: &str) -> Slot {
     Slot(log.len() as u64)
 }
 
-/// The entries of `log` after slot `after`, proposed in view `stamp`.
-fn entries(stamp: u64, log: &str, after: u64) -> Vec<Logged> {
-    let ends = (after as usize + 1)..=log.len();
-    ends.map(|end| Logged {
-        stamp: View::in_first_epoch(stamp),
-        client: ClientId(CLIENT),
-        number: RequestNumber(end as u64),
-        prefix: digest(&log[..end]),
-    })
-    .collect()
+/// The last entry of `log`, proposed in view `stamp`.
+fn entry(stamp: View, log: &str) -> Logged {
+    Logged { stamp, client: ClientId(CLIENT), number: RequestNumber(log.len() as u64), prefix: digest(log) }
 }
 
 /// The last command of `log` was appended in `view`.
-fn appended(view: u64, log: &str) -> Event {
-    let after = log.len() as u64 - 1;
-    Event::Appended {
-        view: View::in_first_epoch(view),
-        after: Slot(after),
-        entries: entries(view, log, after),
-    }
+pub(super) fn appended(view: View, log: &str) -> Event {
+    Event::Appended { view, after: Slot(log.len() as u64 - 1), entries: vec![entry(view, log)] }
 }
 
 /// `log` was installed for `view`. Its entries were proposed in view 0.
-fn installed(view: u64, role: Role, log: &str) -> Event {
-    Event::Installed { view: View::in_first_epoch(view), role, after: Slot(0), entries: entries(0, log, 0) }
+pub(super) fn installed(view: View, role: Role, log: &str) -> Event {
+    let entries = (1..=log.len()).map(|end| entry(V0, &log[..end])).collect();
+    Event::Installed { view, role, after: Slot(0), entries }
 }
 
-fn prepared(view: u64, through: u64) -> Event {
-    Event::Prepared { view: View::in_first_epoch(view), through: Slot(through) }
+pub(super) fn prepared(view: View, through: u64) -> Event {
+    Event::Prepared { view, through: Slot(through) }
 }
 
-fn committed(view: u64, op: u64) -> Event {
-    Event::Committed { view: View::in_first_epoch(view), op: Slot(op) }
+pub(super) fn committed(view: View, op: u64) -> Event {
+    Event::Committed { view, op: Slot(op) }
 }
 
-fn executed(view: u64, role: Role, state: &str) -> Event {
+pub(super) fn executed(view: View, role: Role, state: &str) -> Event {
     command_executed(view, role, state, state.len() as u64, Outcome::Now)
 }
 
-fn command_executed(view: u64, role: Role, state: &str, number: u64, outcome: Outcome) -> Event {
-    Event::Executed {
-        view: View::in_first_epoch(view),
-        op: op(state),
-        role,
-        client: ClientId(CLIENT),
-        number: RequestNumber(number),
-        outcome,
-        digest: digest(state),
-    }
+fn command_executed(view: View, role: Role, state: &str, number: u64, outcome: Outcome) -> Event {
+    let (client, number) = (ClientId(CLIENT), RequestNumber(number));
+    Event::Executed { view, op: op(state), role, client, number, outcome, digest: digest(state) }
 }
 
-fn voted(view: u64) -> Event {
-    Event::Suspected { view: View::in_first_epoch(view) }
+fn read(view: View, state: &str) -> Event {
+    Event::ReadLocally { view, op: op(state), client: ClientId(CLIENT), number: RequestNumber(9) }
 }
 
-fn entered(view: u64) -> Event {
-    Event::ViewEntered { view: View::in_first_epoch(view) }
+pub(super) fn voted(view: View) -> Event {
+    Event::Suspected { view }
 }
 
-fn report(log_view: u64, op: u64) -> Report {
-    Report { log_view: View::in_first_epoch(log_view), op: Slot(op), commit: Slot(0) }
+pub(super) fn entered(view: View) -> Event {
+    Event::ViewEntered { view }
 }
 
-fn reported(view: u64, log_view: u64, op: u64) -> Event {
-    Event::Reported { view: View::in_first_epoch(view), report: report(log_view, op) }
+/// A log of view 0 that ends at slot `op`.
+fn report(op: u64) -> Report {
+    Report { log_view: V0, op: Slot(op), commit: Slot(0) }
+}
+
+/// Such a log was reported to the primary of view 1.
+fn reported(op: u64) -> Event {
+    Event::Reported { view: V1, report: report(op) }
 }
 
 fn nonce(incarnation: u64) -> Nonce {
@@ -109,19 +102,17 @@ fn nonce(incarnation: u64) -> Nonce {
 }
 
 fn recovered(nonce: Nonce) -> Event {
-    Event::Recovered { view: View::in_first_epoch(0), by: Recovery::Peers, nonce }
+    Event::Recovered { view: V0, by: Recovery::Peers, nonce }
 }
 
 /// Three replicas have started, and a quorum votes for all later views.
 fn group() -> Script {
-    started_group().log(2, voted(99)).log(3, voted(99))
+    started_group().each(&[2, 3], voted(View::in_first_epoch(99)))
 }
 
 /// Three replicas have started.
 fn started_group() -> Script {
-    let members = (1..=3).map(NodeId::replica).collect();
-    let script = Script::new(VrOracle::new(&Config::new(members)));
-    (1..=3).fold(script, |script, node| script.log(node, started(0, 0, "")))
+    Script::new(VrOracle::new(&Config::new(nodes(&[1, 2, 3])))).each(&[1, 2, 3], started(V0, V0, ""))
 }
 
 /// n1 and n3 have committed and executed `a`.
@@ -131,119 +122,98 @@ fn one_committed() -> Script {
 
 /// n2 and n3 have entered view 1 and reported their logs. n3 has the committed entry.
 fn left() -> Script {
-    one_committed().log(2, entered(1)).log(3, entered(1)).log(2, reported(1, 0, 0)).log(3, reported(1, 0, 1))
+    one_committed().each(&[2, 3], entered(V1)).log(2, reported(0)).log(3, reported(1))
 }
 
 /// n2 is primary of view 1, with the log of n3.
 fn second_view() -> Script {
-    left().log(2, installed(1, Role::Primary, "a"))
+    left().log(2, installed(V1, Primary, "a"))
 }
 
 impl Script {
     /// n1 and n3 append, commit and execute the last command of `log` in view 0.
     fn commit(self, log: &str) -> Self {
         let last = log.len() as u64;
-        self.log(1, appended(0, log))
-            .log(3, appended(0, log))
-            .log(3, prepared(0, last))
-            .log(1, committed(0, last))
-            .log(1, executed(0, Role::Primary, log))
-            .log(3, executed(0, Role::Backup, log))
+        self.each(&[1, 3], appended(V0, log))
+            .log(3, prepared(V0, last))
+            .log(1, committed(V0, last))
+            .log(1, executed(V0, Primary, log))
+            .log(3, executed(V0, Backup, log))
     }
 }
 
 #[test]
 fn only_the_primary_of_a_view_acts_as_primary() {
-    let executes = |role| one_committed().log(2, appended(0, "a")).log(2, executed(0, role, "a"));
-    executes(Role::Primary)
-        .breaks(AnomalyKind::TwoPrimaries, "n2 acted as primary of view 0, whose primary is n1");
-    executes(Role::Backup).holds();
+    let executes = |role| one_committed().log(2, appended(V0, "a")).log(2, executed(V0, role, "a"));
+    executes(Primary).breaks(TwoPrimaries, "n2 acted as primary of view 0, whose primary is n1");
+    executes(Backup).holds();
 }
 
 #[test]
 fn a_primary_answers_no_stale_reads() {
-    let reads = Event::ReadLocally {
-        view: View::in_first_epoch(0),
-        op: Slot(1),
-        client: ClientId(CLIENT),
-        number: RequestNumber(9),
-    };
-    second_view().log(2, executed(1, Role::Primary, "a")).log(1, reads.clone()).holds();
+    second_view().log(2, executed(V1, Primary, "a")).log(1, read(V0, "a")).holds();
     let replaced = || {
         second_view()
-            .log(2, executed(1, Role::Primary, "a"))
-            .log(2, appended(1, "ab"))
-            .log(3, installed(1, Role::Backup, "a"))
-            .log(3, appended(1, "ab"))
-            .log(2, executed(1, Role::Primary, "ab"))
-            .log(1, reads.clone())
+            .log(2, executed(V1, Primary, "a"))
+            .log(2, appended(V1, "ab"))
+            .log(3, installed(V1, Backup, "a"))
+            .log(3, appended(V1, "ab"))
+            .log(2, executed(V1, Primary, "ab"))
+            .log(1, read(V0, "a"))
     };
     // n1 may have been paused after it had computed the first answer, but not after the second.
     replaced().holds();
     replaced()
-        .log(1, reads.clone())
+        .log(1, read(V0, "a"))
         .breaks(
-            AnomalyKind::StaleAnswer,
+            StaleAnswer,
             "n1 answered a read (request 9 of client 7) as primary of view 0 from its state after slot 1 although n2 had applied slot 2 as primary of view 1",
         );
 }
 
 #[test]
 fn a_new_primary_answers_no_reads_before_it_has_applied_what_the_last_one_had() {
-    let reads = |state| Event::ReadLocally {
-        view: View::in_first_epoch(1),
-        op: Slot(state),
-        client: ClientId(CLIENT),
-        number: RequestNumber(9),
-    };
-    second_view().log(2, reads(0)).breaks(
-        AnomalyKind::StaleAnswer,
+    second_view().log(2, read(V1, "")).breaks(
+        StaleAnswer,
         "n2 answered a read (request 9 of client 7) as primary of view 1 from its state after slot 0 although n1 had applied slot 1 as primary of view 0",
     );
-    second_view().log(2, executed(1, Role::Primary, "a")).log(2, reads(1)).holds();
+    second_view().log(2, executed(V1, Primary, "a")).log(2, read(V1, "a")).holds();
 }
 
 #[test]
 fn a_replica_confirms_no_entries_of_a_view_it_has_left() {
-    let confirms = |script: Script| script.log(3, prepared(0, 1));
-    confirms(one_committed().log(3, entered(1))).breaks(
-        AnomalyKind::ViewRegressed,
-        "n3 confirmed entries of view 0 although it had entered view 1 before",
-    );
+    let confirms = |script: Script| script.log(3, prepared(V0, 1));
+    confirms(one_committed().log(3, entered(V1)))
+        .breaks(ViewRegressed, "n3 confirmed entries of view 0 although it had entered view 1 before");
     confirms(one_committed()).holds();
 }
 
 #[test]
 fn a_replica_knows_its_view_after_a_restart() {
-    let restarted = |view| one_committed().log(2, entered(1)).kill(2).log(2, started(view, 0, ""));
-    restarted(0)
-        .breaks(AnomalyKind::ViewRegressed, "n2 restarted in view 0 although it had entered view 1 before");
-    restarted(1).holds();
+    let restarted = |view| one_committed().log(2, entered(V1)).restart(2, started(view, V0, ""));
+    restarted(V0).breaks(ViewRegressed, "n2 restarted in view 0 although it had entered view 1 before");
+    restarted(V1).holds();
 }
 
 #[test]
 fn states_are_equal_after_a_slot() {
-    let third =
-        |state: &str| one_committed().log(2, appended(0, "a")).log(2, executed(0, Role::Backup, state));
-    third("b").breaks(AnomalyKind::DivergentState, "n2 had another state after slot 1 than n1");
+    let third = |state| one_committed().log(2, appended(V0, "a")).log(2, executed(V0, Backup, state));
+    third("b").breaks(DivergentState, "n2 had another state after slot 1 than n1");
     third("a").holds();
 }
 
 #[test]
 fn a_view_has_one_log() {
-    let takes = |log: &str| group().log(1, appended(0, "a")).log(2, appended(0, log));
-    takes("b").breaks(
-        AnomalyKind::TwoValues,
-        "view 0 has two values for slot 1: one was seen first at n1, another at n2",
-    );
+    let takes = |log| group().log(1, appended(V0, "a")).log(2, appended(V0, log));
+    takes("b").breaks(TwoValues, "view 0 has two values for slot 1: one was seen first at n1, another at n2");
     takes("a").holds();
 }
 
 #[test]
 fn a_view_keeps_what_was_committed_before() {
-    let begins = |log: &str| left().log(2, installed(1, Role::Primary, log));
+    let begins = |log| left().log(2, installed(V1, Primary, log));
     begins("").breaks(
-        AnomalyKind::Forgotten,
+        Forgotten,
         "n2 installed the log of view 1, which ends at slot 0, although slot 1 had been committed in view 0",
     );
     begins("a").holds();
@@ -251,114 +221,98 @@ fn a_view_keeps_what_was_committed_before() {
 
 #[test]
 fn what_is_committed_late_is_in_all_later_views() {
-    let late = |log: &str| {
+    let late = |log| {
         group()
-            .log(1, appended(0, "a"))
-            .log(2, entered(1))
-            .log(3, entered(1))
-            .log(2, reported(1, 0, 0))
-            .log(3, reported(1, 0, 0))
-            .log(2, installed(1, Role::Primary, log))
+            .log(1, appended(V0, "a"))
+            .each(&[2, 3], entered(V1))
+            .each(&[2, 3], reported(0))
+            .log(2, installed(V1, Primary, log))
     };
-    let n3_dies_before_it_logs_the_entry = |script: Script| script.kill(3).log(3, started(1, 0, "a"));
-    n3_dies_before_it_logs_the_entry(late("")).breaks(
-        AnomalyKind::Forgotten,
-        "n2 has the log of view 1 without slot 1, which was committed in view 0",
-    );
+    let n3_dies_before_it_logs_the_entry = |script: Script| script.restart(3, started(V1, V0, "a"));
+    n3_dies_before_it_logs_the_entry(late(""))
+        .breaks(Forgotten, "n2 has the log of view 1 without slot 1, which was committed in view 0");
     n3_dies_before_it_logs_the_entry(late("a")).holds();
 }
 
 #[test]
 fn nothing_is_committed_without_a_quorum() {
-    let commits = |backups: &[usize]| {
-        let script = group().log(1, appended(0, "a"));
-        let script = backups.iter().fold(script, |script, node| script.log(*node, appended(0, "a")));
-        script.log(1, committed(0, 1))
-    };
-    commits(&[]).breaks(
-        AnomalyKind::NotReplicated,
+    let commits = |holders| group().each(holders, appended(V0, "a")).log(1, committed(V0, 1));
+    commits(&[1]).breaks(
+        NotReplicated,
         "n1 committed slot 1 although no quorum had accepted it in one view: in view 0, it was accepted by n1",
     );
-    commits(&[2]).holds();
+    commits(&[1, 2]).holds();
 }
 
 #[test]
 fn only_committed_entries_are_executed() {
     group()
-        .log(1, appended(0, "a"))
-        .log(1, executed(0, Role::Primary, "a"))
-        .breaks(AnomalyKind::NotReplicated, "n1 applied slot 1 although no quorum had accepted it");
+        .log(1, appended(V0, "a"))
+        .log(1, executed(V0, Primary, "a"))
+        .breaks(NotReplicated, "n1 applied slot 1 although no quorum had accepted it");
 }
 
 #[test]
 fn an_unreported_entry_counts_if_it_is_there_after_the_restart() {
-    let rest = |script: Script| script.log(2, appended(0, "a")).log(1, committed(0, 1));
-    rest(group().kill(1).log(1, started(0, 0, "a"))).holds();
+    let rest = |script: Script| script.log(2, appended(V0, "a")).log(1, committed(V0, 1));
+    rest(group().restart(1, started(V0, V0, "a"))).holds();
     // The log has two unreported entries. The first must be the one that n2 has, because a view has one log.
-    rest(group().kill(1).log(1, started(0, 0, "ab"))).holds();
-    rest(group().kill(1).log(1, started(0, 0, "")))
-        .breaks(AnomalyKind::NotReplicated, "in view 0, it was accepted by n2");
+    rest(group().restart(1, started(V0, V0, "ab"))).holds();
+    rest(group().restart(1, started(V0, V0, ""))).breaks(NotReplicated, "in view 0, it was accepted by n2");
     // After another entry and another restart, the first two are still unreported.
-    let twice = group().kill(1).log(1, started(0, 0, "ab")).log(1, appended(0, "abc"));
-    rest(twice.kill(1).log(1, started(0, 0, "abc"))).holds();
+    let twice = group().restart(1, started(V0, V0, "ab")).log(1, appended(V0, "abc"));
+    rest(twice.restart(1, started(V0, V0, "abc"))).holds();
     // No replica has reported the first entry, but a quorum has the second one.
-    let all = (1..=3).fold(group(), |script, node| script.kill(node).log(node, started(0, 0, "ab")));
-    all.log(1, committed(0, 1)).holds();
+    let all = (1..=3).fold(group(), |script, node| script.restart(node, started(V0, V0, "ab")));
+    all.log(1, committed(V0, 1)).holds();
 }
 
 #[test]
 fn a_quorum_must_vote_for_a_view_before_the_first_replica_enters_it() {
-    let enter = |votes: &[usize]| {
-        let script = votes.iter().fold(started_group(), |script, node| script.log(*node, voted(1)));
-        script.log(3, entered(1)).log(1, entered(1))
-    };
-    enter(&[3]).breaks(
-        AnomalyKind::OutOfTurn,
-        "n3 entered view 1 before a quorum had voted for it: only n3 of 3 nodes had",
-    );
+    let enter = |votes| started_group().each(votes, voted(V1)).each(&[3, 1], entered(V1));
+    enter(&[3])
+        .breaks(OutOfTurn, "n3 entered view 1 before a quorum had voted for it: only n3 of 3 nodes had");
     enter(&[2, 3]).holds();
     enter(&[1, 2]).holds();
 }
 
 #[test]
 fn a_replica_that_restarts_in_a_view_has_voted_for_it() {
-    let dies = |script: Script, view| script.kill(2).log(2, started(view, 0, "")).log(3, entered(1));
-    dies(started_group().log(3, voted(1)), 1).holds();
-    dies(started_group().log(3, voted(1)), 0).breaks(AnomalyKind::OutOfTurn, "only n3 of 3 nodes had");
+    let dies = |script: Script, view| script.restart(2, started(view, V0, "")).log(3, entered(V1));
+    dies(started_group().log(3, voted(V1)), V1).holds();
+    dies(started_group().log(3, voted(V1)), V0).breaks(OutOfTurn, "only n3 of 3 nodes had");
 }
 
 #[test]
 fn a_view_starts_after_a_quorum_has_reported() {
-    let begins = |script: Script| script.log(2, installed(1, Role::Primary, ""));
-    let alone = || group().log(2, entered(1)).log(2, reported(1, 0, 0));
+    let begins = |script: Script| script.log(2, installed(V1, Primary, ""));
+    let alone = || group().log(2, entered(V1)).log(2, reported(0));
     begins(alone()).breaks(
-        AnomalyKind::BrokenSuccession,
+        BrokenSuccession,
         "n2 led view 1 before a quorum had sent it a DOVIEWCHANGE: only n2 of 3 nodes had",
     );
-    begins(alone().log(3, entered(1)).log(3, reported(1, 0, 0))).holds();
+    begins(alone().log(3, entered(V1)).log(3, reported(0))).holds();
 }
 
 #[test]
 fn a_view_starts_with_the_newest_reported_log() {
     let chooses = |from: usize, told: Report| {
-        let reports = vec![(NodeId::replica(2), report(0, 0)), (NodeId::replica(3), told)];
-        left()
-            .log(2, Event::LogChosen { view: View::in_first_epoch(1), reports, from: NodeId::replica(from) })
+        let reports = vec![(n(2), report(0)), (n(3), told)];
+        left().log(2, Event::LogChosen { view: V1, reports, from: n(from) })
     };
-    chooses(2, report(0, 1)).breaks(
-        AnomalyKind::BrokenSuccession,
+    chooses(2, report(1)).breaks(
+        BrokenSuccession,
         "n2 started view 1 with the log of n2, which ends at slot 0 of view 0, although n3 had reported a newer one, which ends at slot 1 of view 0",
     );
-    chooses(3, report(0, 5))
-        .breaks(AnomalyKind::BrokenSuccession, "n2 started view 1 by a report that n3 had not sent");
-    chooses(3, report(0, 1)).holds();
+    chooses(3, report(5)).breaks(BrokenSuccession, "n2 started view 1 by a report that n3 had not sent");
+    chooses(3, report(1)).holds();
 }
 
 #[test]
 fn a_replica_reports_the_log_that_it_has() {
-    let reports = |op| one_committed().log(3, entered(1)).log(3, reported(1, 0, op));
+    let reports = |op| one_committed().log(3, entered(V1)).log(3, reported(op));
     reports(0).breaks(
-        AnomalyKind::Forgotten,
+        Forgotten,
         "n3 reported to view 1 that its log ends at slot 0 of view 0, but it ends at slot 1 of view 0",
     );
     reports(1).holds();
@@ -367,84 +321,73 @@ fn a_replica_reports_the_log_that_it_has() {
 #[test]
 fn a_report_does_not_contradict_itself() {
     let reports = |commit| {
-        let report = Report { commit: Slot(commit), ..report(0, 1) };
-        let event = Event::Reported { view: View::in_first_epoch(1), report };
-        one_committed().log(3, entered(1)).log(3, event)
+        let report = Report { commit: Slot(commit), ..report(1) };
+        let event = Event::Reported { view: V1, report };
+        one_committed().log(3, entered(V1)).log(3, event)
     };
-    reports(2).breaks(
-        AnomalyKind::OutOfTurn,
-        "n3 reported to view 1 that slot 2 is committed although its log ends at slot 1",
-    );
+    reports(2)
+        .breaks(OutOfTurn, "n3 reported to view 1 that slot 2 is committed although its log ends at slot 1");
     reports(1).holds();
     group()
-        .kill(3)
-        .log(3, started(0, 1, ""))
-        .breaks(AnomalyKind::OutOfTurn, "n3 restarted in view 0 with the log of view 1");
+        .restart(3, started(V0, V1, ""))
+        .breaks(OutOfTurn, "n3 restarted in view 0 with the log of view 1");
 }
 
 #[test]
 fn a_recovering_replica_does_not_take_part() {
     let recovering =
-        || one_committed().kill(3).log(3, started(0, 0, "a")).log(3, Event::Recovering { nonce: nonce(301) });
+        || one_committed().restart(3, started(V0, V0, "a")).log(3, Event::Recovering { nonce: nonce(301) });
     recovering()
-        .log(3, prepared(0, 1))
-        .breaks(AnomalyKind::OutOfTurn, "n3 confirmed entries before it had finished its recovery");
-    recovering().log(3, recovered(nonce(301))).log(3, prepared(0, 1)).holds();
+        .log(3, prepared(V0, 1))
+        .breaks(OutOfTurn, "n3 confirmed entries before it had finished its recovery");
+    recovering().log(3, recovered(nonce(301))).log(3, prepared(V0, 1)).holds();
     recovering()
         .log(3, recovered(nonce(300)))
-        .breaks(AnomalyKind::OutOfTurn, "n3 recovered with answers that belong to an earlier attempt");
+        .breaks(OutOfTurn, "n3 recovered with answers that belong to an earlier attempt");
 }
 
 #[test]
 fn a_replica_confirms_only_entries_that_it_has() {
-    let confirms = |through| one_committed().log(3, prepared(0, through));
-    confirms(2).breaks(
-        AnomalyKind::Hole,
-        "n3 confirmed all entries through slot 2 although its log ended at slot 1",
-    );
+    let confirms = |through| one_committed().log(3, prepared(V0, through));
+    confirms(2).breaks(Hole, "n3 confirmed all entries through slot 2 although its log ended at slot 1");
     confirms(1).holds();
 }
 
 #[test]
 fn entries_are_appended_without_gaps() {
-    let takes = |script: Script| script.log(2, appended(0, "ab"));
+    let takes = |script: Script| script.log(2, appended(V0, "ab"));
     let two = || one_committed().commit("ab");
-    takes(two())
-        .breaks(AnomalyKind::Hole, "n2 appended entries after slot 1 although its log ended at slot 0");
-    takes(two().log(2, appended(0, "a"))).holds();
+    takes(two()).breaks(Hole, "n2 appended entries after slot 1 although its log ended at slot 0");
+    takes(two().log(2, appended(V0, "a"))).holds();
 }
 
 #[test]
 fn no_slot_is_skipped() {
-    let two = || one_committed().commit("ab").log(2, appended(0, "a")).log(2, appended(0, "ab"));
-    two()
-        .log(2, executed(0, Role::Backup, "ab"))
-        .breaks(AnomalyKind::Hole, "n2 applied slot 2 directly after slot 0");
-    two().log(2, executed(0, Role::Backup, "a")).log(2, executed(0, Role::Backup, "ab")).holds();
+    let two = || one_committed().commit("ab").log(2, appended(V0, "a")).log(2, appended(V0, "ab"));
+    two().log(2, executed(V0, Backup, "ab")).breaks(Hole, "n2 applied slot 2 directly after slot 0");
+    two().log(2, executed(V0, Backup, "a")).log(2, executed(V0, Backup, "ab")).holds();
 }
 
 #[test]
 fn the_log_survives_a_restart() {
-    let restarted = |log| one_committed().kill(3).log(3, started(0, 0, log));
+    let restarted = |log| one_committed().restart(3, started(V0, V0, log));
     restarted("").breaks(
-        AnomalyKind::Forgotten,
+        Forgotten,
         "n3 restarted with a log that ends at slot 0 of view 0, but before the restart it ended at slot 1 of view 0",
     );
-    restarted("b").breaks(AnomalyKind::Forgotten, "it had another entry in slot 1");
+    restarted("b").breaks(Forgotten, "it had another entry in slot 1");
     restarted("a").holds();
 }
 
 #[test]
 fn a_snapshot_survives_a_restart() {
-    let checkpointed = || {
-        let event = Event::Checkpointed { op: Slot(1), digest: digest("a"), base: Slot(0) };
-        one_committed().log(3, event).kill(3)
-    };
-    checkpointed().log(3, started(0, 0, "a")).breaks(
-        AnomalyKind::Forgotten,
+    let checkpoint = Event::Checkpointed { op: Slot(1), digest: digest("a"), base: Slot(0) };
+    let checkpointed = || one_committed().log(3, checkpoint.clone());
+    checkpointed().restart(3, started(V0, V0, "a")).breaks(
+        Forgotten,
         "n3 restarted with its state after slot 0 although everything through slot 1 had been durable",
     );
-    checkpointed().log(3, started_after(0, 0, "a", "a")).holds();
+    checkpointed().restart(3, started_after(V0, V0, "a", "a")).holds();
 }
 
 #[test]
@@ -453,63 +396,55 @@ fn a_received_snapshot_counts_when_the_log_is_installed() {
         base: Base { op: Slot(1), prefix: digest("a") },
         digest: digest(state),
     };
-    let installed = Event::Installed {
-        view: View::in_first_epoch(0),
-        role: Role::Backup,
-        after: Slot(1),
-        entries: Vec::new(),
-    };
-    one_committed().log(2, snapshot("a")).kill(2).log(2, started(0, 0, "")).holds();
+    let installed = Event::Installed { view: V0, role: Backup, after: Slot(1), entries: Vec::new() };
+    one_committed().log(2, snapshot("a")).restart(2, started(V0, V0, "")).holds();
     one_committed().log(2, snapshot("a")).log(2, installed.clone()).holds();
     one_committed()
         .log(2, snapshot("b"))
         .log(2, installed)
-        .breaks(AnomalyKind::DivergentState, "n2 had another state after slot 1 than n1");
+        .breaks(DivergentState, "n2 had another state after slot 1 than n1");
 }
 
 #[test]
 fn an_answered_request_had_been_executed() {
     group()
-        .call(CLIENT)
-        .done(CLIENT)
+        .call()
+        .done()
         .commit("a")
-        .breaks(AnomalyKind::NotReplicated, "the append on key k by process 7 was answered at");
-    group().call(CLIENT).commit("a").done(CLIENT).holds();
+        .breaks(NotReplicated, "the append on key k by process 7 was answered at");
+    group().call().commit("a").done().holds();
 }
 
 #[test]
 fn a_write_takes_effect_in_one_slot() {
     let again = |outcome| {
         group()
-            .call(CLIENT)
+            .call()
             .commit("a")
-            .done(CLIENT)
-            .log(1, appended(0, "aa"))
-            .log(3, appended(0, "aa"))
-            .log(3, command_executed(0, Role::Backup, "aa", 1, outcome))
+            .done()
+            .each(&[1, 3], appended(V0, "aa"))
+            .log(3, command_executed(V0, Backup, "aa", 1, outcome))
     };
-    again(Outcome::Now).breaks(
-        AnomalyKind::AppliedTwice,
-        "the append on key k by process 7 took effect twice, as slot 1 (by n1 at",
-    );
+    again(Outcome::Now)
+        .breaks(AppliedTwice, "the append on key k by process 7 took effect twice, as slot 1 (by n1 at");
     again(Outcome::Before).holds();
 }
 
 #[test]
 fn a_running_replica_catches_up_without_a_fault() {
     let lagging = || one_committed().wait(200).quiet(4_000).wait(3_500);
-    lagging().log(2, Event::FellSilent { view: View::in_first_epoch(0) }).breaks(
-        AnomalyKind::DivergentState,
+    lagging().log(2, Event::FellSilent { view: V0 }).breaks(
+        DivergentState,
         "n2 had applied the log only through slot 0, but slot 1 had been applied elsewhere before",
     );
-    lagging().log(2, appended(0, "a")).log(2, executed(0, Role::Backup, "a")).holds();
+    lagging().log(2, appended(V0, "a")).log(2, executed(V0, Backup, "a")).holds();
 }
 
 #[test]
 fn views_do_not_change_again_and_again_without_a_fault() {
-    let views =
-        |count: u64| (1..=count).fold(group().quiet(1_000), |script, view| script.log(1, entered(view)));
-    views(20).breaks(AnomalyKind::ViewChurn, "20 views started between");
+    let enter = |script: Script, view| script.log(1, entered(View::in_first_epoch(view)));
+    let views = |count: u64| (1..=count).fold(group().quiet(1_000), enter);
+    views(20).breaks(ViewChurn, "20 views started between");
     views(3).holds();
     // A stalled message looks like a dead node.
     views(20).stalls(10).holds();
@@ -517,8 +452,7 @@ fn views_do_not_change_again_and_again_without_a_fault() {
 
 #[test]
 fn all_answers_to_a_write_are_equal() {
-    let other = |answer| one_committed().answer(1, CLIENT, 1, Answer::Done).answer(2, CLIENT, 1, answer);
-    other(Answer::Mismatch { saw: None })
-        .breaks(AnomalyKind::AnswersDiffer, "n2 answered request 1 of client 7 with");
+    let other = |answer| one_committed().answer(1, Answer::Done).answer(2, answer);
+    other(Answer::Mismatch { saw: None }).breaks(AnswersDiffer, "n2 answered request 1 of client 7 with");
     other(Answer::Done).holds();
 }
