@@ -97,21 +97,18 @@ impl Options {
             past: if self.succeeded { Past::Succeeded } else { Past::Started },
             late: self.late.as_deref(),
             question: if self.deaf { Question::DeafNode } else { Question::Safety },
-            bounds: Bounds { timeouts, crashes, resends, copies, steps: u32::MAX, states },
+            bounds: Bounds { timeouts, crashes, resends, copies, states },
         }
     }
 
     fn search_for_flaws<S: Explored>(&self) -> Result<(), Box<dyn Error>> {
         println!("| bug | steps | states | seconds |\n|---|---|---|---|");
-        for flaw in S::flaws() {
+        for flaw in S::FLAWS {
             let began = now();
-            match detect::<S>(flaw, self.states)? {
-                Some(detection) => {
-                    let (steps, states) = (detection.found.steps, detection.states);
-                    println!("| `{flaw}` | {steps} | {states} | {:.1} |", began.elapsed().as_secs_f64());
-                }
-                None => println!("| `{flaw}` | - | - | {:.1} |", began.elapsed().as_secs_f64()),
-            }
+            let found = detect::<S>(&flaw.to_string(), self.states)?;
+            let size =
+                found.map_or("- | -".to_owned(), |found| format!("{} | {}", found.steps, found.states));
+            println!("| `{flaw}` | {size} | {:.1} |", began.elapsed().as_secs_f64());
         }
         Ok(())
     }

@@ -11,13 +11,14 @@ use rustc_hash::FxBuildHasher;
 use systems::service::kv::Op;
 use systems::{Replica, Time};
 
-use crate::caller::{Caller, CallerInput};
-use crate::collection::{Collection, Entered};
+use crate::caller::{Caller, Progress};
+use crate::collection::Collection;
 use crate::explored::Explored;
-use crate::fingerprint::Fingerprinter;
-use crate::host::{Host, HostInput};
-use crate::packet::{Packet, Place};
-use crate::reaction::{Edge, Reaction, Sight};
+use crate::fingerprint::fingerprint;
+use crate::host::Host;
+use crate::packet::{Body, Packet, Place};
+use crate::reaction::{Reaction, Sight};
+use crate::story::Edge;
 
 /// A node or a client in one state.
 #[derive(Debug, Clone)]
@@ -47,20 +48,11 @@ impl PacketId {
     pub(crate) const fn original(self) -> Self {
         Self(self.0 & !LATE)
     }
-
-    const fn index(self) -> usize {
-        self.original().0 as usize
-    }
 }
 
 /// The number of a list of sights.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct SeenId(u32);
-
-impl SeenId {
-    /// The empty list.
-    pub(crate) const NOTHING: Self = Self(0);
-}
 
 /// The number of a [`Step`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -70,9 +62,13 @@ pub(crate) struct StepId(u32);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Cause {
     Packet(PacketId),
+    /// The timer that is due first runs out.
     Timeout,
+    /// The clock of a node advances almost to the next timer.
     Wait,
+    /// A node dies and is started again.
     Restart,
+    /// A client calls its operation.
     Call,
 }
 
@@ -100,38 +96,29 @@ pub(crate) struct Spent {
 /// The states, packets and steps that were found so far. The numbers of the steps of one cause are consecutive.
 #[derive(Debug)]
 pub(crate) struct Atlas<S: Explored> {
-    config: <S::Replica as Replica>::Config,
+    pub(crate) config: <S::Replica as Replica>::Config,
     actors: Collection<Actor<S>>,
-    spent: Vec<Spent>,
     packets: Collection<Packet<S>>,
     places: Vec<Place>,
     /// The receiver of each packet, as an index of `places`.
     receivers: Vec<u8>,
-    /// Whether a client sent or receives it.
-    urgent: Vec<bool>,
     seen: Collection<Vec<Sight<S>>>,
     steps: Vec<Step>,
     caused: HashMap<(ActorId, Cause), (u32, u32), FxBuildHasher>,
-    fingerprinter: Fingerprinter,
 }
 
 impl<S: Explored> Atlas<S> {
     /// The atlas of a cluster whose nodes and clients are at `places`.
     pub(crate) fn new(config: <S::Replica as Replica>::Config, places: Vec<Place>) -> Self {
-        let mut seen = Collection::new();
-        seen.enter(0, Vec::new());
         Self {
             config,
             actors: Collection::new(),
-            spent: Vec::new(),
             packets: Collection::new(),
             places,
             receivers: Vec::new(),
-            urgent: Vec::new(),
-            seen,
+            seen: Collection::new(),
             steps: Vec::new(),
             caused: HashMap::default(),
-            fingerprinter: Fingerprinter::default(),
         }
     }
 
@@ -150,12 +137,12 @@ impl<S: Explored> Atlas<S> {
 
     /// The place at which `id` arrives, as an index.
     pub(crate) fn receiver(&self, id: PacketId) -> usize {
-        usize::from(self.receivers[id.index()])
+        usize::from(self.receivers[id.original().0 as usize])
     }
 
     /// Whether `id` arrives at once if clients are hurried.
     pub(crate) fn is_urgent(&self, id: PacketId) -> bool {
-        id == id.original() && self.urgent[id.index()]
+        id == id.original() && !matches!(self.packet(id).body, Body::Message(_))
     }
 
     pub(crate) fn seen(&self, id: SeenId) -> &[Sight<S>] {
@@ -166,14 +153,22 @@ impl<S: Explored> Atlas<S> {
         &self.steps[id.0 as usize]
     }
 
-    pub(crate) fn spent(&self, id: ActorId) -> Spent {
-        self.spent[id.0 as usize]
+    /// What `actors` have used together.
+    pub(crate) fn spent(&self, actors: impl Iterator<Item = ActorId>) -> Spent {
+        actors.fold(Spent::default(), |sum, id| match self.actor(id) {
+            Actor::Host(host) => {
+                Spent { timeouts: sum.timeouts + host.waits, restarts: sum.restarts + host.lives - 1, ..sum }
+            }
+            Actor::Caller(caller) => Spent { resends: sum.resends + caller.timeouts, ..sum },
+        })
     }
 
     /// Whether it is a client that will append something.
     pub(crate) fn is_planned_append(&self, id: ActorId) -> bool {
         match self.actor(id) {
-            Actor::Caller(caller) => caller.may_call() && matches!(caller.op(), Op::Append { .. }),
+            Actor::Caller(caller) => {
+                caller.progress == Progress::Planned && matches!(caller.op, Op::Append { .. })
+            }
             Actor::Host(_) => false,
         }
     }
@@ -197,104 +192,48 @@ impl<S: Explored> Atlas<S> {
     }
 
     fn find(&mut self, id: ActorId, cause: Cause) -> (u32, u32) {
-        let reactions: Vec<(Actor<S>, Reaction<S>)> = match (self.actor(id).clone(), cause) {
-            (Actor::Host(host), cause) => {
-                let input = self.host_input(cause);
-                let react = AssertUnwindSafe(|| host.react(&self.config, input));
-                let reactions = catch_unwind(react).unwrap_or_else(|panic| vec![broken(&host, &*panic)]);
-                reactions.into_iter().map(|(host, it)| (Actor::Host(Box::new(host)), it)).collect()
-            }
-            (Actor::Caller(caller), cause) => {
-                let (caller, reaction) = caller.react(self.caller_input(cause));
-                vec![(Actor::Caller(Box::new(caller)), reaction)]
-            }
-        };
         let from = self.steps.len() as u32;
-        for (actor, reaction) in reactions {
-            let step = self.enter_step(actor, reaction);
-            self.steps.push(step);
+        match self.actor(id).clone() {
+            Actor::Host(host) => {
+                let react = AssertUnwindSafe(|| host.react(cause, self));
+                for (host, reaction) in catch_unwind(react).unwrap_or_else(|it| vec![broken(&host, &*it)]) {
+                    self.enter_step(Actor::Host(Box::new(host)), reaction);
+                }
+            }
+            Actor::Caller(mut caller) => {
+                let reaction = caller.react(cause, self);
+                self.enter_step(Actor::Caller(caller), reaction);
+            }
         }
         let range = (from, self.steps.len() as u32);
         self.caused.insert((id, cause), range);
         range
     }
 
-    fn host_input(&self, cause: Cause) -> HostInput<S> {
-        match cause {
-            Cause::Packet(packet) => HostInput::Packet(self.packet(packet).clone()),
-            Cause::Timeout => HostInput::Timeout,
-            Cause::Wait => HostInput::Wait,
-            Cause::Restart => HostInput::Restart,
-            Cause::Call => unreachable!("a node calls no operation"),
-        }
-    }
-
-    fn caller_input(&self, cause: Cause) -> CallerInput<S> {
-        match cause {
-            Cause::Packet(packet) => CallerInput::Packet(self.packet(packet).clone()),
-            Cause::Timeout => CallerInput::Timeout,
-            Cause::Call => CallerInput::Call,
-            Cause::Wait | Cause::Restart => unreachable!("a client neither waits nor restarts"),
-        }
-    }
-
-    fn enter_step(&mut self, actor: Actor<S>, reaction: Reaction<S>) -> Step {
-        let Reaction { sent, seen, edge, death, broken } = reaction;
-        Step {
-            actor: self.enter(actor),
-            sent: sent.into_iter().map(|packet| self.enter_packet(packet)).collect(),
-            seen: self.enter_seen(seen),
-            edge,
-            death,
-            broken,
-        }
+    fn enter_step(&mut self, actor: Actor<S>, Reaction { sent, seen, edge, death, broken }: Reaction<S>) {
+        let actor = self.enter(actor);
+        let sent = sent.into_iter().map(|packet| self.enter_packet(packet)).collect();
+        let seen = SeenId(self.seen.enter(fingerprint(Time::ZERO, &seen), seen));
+        self.steps.push(Step { actor, sent, seen, edge, death, broken });
     }
 
     /// The number of `actor`.
     pub(crate) fn enter(&mut self, actor: Actor<S>) -> ActorId {
         let hash = match &actor {
-            Actor::Host(host) => self.fingerprinter.of(host.now(), &host.identity()),
-            Actor::Caller(caller) => self.fingerprinter.of(caller.now(), &caller.identity()),
+            Actor::Host(host) => host.fingerprint(),
+            Actor::Caller(caller) => caller.fingerprint(),
         };
-        let spent = spent(&actor);
-        let entered = self.actors.enter(hash, actor);
-        if let Entered::New(_) = entered {
-            self.spent.push(spent);
-        }
-        ActorId(entered.number())
+        ActorId(self.actors.enter(hash, actor))
     }
 
     /// The number of `packet`.
     pub(crate) fn enter_packet(&mut self, packet: Packet<S>) -> PacketId {
-        let hash = self.fingerprinter.of(Time::ZERO, &packet);
         let receiver = self.places.iter().position(|place| *place == packet.to);
-        let urgent = [packet.from, packet.to].iter().any(|place| matches!(place, Place::Client(_)));
-        let entered = self.packets.enter(hash, packet);
-        if let Entered::New(_) = entered {
-            self.urgent.push(urgent);
+        let number = self.packets.enter(fingerprint(Time::ZERO, &packet), packet);
+        if self.receivers.len() < self.packets.len() {
             self.receivers.push(receiver.expect("nodes send only to each other and to clients") as u8);
         }
-        PacketId(entered.number())
-    }
-
-    /// The number of `seen`.
-    pub(crate) fn enter_seen(&mut self, seen: Vec<Sight<S>>) -> SeenId {
-        if seen.is_empty() {
-            return SeenId::NOTHING;
-        }
-        let hash = self.fingerprinter.of(Time::ZERO, &seen);
-        SeenId(self.seen.enter(hash, seen).number())
-    }
-}
-
-impl Spent {
-    /// The same with what `other` has used.
-    pub(crate) const fn and(self, other: Self) -> Self {
-        Self {
-            timeouts: self.timeouts + other.timeouts,
-            restarts: self.restarts + other.restarts,
-            resends: self.resends + other.resends,
-        }
+        PacketId(number)
     }
 }
 
@@ -302,8 +241,8 @@ impl<S: Explored> Actor<S> {
     /// Where packets reach it.
     pub(crate) const fn place(&self) -> Place {
         match self {
-            Self::Host(host) => Place::Node(host.node()),
-            Self::Caller(caller) => Place::Client(caller.client()),
+            Self::Host(host) => Place::Node(host.node),
+            Self::Caller(caller) => Place::Client(caller.client),
         }
     }
 }
@@ -312,13 +251,6 @@ impl<S: Explored> Actor<S> {
 fn broken<S: Explored>(host: &Host<S>, panic: &(dyn Any + Send)) -> (Host<S>, Reaction<S>) {
     let text = panic.downcast_ref::<String>().cloned();
     let text = text.or_else(|| panic.downcast_ref::<&str>().map(ToString::to_string));
-    let broken = format!("{} panicked: {}", host.node(), text.unwrap_or_default());
+    let broken = format!("{} panicked: {}", host.node, text.unwrap_or_default());
     (host.clone(), Reaction { broken: Some(broken), ..Reaction::default() })
-}
-
-fn spent<S: Explored>(actor: &Actor<S>) -> Spent {
-    match actor {
-        Actor::Host(host) => Spent { timeouts: host.waits, restarts: host.lives - 1, resends: 0 },
-        Actor::Caller(caller) => Spent { resends: caller.timeouts, ..Spent::default() },
-    }
 }

@@ -14,16 +14,8 @@ pub struct Bounds {
     pub resends: u32,
     /// How many messages may arrive once more, at any later time.
     pub copies: u32,
-    /// How many steps may follow each other.
-    pub steps: u32,
     /// How many states are examined.
     pub states: usize,
-}
-
-impl Default for Bounds {
-    fn default() -> Self {
-        Self { timeouts: 2, crashes: 0, resends: 0, copies: 0, steps: u32::MAX, states: 10_000_000 }
-    }
 }
 
 impl Bounds {

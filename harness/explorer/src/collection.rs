@@ -16,27 +16,17 @@ struct Found<T> {
     hash: u64,
 }
 
-/// Whether a value was found before.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Entered {
-    New(u32),
-    Known(u32),
-}
-
 impl<T> Collection<T> {
     pub(crate) fn new() -> Self {
         Self { found: Vec::new(), numbers: HashMap::default() }
     }
 
-    /// Adds `it`, unless there is a value with this hash.
-    pub(crate) fn enter(&mut self, hash: u64, it: T) -> Entered {
-        let next = self.found.len() as u32;
-        let number = *self.numbers.entry(hash).or_insert(next);
-        if number < next {
-            return Entered::Known(number);
-        }
-        self.found.push(Found { it, hash });
-        Entered::New(number)
+    /// Adds `it`, unless there is a value with this hash. Returns the number of the value.
+    pub(crate) fn enter(&mut self, hash: u64, it: T) -> u32 {
+        *self.numbers.entry(hash).or_insert_with(|| {
+            self.found.push(Found { it, hash });
+            self.found.len() as u32 - 1
+        })
     }
 
     pub(crate) fn get(&self, number: u32) -> &T {
@@ -49,14 +39,5 @@ impl<T> Collection<T> {
 
     pub(crate) const fn len(&self) -> usize {
         self.found.len()
-    }
-}
-
-impl Entered {
-    /// The number of the value.
-    pub(crate) const fn number(self) -> u32 {
-        match self {
-            Self::New(number) | Self::Known(number) => number,
-        }
     }
 }

@@ -1,6 +1,7 @@
 //! What a search needs to know about a system.
 
-use std::fmt::Debug;
+use std::fmt::{Debug, Display};
+use std::str::FromStr;
 use std::time::Duration;
 
 use oracles::Oracle;
@@ -26,6 +27,10 @@ pub trait Explored: Debug + Clone + 'static {
     type Replica: Replica;
     type Session: Session<Replica = Self::Replica, Op = Op, Answer = Answer>;
     type Oracle: Oracle<Self::Replica> + Clone;
+    type Flaw: FromStr<Err = UnknownFlaw> + Display;
+
+    /// Its known bugs.
+    const FLAWS: &'static [Self::Flaw];
 
     /// After this time without faults a new cluster is ready for clients, and no message is on its way.
     const READY_AFTER: Duration;
@@ -42,16 +47,7 @@ pub trait Explored: Debug + Clone + 'static {
 
     /// The configuration with the shortest waiting times, counted in timers that run out. So a few of them are enough for everything that
     /// can happen.
-    ///
-    /// # Errors
-    /// If there is no such bug.
-    fn config(
-        replicas: Vec<NodeId>,
-        flaw: Option<&str>,
-    ) -> Result<<Self::Replica as Replica>::Config, UnknownFlaw>;
-
-    /// The names of its known bugs.
-    fn flaws() -> Vec<&'static str>;
+    fn config(replicas: Vec<NodeId>, flaw: Option<Self::Flaw>) -> <Self::Replica as Replica>::Config;
 
     /// Nodes that are not replicas.
     fn services() -> Vec<NodeId> {
@@ -88,22 +84,19 @@ impl Explored for Vr {
     type Replica = vr::Node<KeyValue>;
     type Session = Retry<LeaderFinder<Self::Replica>>;
     type Oracle = VrOracle;
+    type Flaw = vr::Flaw;
 
+    const FLAWS: &'static [Self::Flaw] = &Self::Flaw::ALL;
     const READY_AFTER: Duration = Duration::from_millis(20);
     const SUCCESSION: (Duration, Duration) = (Duration::from_millis(100), Duration::from_millis(50));
     const IGNORES_EARLY: bool = false;
     const SETTINGS: (&'static str, &'static str) =
         ("replicas", "suspect-beats=2 snapshot-ops=1 batching=off");
 
-    fn flaws() -> Vec<&'static str> {
-        vr::Flaw::ALL.into_iter().map(|flaw| flaw.description().name).collect()
-    }
-
-    fn config(replicas: Vec<NodeId>, flaw: Option<&str>) -> Result<vr::Config, UnknownFlaw> {
-        let flaw = flaw.map(str::parse).transpose()?;
+    fn config(replicas: Vec<NodeId>, flaw: Option<vr::Flaw>) -> vr::Config {
         let usual = vr::Config::new(replicas);
         let batching = vr::Batching::Off;
-        Ok(vr::Config { suspect_after_beats: 2, checkpoint_ops: 1, batching, flaw, ..usual })
+        vr::Config { suspect_after_beats: 2, checkpoint_ops: 1, batching, flaw, ..usual }
     }
 
     fn session(config: &vr::Config, patience: Patience) -> Self::Session {
@@ -123,21 +116,18 @@ impl Explored for Paxos {
     type Replica = paxos::Node;
     type Session = Retry<LeaderFinder<Self::Replica>>;
     type Oracle = PaxosOracle;
+    type Flaw = paxos::Flaw;
 
+    const FLAWS: &'static [Self::Flaw] = &Self::Flaw::ALL;
     const READY_AFTER: Duration = Duration::from_millis(520);
     const SUCCESSION: (Duration, Duration) = (Duration::from_millis(300), Duration::from_millis(300));
     const IGNORES_EARLY: bool = true;
     const SETTINGS: (&'static str, &'static str) =
         ("nodes", "patience=100ms patience-max=400ms resend-after=100ms");
 
-    fn flaws() -> Vec<&'static str> {
-        paxos::Flaw::ALL.into_iter().map(|flaw| flaw.description().name).collect()
-    }
-
-    fn config(replicas: Vec<NodeId>, flaw: Option<&str>) -> Result<paxos::Config, UnknownFlaw> {
+    fn config(replicas: Vec<NodeId>, flaw: Option<paxos::Flaw>) -> paxos::Config {
         let (patience, patience_max, resend_after) = (2 * SHORT, 8 * SHORT, 2 * SHORT);
-        let flaw = flaw.map(str::parse).transpose()?;
-        Ok(paxos::Config { patience, patience_max, resend_after, flaw, ..paxos::Config::new(replicas) })
+        paxos::Config { patience, patience_max, resend_after, flaw, ..paxos::Config::new(replicas) }
     }
 
     fn session(config: &paxos::Config, patience: Patience) -> Self::Session {
@@ -157,20 +147,17 @@ impl Explored for Pb {
     type Replica = pb::Node;
     type Session = Retry<PrimaryFinder>;
     type Oracle = PbOracle;
+    type Flaw = pb::Flaw;
 
+    const FLAWS: &'static [Self::Flaw] = &Self::Flaw::ALL;
     const READY_AFTER: Duration = Duration::from_millis(720);
     const SUCCESSION: (Duration, Duration) = (Duration::from_millis(200), Duration::from_millis(300));
     const IGNORES_EARLY: bool = false;
     const SETTINGS: (&'static str, &'static str) = ("servers", "ping=50ms dead-pings=1");
 
-    fn flaws() -> Vec<&'static str> {
-        pb::Flaw::ALL.into_iter().map(|flaw| flaw.description().name).collect()
-    }
-
-    fn config(replicas: Vec<NodeId>, flaw: Option<&str>) -> Result<pb::Config, UnknownFlaw> {
-        let flaw = flaw.map(str::parse).transpose()?;
+    fn config(replicas: Vec<NodeId>, flaw: Option<pb::Flaw>) -> pb::Config {
         let usual = pb::Config::new(SERVICE.parse().expect("this is a valid name"), replicas);
-        Ok(pb::Config { ping_interval: SHORT, dead_after_pings: 1, flaw, ..usual })
+        pb::Config { ping_interval: SHORT, dead_after_pings: 1, flaw, ..usual }
     }
 
     fn services() -> Vec<NodeId> {
@@ -194,21 +181,18 @@ impl Explored for Rsm {
     type Replica = rsm::Node<KeyValue>;
     type Session = rsm::Client<KeyValue>;
     type Oracle = RsmOracle;
+    type Flaw = rsm::Flaw;
 
+    const FLAWS: &'static [Self::Flaw] = &Self::Flaw::ALL;
     const READY_AFTER: Duration = Duration::from_millis(1_020);
     const SUCCESSION: (Duration, Duration) = (Duration::from_millis(300), Duration::from_millis(500));
     const IGNORES_EARLY: bool = false;
     const SETTINGS: (&'static str, &'static str) =
         ("nodes", "patience=100ms stall-after=200ms resend-after=100ms");
 
-    fn flaws() -> Vec<&'static str> {
-        rsm::Flaw::ALL.into_iter().map(|flaw| flaw.description().name).collect()
-    }
-
-    fn config(replicas: Vec<NodeId>, flaw: Option<&str>) -> Result<rsm::Config, UnknownFlaw> {
+    fn config(replicas: Vec<NodeId>, flaw: Option<rsm::Flaw>) -> rsm::Config {
         let (patience, stall_after, resend_after) = (2 * SHORT, 4 * SHORT, 2 * SHORT);
-        let flaw = flaw.map(str::parse).transpose()?;
-        Ok(rsm::Config { patience, stall_after, resend_after, flaw, ..rsm::Config::new(replicas) })
+        rsm::Config { patience, stall_after, resend_after, flaw, ..rsm::Config::new(replicas) }
     }
 
     fn session(config: &rsm::Config, patience: Patience) -> Self::Session {

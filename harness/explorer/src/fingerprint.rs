@@ -10,18 +10,23 @@ use twox_hash::XxHash64;
 
 use crate::clock::rounded;
 
-/// Hashes values.
-#[derive(Debug, Default)]
-pub(crate) struct Fingerprinter {
+/// The hash of `it` on a clock that shows `now`.
+pub(crate) fn fingerprint(now: Time, it: &impl Debug) -> u64 {
+    let mut filter = Filter { text: String::with_capacity(1 << 12), now, last: Last::Other };
+    write!(filter, "{it:?}").expect("text can be written to memory");
+    XxHash64::oneshot(0, filter.text.as_bytes())
+}
+
+/// Collects the text that tells states apart.
+struct Filter {
     text: String,
     now: Time,
     last: Last,
 }
 
 /// What the text written last means for the next part.
-#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Last {
-    #[default]
     Other,
     /// The name of a type whose number is not copied.
     Name(Hidden),
@@ -36,15 +41,7 @@ enum Hidden {
     RandomNumbers,
 }
 
-impl Fingerprinter {
-    /// The hash of `it` on a clock that shows `now`.
-    pub(crate) fn of(&mut self, now: Time, it: &impl Debug) -> u64 {
-        self.text.clear();
-        (self.now, self.last) = (now, Last::Other);
-        write!(self, "{it:?}").expect("text can be written to memory");
-        XxHash64::oneshot(0, self.text.as_bytes())
-    }
-
+impl Filter {
     fn hide(&mut self, hidden: Hidden, number: &str) {
         if let (Hidden::Moment, Ok(ns)) = (hidden, number.parse()) {
             let at = Time::from_nanos(ns);
@@ -54,7 +51,7 @@ impl Fingerprinter {
     }
 }
 
-impl Write for Fingerprinter {
+impl Write for Filter {
     fn write_str(&mut self, part: &str) -> fmt::Result {
         self.last = match (self.last, part) {
             (Last::Name(hidden), "(") => Last::Opened(hidden),
@@ -78,12 +75,12 @@ mod tests {
 
     use systems::Time;
 
-    use super::Fingerprinter;
+    use super::fingerprint;
 
     #[test]
     fn two_states_are_equal_if_the_same_happened_equally_long_ago() {
         let at = |ms| Time::ZERO + Duration::from_millis(ms);
-        let hash = |now, heard| Fingerprinter::default().of(at(now), &("heard", Some(at(heard))));
+        let hash = |now, heard| fingerprint(at(now), &("heard", Some(at(heard))));
         assert_eq!(hash(1_000, 800), hash(5_000, 4_790));
         assert_ne!(hash(1_000, 800), hash(1_000, 1_000));
         assert_ne!(hash(1_000, 800), hash(800, 1_000));

@@ -33,35 +33,21 @@ struct Rung {
     copies: u32,
 }
 
-/// What the searches for a known bug found.
-#[derive(Debug, Clone)]
-pub struct Detection {
-    /// The last search.
-    pub found: Found,
-    /// Number of states in all searches.
-    pub states: usize,
-}
-
-/// Searches the system `S` with the bug `flaw` until it is found. Each search examines at most `states` states.
+/// Searches the system `S` with the bug `flaw` until it is found. Each search examines at most `states` states. The result is that of the
+/// last search, with the number of states in all of them.
 ///
 /// # Errors
 /// If the system has no such bug.
-pub fn detect<S: Explored>(flaw: &str, states: usize) -> Result<Option<Detection>, UnknownFlaw> {
-    let mut examined = 0;
-    for rung in RUNGS {
-        let found = rung.plan(Some(flaw), states).search::<S>()?;
+pub fn detect<S: Explored>(flaw: &str, states: usize) -> Result<Option<Found>, UnknownFlaw> {
+    let (flaw, mut examined) = (Some(flaw), 0);
+    for Rung { operations, past, timeouts, crashes, resends, copies } in RUNGS {
+        let bounds = Bounds { timeouts, crashes, resends, copies, states };
+        let plan = Plan { nodes: 3, operations, flaw, past, late: None, question: Question::Safety, bounds };
+        let found = plan.search::<S>()?;
         examined += found.states;
         if let End::Violation { .. } = found.end {
-            return Ok(Some(Detection { found, states: examined }));
+            return Ok(Some(Found { states: examined, ..found }));
         }
     }
     Ok(None)
-}
-
-impl Rung {
-    const fn plan(self, flaw: Option<&str>, states: usize) -> Plan<'_> {
-        let Self { operations, past, timeouts, crashes, resends, copies } = self;
-        let bounds = Bounds { timeouts, crashes, resends, copies, steps: u32::MAX, states };
-        Plan { nodes: 3, operations, flaw, past, late: None, question: Question::Safety, bounds }
-    }
 }

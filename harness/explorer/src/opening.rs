@@ -1,12 +1,12 @@
 //! The beginning of every search: a cluster that starts without faults. Its first primary may have been succeeded.
 
-use std::collections::BTreeMap;
+use std::collections::VecDeque;
 use std::time::Duration;
 
-use systems::{NodeId, Replica, Time};
+use systems::{Effect, Input, NodeId, Replica, Time};
 
 use crate::explored::Explored;
-use crate::host::Host;
+use crate::host::{Host, input_of};
 use crate::packet::{Packet, Place};
 use crate::reaction::{Reaction, Sight};
 
@@ -32,8 +32,8 @@ pub(crate) struct Opening<S: Explored> {
     /// How a protocol script describes it.
     pub(crate) script: Vec<String>,
     cut_off: Option<NodeId>,
-    wire: BTreeMap<(Time, u64), Packet<S>>,
-    sent: u64,
+    /// The messages on their way, each with the time of its arrival.
+    wire: VecDeque<(Time, Packet<S>)>,
     now: Time,
 }
 
@@ -46,8 +46,7 @@ impl<S: Explored> Opening<S> {
             opening.replace_primary();
         }
         opening.script.push("by-hand".to_owned());
-        let now = opening.now;
-        opening.hosts.iter_mut().for_each(|host| host.begin_search(now));
+        opening.hosts.iter_mut().for_each(|host| host.clock.wait_until(opening.now));
         assert!(opening.wire.is_empty(), "a search begins when all messages have arrived");
         opening
     }
@@ -60,14 +59,12 @@ impl<S: Explored> Opening<S> {
             delivered: Vec::new(),
             script: vec![format!("(start {})", names.join(" "))],
             cut_off: None,
-            wire: BTreeMap::new(),
-            sent: 0,
+            wire: VecDeque::new(),
             now: Time::ZERO + LATENCY,
         };
-        for (place, &node) in (1..).zip(nodes) {
-            let (host, reaction) = Host::start(config, node, place, opening.now);
-            opening.hosts.push(host);
-            opening.take(reaction);
+        for (index, &node) in nodes.iter().enumerate() {
+            opening.hosts.push(Host::new(config, node, index as u64 + 1, opening.now));
+            opening.act(index, |host| host.step(Input::Start));
         }
         opening
     }
@@ -75,9 +72,9 @@ impl<S: Explored> Opening<S> {
     fn replace_primary(&mut self) {
         let (silence, rest) = S::SUCCESSION;
         // With a known bug, there may be none.
-        let primary = self.hosts.iter().find(|host| host.leads()).or(self.hosts.last()).map(Host::node);
-        let primary = primary.expect("a cluster has a node");
-        let others = self.hosts.iter().map(Host::node).filter(|node| *node != primary);
+        let primary = self.hosts.iter().find(|host| host.leads()).or(self.hosts.last());
+        let primary = primary.expect("a cluster has a node").node;
+        let others = self.hosts.iter().map(|host| host.node).filter(|node| *node != primary);
         self.script.extend(others.map(|node| format!("(cut {primary} {node})")));
         self.delivered.clear();
         self.cut_off = Some(primary);
@@ -98,34 +95,31 @@ impl<S: Explored> Opening<S> {
     }
 
     fn due(&self) -> Option<Time> {
-        let arrival = self.wire.first_key_value().map(|(&(at, _), _)| at);
-        self.hosts.iter().filter_map(Host::due).chain(arrival).min()
+        let arrival = self.wire.front().map(|(at, _)| *at);
+        self.hosts.iter().filter_map(|host| host.clock.due()).chain(arrival).min()
     }
 
     fn advance(&mut self) {
-        let now = self.now;
-        let packet = self.wire.first_entry().filter(|entry| entry.key().0 <= now).map(|entry| entry.remove());
-        let reaction = match packet {
-            Some(packet) => {
-                self.delivered.push(packet.clone());
-                let host = self.hosts.iter_mut().find(|host| Place::Node(host.node()) == packet.to);
-                host.expect("there are no clients yet").handle(now, packet)
-            }
-            None => {
-                let host = self.hosts.iter_mut().find(|host| host.due().is_some_and(|due| due <= now));
-                host.expect("something was due").time_out()
-            }
-        };
-        self.take(reaction);
+        if let Some((_, packet)) = self.wire.pop_front_if(|(at, _)| *at <= self.now) {
+            self.delivered.push(packet.clone());
+            let index = self.hosts.iter().position(|host| Place::Node(host.node) == packet.to);
+            self.act(index.expect("there are no clients yet"), |host| host.step(input_of(packet)));
+        } else {
+            let index =
+                self.hosts.iter().position(|host| host.clock.due().is_some_and(|due| due <= self.now));
+            self.act(index.expect("something was due"), Host::time_out);
+        }
     }
 
-    fn take(&mut self, reaction: Reaction<S>) {
-        self.seen.extend(reaction.seen);
+    /// The node at `index` takes a step now.
+    fn act(&mut self, index: usize, step: impl FnOnce(&mut Host<S>) -> Vec<Effect<S::Replica>>) {
+        let host = &mut self.hosts[index];
+        host.clock.wait_until(self.now);
+        let effects = step(host);
+        let Reaction { sent, seen, .. } = host.perform(effects, Reaction::default());
+        self.seen.extend(seen);
         let cut_off = self.cut_off.map(Place::Node);
         let arrives = |packet: &Packet<S>| ![packet.from, packet.to].map(Some).contains(&cut_off);
-        for packet in reaction.sent.into_iter().filter(arrives) {
-            self.sent += 1;
-            self.wire.insert((self.now + LATENCY, self.sent), packet);
-        }
+        self.wire.extend(sent.into_iter().filter(arrives).map(|packet| (self.now + LATENCY, packet)));
     }
 }

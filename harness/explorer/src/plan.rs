@@ -2,19 +2,16 @@
 
 use std::time::Duration;
 
-use systems::NodeId;
 use systems::flaw::UnknownFlaw;
+use systems::service::kv::Op;
 use systems::session::{Patience, Persistence};
+use systems::{ClientId, NodeId};
 
 use crate::atlas::{Actor, Atlas};
 use crate::bounds::Bounds;
 use crate::caller::Caller;
-use crate::cluster::Cluster;
 use crate::explored::Explored;
-use crate::judge::Judge;
 use crate::opening::{Opening, Past};
-use crate::operation::operations;
-use crate::packet::Place;
 use crate::search::{End, Found, Search};
 
 /// Clients repeat their requests until they are answered.
@@ -57,30 +54,32 @@ impl Plan<'_> {
     /// If the system has no such bug.
     pub fn search<S: Explored>(&self) -> Result<Found, UnknownFlaw> {
         let replicas: Vec<NodeId> = (1..=self.nodes).map(NodeId::replica).collect();
-        let config = S::config(replicas.clone(), self.flaw)?;
+        let config = S::config(replicas.clone(), self.flaw.map(str::parse).transpose()?);
         let nodes: Vec<NodeId> = S::services().into_iter().chain(replicas).collect();
         let Opening { hosts, seen, delivered, script, .. } = Opening::<S>::play(&config, &nodes, self.past);
 
-        let operations = operations(self.operations);
-        let callers = operations.iter().map(|(client, op)| {
-            Actor::Caller(Box::new(Caller::new(*client, op.clone(), S::session(&config, PATIENCE))))
+        let callers = (1..=self.operations).map(|client| {
+            let caller = Caller::new(ClientId(client), self.op(client), S::session(&config, PATIENCE));
+            Actor::Caller(Box::new(caller))
         });
         let hosts = hosts.into_iter().map(|host| Actor::Host(Box::new(host)));
         let actors: Vec<Actor<S>> = hosts.chain(callers).collect();
-        let places: Vec<Place> = actors.iter().map(Actor::place).collect();
 
-        let mut atlas = Atlas::new(config.clone(), places);
-        let mut judge = Judge::<S>::new(&config, operations);
-        let (oracle, story) = Judge::<S>::beginning();
-        let seen = atlas.enter_seen(seen);
-        let oracle = judge.see(oracle, seen, atlas.seen(seen));
-        let actors: Box<[_]> = actors.into_iter().map(|actor| atlas.enter(actor)).collect();
-        let first = Cluster { actors, packets: Box::default(), copies: 0, sum: 0, oracle, story };
+        let mut atlas = Atlas::new(config, actors.iter().map(Actor::place).collect());
+        let actors = actors.into_iter().map(|actor| atlas.enter(actor)).collect();
         let late = delivered.into_iter().filter(|packet| self.late == Some(packet.kind().as_str()));
-        let late = late.map(|packet| atlas.enter_packet(packet).late()).collect();
+        let late: Vec<_> = late.map(|packet| atlas.enter_packet(packet).late()).collect();
         let deaf = (self.question == Question::DeafNode).then_some(nodes.len() - 1);
-        let found = Search::new(self.bounds, deaf, atlas, judge).run(first, late);
+        let found = Search::new(self.bounds, deaf, atlas).run(actors, &seen, &late);
         Ok(Found { end: self.with_opening::<S>(script, found.end), ..found })
+    }
+
+    /// The operation of `client`. All are about one list.
+    fn op(&self, client: u64) -> Op {
+        match client {
+            2.. if client == self.operations => Op::Get { key: "x".to_owned() },
+            _ => Op::Append { key: "x".to_owned(), value: format!("{client} ") },
+        }
     }
 
     /// Adds the commands that start the cluster and its clients.

@@ -1,10 +1,11 @@
 //! What comes of an input, apart from the new state of the node or client.
 
-use systems::service::kv::Answer;
-use systems::{ClientId, Conclusion, Incarnation, NodeId, Replica};
+use systems::server::EventLine;
+use systems::{ClientId, NodeId, Replica};
 
 use crate::explored::Explored;
 use crate::packet::Packet;
+use crate::story::Edge;
 
 /// What a step does to the others.
 #[derive(Debug, Clone)]
@@ -23,15 +24,8 @@ pub(crate) struct Reaction<S: Explored> {
 /// What an oracle sees.
 #[derive(Debug, Clone)]
 pub(crate) enum Sight<S: Explored> {
-    Event { node: NodeId, incarnation: Incarnation, event: <S::Replica as Replica>::Event },
+    Event(EventLine<<S::Replica as Replica>::Event>),
     Answer { from: NodeId, to: ClientId, response: <S::Replica as Replica>::Response },
-}
-
-/// The beginning or the end of a client's operation.
-#[derive(Debug, Clone)]
-pub(crate) enum Edge {
-    Called,
-    Ended(Conclusion<Answer>),
 }
 
 impl<S: Explored> Default for Reaction<S> {

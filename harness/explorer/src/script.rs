@@ -14,14 +14,7 @@ pub(crate) struct Passage {
     pub(crate) cause: Cause,
     pub(crate) step: StepId,
     /// Whether the message that arrived may arrive once more.
-    pub(crate) again: Again,
-}
-
-/// Whether a message that arrived may arrive once more.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Again {
-    Never,
-    Perhaps,
+    pub(crate) again: bool,
 }
 
 /// The messages on their way, in the order in which they were sent.
@@ -36,10 +29,10 @@ pub(crate) fn commands<S: Explored>(atlas: &Atlas<S>, path: &[Passage]) -> Vec<S
         let (name, step) = (name(actor.place()), atlas.step(passage.step));
         commands.extend(step.death.as_ref().map(|effect| format!("kill {name} before {effect}")));
         commands.push(match (passage.cause, actor) {
-            (Cause::Packet(packet), _) => wire.deliver(atlas, packet, passage.again),
+            (Cause::Packet(packet), _) => wire.deliver(atlas, packet, passage),
             (Cause::Timeout, _) => format!("time-out {name}"),
             (Cause::Wait, _) => format!("idle {name}"),
-            (Cause::Call, Actor::Caller(caller)) => format!("begin {name} {}", operation(caller.op())),
+            (Cause::Call, Actor::Caller(caller)) => format!("begin {name} {}", operation(&caller.op)),
             (Cause::Restart | Cause::Call, _) => format!("restart {name}"),
         });
         commands.extend(step.death.as_ref().map(|_| format!("start {name}")));
@@ -49,7 +42,7 @@ pub(crate) fn commands<S: Explored>(atlas: &Atlas<S>, path: &[Passage]) -> Vec<S
 }
 
 impl Wire {
-    fn deliver<S: Explored>(&mut self, atlas: &Atlas<S>, id: PacketId, again: Again) -> String {
+    fn deliver<S: Explored>(&mut self, atlas: &Atlas<S>, id: PacketId, passage: &Passage) -> String {
         let description = description(atlas.packet(id));
         let Some(place) = self.0.iter().position(|other| *other == id) else {
             // It was sent before the search began.
@@ -61,13 +54,11 @@ impl Wire {
             0 => String::new(),
             before => format!(" number={}", before + 1),
         };
-        match again {
-            Again::Never => {
-                self.0.remove(place);
-                format!("deliver {description}{number}")
-            }
-            Again::Perhaps => format!("deliver again {description}{number}"),
+        if passage.again {
+            return format!("deliver again {description}{number}");
         }
+        self.0.remove(place);
+        format!("deliver {description}{number}")
     }
 }
 

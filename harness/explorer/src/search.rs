@@ -5,14 +5,31 @@ use rustc_hash::FxBuildHasher;
 
 use crate::atlas::{Actor, ActorId, Atlas, Cause, PacketId, Spent, Step};
 use crate::bounds::Bounds;
-use crate::cluster::Cluster;
+use crate::caller::Progress;
 use crate::explored::Explored;
-use crate::judge::Judge;
-use crate::script::{Again, Passage, commands};
+use crate::judge::{Judge, OracleId, StoryId};
+use crate::reaction::Sight;
+use crate::script::{Passage, commands};
+
+/// A state of all nodes, clients and messages, with what happened before, as a few numbers.
+#[derive(Debug, Clone)]
+struct Cluster {
+    /// Its place in the order in which states were found.
+    number: u32,
+    actors: Box<[ActorId]>,
+    /// The messages that may still arrive, sorted.
+    packets: Box<[PacketId]>,
+    /// How often a message has arrived once more.
+    copies: u32,
+    /// The sum of the hashes of all nodes, clients and messages.
+    sum: u64,
+    oracle: OracleId,
+    story: StoryId,
+}
 
 /// How a state was reached first.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Link {
+struct Link {
     /// The number of the state before.
     before: u32,
     passage: Passage,
@@ -47,7 +64,7 @@ pub struct Found {
 pub enum End {
     /// There is no other state within the bounds, and all of them are right.
     Exhausted,
-    /// It reached its largest number of states or steps.
+    /// It reached its largest number of states.
     Stopped,
     /// A state is wrong.
     Violation {
@@ -75,12 +92,12 @@ pub(crate) struct Search<S: Explored> {
 
 impl<S: Explored> Search<S> {
     /// A search that has not begun.
-    pub(crate) fn new(bounds: Bounds, deaf: Option<usize>, atlas: Atlas<S>, judge: Judge<S>) -> Self {
+    pub(crate) fn new(bounds: Bounds, deaf: Option<usize>, atlas: Atlas<S>) -> Self {
         Self {
             bounds,
             deaf,
             atlas,
-            judge,
+            judge: Judge::new(),
             known: HashSet::default(),
             links: Vec::new(),
             next: Vec::new(),
@@ -88,35 +105,29 @@ impl<S: Explored> Search<S> {
         }
     }
 
-    /// Searches everything after `first`. One message of `late` may still arrive, if there are any.
-    pub(crate) fn run(mut self, first: Cluster, late: Vec<PacketId>) -> Found {
-        self.begin(&first, late);
-        let (mut round, mut steps, mut before) = (std::mem::take(&mut self.next), 0, 0);
-        while self.wrong.is_empty() && !round.is_empty() && steps < self.bounds.steps {
-            for (number, cluster) in (before..).zip(&round) {
-                self.expand(number, cluster);
+    /// Searches everything that can follow a cluster of `actors`, whose nodes have reported `seen`. One message of `late` may still arrive,
+    /// if there are any.
+    pub(crate) fn run(mut self, actors: Box<[ActorId]>, seen: &[Sight<S>], late: &[PacketId]) -> Found {
+        let oracle = self.judge.enter_oracle(S::oracle(&self.atlas.config), seen);
+        let story = self.judge.enter_story(Vec::new());
+        let beginnings = if late.is_empty() { vec![late] } else { late.chunks(1).collect() };
+        for (number, packets) in (0..).zip(beginnings) {
+            let sum = packets.first().map_or(0, |packet| self.atlas.packet_hash(*packet));
+            let (actors, packets) = (actors.clone(), packets.into());
+            self.next.push(Cluster { number, actors, packets, copies: 0, sum, oracle, story });
+            self.links.push(None);
+        }
+        let mut steps = 0;
+        while !self.next.is_empty() {
+            steps += 1;
+            for cluster in &std::mem::take(&mut self.next) {
+                self.expand(cluster);
                 if !self.wrong.is_empty() || self.bounds.states <= self.known.len() {
-                    return self.found(steps + 1, End::Stopped);
+                    return self.found(steps, End::Stopped);
                 }
             }
-            before += round.len() as u32;
-            round = std::mem::take(&mut self.next);
-            steps += 1;
         }
-        let end = if round.is_empty() { End::Exhausted } else { End::Stopped };
-        self.found(steps, end)
-    }
-
-    fn begin(&mut self, first: &Cluster, late: Vec<PacketId>) {
-        let with = |packet| {
-            let sum = self.atlas.packet_hash(packet);
-            Cluster { packets: [packet].into(), sum, ..first.clone() }
-        };
-        self.next = late.into_iter().map(with).collect();
-        if self.next.is_empty() {
-            self.next.push(first.clone());
-        }
-        self.links = vec![None; self.next.len()];
+        self.found(steps, End::Exhausted)
     }
 
     fn found(self, steps: u32, end: End) -> Found {
@@ -129,26 +140,25 @@ impl<S: Explored> Search<S> {
             states: self.known.len(),
             actors: self.atlas.actor_count(),
             oracles: self.judge.oracle_count(),
-            answered: self.judge.answered(),
+            answered: self.judge.answered,
             steps,
             end,
         }
     }
 
     /// Finds all states that can follow `cluster`.
-    fn expand(&mut self, number: u32, cluster: &Cluster) {
+    fn expand(&mut self, cluster: &Cluster) {
         let urgent = cluster.packets.iter().find(|packet| self.atlas.is_urgent(**packet));
         if let Some(&urgent) = urgent.filter(|_| self.bounds.hurries_clients()) {
-            return self.deliver(number, cluster, urgent);
+            return self.deliver(cluster, urgent);
         }
         let mut last = None;
         for &packet in &cluster.packets {
             if last.replace(packet) != Some(packet) {
-                self.deliver(number, cluster, packet);
+                self.deliver(cluster, packet);
             }
         }
-        let spent =
-            cluster.actors.iter().fold(Spent::default(), |sum, &actor| sum.and(self.atlas.spent(actor)));
+        let spent = self.atlas.spent(cluster.actors.iter().copied());
         let waiting = cluster.actors.iter().find(|actor| self.atlas.is_planned_append(**actor)).copied();
         for (place, &actor) in cluster.actors.iter().enumerate() {
             // Clients that append are alike, so they begin in the order of their names.
@@ -157,25 +167,24 @@ impl<S: Explored> Search<S> {
             let spent = if may_wait { spent } else { Spent { timeouts: self.bounds.timeouts, ..spent } };
             for cause in self.own_causes(actor, spent).filter(|_| !is_later) {
                 for step in self.atlas.steps(actor, cause) {
-                    let passage = Passage { actor, cause, step, again: Again::Never };
-                    self.reach((number, cluster), place, passage, Arrival::default());
+                    let passage = Passage { actor, cause, step, again: false };
+                    self.reach(cluster, passage, Arrival::default());
                 }
             }
         }
     }
 
     /// `packet` arrives, and perhaps once more later.
-    fn deliver(&mut self, number: u32, cluster: &Cluster, packet: PacketId) {
-        let (place, cause) = (self.atlas.receiver(packet), Cause::Packet(packet.original()));
-        let actor = cluster.actors[place];
+    fn deliver(&mut self, cluster: &Cluster, packet: PacketId) {
+        let (actor, cause) = (cluster.actors[self.atlas.receiver(packet)], Cause::Packet(packet.original()));
         for step in self.atlas.steps(actor, cause) {
-            let passage = Passage { actor, cause, step, again: Again::Never };
+            let passage = Passage { actor, cause, step, again: false };
             let arrival = Arrival { gone: Some(packet), late: None };
-            self.reach((number, cluster), place, passage, arrival);
+            self.reach(cluster, passage, arrival);
             if cluster.copies < self.bounds.copies && packet == packet.original() {
-                let passage = Passage { again: Again::Perhaps, ..passage };
+                let passage = Passage { again: true, ..passage };
                 let arrival = Arrival { late: Some(packet.late()), ..arrival };
-                self.reach((number, cluster), place, passage, arrival);
+                self.reach(cluster, passage, arrival);
             }
         }
     }
@@ -185,12 +194,13 @@ impl<S: Explored> Search<S> {
         let bounds = self.bounds;
         let (may_time_out, may_restart, may_wait, may_call) = match self.atlas.actor(actor) {
             Actor::Host(host) => {
-                let may_wait = spent.timeouts < bounds.timeouts && host.must_wait();
-                let may_time_out = host.due().is_some() && (may_wait || !host.must_wait());
+                let may_wait = spent.timeouts < bounds.timeouts && host.clock.must_wait();
+                let may_time_out = host.clock.due().is_some() && (may_wait || !host.clock.must_wait());
                 (may_time_out, spent.restarts < bounds.crashes, S::IGNORES_EARLY && may_wait, false)
             }
             Actor::Caller(caller) => {
-                (caller.waits() && spent.resends < bounds.resends, false, false, caller.may_call())
+                let may_call = caller.progress == Progress::Planned;
+                (caller.waits() && spent.resends < bounds.resends, false, false, may_call)
             }
         };
         let causes = [
@@ -202,34 +212,26 @@ impl<S: Explored> Search<S> {
         causes.into_iter().filter_map(|(may, cause)| may.then_some(cause))
     }
 
-    /// Does the step of `passage` at `place`, caused by `arrival`.
-    fn reach(
-        &mut self,
-        (before, cluster): (u32, &Cluster),
-        place: usize,
-        passage: Passage,
-        arrival: Arrival,
-    ) {
+    /// Does the step of `passage`, caused by `arrival`.
+    fn reach(&mut self, cluster: &Cluster, passage: Passage, arrival: Arrival) {
         if !self.wrong.is_empty() {
             return;
         }
         let Self { atlas, judge, bounds, .. } = self;
-        let (step, former) = (atlas.step(passage.step), cluster.actors[place]);
+        let (step, former) = (atlas.step(passage.step), passage.actor);
+        let link = Some(Link { before: cluster.number, passage });
         if let Some(broken) = &step.broken {
             self.wrong.push(broken.clone());
-            self.links.push(Some(Link { before, passage }));
+            self.links.push(link);
             return;
         }
         let oracle = judge.see(cluster.oracle, step.seen, atlas.seen(step.seen));
-        let story = match (&step.edge, atlas.actor(former)) {
-            (Some(edge), Actor::Caller(caller)) => {
-                judge.tell(cluster.story, caller.client(), passage.step, edge)
-            }
-            _ => cluster.story,
-        };
+        let told = step.edge.as_ref().map(|edge| judge.tell(cluster.story, passage.step, edge));
+        let story = told.unwrap_or(cluster.story);
         let changes = step.actor != former || oracle != cluster.oracle || !step.sent.is_empty();
         let unblocks = bounds.hurries_clients() && arrival.gone.is_some_and(|packet| atlas.is_urgent(packet));
-        if !(changes || unblocks) || !bounds.allow(spent_after(atlas, cluster, place, step)) {
+        let actors = cluster.actors.iter().map(|&actor| if actor == former { step.actor } else { actor });
+        if !(changes || unblocks) || !bounds.allow(atlas.spent(actors.clone())) {
             return;
         }
         let copies = cluster.copies + u32::from(arrival.late.is_some());
@@ -239,20 +241,18 @@ impl<S: Explored> Search<S> {
         if !self.known.insert(hash) {
             return;
         }
-        let packets = packets_after(cluster, step, arrival);
-        let mut actors = cluster.actors.clone();
-        let step_actor = step.actor;
-        actors[place] = step_actor;
-        self.links.push(Some(Link { before, passage }));
-        self.next.push(Cluster { actors, packets, copies, sum, oracle, story });
+        let (actors, packets) = (actors.collect(), packets_after(cluster, step, arrival));
+        let number = self.links.len() as u32;
+        self.links.push(link);
+        self.next.push(Cluster { number, actors, packets, copies, sum, oracle, story });
         self.wrong = judge.judge(oracle, story);
-        self.wrong.extend(self.disturbance(former, step_actor));
+        self.wrong.extend(self.disturbance(former, self.atlas.step(passage.step).actor));
     }
 
     /// Whether a primary stopped although only one node does not hear it.
     fn disturbance(&self, before: ActorId, after: ActorId) -> Option<String> {
         let leads = |actor| match self.atlas.actor(actor) {
-            Actor::Host(host) if host.leads() => Some(host.node()),
+            Actor::Host(host) if host.leads() => Some(host.node),
             Actor::Host(_) | Actor::Caller(_) => None,
         };
         let stopped = leads(before).filter(|_| self.deaf.is_some() && leads(after).is_none())?;
@@ -270,11 +270,6 @@ impl<S: Explored> Search<S> {
         path.reverse();
         path
     }
-}
-
-fn spent_after<S: Explored>(atlas: &Atlas<S>, cluster: &Cluster, place: usize, step: &Step) -> Spent {
-    let others = cluster.actors.iter().enumerate().filter(|(other, _)| *other != place);
-    others.fold(atlas.spent(step.actor), |sum, (_, &actor)| sum.and(atlas.spent(actor)))
 }
 
 /// The sum of hashes after `step`, apart from the one of its node or client.

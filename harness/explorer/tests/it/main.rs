@@ -14,5 +14,5 @@ const CALM: Plan<'static> = Plan {
     past: Past::Started,
     late: None,
     question: Question::Safety,
-    bounds: Bounds { timeouts: 0, crashes: 0, resends: 0, copies: 0, steps: u32::MAX, states: 1_000_000 },
+    bounds: Bounds { timeouts: 0, crashes: 0, resends: 0, copies: 0, states: 1_000_000 },
 };
