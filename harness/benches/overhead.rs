@@ -4,7 +4,7 @@
 //! workload. The goal is at least 20,000; a run at the default rate needs 500.
 #![expect(clippy::disallowed_methods, reason = "a benchmark reads the clock")]
 
-use std::future::{Future, ready};
+use std::future::ready;
 use std::io::BufWriter;
 use std::pin::Pin;
 use std::time::{Duration, Instant};
@@ -16,7 +16,6 @@ use histories::journal::{Header, Journal};
 use histories::{Completion, Invocation, Outcome, Process};
 use nemesis::{Cluster, Roster, Schedule};
 use record::results::OpCounts;
-use systems::NodeId;
 use trials::faults::Faults;
 use trials::generator::Until;
 use trials::interpreter::{Interpreter, Recovered, Recovery};
@@ -113,11 +112,8 @@ impl World for EmptyWorld {
 fn main() {
     for workload in Workload::ALL.iter().copied() {
         let recorded = record(workload).expect("a temporary journal can be written");
-        println!(
-            "{:<9} {:>9.0} operations a second generated, sent and recorded",
-            workload.name(),
-            recorded / LOAD.as_secs_f64()
-        );
+        let (name, per_second) = (workload.name(), recorded / LOAD.as_secs_f64());
+        println!("{name:<9} {per_second:>9.0} operations a second generated, sent and recorded");
     }
 }
 
@@ -126,17 +122,10 @@ fn record(workload: Workload) -> std::io::Result<f64> {
     let file = tempfile::tempfile()?;
     let journal = Journal::create(BufWriter::new(file), &Header::default())?;
     let test = Test::new("pb".parse().expect("it is one of ours"), workload, WorldKind::Real);
-    let roster = Roster {
-        replicas: Vec::new(),
-        reserve: Vec::new(),
-        services: Vec::new(),
-        clients: NodeId::replica(1),
-        spares: 0,
-    };
     let mut world = EmptyWorld {
         start: Instant::now(),
         clients: ClientThread::start(Box::new(EchoClient))?,
-        cluster: EmptyCluster { roster },
+        cluster: EmptyCluster { roster: test.system.roster(0) },
     };
     let mut load = Until::new((workload.definition().generator)(&test, stream(1, Purpose::Operations)), LOAD);
     let mut counter = Counter(0);

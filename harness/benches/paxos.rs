@@ -105,22 +105,16 @@ fn measure(rate: u64, port: u64) -> io::Result<Measured> {
     let before = machine()?;
     let processor_s = watch(&mut nodes)?;
     let after = machine()?;
-    let committed = (0..RANKS)
-        .map(|rank| commits(&folder.path().join(format!("instancelog{rank}.log"))))
-        .collect::<io::Result<Vec<u64>>>()?;
-    let frames = (0..RANKS)
-        .map(|rank| frames(&folder.path().join(format!("rank{rank}/log"))))
-        .collect::<io::Result<Vec<(u64, u64)>>>()?;
-    let (syncs, bytes) = frames.into_iter().max().unwrap_or_default();
+    let (mut committed, mut most_frames) = (u64::MAX, (0, 0));
+    for rank in 0..RANKS {
+        let log = fs::read_to_string(folder.path().join(format!("instancelog{rank}.log")))?;
+        committed = committed.min(log.lines().filter(|line| line.starts_with("commit ")).count() as u64);
+        most_frames = most_frames.max(frames(&folder.path().join(format!("rank{rank}/log")))?);
+    }
+    let (syncs, bytes) = most_frames;
     let sync_s = time_of_a_sync(folder.path(), bytes / syncs.max(1))?;
-    Ok(Measured {
-        committed: committed.into_iter().min().unwrap_or_default(),
-        processor_s,
-        machine: 1.0 - (after.idle - before.idle) / (after.all - before.all).max(1.0),
-        syncs,
-        bytes,
-        sync_s,
-    })
+    let machine = 1.0 - (after.idle - before.idle) / (after.all - before.all).max(1.0);
+    Ok(Measured { committed, processor_s, machine, syncs, bytes, sync_s })
 }
 
 fn start(rank: usize, rate: u64, port: u64, folder: &Path) -> io::Result<Child> {
@@ -177,11 +171,6 @@ fn machine() -> io::Result<Machine> {
     let ticks: Vec<f64> = first.split_whitespace().filter_map(|field| field.parse().ok()).collect();
     // The fourth is idle, the fifth waits for the disk.
     Ok(Machine { idle: ticks.iter().skip(3).take(2).sum(), all: ticks.iter().sum() })
-}
-
-fn commits(log: &Path) -> io::Result<u64> {
-    let text = fs::read_to_string(log)?;
-    Ok(text.lines().filter(|line| line.starts_with("commit ")).count() as u64)
 }
 
 /// Number of frames and of bytes in a write-ahead file.

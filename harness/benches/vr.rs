@@ -9,18 +9,14 @@
 #![expect(clippy::disallowed_methods, reason = "a benchmark reads the clock")]
 #![expect(clippy::unwrap_used, reason = "what fails ends the benchmark")]
 
-use std::cell::{Cell, RefCell};
-use std::ffi::OsString;
+use std::cell::Cell;
 use std::fs;
 use std::process::ExitCode;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-use adapters::Own;
-use adapters::vr::Vr;
 use contract::{Client, Object};
 use histories::{Function, Invocation, Outcome, Process};
-use nemesis::lab::{self, EngineCommand};
 use serde_json::json;
 
 mod group;
@@ -40,24 +36,11 @@ const LONG_KEYS: u64 = 1_000;
 const LONG_STEPS: u64 = 10;
 
 fn main() -> ExitCode {
-    if let Some(code) = lab::entry() {
-        return code;
-    }
-    let args: Vec<String> = std::env::args().skip(1).collect();
-    let words: Vec<&str> = args.iter().map(String::as_str).filter(|arg| *arg != "--bench").collect();
-    match words[..] {
-        ["engine"] => compare(),
-        ["engine", "long", count] => endure(count.parse().unwrap()),
-        _ => {
-            let args = std::iter::once("engine").chain(words).map(OsString::from).collect();
-            let engine = EngineCommand { args, env: Vec::new() };
-            if let Err(error) = lab::confine(&engine) {
-                eprintln!("{error}");
-                return ExitCode::FAILURE;
-            }
-        }
-    }
-    ExitCode::SUCCESS
+    group::confined(|words| match words {
+        [] => compare(),
+        ["long", count] => endure(count.parse().unwrap()),
+        _ => panic!("{words:?} is neither nothing nor `long COUNT`"),
+    })
 }
 
 /// Whether commands are sent in batches: values of `--batching` of `tribunal node`.
@@ -72,11 +55,13 @@ fn compare() {
         for batching in BATCHING {
             let [single, group] = [1, REPLICAS].map(|replicas| measure(replicas, batching, clients));
             for (replicas, figures) in [(1, &single), (REPLICAS, &group)] {
-                println!("{clients:>7} {batching:>8} {replicas:>9} {figures}");
+                let Figures { per_second, p50_ms, p99_ms, processor_ms } = figures;
+                print!("{clients:>7} {batching:>8} {replicas:>9} {per_second:>10.0} ");
+                println!("{p50_ms:>6.2} ms {p99_ms:>6.2} ms {processor_ms:>20.3} ms");
             }
             let throughput = group.per_second / single.per_second;
-            let latency = group.p50.as_secs_f64() / single.p50.as_secs_f64();
-            let processor = group.processor.as_secs_f64() / single.processor.as_secs_f64();
+            let latency = group.p50_ms / single.p50_ms;
+            let processor = group.processor_ms / single.processor_ms;
             println!("{:>27} {throughput:>9.2} x {latency:>6.2} x {processor:>30.2} x", "ratio");
         }
     }
@@ -84,87 +69,61 @@ fn compare() {
 
 struct Figures {
     per_second: f64,
-    p50: Duration,
-    p99: Duration,
+    p50_ms: f64,
+    p99_ms: f64,
     /// Processor time of all replicas, for each write.
-    processor: Duration,
-}
-
-impl std::fmt::Display for Figures {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let ms = |time: Duration| time.as_secs_f64() * 1e3;
-        write!(
-            f,
-            "{:>10.0} {:>6.2} ms {:>6.2} ms {:>20.3} ms",
-            self.per_second,
-            ms(self.p50),
-            ms(self.p99),
-            ms(self.processor)
-        )
-    }
+    processor_ms: f64,
 }
 
 fn measure(replicas: usize, batching: &str, clients: u64) -> Figures {
-    let group = Group::open(Box::new(Own(Vr)), replicas, Some(batching));
-    let times = Rc::new(RefCell::new(Vec::new()));
-    let done = Rc::new(Cell::new(0_u32));
-    let begin = Instant::now();
-    let end = begin + WARM_UP + MEASURED;
-    group.load(clients, Object::Register, |mut client, process| {
-        let (times, done) = (Rc::clone(&times), Rc::clone(&done));
-        async move {
-            let mut number = 0;
-            while Instant::now() < end {
-                number += 1;
+    let group = Group::open("vr", replicas, Some(batching));
+    let begin = Instant::now() + WARM_UP;
+    let writes =
+        group::all(group.clients(clients, Object::Register).map(|(process, mut client)| async move {
+            // The time of each write, unless it began during the warm-up.
+            let mut times = Vec::new();
+            while Instant::now() < begin + MEASURED {
                 let asked = Instant::now();
-                write(&mut *client, process, process, number).await;
-                done.set(done.get() + 1);
-                if begin + WARM_UP <= asked {
-                    times.borrow_mut().push(asked.elapsed());
-                }
+                write(&mut *client, process, process.0, times.len() as u64 + 1).await;
+                times.push((begin <= asked).then(|| asked.elapsed()));
             }
-        }
-    });
-    let processor = processor_time() / done.get().max(1);
-    let mut times = times.take();
+            times
+        }));
+    let writes = writes.concat();
+    let processor_ms = processor_time_ms() as f64 / writes.len().max(1) as f64;
+    let mut times: Vec<Duration> = writes.into_iter().flatten().collect();
     times.sort_unstable();
-    let at = |percent: usize| times[(times.len() - 1) * percent / 100];
-    Figures { per_second: times.len() as f64 / MEASURED.as_secs_f64(), p50: at(50), p99: at(99), processor }
+    let [p50_ms, p99_ms] =
+        [50, 99].map(|percent| times[(times.len() - 1) * percent / 100].as_secs_f64() * 1e3);
+    Figures { per_second: times.len() as f64 / MEASURED.as_secs_f64(), p50_ms, p99_ms, processor_ms }
 }
 
 /// Sends `count` writes to a group.
 fn endure(count: u64) {
-    let group = Rc::new(Group::open(Box::new(Own(Vr)), REPLICAS, None));
+    let group = Rc::new(Group::open("vr", REPLICAS, None));
     println!("   writes   writes/s   memory of a replica, most   disk of a replica, most");
     let (done, begin) = (Rc::new(Cell::new(0)), Instant::now());
     let last = Rc::new(Cell::new(begin));
-    group.load(LONG_CLIENTS, Object::Register, |mut client, process| {
+    group::all(group.clients(LONG_CLIENTS, Object::Register).map(|(process, mut client)| {
         let (done, last, group) = (Rc::clone(&done), Rc::clone(&last), Rc::clone(&group));
         async move {
             for number in 0..count / LONG_CLIENTS {
-                write(&mut *client, process, (process + number * LONG_CLIENTS) % LONG_KEYS, number).await;
+                write(&mut *client, process, (process.0 + number * LONG_CLIENTS) % LONG_KEYS, number).await;
                 done.set(done.get() + 1);
                 if done.get() % (count / LONG_STEPS).max(1) == 0 {
                     let step = last.replace(Instant::now()).elapsed().as_secs_f64();
-                    print_progress(done.get(), (count / LONG_STEPS) as f64 / step, &group);
+                    let per_second = (count / LONG_STEPS) as f64 / step;
+                    let (done, memory, disk) = (done.get(), group.memory_mib(), group.disk_mib());
+                    println!("{done:>9} {per_second:>10.0} {memory:>23.1} MiB {disk:>21.1} MiB");
                 }
             }
         }
-    });
+    }));
     println!("{} writes in {:.0} s", done.get(), begin.elapsed().as_secs_f64());
 }
 
-fn print_progress(done: u64, per_second: f64, group: &Group) {
-    let mib = |bytes: u64| bytes as f64 / f64::from(1 << 20);
-    println!(
-        "{done:>9} {per_second:>10.0} {:>23.1} MiB {:>21.1} MiB",
-        mib(group.memory()),
-        mib(group.disk()),
-    );
-}
-
 /// The processor time that all replicas have used so far.
-fn processor_time() -> Duration {
+fn processor_time_ms() -> u64 {
     let ticks = processes().into_iter().filter_map(|path| {
         let line = fs::read_to_string(path.join("stat")).ok()?;
         // What follows the name, which stands in parentheses: the state, and from the twelfth word on the ticks in user and system mode.
@@ -172,16 +131,12 @@ fn processor_time() -> Duration {
         let mut words = rest.split(' ').skip(11).map(str::parse::<u64>);
         Some(words.next()?.ok()? + words.next()?.ok()?)
     });
-    Duration::from_millis(ticks.sum::<u64>() * TICK_MS)
+    ticks.sum::<u64>() * TICK_MS
 }
 
 /// Writes `value` to a key, and repeats that until it succeeds.
-async fn write(client: &mut dyn Client, process: u64, key: u64, value: u64) {
-    let invocation = Invocation {
-        process: Process(process),
-        f: Function::Write,
-        key: format!("k{key}").as_str().into(),
-        value: json!(value),
-    };
+async fn write(client: &mut dyn Client, process: Process, key: u64, value: u64) {
+    let key = format!("k{key}").as_str().into();
+    let invocation = Invocation { process, f: Function::Write, key, value: json!(value) };
     while !matches!(client.invoke(&invocation).await, Outcome::Ok(_)) {}
 }

@@ -1,13 +1,16 @@
 //! A group of real nodes in a lab of its own, with clients, for benchmarks.
 
+use std::ffi::OsString;
 use std::fs;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
+use std::process::ExitCode;
 
 use contract::{Addresses, Client, ClientsConfig, Locks, NodeOptions, Object, Place, System};
 use histories::Process;
 use nemesis::Roster;
-use nemesis::lab::{Files, Lab, LabConfig, NodeCommand};
+use nemesis::lab::{self, EngineCommand, Files, Lab, LabConfig, NodeCommand};
+use systems::NodeId;
 use tempfile::TempDir;
 use tokio::runtime::Builder;
 use tokio::task::{JoinSet, LocalSet};
@@ -16,58 +19,100 @@ const PORT: u16 = 7000;
 
 /// It is gone when it is dropped.
 pub(crate) struct Group {
-    pub(crate) system: Box<dyn System>,
+    system: Box<dyn System>,
     pub(crate) roster: Roster,
     pub(crate) addresses: Addresses,
     home: TempDir,
-    _lab: Lab,
+    lab: Lab,
+}
+
+/// The `main` of a benchmark: starts this program again where it can open labs, and there calls `measure` with its arguments.
+pub(crate) fn confined(measure: fn(&[&str])) -> ExitCode {
+    if let Some(code) = lab::entry() {
+        return code;
+    }
+    let args: Vec<String> = std::env::args().skip(1).collect();
+    let words: Vec<&str> = args.iter().map(String::as_str).filter(|arg| *arg != "--bench").collect();
+    if let ["engine", words @ ..] = &words[..] {
+        measure(words);
+        return ExitCode::SUCCESS;
+    }
+    let args = std::iter::once("engine").chain(words).map(OsString::from).collect();
+    if let Err(error) = lab::confine(&EngineCommand { args, env: Vec::new() }) {
+        eprintln!("{error}");
+        return ExitCode::FAILURE;
+    }
+    ExitCode::SUCCESS
 }
 
 impl Group {
     /// Starts `replicas` nodes of `system`.
-    pub(crate) fn open(system: Box<dyn System>, replicas: usize, batching: Option<&str>) -> Self {
+    pub(crate) fn open(system: &str, replicas: usize, batching: Option<&str>) -> Self {
+        let system = adapters::system(system).unwrap();
         let roster = system.roster(replicas);
-        let mut lab = Lab::open(&LabConfig {
-            nodes: roster.members(),
-            clients: roster.clients,
-            seed: 1,
-            tcp_rto_max: None,
-        })
-        .unwrap();
+        let config =
+            LabConfig { nodes: roster.members(), clients: roster.clients, seed: 1, tcp_rto_max: None };
+        let lab = Lab::open(&config).unwrap();
         let address = |node: &_| SocketAddr::new(IpAddr::V4(lab.address(*node).unwrap()), PORT);
         let addresses = Addresses(roster.members().iter().map(|node| (*node, address(node))).collect());
         let home = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
-        start(&mut lab, &*system, &roster, &addresses, home.path(), batching);
-        Self { system, roster, addresses, home, _lab: lab }
+        let mut group = Self { system, roster, addresses, home, lab };
+        group.roster.members().into_iter().for_each(|node| group.start(node, batching));
+        group
     }
 
-    /// Lets each of `count` clients do its `work` to the end, all at the same time.
-    pub(crate) fn load<F: Future<Output = ()> + 'static>(
+    fn start(&mut self, node: NodeId, batching: Option<&str>) {
+        let home = self.home.path().join(node.as_str());
+        let data = home.join("data");
+        fs::create_dir_all(&data).unwrap();
+        let place = Place {
+            addresses: self.addresses.clone(),
+            reserve: Vec::new(),
+            data,
+            // The event logs are not read here, and a million operations would write a lot.
+            events: "/dev/null".into(),
+            seed: 1,
+            options: NodeOptions { batching: batching.map(str::to_owned), ..NodeOptions::default() },
+        };
+        let args = self.system.node_program(node, &place).unwrap().args;
+        let command = NodeCommand {
+            program: env!("CARGO_BIN_EXE_tribunal").into(),
+            args,
+            env: vec![("RUST_LOG".into(), "error".into())],
+            files: Files::Shared,
+            stdout: home.join("stdout.log"),
+            stderr: home.join("stderr.log"),
+            directory: home,
+        };
+        self.lab.start(node, &command).unwrap();
+    }
+
+    /// Opens `count` clients, each with its process.
+    pub(crate) fn clients(
         &self,
         count: u64,
         object: Object,
-        work: impl Fn(Box<dyn Client>, u64) -> F,
-    ) {
+    ) -> impl Iterator<Item = (Process, Box<dyn Client>)> {
         let config =
             ClientsConfig { concurrency: count, object, flaw: None, isolation: None, locks: Locks::Returned };
         let clients = self.system.clients(&self.roster, &self.addresses, config);
-        all((0..count).map(|process| work(clients.open(Process(process)), process)));
+        (0..count).map(Process).map(move |process| (process, clients.open(process)))
     }
 
-    /// The resident memory of the largest replica, in bytes.
-    pub(crate) fn memory(&self) -> u64 {
+    /// The resident memory of the largest replica.
+    pub(crate) fn memory_mib(&self) -> f64 {
         let resident = |path: PathBuf| {
             let status = fs::read_to_string(path.join("status")).ok()?;
             let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
-            Some(line.trim().strip_suffix(" kB")?.parse::<u64>().ok()? << 10)
+            line.trim().strip_suffix(" kB")?.parse::<u64>().ok()
         };
-        processes().into_iter().filter_map(resident).max().unwrap_or(0)
+        processes().into_iter().filter_map(resident).max().unwrap_or(0) as f64 / 1024.0
     }
 
-    /// What the replica with the most files keeps on disk, in bytes.
-    pub(crate) fn disk(&self) -> u64 {
+    /// What the replica with the most files keeps on disk.
+    pub(crate) fn disk_mib(&self) -> f64 {
         let folders = self.roster.replicas.iter().map(|node| self.home.path().join(node.as_str()));
-        folders.map(|folder| size_of(&folder)).max().unwrap_or(0)
+        folders.map(|folder| size_of(&folder)).max().unwrap_or(0) as f64 / f64::from(1 << 20)
     }
 }
 
@@ -83,16 +128,16 @@ fn size_of(folder: &Path) -> u64 {
     sizes.sum()
 }
 
-/// Runs all `tasks` at the same time to their end.
-pub(crate) fn all<F: Future<Output = ()> + 'static>(tasks: impl Iterator<Item = F>) {
+/// Runs all `tasks` at the same time to their end, and returns their results.
+pub(crate) fn all<F: Future + 'static>(tasks: impl Iterator<Item = F>) -> Vec<F::Output> {
     let runtime = Builder::new_current_thread().enable_all().build().unwrap();
     LocalSet::new().block_on(&runtime, async {
         let mut set = JoinSet::new();
         for task in tasks {
             set.spawn_local(task);
         }
-        set.join_all().await;
-    });
+        set.join_all().await
+    })
 }
 
 /// The folder in /proc of every process that is a node.
@@ -104,39 +149,4 @@ pub(crate) fn processes() -> Vec<PathBuf> {
         words.nth(1) == Some(b"node") && words.next() == Some(b"own")
     };
     processes.filter(is_node).collect()
-}
-
-fn start(
-    lab: &mut Lab,
-    system: &dyn System,
-    roster: &Roster,
-    addresses: &Addresses,
-    home: &Path,
-    batching: Option<&str>,
-) {
-    for node in roster.members() {
-        let home = home.join(node.as_str());
-        let data = home.join("data");
-        fs::create_dir_all(&data).unwrap();
-        let place = Place {
-            addresses: addresses.clone(),
-            reserve: Vec::new(),
-            data,
-            // The event logs are not read here, and a million operations would write a lot.
-            events: "/dev/null".into(),
-            seed: 1,
-            options: NodeOptions { batching: batching.map(str::to_owned), ..NodeOptions::default() },
-        };
-        let args = system.node_program(node, &place).unwrap().args;
-        let command = NodeCommand {
-            program: env!("CARGO_BIN_EXE_tribunal").into(),
-            args,
-            env: vec![("RUST_LOG".into(), "error".into())],
-            files: Files::Shared,
-            stdout: home.join("stdout.log"),
-            stderr: home.join("stderr.log"),
-            directory: home,
-        };
-        lab.start(node, &command).unwrap();
-    }
 }
