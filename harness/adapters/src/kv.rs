@@ -210,13 +210,8 @@ mod tests {
     #[test]
     fn only_a_request_that_was_never_sent_has_surely_failed() {
         let write = invocation(Function::Write, json!(3));
-        assert!(matches!(
-            KeyValue::outcome(&write, Object::Register, Conclusion::NeverSent),
-            Outcome::Fail { .. }
-        ));
-        assert!(matches!(
-            KeyValue::outcome(&write, Object::Register, Conclusion::Unknown),
-            Outcome::Info { .. }
-        ));
+        let outcome = |conclusion| KeyValue::outcome(&write, Object::Register, conclusion);
+        assert!(matches!(outcome(Conclusion::NeverSent), Outcome::Fail { .. }));
+        assert!(matches!(outcome(Conclusion::Unknown), Outcome::Info { .. }));
     }
 }

@@ -20,21 +20,14 @@ pub trait OwnNode: System {
 
 impl<S: OwnSystem> OwnNode for Own<S> {
     fn serve(&self, node: NodeId, place: &Place) -> io::Result<()> {
-        let mut config = S::config(&self.roster_of(place));
+        let is_replica = |node: &NodeId| !S::services().contains(node) && !place.reserve.contains(node);
+        let replicas = place.addresses.0.keys().copied().filter(is_replica).collect();
+        let mut config = S::config(&Roster { replicas, reserve: place.reserve.clone(), ..self.roster(0) });
         S::configure(&mut config, &place.options)?;
         let peers = place.addresses.0.clone();
         let address = *peers.get(&node).ok_or_else(|| io::Error::other(format!("{node} has no address")))?;
         let boot = BootArgs { node, seed: place.seed };
         serve::<S::Replica>(&config, boot, Listen { address, peers }, &place.data, &place.events)
             .map_err(io::Error::other)
-    }
-}
-
-impl<S: OwnSystem> Own<S> {
-    fn roster_of(&self, place: &Place) -> Roster {
-        let services = S::services();
-        let is_replica = |node: &NodeId| !services.contains(node) && !place.reserve.contains(node);
-        let replicas = place.addresses.0.keys().copied().filter(is_replica).collect();
-        Roster { replicas, reserve: place.reserve.clone(), ..self.roster(0) }
     }
 }

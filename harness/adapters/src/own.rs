@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::fmt::{Debug, Display};
-use std::future::Future;
 use std::io;
 use std::marker::PhantomData;
 use std::pin::Pin;
@@ -40,6 +39,10 @@ const GIVE_UP_AFTER: Duration = Duration::from_secs(3);
 
 /// One client in N gives up instead of repeating its request.
 const IMPATIENT_DIVISOR: u64 = 4;
+
+/// A simulated node takes a snapshot when its log is this many times as large as one state transfer. It is small, so that short runs take
+/// snapshots, too.
+pub(super) const SIMULATED_KEPT_TRANSFERS: usize = 16;
 
 /// An administrator asks another node after this time without an answer.
 const ADMIN_RESENDS_AFTER: Duration = Duration::from_millis(300);
@@ -106,8 +109,7 @@ pub trait OwnSystem: Debug + Copy + Send + Sync + 'static {
     -> Self::Session;
 
     /// The session that asks for other members, if members can change.
-    fn admin(roster: &Roster, patience: Patience) -> Option<Self::Admin> {
-        let _ = (roster, patience);
+    fn admin(_roster: &Roster, _patience: Patience) -> Option<Self::Admin> {
         None
     }
 

@@ -18,11 +18,7 @@ use systems::session::{Patience, Retry};
 use systems::{NodeId, Slot};
 use worlds::sim::{NoAdministrator, Observing};
 
-use crate::own::{self, OwnSystem};
-
-/// A simulated node takes a snapshot when its log is this many times as large as one state transfer. It is small, so that short runs take
-/// snapshots, too.
-const SIMULATED_KEPT_TRANSFERS: usize = 16;
+use crate::own::{self, OwnSystem, SIMULATED_KEPT_TRANSFERS};
 
 /// Minimum size of a piece of a state transfer in a simulation, in bytes. With smaller ones a node would never catch up.
 const SIMULATED_PIECE_BYTES_MIN: usize = 512;

@@ -19,9 +19,6 @@ use worlds::sim::{NoAdministrator, Observing};
 
 use crate::own::{self, OwnSystem};
 
-/// The name of the view service.
-const SERVICE: &str = "vs";
-
 /// The primary/backup service with its view service.
 #[derive(Debug, Clone, Copy)]
 pub struct Pb;
@@ -30,17 +27,17 @@ pub struct Pb;
 #[derive(Debug)]
 pub struct PbWitness {
     observer: Observer,
-    replicas: Vec<NodeId>,
+    replicas: usize,
 }
 
 impl Pb {
     /// The view service's name.
     ///
     /// # Panics
-    /// Never: the constant is a valid name.
+    /// Never: it is a valid name.
     #[must_use]
     pub fn service() -> NodeId {
-        SERVICE.parse().expect("this is a valid name")
+        "vs".parse().expect("this is a valid name")
     }
 }
 
@@ -96,7 +93,7 @@ impl OwnSystem for Pb {
     }
 
     fn witness(roster: &Roster) -> PbWitness {
-        PbWitness { observer: Observer::new(Self::service()), replicas: roster.replicas.clone() }
+        PbWitness { observer: Observer::new(Self::service()), replicas: roster.replicas.len() }
     }
 
     fn oracle(config: &Config) -> PbOracle {
@@ -134,20 +131,17 @@ impl Witness for PbWitness {
     }
 
     fn formed(&self) -> bool {
-        self.observer.formed() || self.is_alone()
+        // A single replica never gets a backup.
+        self.observer.formed() || (self.replicas == 1 && !self.observer.primaries().is_empty())
     }
 
     fn standing(&self, health: &Health) -> Standing {
         let primaries = self.observer.primaries().iter();
         let alive = primaries.filter(|(node, _)| health.running.contains(node));
+        let is_expendable = |node: &NodeId| self.is_expendable(*node, health);
         Standing {
             primaries: alive.map(|(node, view)| (*node, format!("primary of view {view}"))).collect(),
-            expendable: health
-                .running
-                .iter()
-                .copied()
-                .filter(|node| self.is_expendable(*node, health))
-                .collect(),
+            expendable: health.running.iter().copied().filter(is_expendable).collect(),
             copies: self.observer.copies(&health.running),
             ..Standing::default()
         }
@@ -188,10 +182,5 @@ impl PbWitness {
         let mut others = if is_served { health.sound.clone() } else { BTreeSet::new() };
         others.insert(node);
         self.observer.expendable(&others).contains(&node)
-    }
-
-    /// Whether there is only one replica and it serves. It never gets a backup.
-    fn is_alone(&self) -> bool {
-        self.replicas.len() == 1 && !self.observer.primaries().is_empty()
     }
 }

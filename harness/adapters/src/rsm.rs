@@ -18,17 +18,13 @@ use systems::session::Patience;
 use systems::{ClientId, NodeId, quorum};
 use worlds::sim::{NoAdministrator, Observing};
 
-use crate::own::{self, OwnSystem};
+use crate::own::{self, OwnSystem, SIMULATED_KEPT_TRANSFERS};
 
 mod client;
 
-use client::{Keeper, Memory};
+use client::Keeper;
 
 pub use client::RsmClient;
-
-/// A simulated node takes a snapshot when its log is this many times as large as one state transfer. It is small, so that short runs take
-/// snapshots, too.
-const SIMULATED_KEPT_TRANSFERS: usize = 16;
 
 /// Minimum size of a piece of a state transfer in a simulation, in bytes. With smaller ones a node would never catch up.
 const SIMULATED_PIECE_BYTES_MIN: usize = 4 << 10;
@@ -74,12 +70,8 @@ impl OwnSystem for Rsm {
 
     fn configure(config: &mut Config, options: &NodeOptions) -> io::Result<()> {
         config.flaw = own::parse(&options.flaw)?;
-        match options.reads.as_deref() {
-            None => Ok(()),
-            Some(reads) => {
-                Err(io::Error::other(format!("rsm answers reads in one way only, not by {reads:?}")))
-            }
-        }
+        let Some(reads) = &options.reads else { return Ok(()) };
+        Err(io::Error::other(format!("rsm answers reads in one way only, not by {reads:?}")))
     }
 
     fn simulated(config: Config, _: &NodeOptions, sim: &SimConfig) -> Config {
@@ -109,8 +101,7 @@ impl OwnSystem for Rsm {
             Locks::Kept => {
                 let (me, finder) = (ClientId(process.0), LeaderFinder::new(nodes));
                 let client = LockClient::new(me, finder, patience, patience.resend_after / 4);
-                let forgets = flaw == Some(Flaw::LockForgottenInUse);
-                RsmClient::Keeper(Keeper::new(client, if forgets { Memory::Forgets } else { Memory::Sound }))
+                RsmClient::Keeper(Keeper::new(client, flaw))
             }
         }
     }

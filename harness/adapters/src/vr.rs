@@ -151,7 +151,7 @@ impl Witness for VrWitness {
     fn standing(&self, health: &Health) -> Standing {
         let primaries = self.0.primaries().into_iter();
         let alive = primaries.filter(|(node, _)| health.running.contains(node));
-        let spare = |node: &NodeId| self.0.can_continue_with(&without(&health.sound, *node));
+        let spare = |node: &NodeId| self.0.can_continue_with(&(&health.sound - &[*node].into()));
         Standing {
             primaries: alive.map(|(node, view)| (node, format!("primary of view {view}"))).collect(),
             expendable: health.running.iter().copied().filter(spare).collect(),
@@ -167,10 +167,6 @@ impl Witness for VrWitness {
         let serves = self.0.can_continue_with(running);
         (!serves).then(|| "no more than half of the members run".to_owned())
     }
-}
-
-fn without(nodes: &BTreeSet<NodeId>, node: NodeId) -> BTreeSet<NodeId> {
-    nodes.iter().copied().filter(|&other| other != node).collect()
 }
 
 /// Options of `tribunal run` with which real processes show `flaw`.

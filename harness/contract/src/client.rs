@@ -136,16 +136,13 @@ pub trait Clients: Send {
     }
 
     /// Opens a client that reads `node`'s own copy, if this system allows that.
-    fn open_alone(&self, node: NodeId) -> Option<Box<dyn Client>> {
-        let _ = node;
+    fn open_alone(&self, _node: NodeId) -> Option<Box<dyn Client>> {
         None
     }
 
     /// Stops the programs of the clients that `pause` includes, and lets all others go on. Clients without a program are not asked: nobody
     /// runs them while they are paused.
-    fn pause(&self, pause: Pause) {
-        let _ = pause;
-    }
+    fn pause(&self, _pause: Pause) {}
 
     /// Whether the programs that were stopped are stopped. The error says what runs.
     fn verify_pause(&self) -> Result<(), String> {

@@ -1,15 +1,14 @@
 //! What a queue promises. Many deliver an element again if its consumer fell silent, and some keep no order.
 
-use std::fmt;
 use std::str::FromStr;
 
 use histories::ModelName;
 use nemesis::UnknownName;
 use serde::{Deserialize, Serialize};
-use strum::{IntoStaticStr, VariantArray};
+use strum::{Display, VariantArray};
 
 /// A promise about the elements of a queue.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, IntoStaticStr, VariantArray)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, Display, VariantArray)]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum Delivery {
@@ -46,13 +45,7 @@ impl FromStr for Delivery {
 
     fn from_str(name: &str) -> Result<Self, UnknownName> {
         let known = || Self::VARIANTS.iter().copied();
-        let named = known().find(|delivery| <&str>::from(*delivery) == name);
+        let named = known().find(|delivery| delivery.to_string() == name);
         named.ok_or_else(|| UnknownName::new("delivery", name, known().map(|delivery| delivery.to_string())))
-    }
-}
-
-impl fmt::Display for Delivery {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad((*self).into())
     }
 }

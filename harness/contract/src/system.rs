@@ -123,8 +123,7 @@ pub trait System: fmt::Debug + Send + Sync {
     ///
     /// # Errors
     /// When a file cannot be read or written.
-    fn save(&self, folder: &Path) -> io::Result<Option<PathBuf>> {
-        let _ = folder;
+    fn save(&self, _folder: &Path) -> io::Result<Option<PathBuf>> {
         Ok(None)
     }
 
@@ -132,8 +131,7 @@ pub trait System: fmt::Debug + Send + Sync {
     ///
     /// # Errors
     /// When the lab cannot be prepared.
-    fn prepare(&self, addresses: &Addresses, folder: &Path) -> io::Result<()> {
-        let _ = (addresses, folder);
+    fn prepare(&self, _addresses: &Addresses, _folder: &Path) -> io::Result<()> {
         Ok(())
     }
 
@@ -147,8 +145,7 @@ pub trait System: fmt::Debug + Send + Sync {
     fn clients(&self, roster: &Roster, addresses: &Addresses, config: ClientsConfig) -> Box<dyn Clients>;
 
     /// The administration of a real cluster, if its members can change.
-    fn administration(&self, roster: &Roster, addresses: &Addresses) -> Option<Box<dyn Administration>> {
-        let _ = (roster, addresses);
+    fn administration(&self, _roster: &Roster, _addresses: &Addresses) -> Option<Box<dyn Administration>> {
         None
     }
 
@@ -156,15 +153,13 @@ pub trait System: fmt::Debug + Send + Sync {
     fn witness(&self, roster: &Roster) -> Box<dyn Witness>;
 
     /// A judge of its nodes' event logs, if there is one for this protocol.
-    fn examiner(&self, roster: &Roster) -> Option<Box<dyn Examiner>> {
-        let _ = roster;
+    fn examiner(&self, _roster: &Roster) -> Option<Box<dyn Examiner>> {
         None
     }
 
     /// The message between two nodes that `bytes` of a connection begin with, if this program knows the protocol. A long message may be
     /// cut short.
-    fn framed(&self, bytes: &[u8]) -> Option<Framed> {
-        let _ = bytes;
+    fn framed(&self, _bytes: &[u8]) -> Option<Framed> {
         None
     }
 
@@ -172,8 +167,7 @@ pub trait System: fmt::Debug + Send + Sync {
     ///
     /// # Errors
     /// When the system cannot be simulated, or not with this setting.
-    fn simulate(&self, setting: &Setting, config: SimConfig) -> io::Result<Box<dyn Simulation>> {
-        let _ = (setting, config);
+    fn simulate(&self, _setting: &Setting, _config: SimConfig) -> io::Result<Box<dyn Simulation>> {
         Err(io::Error::other(format!("{} cannot be simulated", self.name())))
     }
 }

@@ -16,13 +16,10 @@ pub trait Witness: std::fmt::Debug {
 
     /// Records that `node` was killed, after everything it logged. The next process under this name may already run without having logged
     /// anything, so the reports of the old process no longer count.
-    fn note_death(&mut self, node: NodeId) {
-        let _ = node;
-    }
+    fn note_death(&mut self, _node: NodeId) {}
 
     /// The event that this line of an event log reports, for faults that wait for a new primary or a view change.
-    fn milestone(&self, line: &str) -> Option<nemesis::Event> {
-        let _ = line;
+    fn milestone(&self, _line: &str) -> Option<nemesis::Event> {
         None
     }
 

@@ -25,9 +25,7 @@ pub trait World {
     fn retire(&mut self, process: Process);
 
     /// Stops the clients that `pause` includes, and lets all others go on.
-    fn pause_clients(&mut self, pause: Pause) {
-        let _ = pause;
-    }
+    fn pause_clients(&mut self, _pause: Pause) {}
 
     /// Whether these clients are stopped.
     fn verify_pause(&mut self) -> Verification {
@@ -61,8 +59,7 @@ pub trait World {
 
     /// Reads `keys` from each replica separately, until all copies are the same or `within` has passed. `None` if the system does not allow
     /// that.
-    fn copies(&mut self, keys: &[Key], within: Duration) -> Option<Copies> {
-        let _ = (keys, within);
+    fn copies(&mut self, _keys: &[Key], _within: Duration) -> Option<Copies> {
         None
     }
 

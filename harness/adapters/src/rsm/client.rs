@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use systems::group::{LockCall, LockClient, LockReturn, LockTimer};
-use systems::rsm::{Client, Node};
+use systems::rsm::{Client, Flaw, Node};
 use systems::service::kv::{Answer, KeyValue, Op};
 use systems::service::lock::{self, Token};
 use systems::{Conclusion, Session, SessionEffect, SessionInput, SessionOutbox, Time};
@@ -20,24 +20,16 @@ pub enum RsmClient {
 #[derive(Debug, Clone)]
 pub struct Keeper {
     client: LockClient<Node<KeyValue>>,
-    memory: Memory,
+    flaw: Option<Flaw>,
     /// The lock that the last call was about.
     lock: String,
     /// The fence of its last grant of each lock.
     fences: BTreeMap<String, Token>,
 }
 
-/// Whether a client knows which of its locks it uses.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Memory {
-    Sound,
-    /// It gives locks back that it still uses, because of a known bug.
-    Forgets,
-}
-
 impl Keeper {
-    pub(super) const fn new(client: LockClient<Node<KeyValue>>, memory: Memory) -> Self {
-        Self { client, memory, lock: String::new(), fences: BTreeMap::new() }
+    pub(super) const fn new(client: LockClient<Node<KeyValue>>, flaw: Option<Flaw>) -> Self {
+        Self { client, flaw, lock: String::new(), fences: BTreeMap::new() }
     }
 
     /// What `op` asks this client to do; nothing if it is not about a lock.
@@ -79,7 +71,7 @@ impl Keeper {
         };
         match step(&mut self.client, now, input, |timer| timer, out) {
             Some(Conclusion::Answered(answer)) => {
-                if self.memory == Memory::Forgets && matches!(answer, LockReturn::Acquired(_)) {
+                if self.flaw == Some(Flaw::LockForgottenInUse) && matches!(answer, LockReturn::Acquired(_)) {
                     let release = SessionInput::Invoke(LockCall::Release(self.lock.clone()));
                     // The user did not ask for this, and learns nothing of it.
                     step(&mut self.client, now, release, |timer| timer, out);
