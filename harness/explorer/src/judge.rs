@@ -65,19 +65,24 @@ impl<S: Explored> Judge<S> {
         if let Some(&known) = self.noted.get(&(oracle, seen)) {
             return known;
         }
-        let next = self.enter_oracle(self.oracles.get(oracle.0).clone(), sights);
+        let next = self.show(oracle, sights);
         self.noted.insert((oracle, seen), next);
         next
     }
 
-    /// The number of `oracle` after it has seen `sights`.
-    pub(crate) fn enter_oracle(&mut self, mut oracle: S::Oracle, sights: &[Sight<S>]) -> OracleId {
+    /// The same for sights that have no number.
+    pub(crate) fn show(&mut self, oracle: OracleId, sights: &[Sight<S>]) -> OracleId {
+        let mut oracle = self.oracles.get(oracle.0).clone();
         for sight in sights {
             match sight {
                 Sight::Event(line) => oracle.note(line),
                 Sight::Answer { from, to, response } => oracle.answer(0, *from, *to, response),
             }
         }
+        self.enter_oracle(oracle)
+    }
+
+    pub(crate) fn enter_oracle(&mut self, oracle: S::Oracle) -> OracleId {
         OracleId(self.oracles.enter(fingerprint(Time::ZERO, &oracle), oracle))
     }
 

@@ -108,7 +108,8 @@ impl<S: Explored> Search<S> {
     /// Searches everything that can follow a cluster of `actors`, whose nodes have reported `seen`. One message of `late` may still arrive,
     /// if there are any.
     pub(crate) fn run(mut self, actors: Box<[ActorId]>, seen: &[Sight<S>], late: &[PacketId]) -> Found {
-        let oracle = self.judge.enter_oracle(S::oracle(&self.atlas.config), seen);
+        let blank = self.judge.enter_oracle(S::oracle(&self.atlas.config));
+        let oracle = self.judge.show(blank, seen);
         let story = self.judge.enter_story(Vec::new());
         let beginnings = if late.is_empty() { vec![late] } else { late.chunks(1).collect() };
         for (number, packets) in (0..).zip(beginnings) {
