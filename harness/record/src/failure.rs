@@ -52,23 +52,12 @@ impl fmt::Display for Failure {
 
 #[cfg(test)]
 mod tests {
-    use histories::Anomaly;
-
     use super::*;
-
-    fn results(kinds: &[AnomalyKind]) -> Results {
-        let mut results =
-            Results { system: "vr".to_owned(), cause: Some(Cause::Violation), ..Results::default() };
-        let anomaly =
-            |kind| Anomaly { kind, key: None, ops: Vec::new(), sentence: String::new(), at_ns: None };
-        results.anomalies = kinds.iter().copied().map(anomaly).collect();
-        results
-    }
 
     #[test]
     fn a_failure_that_clients_see_as_well_is_the_same() {
-        let inside = results(&[AnomalyKind::ViewRegressed]);
-        let seen = results(&[AnomalyKind::ViewRegressed, AnomalyKind::LostAppend]);
+        let inside = Results::showing(&[AnomalyKind::ViewRegressed]);
+        let seen = Results::showing(&[AnomalyKind::ViewRegressed, AnomalyKind::LostAppend]);
         let is_same = |one, other| Failure::of(one).expect("it failed").is_that_of(other);
         assert!(is_same(&inside, &seen));
         assert!(!is_same(&seen, &inside), "what clients saw must be seen again");

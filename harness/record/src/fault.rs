@@ -174,41 +174,23 @@ mod tests {
 
     #[test]
     fn a_partition_is_told_by_what_it_did() {
-        let check = |nodes: &[&str], resolved: &str, label: &str, sentence: &str| {
+        let check = |nodes: &[&str], why: &str, effect: &str, label: &str, told: &str| {
             let fault = FaultRecord {
                 family: "partition".to_owned(),
                 fault: "primaries".to_owned(),
                 nodes: nodes.iter().map(|node| node.parse().unwrap()).collect(),
                 end_ns: 1_500_000_000,
-                resolved: resolved.to_owned(),
+                resolved: format!("{why}: {effect}"),
                 ..FaultRecord::default()
             };
             assert_eq!(fault.label(), label);
-            assert_eq!(fault.sentence(), format!("from 0.000 s to 1.500 s, {sentence}"));
+            assert_eq!(fault.sentence(), format!("from 0.000 s to 1.500 s, {told} ({why})"));
         };
-        check(
-            &["n3"],
-            "n3 was primary of view 2: cut off from n1, n2",
-            "n3 cut off",
-            "n3 was cut off from n1, n2 (n3 was primary of view 2)",
-        );
-        check(
-            &["n1", "n2"],
-            "n1, n2 were named: n1, n2 | n3",
-            "n1 n2 cut off",
-            "n1 and n2 were cut off from n3 (n1, n2 were named)",
-        );
-        check(
-            &["n2"],
-            "n2 was named: not heard by n1, n3",
-            "n2 not heard",
-            "n2 was not heard by n1, n3 (n2 was named)",
-        );
-        check(
-            &["n1"],
-            "n1 was named: n1 alone joins n2 and n3",
-            "partition primaries",
-            "n1 alone joins n2 and n3 (n1 was named)",
-        );
+        let (primary, both) = ("n3 was primary of view 2", "n1, n2 were named");
+        check(&["n3"], primary, "cut off from n1, n2", "n3 cut off", "n3 was cut off from n1, n2");
+        check(&["n1", "n2"], both, "n1, n2 | n3", "n1 n2 cut off", "n1 and n2 were cut off from n3");
+        check(&["n2"], "n2 was named", "not heard by n1, n3", "n2 not heard", "n2 was not heard by n1, n3");
+        let bridge = "n1 alone joins n2 and n3";
+        check(&["n1"], "n1 was named", bridge, "partition primaries", bridge);
     }
 }

@@ -52,6 +52,12 @@ impl Latency {
         };
         took.into_iter().map(|(f, took)| (f.to_owned(), latency(took))).collect()
     }
+
+    /// The speeds that were measured, each with the words for when.
+    pub fn speeds(&self) -> impl Iterator<Item = (&'static str, Speed)> {
+        let speeds = [("without faults", self.without_faults), ("under faults", self.under_faults)];
+        speeds.into_iter().filter_map(|(when, speed)| Some((when, speed?)))
+    }
 }
 
 impl Speed {
@@ -93,13 +99,9 @@ fn touches(faults: &[Range<u64>], from: u64, to: u64) -> bool {
 
 impl fmt::Display for Latency {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let speeds = [("without faults", self.without_faults), ("under faults", self.under_faults)];
-        let speeds = speeds.into_iter().filter_map(|(when, speed)| Some((when, speed?)));
-        for (number, (when, speed)) in speeds.enumerate() {
-            let separator = if number == 0 { "" } else { "; " };
-            write!(f, "{separator}{when} p50 {:.2} ms, p99 {:.2} ms", speed.p50_ms, speed.p99_ms)?;
-        }
-        Ok(())
+        let told =
+            |(when, Speed { p50_ms, p99_ms, .. })| format!("{when} p50 {p50_ms:.2} ms, p99 {p99_ms:.2} ms");
+        f.write_str(&self.speeds().map(told).collect::<Vec<_>>().join("; "))
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use histories::history::Time;
 use serde::{Deserialize, Serialize};
 
 /// Nanoseconds since the load began; negative before that.
@@ -25,6 +26,12 @@ impl Moment {
     #[must_use]
     pub const fn minus(self, ns: i64) -> Self {
         Self(self.0.saturating_sub(ns))
+    }
+}
+
+impl From<Time> for Moment {
+    fn from(time: Time) -> Self {
+        Self::after_begin(time.0)
     }
 }
 

@@ -49,6 +49,10 @@ impl<const MAX: u64> Count<MAX> {
     pub const fn size(self) -> usize {
         self.0 as usize
     }
+
+    fn refused(number: &impl ToString) -> OutOfBounds {
+        OutOfBounds { number: number.to_string(), expected: format!("a whole number from 1 to {MAX}") }
+    }
 }
 
 impl<const MAX: u64> TryFrom<i64> for Count<MAX> {
@@ -57,12 +61,6 @@ impl<const MAX: u64> TryFrom<i64> for Count<MAX> {
     fn try_from(number: i64) -> Result<Self, OutOfBounds> {
         let count = u64::try_from(number).ok().filter(|count| (1..=MAX).contains(count));
         count.map(Self).ok_or_else(|| Self::refused(&number))
-    }
-}
-
-impl<const MAX: u64> Count<MAX> {
-    fn refused(number: &impl ToString) -> OutOfBounds {
-        OutOfBounds { number: number.to_string(), expected: format!("a whole number from 1 to {MAX}") }
     }
 }
 

@@ -8,7 +8,6 @@
 //! * [`annotation`] for the commands of GitHub's workflows.
 
 use std::ffi::OsStr;
-use std::fmt::Write;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
@@ -78,32 +77,18 @@ pub fn code(text: &str) -> String {
 /// Text without the characters that XML does not have. Each is shown as its number.
 #[must_use]
 pub fn xml(text: &str) -> String {
-    let mut kept = String::with_capacity(text.len());
-    for char in text.chars() {
-        if matches!(char, '\t' | '\n' | ' '..='\u{d7ff}' | '\u{e000}'..='\u{fffd}' | '\u{10000}'..) {
-            kept.push(char);
-        } else {
-            write!(kept, "{}", char.escape_unicode()).expect("writing to a string cannot fail");
-        }
-    }
-    kept
+    let is_xml =
+        |char| matches!(char, '\t' | '\n' | ' '..='\u{d7ff}' | '\u{e000}'..='\u{fffd}' | '\u{10000}'..);
+    text.chars()
+        .map(|char| if is_xml(char) { char.to_string() } else { char.escape_unicode().to_string() })
+        .collect()
 }
 
 /// Text as it may stand in HTML.
 #[must_use]
 pub fn html(text: &str) -> String {
-    let mut html = String::with_capacity(text.len());
-    for char in text.chars() {
-        match char {
-            '&' => html.push_str("&amp;"),
-            '<' => html.push_str("&lt;"),
-            '>' => html.push_str("&gt;"),
-            '"' => html.push_str("&quot;"),
-            control if control.is_control() => html.push('\u{fffd}'),
-            plain => html.push(plain),
-        }
-    }
-    html
+    let text = text.replace(char::is_control, "\u{fffd}").replace('&', "&amp;");
+    text.replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 
 /// A line that GitHub shows as an error of the job.

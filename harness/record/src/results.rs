@@ -222,3 +222,14 @@ impl fmt::Display for CheckerResult {
         f.write_str(if self.certificate { ", certificate verified" } else { "" })
     }
 }
+
+#[cfg(test)]
+impl Results {
+    /// An invalid run of `vr` with anomalies of these kinds.
+    pub(crate) fn showing(kinds: &[histories::AnomalyKind]) -> Self {
+        let anomaly =
+            |&kind| Anomaly { kind, key: None, ops: Vec::new(), sentence: String::new(), at_ns: None };
+        let anomalies = kinds.iter().map(anomaly).collect();
+        Self { system: "vr".to_owned(), cause: Some(Cause::Violation), anomalies, ..Self::default() }
+    }
+}

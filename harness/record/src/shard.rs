@@ -2,6 +2,7 @@
 //!
 //! Of every cell the runs are counted in their order, without gaps. So their number shows where to continue after the process was killed.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
@@ -125,6 +126,14 @@ impl Shard {
         self.cells.iter().map(|counts| counts.runs).sum()
     }
 
+    /// The counts of all cells together.
+    #[must_use]
+    pub fn sum(&self) -> Counts {
+        let mut sum = Counts::default();
+        self.cells.iter().for_each(|counts| sum.merge(counts));
+        sum
+    }
+
     /// Adds the results of another shard.
     pub fn merge(&mut self, other: Self) {
         for (mine, theirs) in self.cells.iter_mut().zip(&other.cells) {
@@ -207,26 +216,17 @@ impl Group {
     /// Both groups together. It does not matter in which order groups are put together. Undecided runs are counted, but do not represent a
     /// group with invalid ones.
     fn and(self, other: Self) -> Self {
-        if self.verdict != other.verdict {
-            let (mut told, rest) = if self.verdict < other.verdict { (other, self) } else { (self, other) };
-            told.count_runs_of(&rest);
-            return told;
+        let rank = |group: &Self| (Reverse(group.verdict), group.first());
+        let (mut told, rest) = if rank(&other) < rank(&self) { (other, self) } else { (self, other) };
+        for (cell, runs) in rest.runs {
+            *told.runs.entry(cell).or_default() += runs;
         }
-        let (mut told, rest) = if other.first() < self.first() { (other, self) } else { (self, other) };
-        told.count_runs_of(&rest);
-        told.seeds.extend(rest.seeds);
-        while SEEDS_MAX < told.seeds.len() {
-            told.seeds.pop_last();
+        if told.verdict == rest.verdict {
+            told.seeds = told.seeds.union(&rest.seeds).copied().take(SEEDS_MAX).collect();
+            told.always.retain(|signature| rest.always.contains(signature));
+            told.shrunk = told.shrunk.or(rest.shrunk);
         }
-        told.always.retain(|signature| rest.always.contains(signature));
-        told.shrunk = told.shrunk.or(rest.shrunk);
         told
-    }
-
-    fn count_runs_of(&mut self, other: &Self) {
-        for (cell, runs) in &other.runs {
-            *self.runs.entry(*cell).or_default() += runs;
-        }
     }
 }
 
@@ -236,24 +236,18 @@ mod tests {
     use crate::results::Cause;
 
     fn outcome(seed: u64, kind: &str) -> Outcome {
-        let red = Red {
-            signature: serde_json::from_value(kind.into()).unwrap(),
-            shows: BTreeSet::new(),
-            cause: Cause::Violation,
-            failure: kind.to_owned(),
-            reason: format!("seed {seed}"),
-            digest: None,
-            record: None,
-        };
+        let failed = Outcome::failed("pb", seed, format!("seed {seed}"));
+        let signature = serde_json::from_value(kind.into()).unwrap();
+        let red =
+            failed.red.map(|red| Red { signature, cause: Cause::Violation, failure: kind.to_owned(), ..red });
         Outcome {
-            seed,
             verdict: Decision::Invalid,
             operations: 10,
             faults: 1,
-            redrawn: 0,
             length_s: 1.0,
             cpu_s: 0.5,
-            red: Some(red),
+            red,
+            ..failed
         }
     }
 

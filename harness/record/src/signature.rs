@@ -65,18 +65,10 @@ impl fmt::Display for Signature {
 
 #[cfg(test)]
 mod tests {
-    use histories::Anomaly;
-
     use super::*;
-    use crate::results::Cause;
 
     fn signature(kinds: &[AnomalyKind]) -> String {
-        let mut results =
-            Results { system: "vr".to_owned(), cause: Some(Cause::Violation), ..Results::default() };
-        let anomaly =
-            |kind| Anomaly { kind, key: None, ops: Vec::new(), sentence: String::new(), at_ns: None };
-        results.anomalies = kinds.iter().copied().map(anomaly).collect();
-        Signature::of(&results).unwrap().to_string()
+        Signature::of(&Results::showing(kinds)).unwrap().to_string()
     }
 
     #[test]

@@ -46,16 +46,8 @@ impl Store {
     /// # Errors
     /// When the folder cannot be created.
     pub fn create(&self, kind: &str, seed: u64, started: Timestamp) -> io::Result<RunFolder> {
-        let named = self.root.join(kind);
-        let stamp = started.strftime("%Y%m%dT%H%M%S%.3fZ");
-        let name = format!("{stamp}-{seed}");
-        let path = named.join(&name);
-        fs_err::create_dir_all(&named)?;
-        fs_err::create_dir(&path)?;
-        // Relative links survive moving the store.
-        point(&named.join("latest"), Path::new(&name))?;
-        point(&self.root.join("latest"), &Path::new(kind).join(&name))?;
-        Ok(RunFolder { path })
+        let name = format!("{}-{seed}", started.strftime("%Y%m%dT%H%M%S%.3fZ"));
+        self.add(&Path::new(kind).join(name), |path| fs_err::create_dir(path))
     }
 
     /// Takes over a run of another store, and points `latest` to it.
@@ -63,12 +55,17 @@ impl Store {
     /// # Errors
     /// When its folder cannot be moved.
     pub fn take(&self, run: &RunFolder) -> io::Result<RunFolder> {
-        let name = run.name();
-        let path = self.root.join(&name);
+        self.add(&run.name(), |path| fs_err::rename(&run.path, path))
+    }
+
+    /// Lets `make` put a folder at the path of the run called `name`, and points `latest` to it.
+    fn add(&self, name: &Path, make: impl FnOnce(&Path) -> io::Result<()>) -> io::Result<RunFolder> {
+        let path = self.root.join(name);
         fs_err::create_dir_all(path.parent().unwrap_or(&self.root))?;
-        fs_err::rename(&run.path, &path)?;
+        make(&path)?;
+        // Relative links survive moving the store.
         point(&path.with_file_name("latest"), Path::new(name.file_name().unwrap_or_default()))?;
-        point(&self.root.join("latest"), &name)?;
+        point(&self.root.join("latest"), name)?;
         Ok(RunFolder { path })
     }
 

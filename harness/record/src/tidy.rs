@@ -8,6 +8,7 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use crate::files::optional;
 use crate::results::{Decision, Results};
 use crate::store::RunFolder;
 
@@ -110,11 +111,8 @@ fn finished_runs(root: &Path) -> io::Result<Vec<RunFolder>> {
 
 /// The folders in `folder`, but no links. None if there is no such folder.
 fn folders(folder: &Path) -> io::Result<Vec<PathBuf>> {
-    let entries = match fs_err::read_dir(folder) {
-        Ok(entries) => entries.collect::<io::Result<Vec<_>>>()?,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
-        Err(error) => return Err(error),
-    };
+    let entries =
+        optional(fs_err::read_dir(folder))?.into_iter().flatten().collect::<io::Result<Vec<_>>>()?;
     Ok(entries.iter().map(fs_err::DirEntry::path).filter(|path| is_folder(path)).collect())
 }
 
@@ -183,17 +181,15 @@ mod tests {
     const DATA_BYTES: usize = 1 << 20;
 
     /// A run that ended `second` seconds after 1970, with a node's data.
-    fn run(root: &Path, second: i64, verdict: Decision) -> RunFolder {
-        let started = Timestamp::from_second(second).expect("it is a time");
-        let run = Store::at(root).create("pb-append-none", 0, started).expect("the folder can be written");
-        fs::write(run.test(), "").expect("the folder can be written");
-        let results = Results { verdict, ..Results::default() };
-        let text = serde_json::to_string(&results).expect("it is JSON");
-        fs::write(run.results(), text).expect("the folder can be written");
-        let data = run.path().join("n1/data");
-        fs::create_dir_all(&data).expect("the folder can be written");
-        fs::write(run.path().join("n1/stdout.log"), "").expect("the folder can be written");
-        fs::write(data.join("wal"), vec![1; DATA_BYTES]).expect("the folder can be written");
+    fn run(root: &Path, second: i64, verdict: &str) -> RunFolder {
+        let run =
+            Store::at(root).create("pb-append-none", 0, Timestamp::from_second(second).unwrap()).unwrap();
+        let write = |name: &str, text: &str| fs::write(run.path().join(name), text).unwrap();
+        fs::create_dir_all(run.path().join("n1/data")).unwrap();
+        write("test.toml", "");
+        write("results.json", &format!(r#"{{"verdict":"{verdict}"}}"#));
+        write("n1/stdout.log", "");
+        write("n1/data/wal", &"1".repeat(DATA_BYTES));
         run
     }
 
@@ -201,12 +197,8 @@ mod tests {
     fn old_data_goes_first_then_old_valid_runs_and_what_people_added_stays() {
         let root = tempfile::tempdir().expect("there is room for temporary files");
         let root = root.path();
-        let [old, failed, noted, latest] = [
-            run(root, 1, Decision::Valid),
-            run(root, 2, Decision::Invalid),
-            run(root, 3, Decision::Valid),
-            run(root, 4, Decision::Valid),
-        ];
+        let [old, failed, noted, latest] = [(1, "valid"), (2, "invalid"), (3, "valid"), (4, "valid")]
+            .map(|(second, verdict)| run(root, second, verdict));
         fs::write(noted.path().join("notes.txt"), "mine").expect("the folder can be written");
         let has_data = |run: &RunFolder| run.path().join("n1/data").exists();
 

@@ -6,17 +6,12 @@
 use std::collections::BTreeMap;
 
 use histories::History;
-use serde::Deserialize;
 use serde_json::Value;
+
+use crate::event::Line;
 
 /// At most this many lines of each log are searched.
 const LINES_MAX: usize = 10_000;
-
-#[derive(Deserialize)]
-struct Line {
-    t: u64,
-    event: Value,
-}
 
 /// What the clock showed when the load of `history` began, according to the event `logs`.
 pub(crate) fn began_ns(history: &History, logs: &BTreeMap<String, Vec<u8>>) -> Option<u64> {

@@ -5,15 +5,13 @@
 //! the log. A `view` that names its `primary` also tells the role of each node.
 //! What is known of a foreign program is less: `event` is the name alone, or an object with the name and one text.
 
-use std::fmt::Write as _;
-
 use record::Moment;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
 /// An event that a node logged.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Event {
+pub(crate) struct Event {
     pub at: Moment,
     /// Its name, with dashes: `view-installed`.
     pub name: String,
@@ -22,7 +20,7 @@ pub struct Event {
 
 /// The role and the view of a node, according to its own log.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Position {
+pub(crate) struct Position {
     /// `primary`, `backup`, ...; `None` for a node that knows the view but is not part of it.
     pub role: Option<String>,
     /// `view 6`; if the node is not part of it, with its members.
@@ -32,9 +30,9 @@ pub struct Position {
 }
 
 #[derive(Deserialize)]
-struct Line {
-    t: u64,
-    event: Value,
+pub(crate) struct Line {
+    pub t: u64,
+    pub event: Value,
 }
 
 const TERMS: [&str; 3] = ["view", "ballot", "term"];
@@ -57,37 +55,22 @@ const ROLES_AFTER: [(&str, &str, &str); 6] = [
 const ITEMS_MAX: usize = 7;
 /// Fields whose text needs no name.
 const TEXTS: [&str; 2] = ["why", "line"];
-/// Fields that mean nothing to people, or that are told in another way.
-const HIDDEN: [&str; 13] = [
-    "event",
-    "node",
-    "incarnation",
-    "digest",
-    "prefix",
-    "snapshot",
-    "nonce",
-    "values",
-    "client",
-    "request",
-    "number",
-    "value",
-    "command",
-];
+/// Fields that mean nothing to people.
+const HIDDEN: [&str; 8] = ["event", "node", "incarnation", "digest", "prefix", "snapshot", "nonce", "values"];
+/// The fields of a client's request, which is told as a whole.
+const OF_REQUESTS: [&str; 5] = ["client", "request", "number", "value", "command"];
 
 impl Event {
     /// The event of a line, if the line is whole and the clock showed `began_ns` when the load began.
-    #[must_use]
-    pub fn parse(line: &[u8], began_ns: u64) -> Option<Self> {
+    pub(crate) fn parse(line: &[u8], began_ns: u64) -> Option<Self> {
         let Line { t, event } = serde_json::from_slice(line).ok()?;
         let fields = fields(event)?;
         let name = fields.get("event")?.as_str()?.to_owned();
-        let at = Moment::after_begin(t).minus(Moment::after_begin(began_ns).0);
-        Some(Self { at, name, fields })
+        Some(Self { at: moment(t, began_ns), name, fields })
     }
 
     /// The role and the view of the node `name`, which logged this event, if it contains them.
-    #[must_use]
-    pub fn position(&self, name: &str) -> Option<Position> {
+    pub(crate) fn position(&self, name: &str) -> Option<Position> {
         let term = self.field(&TERMS, |term, value| Some(format!("{term} {}", number(value)?)));
         let op = self.field(&OPS, |_, value| value.as_u64());
         if let Some(role) = self.fields.get("role") {
@@ -117,8 +100,7 @@ impl Event {
     }
 
     /// Why the node stopped, if this event says so.
-    #[must_use]
-    pub fn reason(&self) -> Option<&str> {
+    pub(crate) fn reason(&self) -> Option<&str> {
         self.fields.get("why")?.as_str()
     }
 
@@ -138,17 +120,27 @@ impl Event {
     }
 
     /// The event in words: `view installed: view 6 (primary n2, backup n1), role backup`.
-    #[must_use]
-    pub fn words(&self) -> String {
-        let shown = self.fields.iter().filter(|(name, _)| !HIDDEN.contains(&name.as_str()));
-        let told = |(name, value): (&String, &Value)| match TEXTS.contains(&name.as_str()) {
-            true => brief(value),
-            false => format!("{} {}", spaced(name), brief(value)),
+    pub(crate) fn words(&self) -> String {
+        let shown = self.fields.iter().filter(|(name, _)| is_shown(name));
+        let told = |(name, value): (&String, _)| {
+            if TEXTS.contains(&name.as_str()) { brief(value) } else { named(name, value) }
         };
         let fields: Vec<String> = self.request().into_iter().chain(shown.map(told)).collect();
         let name = spaced(&self.name);
         if fields.is_empty() { name } else { format!("{name}: {}", fields.join(", ")) }
     }
+}
+
+impl Position {
+    /// Whether the node takes itself for primary.
+    pub(crate) fn leads(&self) -> bool {
+        matches!(self.role.as_deref(), Some("primary" | "leader"))
+    }
+}
+
+/// When a node's clock showed `t`, if it showed `began_ns` when the load began.
+pub(crate) fn moment(t: u64, began_ns: u64) -> Moment {
+    Moment::after_begin(t).minus(Moment::after_begin(began_ns).0)
 }
 
 /// The fields of an event, whichever form it has.
@@ -167,13 +159,11 @@ fn fields(event: Value) -> Option<Map<String, Value>> {
 /// The role of `node` in a view that names its members.
 fn role_in(view: &Value, node: &str) -> Option<&'static str> {
     let is = |member: &Value| member.as_str().or_else(|| member.get("node")?.as_str()) == Some(node);
-    let is_backup = || view.get("backup").is_some_and(is);
-    let is_member =
-        || view.get("members").and_then(Value::as_array).is_some_and(|members| members.iter().any(is));
-    match view.get("primary") {
-        Some(primary) if is(primary) => Some("primary"),
-        _ => (is_backup() || is_member()).then_some("backup"),
+    if view.get("primary").is_some_and(is) {
+        return Some("primary");
     }
+    let members = view.get("members").and_then(Value::as_array).into_iter().flatten();
+    members.chain(view.get("backup")).any(is).then_some("backup")
 }
 
 fn spaced(name: &str) -> String {
@@ -213,16 +203,21 @@ fn object(fields: &Map<String, Value>, value: &Value) -> String {
     if let (Some(Value::String(node)), None) = (fields.get("node"), fields.get("round")) {
         return node.clone();
     }
-    let mut text = number(value).unwrap_or_default();
-    let is_shown = |name: &str| !["number", "round", "node"].contains(&name) && !HIDDEN.contains(&name);
-    let others = fields.iter().filter(|(name, _)| is_shown(name));
-    let others: Vec<String> =
-        others.map(|(name, value)| format!("{} {}", spaced(name), brief(value))).collect();
-    if !others.is_empty() {
-        let space = if text.is_empty() { "" } else { " " };
-        write!(text, "{space}({})", others.join(", ")).expect("writing to a string cannot fail");
+    let others = fields.iter().filter(|(name, _)| *name != "round" && is_shown(name));
+    let others: Vec<String> = others.map(|(name, value)| named(name, value)).collect();
+    match (number(value).unwrap_or_default(), others.join(", ")) {
+        (number, others) if others.is_empty() => number,
+        (number, others) if number.is_empty() => format!("({others})"),
+        (number, others) => format!("{number} ({others})"),
     }
-    text
+}
+
+fn named(name: &str, value: &Value) -> String {
+    format!("{} {}", spaced(name), brief(value))
+}
+
+fn is_shown(field: &str) -> bool {
+    !HIDDEN.contains(&field) && !OF_REQUESTS.contains(&field)
 }
 
 #[cfg(test)]

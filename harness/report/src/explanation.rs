@@ -1,31 +1,31 @@
 //! Finds the longest beginning of an object's history that some order of its operations explains, that order, and the first answer that no
 //! order explains.
 
-use histories::history::{Ending, History, Operation, OperationId};
-use histories::op::{Function, Invocation, Outcome, Process};
+use histories::history::{Ending, History, Operation, OperationId, Time};
+use histories::op::{Function, Outcome};
 use histories::values::Datum;
-use histories::{Key, Limits, Linearizable, ModelName, Verdict};
+use histories::{Limits, Linearizable, ModelName, Verdict};
 
 /// The order that explains the answers about an object, as far as there is one.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Explanation {
+pub(crate) struct Explanation {
     /// The operations in the order in which they can have taken effect.
     pub order: Vec<OperationId>,
     /// The first operation whose answer no order explains.
     pub stuck: Option<OperationId>,
 }
 
-/// One edge of an operation of the object.
-#[derive(Debug, Clone, Copy)]
-enum Edge {
-    Call(OperationId),
-    Return(OperationId),
+/// The call or the return of an operation. They are ordered by time, calls before returns.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Edge {
+    at: Time,
+    is_return: bool,
+    id: OperationId,
 }
 
 impl Explanation {
     /// How far the answers about `key` can be explained; `None` when the judge cannot say.
-    #[must_use]
-    pub fn of(history: &History, model: ModelName, key: &str) -> Option<Self> {
+    pub(crate) fn of(history: &History, model: ModelName, key: &str) -> Option<Self> {
         let edges = edges(history, key);
         // Whatever explains a history explains each of its beginnings.
         let (mut good, mut bad) = (0, edges.len() + 1);
@@ -37,24 +37,21 @@ impl Explanation {
                 None => bad = middle,
             }
         }
-        let stuck = edges.get(good).map(|edge| match *edge {
-            Edge::Call(id) | Edge::Return(id) => id,
-        });
-        Some(Self { order, stuck })
+        Some(Self { order, stuck: edges.get(good).map(|edge| edge.id) })
     }
 }
 
-/// The edges of all operations on `key`, in the order of time, calls before returns.
+/// The edges of all operations on `key`, in their order.
 fn edges(history: &History, key: &str) -> Vec<Edge> {
     let mut edges = Vec::new();
     for (id, operation) in (0..).map(OperationId).zip(history.operations()) {
         if operation.key.is_some_and(|this| *this.0 == *key) {
-            edges.push((operation.call, 0, id, Edge::Call(id)));
-            edges.extend(operation.completed.map(|end| (end, 1, id, Edge::Return(id))));
+            edges.push(Edge { at: operation.call, is_return: false, id });
+            edges.extend(operation.completed.map(|at| Edge { at, is_return: true, id }));
         }
     }
-    edges.sort_by_key(|(time, kind, id, _)| (*time, *kind, *id));
-    edges.into_iter().map(|(.., edge)| edge).collect()
+    edges.sort_unstable();
+    edges
 }
 
 /// An order that explains these events; `Some(None)` when there is none, `None` when that could not be decided.
@@ -66,18 +63,16 @@ fn explain(
 ) -> Option<Option<Vec<OperationId>>> {
     let mut builder = History::builder();
     let mut ids = Vec::new();
-    for edge in edges {
-        match *edge {
-            Edge::Call(id) => {
-                let operation = history.operation(id);
-                ids.push(id);
-                builder.invoke(operation.call, &invocation(history, &operation, key)).ok()?;
-            }
-            Edge::Return(id) => {
-                let operation = history.operation(id);
-                let outcome = outcome(history, &operation)?;
-                builder.answer(operation.completed?, operation.process.0, outcome).ok()?;
-            }
+    for &Edge { at, is_return, id } in edges {
+        let operation = history.operation(id);
+        let Operation { process, f, .. } = operation;
+        if is_return {
+            builder.answer(at, process.0, outcome(history, &operation)?).ok()?;
+        } else {
+            let asks = matches!(f, Function::Read | Function::Get | Function::Dequeue);
+            let value = history.values().json(if asks { Datum::NULL } else { operation.value });
+            builder.ask(at, process.0, f, key, value).ok()?;
+            ids.push(id);
         }
     }
     let report = Linearizable::new(model).judge(&builder.finish(), &Limits::default()).ok()?;
@@ -89,15 +84,6 @@ fn explain(
             Some(Some(order.filter_map(|id| ids.get(id.0 as usize).copied()).collect()))
         }
     }
-}
-
-fn invocation(history: &History, operation: &Operation<'_>, key: &str) -> Invocation {
-    let value = match operation.f {
-        Function::Read | Function::Get | Function::Dequeue => Datum::NULL,
-        _ => operation.value,
-    };
-    let value = history.values().json(value);
-    Invocation { process: Process(operation.process.0), f: operation.f, key: Key::from(key), value }
 }
 
 fn outcome(history: &History, operation: &Operation<'_>) -> Option<Outcome> {

@@ -22,7 +22,7 @@ pub const RUNNING_WITHIN: Duration = Duration::from_secs(15);
 const CAMPAIGNS: &str = "campaigns";
 
 /// The runs of a store. Each is read once: the results of a run never change.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Index {
     store: PathBuf,
     judged: BTreeMap<String, Box<RawValue>>,
@@ -51,8 +51,7 @@ impl Index {
     /// The index of `store`, which is read with [`Index::read`].
     #[must_use]
     pub fn of(store: &Path) -> Self {
-        let (judged, listed, listing) = (BTreeMap::new(), Default::default(), Listing::default());
-        Self { store: store.to_owned(), judged, listed, listing }
+        Self { store: store.to_owned(), ..Self::default() }
     }
 
     /// All runs and campaigns, the latest first. `now` is the time.
@@ -125,22 +124,21 @@ impl Index {
 fn judged(folder: &str, results: &[u8]) -> Value {
     match Results::parse(results) {
         Ok(results) => row(folder, results.verdict.name(), &results),
-        Err(error) => row(
-            folder,
-            "unreadable",
-            &Results { reason: Some(format!("results.json: {error}")), ..by_name(folder) },
-        ),
+        Err(error) => {
+            let reason = Some(format!("results.json: {error}"));
+            row(folder, "unreadable", &Results { reason, ..by_name(folder) })
+        }
     }
 }
 
 fn not_judged(folder: &str, path: &Path, now: SystemTime) -> Option<Value> {
-    let journal = fs::File::open(path.join("journal.jsonl")).ok()?;
-    let verdict =
-        if is_recent(journal.metadata().ok()?.modified().ok()?, now) { "running" } else { "unfinished" };
-    let line = BufReader::new(journal).lines().next().and_then(Result::ok).unwrap_or_default();
-    let header = serde_json::from_str(&line)
-        .map(|line: Value| Header { test: line["test"].clone(), ..Header::default() });
-    Some(row(folder, verdict, &header.map_or_else(|_| by_name(folder), |header| Results::of_header(&header))))
+    let journal = path.join("journal.jsonl");
+    let line = BufReader::new(fs::File::open(&journal).ok()?).lines().next().and_then(Result::ok);
+    let results = match serde_json::from_str::<Value>(&line.unwrap_or_default()) {
+        Ok(line) => Results::of_header(&Header { test: line["test"].clone(), ..Header::default() }),
+        Err(_) => by_name(folder),
+    };
+    Some(row(folder, if is_recent(&journal, now) { "running" } else { "unfinished" }, &results))
 }
 
 /// A run in the index. `p99_ms` is the highest of its kinds of operations, without faults.
@@ -166,9 +164,10 @@ fn started(folder: &str) -> &str {
     folder.rsplit('/').next().unwrap_or_default()
 }
 
-/// Whether something that was written to at that time is still going on.
-pub(crate) fn is_recent(written: SystemTime, now: SystemTime) -> bool {
-    now.duration_since(written).is_ok_and(|silence| silence < RUNNING_WITHIN)
+/// Whether whatever writes to `file` is still going on.
+pub(crate) fn is_recent(file: &Path, now: SystemTime) -> bool {
+    let written = fs::metadata(file).and_then(|file| file.modified());
+    written.is_ok_and(|at| now.duration_since(at).is_ok_and(|silence| silence < RUNNING_WITHIN))
 }
 
 /// The names of the folders in `parent`, without links such as `latest`.

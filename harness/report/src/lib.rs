@@ -5,10 +5,10 @@
 //!
 //! This crate knows only records, so it works for old runs and for any system. It judges nothing.
 
-pub mod campaign;
+mod campaign;
 mod clock;
-pub mod event;
-pub mod explanation;
+mod event;
+mod explanation;
 pub mod gauge;
 pub mod index;
 pub mod node_log;

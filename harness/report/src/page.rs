@@ -7,14 +7,13 @@ mod numbers;
 mod story;
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 use std::path::Path;
 
 use data::Data;
 use record::fault::FaultRecord;
 use record::latency::Speed;
 use record::quoting::html as escaped;
-use record::results::Results;
+use record::results::{OpCounts, Results};
 use record::store::{ORIGINAL, SHRUNK};
 use record::story::Story;
 
@@ -69,71 +68,53 @@ pub fn page(run: &Run, story: &Story, again: &str) -> String {
     let data = serde_json::to_string(&Data::of(run, story)).expect("numbers and strings have a form in JSON");
     // Within a script only `</script` and `<!--` could end it.
     let data = data.replace('<', "\\u003c");
-    let mut html = format!(
+    let story = story::html(story, &cycles::html(&results.cycles));
+    let (facts, latencies, scripts) = (facts(results, again), latencies(results), SCRIPTS.concat());
+    format!(
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
          <meta name=\"viewport\" content=\"width=device-width\">\n<meta name=\"color-scheme\" content=\"light dark\">\n\
          <title>{verdict}: {title}</title>\n<style>\n{STYLE}</style>\n</head>\n<body>\n<header>\n\
-         <span class=\"verdict {verdict}\">{verdict}</span> <span class=\"title\">{title}</span>\n</header>\n<main>\n"
-    );
-    html.push_str(&story::html(story, &cycles::html(&results.cycles)));
-    put(&mut html, &facts(run, again));
-    html.push_str(&latencies(run));
-    html.push_str(SECTIONS);
-    put(&mut html, "</main>");
-    put(&mut html, &format!("<script type=\"application/json\" id=\"run\">{data}</script>"));
-    put(&mut html, &format!("<script>{CHARTS}</script>"));
-    put(&mut html, &format!("<script>\n\"use strict\";\n(() => {{\n{}}})();\n</script>", SCRIPTS.concat()));
-    html.push_str("</body>\n</html>\n");
-    html
+         <span class=\"verdict {verdict}\">{verdict}</span> <span class=\"title\">{title}</span>\n</header>\n\
+         <main>\n{story}<dl class=\"facts\">\n{facts}</dl>\n{latencies}{SECTIONS}</main>\n\
+         <script type=\"application/json\" id=\"run\">{data}</script>\n<script>{CHARTS}</script>\n\
+         <script>\n\"use strict\";\n(() => {{\n{scripts}}})();\n</script>\n</body>\n</html>\n"
+    )
 }
 
-fn facts(run: &Run, again: &str) -> String {
-    let results = &run.results;
-    let ops = results.ops;
-    let mut rows = vec![
-        (
-            "Run it again",
-            format!("<code id=\"again\">{}</code> <button id=\"copy\">Copy</button>", escaped(again)),
-        ),
-        (
-            "Operations",
-            format!("{}: {} ok, {} failed, {} with unknown outcome", ops.invoked, ops.ok, ops.fail, ops.info),
-        ),
-    ];
-    rows.push(("Faults", escaped(&faults(results))));
-    rows.extend(skipped(results).map(|skipped| ("Skipped", escaped(&skipped))));
-    let checkers = results.checkers.iter();
-    let checkers: Vec<String> =
-        checkers.map(|checker| format!("{} {}", checker.name, checker.verdict)).collect();
-    if !checkers.is_empty() {
-        rows.push(("Checked", escaped(&checkers.join(", "))));
-    }
-    rows.extend(results.excuse.iter().map(|excuse| ("Allowed by its claims", escaped(excuse))));
-    if !results.commit.is_empty() {
-        let of_system = results.system_commit.as_ref();
-        let of_system =
-            of_system.map_or_else(String::new, |commit| format!("{} of the system, ", escaped(commit)));
-        rows.push((
-            "Program",
-            format!(
-                "commit {of_system}{} of tribunal, {} world",
-                escaped(&results.commit),
-                escaped(&results.world)
-            ),
-        ));
-    }
-    let rows = rows.iter().map(|(name, fact)| format!("<dt>{name}</dt><dd>{fact}</dd>\n"));
-    format!("<dl class=\"facts\">\n{}</dl>", rows.collect::<String>())
+fn facts(results: &Results, again: &str) -> String {
+    let OpCounts { invoked, ok, fail, info } = results.ops;
+    let Results { checkers, commit, system_commit, world, .. } = results;
+    let checked: Vec<_> =
+        checkers.iter().map(|checker| format!("{} {}", checker.name, checker.verdict)).collect();
+    let of_system =
+        system_commit.as_ref().map_or_else(String::new, |commit| format!("{commit} of the system, "));
+    let program = format!("commit {of_system}{commit} of tribunal, {world} world");
+    let facts = definitions(&[
+        ("Operations", Some(format!("{invoked}: {ok} ok, {fail} failed, {info} with unknown outcome"))),
+        ("Faults", Some(faults(results))),
+        ("Skipped", skipped(results)),
+        ("Checked", (!checked.is_empty()).then(|| checked.join(", "))),
+        ("Allowed by its claims", results.excuse.clone()),
+        ("Program", (!commit.is_empty()).then_some(program)),
+    ]);
+    let again = escaped(again);
+    format!(
+        "<dt>Run it again</dt><dd><code id=\"again\">{again}</code> <button id=\"copy\">Copy</button></dd>\n{facts}"
+    )
+}
+
+/// The names that have a text, each with it.
+fn definitions(texts: &[(&str, Option<String>)]) -> String {
+    let texts = texts.iter().filter_map(|(name, text)| Some((name, escaped(text.as_ref()?))));
+    texts.map(|(name, text)| format!("<dt>{name}</dt><dd>{text}</dd>\n")).collect()
 }
 
 /// `2; n1 killed at the end; longest time without an answer 0.80 s`.
 fn faults(results: &Results) -> String {
-    let mut text = results.injected().count().to_string();
-    text.extend(
-        results.applied_faults().filter(|fault| fault.is_final()).map(|last| format!("; {}", last.label())),
-    );
-    let longest = results.longest_unavailable_ns as f64 / 1e9;
-    text + &format!("; longest time without an answer {longest:.2} s")
+    let last = results.applied_faults().filter(|fault| fault.is_final());
+    let last: String = last.map(|last| format!("; {}", last.label())).collect();
+    let (injected, longest) = (results.injected().count(), results.longest_unavailable_ns as f64 / 1e9);
+    format!("{injected}{last}; longest time without an answer {longest:.2} s")
 }
 
 /// The faults that were skipped, each with the reason. Equal ones are only counted.
@@ -151,20 +132,15 @@ fn skipped(results: &Results) -> Option<String> {
 }
 
 /// A table with a row for each function, with and without faults.
-fn latencies(run: &Run) -> String {
+fn latencies(results: &Results) -> String {
     let mut rows = String::new();
-    for (f, latency) in &run.results.latency {
+    for (f, latency) in &results.latency {
         let f = escaped(f);
-        for (when, speed) in
-            [("without faults", &latency.without_faults), ("under faults", &latency.under_faults)]
-        {
-            if let Some(Speed { ok, per_s, p50_ms, p95_ms, p99_ms, max_ms }) = speed {
-                let row = format!(
-                    "<tr><th scope=\"row\">{f}, {when}</th><td>{ok}</td><td>{per_s:.0}</td><td>{p50_ms:.2}</td>\
-                     <td>{p95_ms:.2}</td><td>{p99_ms:.2}</td><td>{max_ms:.1}</td></tr>"
-                );
-                put(&mut rows, &row);
-            }
+        for (when, Speed { ok, per_s, p50_ms, p95_ms, p99_ms, max_ms }) in latency.speeds() {
+            rows += &format!(
+                "<tr><th scope=\"row\">{f}, {when}</th><td>{ok}</td><td>{per_s:.0}</td><td>{p50_ms:.2}</td>\
+                 <td>{p95_ms:.2}</td><td>{p99_ms:.2}</td><td>{max_ms:.1}</td></tr>\n"
+            );
         }
     }
     if rows.is_empty() {
@@ -174,8 +150,4 @@ fn latencies(run: &Run) -> String {
         "<div class=\"wide\"><table class=\"latency\">\n<tr><th>Successful operations</th><th>Number</th><th>Per second</th><th>p50 in ms</th>\
          <th>p95 in ms</th><th>p99 in ms</th><th>Longest in ms</th></tr>\n{rows}</table></div>\n"
     )
-}
-
-fn put(html: &mut String, line: &str) {
-    writeln!(html, "{line}").expect("writing to a string cannot fail");
 }

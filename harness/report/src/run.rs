@@ -62,12 +62,9 @@ impl Run {
             (parsed.history, parsed.header.unwrap_or_default())
         };
         let concurrency = header.test["concurrency"].as_u64().unwrap_or(0);
-        let results: Results = match results {
-            Some(text) => {
-                Results::parse(text).map_err(|error| io::Error::other(format!("results.json: {error}")))?
-            }
-            None => Results::unjudged(&header, &history),
-        };
+        let parse =
+            |text| Results::parse(text).map_err(|error| io::Error::other(format!("results.json: {error}")));
+        let results = results.map_or_else(|| Ok(Results::unjudged(&header, &history)), parse)?;
         Ok(Self::new(results, history, concurrency, traces))
     }
 
@@ -78,7 +75,7 @@ impl Run {
         let is_real = results.world == "real";
         let estimated = || clock::began_ns(&history, &logs).filter(|_| is_real);
         let began_ns = results.began_ns.or_else(estimated).unwrap_or(0);
-        let logs = logs.into_iter().map(|(name, text)| NodeLog::new(&name, text, began_ns));
+        let logs = logs.into_iter().map(|(name, text)| NodeLog::new(name, text, began_ns));
         let mut logs: Vec<NodeLog> = logs.collect();
         logs.sort_by_key(|log| numbered(&log.name));
         let (title, clients) = (title(&results), clients(concurrency, &history));
@@ -129,8 +126,18 @@ impl Run {
         operations.get(from).filter(|operation| operation.index == index)
     }
 
+    /// When the operations of a proof were called.
+    pub(crate) fn calls(&self, proof: &[Index]) -> impl Iterator<Item = Moment> {
+        proof.iter().filter_map(|index| Some(self.operation(*index)?.call.into()))
+    }
+
+    /// When they were completed.
+    pub(crate) fn completions(&self, proof: &[Index]) -> impl Iterator<Item = Moment> {
+        proof.iter().filter_map(|index| Some(self.operation(*index)?.completed?.into()))
+    }
+
     /// When the process of the node `name` ended by itself, and how, as the judge tells it.
-    pub fn exits(&self, name: &str) -> impl Iterator<Item = (Moment, &str)> {
+    pub(crate) fn exits(&self, name: &str) -> impl Iterator<Item = (Moment, &str)> {
         let departed = self.results.anomalies.iter().filter(|anomaly| anomaly.kind == AnomalyKind::Departed);
         departed.filter_map(move |anomaly| {
             let how = anomaly.sentence.strip_prefix(name)?.strip_prefix(' ')?;
@@ -139,8 +146,7 @@ impl Run {
     }
 
     /// The last line that the node `name` wrote to stderr and that is not only advice.
-    #[must_use]
-    pub fn last_line(&self, name: &str) -> Option<&str> {
+    pub(crate) fn last_line(&self, name: &str) -> Option<&str> {
         let mut lines = self.stderr.get(name)?.lines().rev().map(str::trim);
         lines.find(|line| !line.is_empty() && !line.starts_with("note: "))
     }
@@ -151,10 +157,9 @@ impl Run {
     }
 
     /// When the last operation ended.
-    #[must_use]
-    pub fn end(&self) -> Moment {
+    pub(crate) fn end(&self) -> Moment {
         let last = self.history.operations().iter().filter_map(|operation| operation.completed).max();
-        Moment::after_begin(last.unwrap_or_default().0)
+        last.unwrap_or_default().into()
     }
 }
 

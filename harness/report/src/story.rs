@@ -3,7 +3,6 @@
 //! A violation has many symptoms and one cause. What the nodes' own logs show comes before what clients saw, the earlier before the later,
 //! and findings of one kind are described once, with their number.
 
-mod drawing;
 mod findings;
 mod nodes;
 mod reigns;
@@ -11,7 +10,9 @@ mod reigns;
 use std::ops::RangeInclusive;
 
 use histories::AnomalyKind;
+use histories::history::Time;
 use histories::report::text::draw;
+use histories::report::{Band, Scene};
 use record::Moment;
 use record::fault::{CLIENTS, FaultRecord};
 use record::results::Decision;
@@ -47,18 +48,13 @@ impl Run {
         let first = findings.first();
         let at = first.and_then(|finding| finding.at);
         let meaning = first.map(|finding| finding.kind.meaning());
-        let faults = at.map(|at| leading_to(self, at, first)).unwrap_or_default();
-        let scene = drawing::of(self, &findings, &faults);
+        let faults = first.map(|first| leading_to(self, first)).unwrap_or_default();
+        let scene = findings.iter().find_map(|finding| scene(self, finding, &faults));
         let told = faults.iter().filter(|fault| !fault.is_final()).count();
         Story {
             headline: meaning.map_or_else(|| without_finding(self), |meaning| meaning.headline.to_owned()),
             promise: meaning.map(|meaning| meaning.rule.to_owned()),
-            advice: first
-                .and_then(|first| {
-                    let sleeper = || sleeper(self, first);
-                    sleeper().or_else(|| rivals(self, first)).or_else(|| idle_primary(self, first))
-                })
-                .or_else(|| meaning.map(|meaning| meaning.advice.to_owned())),
+            advice: first.map(|first| advice(self, first)),
             other_faults: self.results.injected().count() - told,
             drawing: scene.as_ref().map(draw).unwrap_or_default(),
             scene,
@@ -79,45 +75,58 @@ impl Run {
         let proof = story.findings.iter().find(|finding| !finding.ops.is_empty());
         let proof = proof.into_iter().flat_map(|finding| finding.ops.iter().rev().take(OPERATIONS_MAX));
         let proof = proof.filter_map(|index| self.operation(*index)).map(|operation| {
-            let from = Moment::after_begin(operation.call.0);
-            let end = operation.completed.map_or(from, |end| Moment::after_begin(end.0));
+            let from = Moment::from(operation.call);
+            let end = operation.completed.map_or(from, Moment::from);
             around(from, end.min(from.plus(OPERATION_NS_MAX)), &AROUND_OPERATION_NS)
         });
         story.at.map(|at| around(at, at, &AROUND_NS)).into_iter().chain(proof).collect()
     }
 }
 
+/// The operations that prove `finding`, with the faults that led to it and those in `told`. One drawing shows more than five of the same kind,
+/// and a fault that has nothing to do with it hides more than it shows.
+fn scene(run: &Run, finding: &Finding, told: &[&FaultRecord]) -> Option<Scene> {
+    let anomaly = run.results.anomalies.iter().find(|anomaly| anomaly.ops == finding.ops)?;
+    let own = leading_to(run, finding);
+    let others = told.iter().filter(|fault| own.iter().all(|known| known.id != fault.id));
+    let band = |fault: &&FaultRecord| Band {
+        name: fault.label(),
+        from: Time(fault.begin_ns),
+        to: Time(fault.end_ns),
+    };
+    let mut bands: Vec<Band> = own.iter().chain(others).map(band).collect();
+    bands.sort_by_key(|band| band.from);
+    Scene::of(&run.history, anomaly, &bands)
+}
+
+/// Where to look for the cause of `finding`: what this run suggests, or else what its kind does.
+fn advice(run: &Run, finding: &Finding) -> String {
+    let special =
+        sleeper(run, finding).or_else(|| rivals(run, finding)).or_else(|| idle_primary(run, finding));
+    special.unwrap_or_else(|| finding.kind.meaning().advice.to_owned())
+}
+
 /// Why a client lost its lock while it was paused.
 fn sleeper(run: &Run, finding: &Finding) -> Option<String> {
     let is_of_locks = matches!(finding.kind, AnomalyKind::MutualExclusion | AnomalyKind::LostLock);
-    let operations = finding.ops.iter().filter_map(|index| run.operation(*index));
-    let called = operations.map(|operation| Moment::after_begin(operation.call.0));
-    let (from, to) = (called.clone().min()?, called.max()?);
-    let is_during = |fault: &&FaultRecord| from <= fault.end() && fault.begin() <= to;
-    let pause = run.results.applied_faults().filter(is_during).find(|fault| fault.hits(CLIENTS));
-    pause.filter(|_| is_of_locks).map(|pause| {
-        format!(
-            "It seems that its lease ended while its client was paused from {} to {}. No lock service can prevent that: what the lock protects has to refuse clients with an old fence.",
-            pause.begin(),
-            pause.end()
-        )
-    })
+    let (from, to) = (run.calls(&finding.ops).min()?, run.calls(&finding.ops).max()?);
+    let is_pause = |fault: &&FaultRecord| fault.hits(CLIENTS) && from <= fault.end() && fault.begin() <= to;
+    let pause = run.results.applied_faults().find(is_pause).filter(|_| is_of_locks)?;
+    let (begin, end) = (pause.begin(), pause.end());
+    Some(format!(
+        "It seems that its lease ended while its client was paused from {begin} to {end}. No lock service can prevent that: what the lock protects has to refuse clients with an old fence."
+    ))
 }
 
 /// Where to look when clients got contradicting answers while several nodes took themselves for primary.
 fn rivals(run: &Run, finding: &Finding) -> Option<String> {
-    let operations = finding.ops.iter().filter(|_| finding.seen == Seen::ByClients);
-    let answered = operations.filter_map(|index| run.operation(*index)?.completed);
-    answered.map(|time| Moment::after_begin(time.0)).find_map(|at| {
-        let primaries = nodes::primaries(run, at);
-        let all = if primaries.len() == 2 { "both" } else { "all" };
-        (1 < primaries.len()).then(|| {
-            format!(
-                "At {at}, {} {all} took themselves for primary. Find out why one that had been replaced still answered, and what became of the data that only it had.",
-                primaries.join(" and ")
-            )
-        })
-    })
+    let answered = run.completions(&finding.ops).filter(|_| finding.seen == Seen::ByClients);
+    let (at, primaries) =
+        answered.map(|at| (at, nodes::primaries(run, at))).find(|(_, nodes)| 1 < nodes.len())?;
+    let (all, primaries) = (if primaries.len() == 2 { "both" } else { "all" }, primaries.join(" and "));
+    Some(format!(
+        "At {at}, {primaries} {all} took themselves for primary. Find out why one that had been replaced still answered, and what became of the data that only it had."
+    ))
 }
 
 /// Where to look when nobody answered: at the node that took itself for primary, or at those that should have taken over.
@@ -150,10 +159,11 @@ fn capitalised(text: &str) -> String {
     chars.next().map_or_else(String::new, |first| first.to_uppercase().chain(chars).collect())
 }
 
-/// The faults that were on at that moment or had just ended, as far as they hit a node that took part; network faults hit all nodes. A
+/// The faults that were on at the moment of `finding` or had just ended, as far as they hit a node that took part; network faults hit all nodes. A
 /// silence is noticed only after a while, so what led to it came before its beginning.
-fn leading_to<'a>(run: &'a Run, at: Moment, finding: Option<&Finding>) -> Vec<&'a FaultRecord> {
-    let mut involved = finding.map(|finding| findings::nodes_in(finding, run)).unwrap_or_default();
+fn leading_to<'a>(run: &'a Run, finding: &Finding) -> Vec<&'a FaultRecord> {
+    let Some(at) = finding.at else { return Vec::new() };
+    let mut involved = findings::nodes_in(finding, run);
     if !involved.is_empty() {
         involved.extend(nodes::active(run, at));
     }
@@ -166,10 +176,7 @@ fn leading_to<'a>(run: &'a Run, at: Moment, finding: Option<&Finding>) -> Vec<&'
     let earlier = run.results.applied_faults().filter(|fault| fault.begin() <= at);
     let mut earlier: Vec<&FaultRecord> = earlier.filter(touches).collect();
     earlier.sort_by_key(|fault| fault.end());
-    let silence = match finding {
-        Some(finding) if finding.seen == Seen::Silence => run.results.longest_unavailable_ns,
-        _ => 0,
-    };
+    let silence = if finding.seen == Seen::Silence { run.results.longest_unavailable_ns } else { 0 };
     let since = at.minus(Moment::after_begin(silence).0).minus(JUST_BEFORE_NS);
     let recent = earlier.iter().filter(|fault| since <= fault.end()).count();
     // If no fault is recent, the last one may still have led to the finding.

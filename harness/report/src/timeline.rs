@@ -9,6 +9,7 @@ use record::Moment;
 use record::fault::FaultRecord;
 use record::story::NodeState;
 
+use crate::event::Event;
 use crate::run::Run;
 use crate::story::states;
 
@@ -69,16 +70,14 @@ impl Timeline {
         let around = selection.around.or_else(|| found(run, selection)).unwrap_or_else(|| run.end());
         let mut lines = faults(run);
         let wanted = run.operations().filter(|(_, operation)| selection.has(operation));
-        lines.extend(
-            nearest(wanted.map(|(id, operation)| (asked_at(&operation), id)), around)
-                .map(|(at, id)| asked(run, at, id)),
-        );
+        let mut calls: Vec<_> = wanted.map(|(id, operation)| (Moment::from(operation.call), id)).collect();
+        keep_nearest(&mut calls, around, |(at, _)| *at);
+        lines.extend(calls.into_iter().map(|(at, id)| asked(run, at, id)));
         if selection.wants_nodes() {
             lines.extend(nodes(run, selection, around));
         }
         let all = lines.len();
-        let mut lines: Vec<Line> =
-            nearest(lines.into_iter().map(|line| (line.at, line)), around).map(|(_, line)| line).collect();
+        keep_nearest(&mut lines, around, |line| line.at);
         lines.sort_by_key(|line| line.at);
         let node = selection.node.as_ref();
         let node = node.and_then(|node| states(run, around).into_iter().find(|state| state.node == *node));
@@ -86,26 +85,18 @@ impl Timeline {
     }
 }
 
-/// The items nearest to `around`.
-fn nearest<T>(items: impl Iterator<Item = (Moment, T)>, around: Moment) -> impl Iterator<Item = (Moment, T)> {
-    let mut items: Vec<(Moment, T)> = items.collect();
-    items.sort_by_key(|(at, _)| at.0.abs_diff(around.0));
-    items.into_iter().take(LINES_MAX)
+fn keep_nearest<T>(items: &mut Vec<T>, around: Moment, at: impl Fn(&T) -> Moment) {
+    items.sort_by_key(|item| at(item).0.abs_diff(around.0));
+    items.truncate(LINES_MAX);
 }
 
 /// When the first finding that `selection` covers became visible.
 fn found(run: &Run, selection: &Selection) -> Option<Moment> {
     let about = |key: &String| {
         let anomaly = run.results.anomalies.iter().find(|anomaly| anomaly.key.as_ref() == Some(key))?;
-        let last =
-            anomaly.ops.iter().filter_map(|index| run.operation(*index)).map(|found| found.call).max()?;
-        Some(Moment::after_begin(last.0))
+        run.calls(&anomaly.ops).max()
     };
     selection.key.as_ref().and_then(about).or_else(|| run.story().at)
-}
-
-fn asked_at(operation: &Operation<'_>) -> Moment {
-    Moment::after_begin(operation.call.0)
 }
 
 fn asked(run: &Run, at: Moment, id: OperationId) -> Line {
@@ -117,27 +108,24 @@ fn asked(run: &Run, at: Moment, id: OperationId) -> Line {
         (_, None) => "never answered".to_owned(),
     };
     let by = operation.node.map_or_else(String::new, |node| format!(" by {node}"));
-    let line = Run::journal_line(operation.index);
-    Line {
-        at,
-        who: format!("client {}", operation.process),
-        what: format!("{key}{}  ({took}{by}, journal line {line})", told(&run.history, id)),
-    }
+    let (told, line) = (told(&run.history, id), Run::journal_line(operation.index));
+    let what = format!("{key}{told}  ({took}{by}, journal line {line})");
+    Line { at, who: format!("client {}", operation.process), what }
 }
 
 fn nodes(run: &Run, selection: &Selection, around: Moment) -> Vec<Line> {
-    let wanted = run.logs.iter().filter(|log| selection.node.as_ref().is_none_or(|node| *node == log.name));
-    let (from, to) = (around.minus(NODE_WINDOW_NS), around.minus(-NODE_WINDOW_NS));
-    wanted
-        .flat_map(|log| {
+    let (from, to) = (around.minus(NODE_WINDOW_NS), around.plus(NODE_WINDOW_NS));
+    let mut lines = Vec::new();
+    for log in &run.logs {
+        let line = |event: Event| Line { at: event.at, who: log.name.clone(), what: event.words() };
+        match &selection.node {
             // For a single node, everything that it did is shown.
-            let events: Vec<_> = match selection.node {
-                Some(_) => log.between(from, to).collect(),
-                None => log.notable().filter(|event| from <= event.at && event.at <= to).collect(),
-            };
-            events.into_iter().map(|event| Line { at: event.at, who: log.name.clone(), what: event.words() })
-        })
-        .collect()
+            Some(node) if *node == log.name => lines.extend(log.between(from, to).map(line)),
+            Some(_) => {}
+            None => lines.extend(log.notable().filter(|event| (from..=to).contains(&event.at)).map(line)),
+        }
+    }
+    lines
 }
 
 fn faults(run: &Run) -> Vec<Line> {

@@ -7,11 +7,7 @@ use super::{Finding, Seen, Story};
 impl fmt::Display for Story {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}", self.headline)?;
-        let (cause, others) = match self.findings.split_first() {
-            Some((cause, others)) => (Some(cause), others),
-            None => (None, &[][..]),
-        };
-        if let Some(cause) = cause {
+        if let Some(cause) = self.findings.first() {
             writeln!(f, "  {cause}")?;
         }
         for (name, text) in [("promised", &self.promise), ("look at", &self.advice)] {
@@ -19,12 +15,8 @@ impl fmt::Display for Story {
                 writeln!(f, "  {name:<9} {text}")?;
             }
         }
-        for (heading, seen) in [
-            ("Also inside the system", Seen::Inside),
-            ("What clients saw", Seen::ByClients),
-            ("Without an answer", Seen::Silence),
-        ] {
-            list(f, heading, others.iter().filter(|finding| finding.seen == seen))?;
+        for (heading, findings) in self.further_findings() {
+            list(f, heading, findings)?;
         }
         self.faults(f)?;
         if let Some(primaries) = &self.primaries {
@@ -42,6 +34,16 @@ impl Story {
     pub fn summary(&self) -> String {
         let cause = self.findings.first().map_or_else(String::new, |finding| format!(": {finding}"));
         format!("{}{cause}", self.headline)
+    }
+
+    /// The findings after the first, under a heading for each place where they were seen.
+    pub fn further_findings(&self) -> [(&'static str, impl Iterator<Item = &Finding>); 3] {
+        let of = |seen| self.findings.iter().skip(1).filter(move |finding| finding.seen == seen);
+        [
+            ("Also inside the system", of(Seen::Inside)),
+            ("What clients saw", of(Seen::ByClients)),
+            ("Without an answer", of(Seen::Silence)),
+        ]
     }
 
     fn faults(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -9,19 +9,17 @@ pub(super) fn html(cycles: &[Cycle]) -> String {
         return String::new();
     }
     let about = "Each of these transactions comes before the next one, and the last before the first. So no order explains what they read.";
+    let figures: String = cycles.iter().map(figure).collect();
     format!(
-        "<h2>The transactions that prove it</h2>\n<p>{about}</p>\n<div class=\"cycles\">\n{}</div>\n",
-        cycles.iter().map(figure).collect::<String>()
+        "<h2>The transactions that prove it</h2>\n<p>{about}</p>\n<div class=\"cycles\">\n{figures}</div>\n"
     )
 }
 
 fn figure(Cycle { headline, given, transactions }: &Cycle) -> String {
-    let given = given.iter().map(|given| format!("<br>{}", escaped(given)));
+    let given: String = given.iter().map(|given| format!("<br>{}", escaped(given))).collect();
+    let (headline, items) = (escaped(headline), transactions.iter().map(transaction).collect::<String>());
     format!(
-        "<figure>\n<figcaption>{}{}</figcaption>\n<ol class=\"cycle\">\n{}</ol>\n</figure>\n",
-        escaped(headline),
-        given.collect::<String>(),
-        transactions.iter().map(transaction).collect::<String>()
+        "<figure>\n<figcaption>{headline}{given}</figcaption>\n<ol class=\"cycle\">\n{items}</ol>\n</figure>\n"
     )
 }
 
@@ -31,12 +29,10 @@ fn transaction(Transaction { name, place, operations, hidden, reason }: &Transac
         format!("<li{class}>{}</li>", escaped(text))
     };
     let more = if *hidden == 0 { String::new() } else { format!("<li>and {hidden} more</li>") };
+    let operations: String = operations.iter().map(operation).collect();
+    let [name, place, reason] = [name, place, reason].map(|text| escaped(text));
     format!(
-        "<li><div class=\"txn\"><b>{}</b> <span>{}</span><ul>{}{more}</ul></div><p>{}</p></li>\n",
-        escaped(name),
-        escaped(place),
-        operations.iter().map(operation).collect::<String>(),
-        escaped(reason)
+        "<li><div class=\"txn\"><b>{name}</b> <span>{place}</span><ul>{operations}{more}</ul></div><p>{reason}</p></li>\n"
     )
 }
 
@@ -46,21 +42,10 @@ mod tests {
 
     #[test]
     fn what_users_wrote_stays_text() {
-        let hostile = "<script>alert(1)</script>\"&";
-        let told = Told { text: hostile.to_owned(), proof: true };
-        let transaction = Transaction {
-            name: hostile.to_owned(),
-            place: hostile.to_owned(),
-            operations: vec![told],
-            hidden: 2,
-            reason: hostile.to_owned(),
-        };
-        let cycle = Cycle {
-            headline: hostile.to_owned(),
-            given: Some(hostile.to_owned()),
-            transactions: vec![transaction],
-        };
-        let html = html(&[cycle]);
+        let text = || "<script>alert(1)</script>\"&".to_owned();
+        let operations = vec![Told { text: text(), proof: true }];
+        let transaction = Transaction { name: text(), place: text(), operations, hidden: 2, reason: text() };
+        let html = html(&[Cycle { headline: text(), given: Some(text()), transactions: vec![transaction] }]);
         assert!(!html.contains("<script"), "{html}");
         assert_eq!(html.matches("&lt;script&gt;alert(1)&lt;/script&gt;&quot;&amp;").count(), 6, "{html}");
         assert!(html.contains("<li>and 2 more</li>"), "{html}");

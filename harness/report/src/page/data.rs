@@ -1,7 +1,6 @@
 //! The data of the page, as JSON. Operations are stored in columns, so that 100,000 of them take about 3 MB.
 
-use std::collections::BTreeMap;
-use std::fmt::Write as _;
+use std::collections::{BTreeMap, BTreeSet};
 
 use histories::ModelName;
 use histories::history::{Ending, History, Operation, OperationId};
@@ -15,6 +14,7 @@ use record::story::Story;
 use serde::Serialize;
 
 use super::numbers::Numbers;
+use crate::event::Event;
 use crate::explanation::Explanation;
 use crate::node_log::NodeLog;
 use crate::run::Run;
@@ -138,14 +138,11 @@ impl<'a> Data<'a> {
                 errors.insert(place, error);
             }
         }
+        let faults = run.results.applied_faults().map(|fault| Labelled { label: fault.label(), fault });
         Self {
             end: micros(run.end()),
             story,
-            faults: run
-                .results
-                .applied_faults()
-                .map(|fault| Labelled { label: fault.label(), fault })
-                .collect(),
+            faults: faults.collect(),
             first_line: (!run.results.system.is_empty()).then(|| Run::journal_line(Index(0))),
             total: run.history.operations().len(),
             clients: run.clients,
@@ -197,13 +194,8 @@ impl Brief {
             Datum::One(Symbol::NULL) => Self::Text(String::new()),
             Datum::One(symbol) => Self::Text(show(symbol)),
             Datum::Many(symbols) => {
-                let mut last = String::new();
-                for &symbol in &symbols[symbols.len().saturating_sub(3)..] {
-                    let space = if last.is_empty() { "" } else { ", " };
-                    write!(last, "{space}{}", history.values().show(symbol))
-                        .expect("writing to a string cannot fail");
-                }
-                Self::List(symbols.len(), last)
+                let last = symbols[symbols.len().saturating_sub(3)..].iter().copied().map(show);
+                Self::List(symbols.len(), last.collect::<Vec<_>>().join(", "))
             }
         }
     }
@@ -212,22 +204,20 @@ impl Brief {
 impl Node {
     /// With its events around `moment`, if there are too many.
     fn of(run: &Run, log: &NodeLog, moment: Moment) -> Self {
+        let position = |event: Event| Some((event.at, event.position(&log.name)?));
         // Changes of role and view matter more than any sample.
-        let mut positions: Vec<_> =
-            log.notable().filter_map(|event| Some((event.at, event.position(&log.name)?))).collect();
+        let mut positions: Vec<_> = log.notable().filter_map(position).collect();
         positions.dedup_by(|(_, next), (_, last)| (&next.role, &next.term) == (&last.role, &last.term));
-        positions.extend(log.samples(POSITIONS_MAX));
+        positions.extend(log.samples(POSITIONS_MAX).filter_map(position));
         positions.sort_by_key(|(at, _)| *at);
+        let positions = positions.into_iter().map(|(at, is)| Place(micros(at), is.role, is.term, is.op));
         let events = log.notable_around(moment, EVENTS_MAX / run.logs.len().max(1));
         let events = events.map(|event| (micros(event.at), event.words()));
         let exits = run.exits(&log.name).map(|(at, how)| (micros(at), how.to_owned()));
         Self {
             name: log.name.clone(),
             events: events.chain(exits).collect(),
-            positions: positions
-                .into_iter()
-                .map(|(at, is)| Place(micros(at), is.role, is.term, is.op))
-                .collect(),
+            positions: positions.collect(),
             stderr: run.stderr.get(&log.name).cloned(),
         }
     }
@@ -239,16 +229,12 @@ fn micros(moment: Moment) -> i64 {
 
 /// The operations that the page shows.
 fn sample(run: &Run) -> Vec<OperationId> {
-    let total = run.history.operations().len();
-    let step = total.div_ceil(OPERATIONS_MAX).max(1);
-    let proof: std::collections::BTreeSet<_> =
-        run.results.anomalies.iter().flat_map(|anomaly| &anomaly.ops).copied().collect();
-    let is_shown =
-        |(place, operation): &(usize, Operation<'_>)| place % step == 0 || proof.contains(&operation.index);
-    let shown = run.history.operations().iter().enumerate().filter(is_shown);
-    shown
-        .map(|(place, _)| OperationId(u32::try_from(place).expect("a history has fewer operations")))
-        .collect()
+    let step = run.history.operations().len().div_ceil(OPERATIONS_MAX).max(1);
+    let proof: BTreeSet<_> = run.results.anomalies.iter().flat_map(|anomaly| &anomaly.ops).collect();
+    let shown = run
+        .operations()
+        .filter(|(id, operation)| (id.0 as usize).is_multiple_of(step) || proof.contains(&operation.index));
+    shown.map(|(id, _)| id).collect()
 }
 
 /// How far the answers about the first keys with findings can be explained. The keys that the story is about come first.

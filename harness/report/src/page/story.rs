@@ -1,61 +1,34 @@
 //! The story as HTML, readable without scripts and in print.
 
-use std::fmt::Write as _;
-
 use histories::report::Scene;
 use histories::report::scene::{Part, Row, Span};
-use record::story::{Finding, NodeState, Seen, Story};
+use record::story::{Finding, NodeState, Story};
 
-use super::escaped;
+use super::{definitions, escaped};
 
 /// The story. `proof` is HTML that explains the first finding.
 pub(super) fn html(story: &Story, proof: &str) -> String {
     let mut html = format!("<section id=\"story\">\n<h1>{}</h1>\n", escaped(&story.headline));
-    let (cause, others) = match story.findings.split_first() {
-        Some((cause, others)) => (Some(cause), others),
-        None => (None, &[][..]),
+    let hints = definitions(&[("Promised", story.promise.clone()), ("Look at", story.advice.clone())]);
+    html += &match story.findings.first() {
+        Some(cause) => format!("<p class=\"cause\">{}</p>\n<dl>\n{hints}</dl>\n", finding(cause)),
+        None => hints,
     };
-    if let Some(cause) = cause {
-        write!(html, "<p class=\"cause\">{}</p>\n<dl>\n", finding(cause))
-            .expect("writing to a string cannot fail");
-    }
-    for (name, text) in [("Promised", &story.promise), ("Look at", &story.advice)] {
-        if let Some(text) = text {
-            writeln!(html, "<dt>{name}</dt><dd>{}</dd>", escaped(text))
-                .expect("writing to a string cannot fail");
-        }
-    }
-    if cause.is_some() {
-        html.push_str("</dl>\n");
-    }
-    html.push_str(proof);
-    for (heading, seen) in [
-        ("Also inside the system", Seen::Inside),
-        ("What clients saw", Seen::ByClients),
-        ("Without an answer", Seen::Silence),
-    ] {
-        html.push_str(&list(heading, others.iter().filter(|other| other.seen == seen).map(finding)));
-    }
-    html.push_str(&list("Faults just before", story.faults.iter().map(|fault| escaped(fault))));
-    if let Some(primaries) = &story.primaries {
-        writeln!(html, "<p>{}</p>", escaped(primaries)).expect("writing to a string cannot fail");
-    }
-    html.push_str(&nodes(story));
+    html += proof;
+    html.extend(story.further_findings().map(|(heading, findings)| list(heading, findings.map(finding))));
+    html += &list("Faults just before", story.faults.iter().map(|fault| escaped(fault)));
+    html.extend(story.primaries.iter().map(|primaries| format!("<p>{}</p>\n", escaped(primaries))));
+    html += &nodes(story);
     html.extend(story.scene.as_ref().map(drawing));
-    html.push_str("</section>\n");
-    html
+    html + "</section>\n"
 }
 
 /// A finding; a click on it shows its moment in all panels.
 fn finding(finding: &Finding) -> String {
     let text = escaped(&finding.to_string());
-    match finding.at {
-        Some(at) => {
-            let op = finding.ops.last().map_or_else(String::new, |op| format!(" data-event=\"{}\"", op.0));
-            format!("{text} <button class=\"show\" data-at=\"{}\"{op}>Show</button>", at.0 / 1_000)
-        }
-        None => text,
-    }
+    let Some(at) = finding.at else { return text };
+    let op = finding.ops.last().map_or_else(String::new, |op| format!(" data-event=\"{}\"", op.0));
+    format!("{text} <button class=\"show\" data-at=\"{}\"{op}>Show</button>", at.0 / 1_000)
 }
 
 fn list(heading: &str, items: impl Iterator<Item = String>) -> String {
@@ -67,12 +40,8 @@ fn nodes(story: &Story) -> String {
     let Some(at) = story.at.filter(|_| !story.nodes.is_empty()) else { return String::new() };
     let row = |NodeState { node, state, events }: &NodeState| {
         let events: Vec<String> = events.iter().map(|event| escaped(event)).collect();
-        format!(
-            "<tr><th scope=\"row\">{}</th><td>{}</td><td>{}</td></tr>\n",
-            escaped(node),
-            escaped(state),
-            events.join("<br>")
-        )
+        let (node, state, events) = (escaped(node), escaped(state), events.join("<br>"));
+        format!("<tr><th scope=\"row\">{node}</th><td>{state}</td><td>{events}</td></tr>\n")
     };
     let rows: String = story.nodes.iter().map(row).collect();
     format!(
@@ -87,11 +56,8 @@ fn drawing(scene: &Scene) -> String {
         let class = if row.part == Part::Proof { "proof" } else { "around" };
         let node = escaped(row.node.as_deref().unwrap_or_default());
         let cells = format!("<td>{}</td><td>{node}</td><td>{}</td>", row.process, escaped(&row.told));
-        format!(
-            "<tr class=\"{class}\" title=\"{}\">{cells}{}</tr>\n",
-            escaped(&row.span.name),
-            track(scene, &row.span)
-        )
+        let (title, track) = (escaped(&row.span.name), track(scene, &row.span));
+        format!("<tr class=\"{class}\" title=\"{title}\">{cells}{track}</tr>\n")
     };
     let fault = |span: &Span| {
         let name = escaped(&span.name);

@@ -1,14 +1,11 @@
 //! What was found in a run, the cause first, findings of one kind as one.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write as _;
 
-use histories::journal::Index;
 use histories::{Anomaly, AnomalyKind};
 use record::Moment;
 use record::story::{Finding, Seen};
 
-use crate::event::Event;
 use crate::run::Run;
 
 /// The nodes that the sentence of `finding` names.
@@ -29,12 +26,11 @@ struct Symptom {
 /// What was found in `run`.
 pub(super) fn of(run: &Run) -> Vec<Finding> {
     let mut groups: BTreeMap<(Seen, AnomalyKind), Vec<Symptom>> = BTreeMap::new();
-    let judged = run
-        .results
-        .anomalies
-        .iter()
-        .map(|anomaly| Symptom { anomaly: anomaly.clone(), at: at(run, anomaly) });
-    for symptom in stopped(run).chain(judged) {
+    let judged = run.results.anomalies.iter().map(|anomaly| Symptom::judged(run, anomaly));
+    let halted = run.logs.iter().flat_map(|log| {
+        log.notable().filter(|event| event.name == "halted").map(|event| Symptom::halted(&log.name, event.at))
+    });
+    for symptom in halted.chain(judged) {
         let kind = symptom.anomaly.kind;
         groups.entry((seen(kind), kind)).or_default().push(symptom);
     }
@@ -59,27 +55,20 @@ fn folded(run: &Run, seen: Seen, symptoms: &[Symptom]) -> Option<Finding> {
     })
 }
 
-/// When a finding became visible: when it happened inside, or when the last of the operations that prove it was answered.
-fn at(run: &Run, anomaly: &Anomaly) -> Option<Moment> {
-    let answered = |index: &Index| run.operation(*index)?.completed;
-    let answered = anomaly.ops.iter().filter_map(answered).max();
-    anomaly.at_ns.or(answered.map(|time| time.0)).map(Moment::after_begin)
-}
+impl Symptom {
+    /// It became visible when it happened inside, or when the last of the operations that prove it was answered.
+    fn judged(run: &Run, anomaly: &Anomaly) -> Self {
+        let at = anomaly.at_ns.map(Moment::after_begin).or_else(|| run.completions(&anomaly.ops).max());
+        Self { anomaly: anomaly.clone(), at }
+    }
 
-/// Nodes that logged that they have stopped working, though their processes went on.
-fn stopped(run: &Run) -> impl Iterator<Item = Symptom> {
-    run.logs.iter().flat_map(|log| {
-        let halted = log.notable().filter(|event| event.name == "halted");
-        halted.map(move |Event { at, .. }| {
-            let before = if at < Moment(0) { ", before the load began" } else { "" };
-            let sentence = format!("{} stopped working for good at {at}{before}", log.name);
-            let kind = AnomalyKind::Departed;
-            Symptom {
-                anomaly: Anomaly { kind, key: None, ops: Vec::new(), sentence, at_ns: None },
-                at: Some(at),
-            }
-        })
-    })
+    /// A node logged that it has stopped working, though its process went on.
+    fn halted(node: &str, at: Moment) -> Self {
+        let before = if at < Moment(0) { ", before the load began" } else { "" };
+        let (kind, sentence) =
+            (AnomalyKind::Departed, format!("{node} stopped working for good at {at}{before}"));
+        Self { anomaly: Anomaly { kind, key: None, ops: Vec::new(), sentence, at_ns: None }, at: Some(at) }
+    }
 }
 
 /// What a node that stopped by itself said last: why, if it logged that, and what came before. Its name begins the sentence.
@@ -87,16 +76,14 @@ fn last_words(run: &Run, Symptom { anomaly, at }: &Symptom) -> String {
     let name = anomaly.sentence.split(' ').next().unwrap_or_default();
     let log = run.logs.iter().find(|log| anomaly.kind == AnomalyKind::Departed && log.name == name);
     let Some((log, at)) = log.zip(*at) else { return String::new() };
-    let mut events = log.notable_before(at, 2);
-    let mut words = match events.pop_if(|last| last.name == "halted") {
-        Some(halted) => halted.reason().map_or_else(String::new, |why| format!(": {why}")),
-        None => run.last_line(name).map_or_else(String::new, |line| format!(", which ends with \"{line}\"")),
+    let mut events = log.notable_before(at, 2).peekable();
+    let why = match events.next_if(|last| last.name == "halted") {
+        Some(halted) => halted.reason().map(|why| format!(": {why}")),
+        None => run.last_line(name).map(|line| format!(", which ends with \"{line}\"")),
     };
-    if let Some(before) = events.pop() {
-        write!(words, "; the last thing it had logged was \"{}\"", before.words())
-            .expect("writing to a string cannot fail");
-    }
-    words
+    let before =
+        events.next().map(|event| format!("; the last thing it had logged was \"{}\"", event.words()));
+    why.into_iter().chain(before).collect()
 }
 
 const fn seen(kind: AnomalyKind) -> Seen {

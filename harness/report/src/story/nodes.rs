@@ -17,9 +17,6 @@ const LOOK_BACK_MAX: usize = 60;
 /// Times in sentences are rounded to milliseconds.
 const SAME_MOMENT_NS: i64 = 1_000_000;
 
-/// The roles of a node that takes itself for primary.
-pub(super) const LEADING: [&str; 2] = ["primary", "leader"];
-
 /// Every node that keeps a log, as it was at `at`.
 pub(crate) fn states(run: &Run, at: Moment) -> Vec<NodeState> {
     let state = |log: &NodeLog| NodeState {
@@ -32,40 +29,29 @@ pub(crate) fn states(run: &Run, at: Moment) -> Vec<NodeState> {
 
 /// The last things that happened to a node before `at`: `2.500 s  ignored: from n1 (12 times)`.
 fn last_events(log: &NodeLog, at: Moment) -> Vec<String> {
-    let mut folded: Vec<(Moment, String, usize)> = Vec::new();
-    for event in log.notable_before(at, LOOK_BACK_MAX) {
-        let words = event.words();
-        match folded.last_mut() {
-            Some((last, same, count)) if *same == words => (*last, *count) = (event.at, *count + 1),
-            _ => folded.push((event.at, words, 1)),
-        }
-    }
-    let told = folded.split_off(folded.len().saturating_sub(EVENTS_MAX));
-    let tell = |(at, words, count): (Moment, String, usize)| match count {
-        1 => format!("{at}  {words}"),
-        _ => format!("{at}  {words} ({count} times)"),
+    let events: Vec<_> =
+        log.notable_before(at, LOOK_BACK_MAX).map(|event| (event.at, event.words())).collect();
+    let tell = |equal: &[(Moment, String)]| match (&equal[0], equal.len()) {
+        ((at, words), 1) => format!("{at}  {words}"),
+        ((at, words), count) => format!("{at}  {words} ({count} times)"),
     };
-    told.into_iter().map(tell).collect()
+    let mut told: Vec<String> =
+        events.chunk_by(|one, other| one.1 == other.1).take(EVENTS_MAX).map(tell).collect();
+    told.reverse();
+    told
 }
 
 /// The nodes that took themselves for primary or leader at `at`, and could answer.
 pub(crate) fn primaries(run: &Run, at: Moment) -> Vec<&str> {
-    let is_stopped = |node: &str| {
-        let stops = |fault: &FaultRecord| (fault.is_kill() || fault.family == "pause") && fault.is_on(at);
-        run.results.applied_faults().any(|fault| stops(fault) && fault.hits(node))
-    };
-    let leads = |log: &&NodeLog| {
-        let role = log.position(at).and_then(|position| position.role);
-        role.is_some_and(|role| LEADING.contains(&role.as_str()))
-    };
-    let names = run.logs.iter().filter(leads).map(|log| log.name.as_str());
-    names.filter(|node| !is_stopped(node)).collect()
+    let is_up =
+        |node: &&str| ["kill", "power", "pause"].iter().all(|family| since(run, node, family, at).is_none());
+    run.logs.iter().filter(|log| log.leads(at)).map(|log| log.name.as_str()).filter(is_up).collect()
 }
 
 /// The nodes that did something out of routine at that very moment.
 pub(crate) fn active(run: &Run, at: Moment) -> impl Iterator<Item = String> {
     let acted = move |log: &&NodeLog| {
-        let last = log.notable_before(at.minus(-SAME_MOMENT_NS), 1).pop();
+        let last = log.notable_before(at.plus(SAME_MOMENT_NS), 1).next();
         last.is_some_and(|event| at.minus(SAME_MOMENT_NS) <= event.at)
     };
     run.logs.iter().filter(acted).map(|log| log.name.clone())
@@ -79,8 +65,7 @@ fn state(run: &Run, log: &NodeLog, at: Moment) -> String {
     if let Some(since) = on("power") {
         return format!("down since it lost power at {since}");
     }
-    let last = log.notable_before(at, 1).pop();
-    if let Some(halted) = last.filter(|event| event.name == "halted") {
+    if let Some(halted) = log.notable_before(at, 1).find(|event| event.name == "halted") {
         return format!("stopped working at {}", halted.at);
     }
     let has_restarted = |exit: Moment| log.started(at).is_some_and(|start| exit < start);

@@ -1,6 +1,5 @@
 //! Runs to show.
 
-use std::fmt::Write as _;
 use std::io;
 
 use record::{Message, Traces};
@@ -21,24 +20,19 @@ pub(crate) fn page(run: &Run) -> String {
 /// A run of so many nodes in which the last read of a register does not see what was written; one write has an unknown outcome.
 pub(crate) fn stale_read(operations: usize, nodes: usize) -> io::Result<Run> {
     let mut journal = "{\"format\":1,\"test\":{\"system\":\"shop\"}}\n".to_owned();
-    let mut line = |i: usize, kind: &str, f: &str, value: &Value| {
-        // A process whose operation has an unknown outcome asks for nothing more.
-        let process = if i / 2 == 1 { 11 } else { (i / 2) % 10 };
-        let (t, key) = (i * 100_000, (i / 2) % 20);
-        let line = json!({"i": i, "t": t, "type": kind, "process": process, "f": f, "key": format!("k{key}"), "value": value});
-        writeln!(journal, "{line}").expect("a string takes everything");
+    let mut add = |number: usize, process: usize, outcome: &str, f: &str, key: usize, value: Value| {
+        for (i, kind) in [(2 * number, "invoke"), (2 * number + 1, outcome)] {
+            let line = json!({"i": i, "t": i * 100_000, "type": kind, "process": process, "f": f, "key": format!("k{key}"), "value": value});
+            journal += &format!("{line}\n");
+        }
     };
     for number in 0..operations - 1 {
-        let outcome = if number == 1 { "info" } else { "ok" };
-        line(2 * number, "invoke", "write", &json!(number));
-        line(2 * number + 1, outcome, "write", &json!(number));
+        // A process whose operation has an unknown outcome asks for nothing more.
+        let (process, outcome) = if number == 1 { (11, "info") } else { (number % 10, "ok") };
+        add(number, process, outcome, "write", number % 20, json!(number));
     }
+    add(operations - 1, 10, "ok", "read", 0, Value::Null);
     let last = 2 * (operations - 1);
-    for (i, kind) in [(last, "invoke"), (last + 1, "ok")] {
-        let (t, process) = (i * 100_000, 10);
-        let read = json!({"i": i, "t": t, "type": kind, "process": process, "f": "read", "key": "k0", "value": null});
-        writeln!(journal, "{read}").expect("a string takes everything");
-    }
     let anomaly =
         json!({"kind": "stale-read", "key": "k0", "ops": [0, last], "sentence": "the last read saw nothing"});
     let results = json!({"system": "shop", "verdict": "invalid", "anomalies": [anomaly]}).to_string();

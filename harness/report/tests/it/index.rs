@@ -13,6 +13,10 @@ fn write(folder: &Path, name: &str, value: &Value) {
     fs::write(folder.join(name), value.to_string()).expect("the folder can be written");
 }
 
+fn judge(run: &Path, results: &Value) {
+    write(run, "results.json", results);
+}
+
 #[expect(clippy::disallowed_methods, reason = "a run counts as running while its files are new")]
 fn read(index: &mut Index) -> (String, Value) {
     let listing = index.read(SystemTime::now()).expect("the store can be read");
@@ -30,11 +34,7 @@ fn a_run_is_listed_while_it_goes_on_and_once_it_is_judged() {
     assert_eq!(json!([entry["verdict"], entry["system"], entry["seed"]]), json!(["running", "vr", 7]));
     assert_eq!(read(&mut index).0, first, "nothing has changed");
     let speed = |p99_ms: f64| json!({"without_faults": {"ok": 1, "per_s": 1.0, "p50_ms": 1.0, "p95_ms": 1.0, "p99_ms": p99_ms, "max_ms": 9.0}});
-    write(
-        &run,
-        "results.json",
-        &json!({"verdict": "valid", "latency": {"read": speed(2.5), "append": speed(4.5)}}),
-    );
+    judge(&run, &json!({"verdict": "valid", "latency": {"read": speed(2.5), "append": speed(4.5)}}));
     let (judged, all) = read(&mut index);
     assert_ne!(judged, first);
     assert_eq!((&all["runs"][0]["verdict"], &all["runs"][0]["p99_ms"]), (&json!("valid"), &json!(4.5)));
@@ -43,8 +43,8 @@ fn a_run_is_listed_while_it_goes_on_and_once_it_is_judged() {
 #[test]
 fn a_run_that_cannot_be_read_is_listed_with_the_reason() {
     let store = tempfile::tempdir().unwrap();
-    write(&store.path().join("vr-append/1"), "results.json", &json!({"format": 9, "verdict": ["new"]}));
-    write(&store.path().join("vr-append/2"), "results.json", &json!({"verdict": 7}));
+    judge(&store.path().join("vr-append/1"), &json!({"format": 9, "verdict": ["new"]}));
+    judge(&store.path().join("vr-append/2"), &json!({"verdict": 7}));
     let (_, all) = read(&mut Index::of(store.path()));
     let reasons: Vec<&str> = [0, 1].map(|run| all["runs"][run]["reason"].as_str().unwrap()).into();
     assert!(reasons[0].contains("results.json: expected value at line 1"), "{reasons:?}");
@@ -58,16 +58,8 @@ fn a_campaign_is_listed_with_its_failed_runs() {
     let shard = store.path().join("campaigns/20260102T000000.000Z/shard-0");
     let cell = |invalid| Counts { runs: 9, valid: 9 - invalid, invalid, ..Counts::default() };
     write(&shard, "shard.json", &json!(Shard { cells: vec![cell(0), cell(1)], ..Shard::default() }));
-    write(
-        &shard.join("runs/pb-append/20260102T000001.000Z-3"),
-        "results.json",
-        &json!({"verdict": "invalid", "seed": 3}),
-    );
-    write(
-        &store.path().join("vr-append/20260101T000000.000Z-7"),
-        "results.json",
-        &json!({"verdict": "valid"}),
-    );
+    judge(&shard.join("runs/pb-append/20260102T000001.000Z-3"), &json!({"verdict": "invalid", "seed": 3}));
+    judge(&store.path().join("vr-append/20260101T000000.000Z-7"), &json!({"verdict": "valid"}));
     let mut index = Index::of(store.path());
     let (_, all) = read(&mut index);
     let folders: Vec<_> =

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use histories::AnomalyKind;
 use record::signature::Signature;
-use record::story::Seen;
+use record::story::{Seen, Story};
 use record::{Moment, Traces};
 use report::{Run, Selection, Timeline};
 use serde_json::{Value, json};
@@ -43,18 +43,30 @@ fn results() -> Value {
     })
 }
 
-fn logs() -> BTreeMap<String, Vec<u8>> {
-    let log = |events: &[(u64, Value)]| {
-        let line = |(t, event): &(u64, Value)| format!("{}\n", json!({"t": t + 500, "event": event}));
-        events.iter().map(line).collect::<String>().into_bytes()
-    };
-    let n1 = [
+/// The log of a node whose clock showed 500 when the load began.
+fn log(node: &str, events: &[(u64, Value)]) -> BTreeMap<String, Vec<u8>> {
+    let line = |(t, event): &(u64, Value)| format!("{}\n", json!({"t": t + 500, "event": event}));
+    BTreeMap::from([(node.to_owned(), events.iter().map(line).collect::<String>().into_bytes())])
+}
+
+/// The log of n1, which is primary before and after its restart.
+fn n1() -> BTreeMap<String, Vec<u8>> {
+    let events = [
         (0, json!({"event": "took-over", "role": "primary", "term": 1, "op": 2})),
         (4_900_000_000, json!({"event": "started"})),
         (5_000_000_000, json!({"event": "took-over", "role": "primary", "term": 2, "op": 0})),
         (6_000_000_000, json!({"event": "took-over", "role": "backup", "term": 3, "op": 0})),
     ];
-    BTreeMap::from([("n1".to_owned(), log(&n1)), ("n2".to_owned(), log(&[(9, json!({"event": "halted"}))]))])
+    log("n1", &events)
+}
+
+/// That, and these events of n2.
+fn with_n2(events: &[(u64, Value)]) -> BTreeMap<String, Vec<u8>> {
+    n1().into_iter().chain(log("n2", events)).collect()
+}
+
+fn story(results: &Value) -> Story {
+    run(Some(results), n1()).story()
 }
 
 fn run(results: Option<&Value>, logs: BTreeMap<String, Vec<u8>>) -> Run {
@@ -66,9 +78,7 @@ fn run(results: Option<&Value>, logs: BTreeMap<String, Vec<u8>>) -> Run {
 
 #[test]
 fn the_cause_comes_before_what_clients_saw_of_it() {
-    let mut logs = logs();
-    logs.remove("n2");
-    let story = run(Some(&results()), logs).story();
+    let story = story(&results());
     let kinds: Vec<_> =
         story.findings.iter().map(|finding| (finding.seen, finding.kind, finding.count)).collect();
     let expected =
@@ -90,18 +100,14 @@ fn copies_that_differ_in_the_end_are_a_consequence_of_lost_data() {
 
 #[test]
 fn only_the_faults_just_before_are_told() {
-    let mut logs = logs();
-    logs.remove("n2");
-    let story = run(Some(&results()), logs).story();
+    let story = story(&results());
     assert_eq!(story.faults, ["n1 was killed at 4.000 s and started again at 4.900 s"]);
     assert_eq!(story.other_faults, 1);
 }
 
 #[test]
 fn each_node_is_shown_as_it_was_then() {
-    let mut logs = logs();
-    logs.remove("n2");
-    let story = run(Some(&results()), logs).story();
+    let story = story(&results());
     assert_eq!(story.nodes[0].state, "primary in term 2, log position 0");
     let last = story.nodes[0].events.last().map(String::as_str);
     assert_eq!(last, Some("5.000 s  took over: role primary, term 2, op 0"));
@@ -111,9 +117,7 @@ fn each_node_is_shown_as_it_was_then() {
 fn a_loss_is_told_with_who_was_primary_from_the_write_to_the_read() {
     let mut results = results();
     results["anomalies"] = json!([lost("k1", [0, 4])]);
-    let mut logs = logs();
-    logs.remove("n2");
-    let story = run(Some(&results), logs).story();
+    let story = story(&results);
     let expected =
         "Primary from 1.000 s to 9.001 s: n1 until it was killed at 4.000 s, n1 from 5.000 s until 6.000 s.";
     assert_eq!(story.primaries.as_deref(), Some(expected));
@@ -124,18 +128,14 @@ fn a_node_is_down_from_its_first_kill_to_the_end_of_the_last() {
     let mut results = results();
     let kills = [killed("n1", 4_000_000_000, 4_800_000_000), killed("n1", 4_500_000_000, 6_000_000_000)];
     results["faults"] = json!(kills);
-    let mut logs = logs();
-    logs.remove("n2");
-    let story = run(Some(&results), logs).story();
+    let story = story(&results);
     assert_eq!(story.nodes[0].state, "down since it was killed at 4.000 s");
 }
 
 #[test]
 fn what_a_server_says_by_itself_stands_among_its_events() {
-    let line = |t: u64| json!({"t": t * 10_000_000 + 500, "event": {"said": format!("line {t}")}});
-    let said: String = (0..900).map(|t| format!("{}\n", line(t))).collect();
-    let logs = BTreeMap::from([("n1".to_owned(), said.into_bytes())]);
-    let story = run(Some(&results()), logs).story();
+    let said: Vec<_> = (0..900).map(|t| (t * 10_000_000, json!({"said": format!("line {t}")}))).collect();
+    let story = run(Some(&results()), log("n1", &said)).story();
     assert_eq!(story.nodes[0].events.last().map(String::as_str), Some("5.000 s  said: line 500"));
 }
 
@@ -143,13 +143,9 @@ fn what_a_server_says_by_itself_stands_among_its_events() {
 fn a_node_that_gave_up_is_the_cause_of_a_silence() {
     let silence = json!({"verdict": "invalid", "began_ns": 500, "anomalies": [
         {"kind": "unavailable", "key": null, "ops": [], "sentence": "nobody was answered"}]});
-    let mut logs = logs();
-    let log = [
-        json!({"t": 509, "event": {"event": "sent", "to": "n1"}}),
-        json!({"t": 1509, "event": {"event": "halted", "why": "its disk is full"}}),
-    ];
-    logs.insert("n2".to_owned(), log.map(|line| format!("{line}\n")).concat().into_bytes());
-    let story = run(Some(&silence), logs).story();
+    let (sent, halted) =
+        (json!({"event": "sent", "to": "n1"}), json!({"event": "halted", "why": "its disk is full"}));
+    let story = run(Some(&silence), with_n2(&[(9, sent), (1_009, halted)])).story();
     assert_eq!(story.headline, "A node stopped though no fault stopped it");
     let expected = "n2 stopped working for good at 0.000 s: its disk is full; the last thing it had logged was \"sent: to n1\"";
     assert_eq!(story.findings[0].sentence, expected);
@@ -160,8 +156,7 @@ fn a_node_that_exited_is_told_with_its_last_words() {
     let exit = json!({"verdict": "invalid", "began_ns": 500, "anomalies": [{
         "kind": "departed", "key": null, "ops": [], "at_ns": 5_500_000_000_u64,
         "sentence": "n1 exited by itself at 5.500 s (exit code 101); see n1/stderr.log"}]});
-    let mut run = run(Some(&exit), logs());
-    run.logs.retain(|log| log.name == "n1");
+    let mut run = run(Some(&exit), n1());
     run.stderr.insert("n1".to_owned(), "panicked at disk.rs\nno space left\nnote: run again".to_owned());
     let story = run.story();
     let expected = "see n1/stderr.log, which ends with \"no space left\"; the last thing it had logged was \"took over: role primary, term 2, op 0\"";
@@ -175,9 +170,7 @@ fn a_silence_is_told_with_the_faults_before_its_beginning() {
     results["longest_unavailable_ns"] = json!(4_000_000_000_u64);
     results["anomalies"] = json!([{
         "kind": "unavailable", "key": null, "ops": [], "at_ns": 9_000_000_000_u64, "sentence": "nobody was answered"}]);
-    let mut logs = logs();
-    logs.remove("n2");
-    let story = run(Some(&results), logs).story();
+    let story = story(&results);
     assert_eq!(story.faults, ["n1 was killed at 4.000 s and started again at 4.900 s"]);
     assert_eq!(story.nodes[0].state, "backup in term 3, log position 0");
 }
@@ -204,7 +197,7 @@ fn a_run_that_was_never_judged_can_be_read() {
 
 #[test]
 fn a_timeline_shows_what_was_asked_for() {
-    let run = run(Some(&results()), logs());
+    let run = run(Some(&results()), with_n2(&[(9, json!({"event": "halted"}))]));
     let around = Some(Moment(5_000_000_000));
     let of = |selection| Timeline::of(&run, &selection).to_string();
     let key = of(Selection { key: Some("k1".into()), ..Selection::default() });
