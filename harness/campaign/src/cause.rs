@@ -28,8 +28,6 @@ fn have_one_cause(one: &Group, other: &Group) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
     use record::outcome::{Outcome, Red};
     use record::results::{Cause, Decision};
     use record::shard::Shard;
@@ -40,16 +38,10 @@ mod tests {
     /// An invalid run that shows these anomalies, the one nearest to the cause first.
     fn run(seed: u64, kinds: &[&str]) -> Outcome {
         let shows: Vec<Signature> = kinds.iter().map(|kind| Signature::new("vr", kind)).collect();
-        let red = Red {
-            signature: shows[0].clone(),
-            shows: BTreeSet::from_iter(shows),
-            cause: Cause::Violation,
-            failure: String::new(),
-            reason: String::new(),
-            digest: None,
-            record: None,
-        };
-        Outcome { verdict: Decision::Invalid, red: Some(red), ..Outcome::failed("vr", seed, String::new()) }
+        let failed = Outcome::failed("vr", seed, String::new());
+        let (signature, shows) = (shows[0].clone(), shows.into_iter().collect());
+        let red = failed.red.map(|red| Red { signature, shows, cause: Cause::Violation, ..red });
+        Outcome { verdict: Decision::Invalid, red, ..failed }
     }
 
     fn check(runs: &[&[&str]], expected: &[&[&str]]) {

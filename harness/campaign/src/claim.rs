@@ -19,7 +19,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 /// A claim. It ends when it is dropped.
 #[derive(Debug)]
-pub struct Claim {
+pub(crate) struct Claim {
     path: PathBuf,
     owner: String,
     renewals: u64,
@@ -27,10 +27,7 @@ pub struct Claim {
 
 impl Claim {
     /// Claims what the file at `path` stands for. `None` if the claim of another process was renewed within `patience`.
-    ///
-    /// # Errors
-    /// When the file cannot be read or written.
-    pub fn take(path: &Path, patience: Duration) -> io::Result<Option<Self>> {
+    pub(crate) fn take(path: &Path, patience: Duration) -> io::Result<Option<Self>> {
         // Machines of a cluster have different ids of their start, and processes of a machine different numbers.
         let start = fs_err::read_to_string("/proc/sys/kernel/random/boot_id")?;
         let owner = format!("{} {}", start.trim(), process::id());
@@ -44,11 +41,8 @@ impl Claim {
         Ok(Some(Self { path: path.to_owned(), owner, renewals: 0 }))
     }
 
-    /// Shows other processes that this one lives.
-    ///
-    /// # Errors
-    /// When another process has taken the claim over, because this one did nothing for a long time.
-    pub fn renew(&mut self) -> io::Result<()> {
+    /// Shows other processes that this one lives. Fails if another process has taken the claim over, because this one did nothing for a long time.
+    pub(crate) fn renew(&mut self) -> io::Result<()> {
         if !fs_err::read_to_string(&self.path)?.starts_with(&self.owner) {
             return Err(io::Error::other(format!("another process has taken over {}", self.path.display())));
         }

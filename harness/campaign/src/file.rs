@@ -1,7 +1,8 @@
 //! The file of a campaign: what to run, for how long, and what is known already.
 
-use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::path::{Path, PathBuf};
+use std::str::FromStr;
 use std::time::Duration;
 
 use contract::FlawNote;
@@ -41,47 +42,39 @@ const START_STEP: u64 = 1_000_000;
 const NOT_OF_CELLS: [&str; 5] = ["json", "progress", "seed", "store", "test-count"];
 
 /// The file of a campaign.
-#[derive(Debug, Deserialize)]
-#[serde(rename_all = "kebab-case", deny_unknown_fields)]
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "kebab-case", deny_unknown_fields)]
 pub struct CampaignFile {
     /// [`FORMAT`].
-    #[serde(default = "format")]
-    format: u32,
+    format: Option<u32>,
     /// How long the campaign may take.
-    #[serde(default, deserialize_with = "span")]
+    #[serde(deserialize_with = "span")]
     budget: Option<Duration>,
     /// How long a failing run may be made smaller.
-    #[serde(default, deserialize_with = "span")]
+    #[serde(deserialize_with = "span")]
     shrink: Option<Duration>,
     /// The campaign ends early after this many new signatures.
     fail_fast: Option<usize>,
     /// Folder of recorded cases that must not fail again.
-    regressions: Option<PathBuf>,
-    #[serde(default)]
+    pub regressions: Option<PathBuf>,
     cells: Vec<CellEntry>,
-    #[serde(default)]
     canaries: Vec<Canary>,
-    #[serde(default)]
     known: Vec<Known>,
 }
 
 /// Combinations to run: every system with every workload.
 #[derive(Debug, Clone, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+#[serde(default, rename_all = "kebab-case")]
 pub struct CellEntry {
-    #[serde(default = "all")]
     pub system: Names,
-    #[serde(default = "all")]
     pub workload: Names,
-    #[serde(default = "all")]
     pub nemesis: Names,
-    #[serde(default = "simulated")]
     pub world: WorldKind,
     /// Share of the time of all these combinations together, compared with other entries.
-    #[serde(default = "one", deserialize_with = "weight")]
+    #[serde(deserialize_with = "weight")]
     pub weight: f64,
     /// Maximum number of runs of each combination.
-    #[serde(default, deserialize_with = "runs")]
+    #[serde(deserialize_with = "runs")]
     pub runs: Option<u64>,
     /// Further options of `tribunal run`.
     #[serde(flatten)]
@@ -100,39 +93,26 @@ enum OneOrMany {
     Many(Vec<String>),
 }
 
-/// Why a file is no campaign.
-#[derive(Debug, thiserror::Error)]
-pub enum FileError {
-    #[error("failed to read {path}: {error}")]
-    Unreadable { path: String, error: std::io::Error },
-    #[error("{path}{place}: {reason}")]
-    Malformed { path: String, place: String, reason: String },
-    #[error("format {0} is unknown; this program reads format {FORMAT}")]
-    Format(u32),
-    #[error("{0:?} belongs to the campaign, not to a cell")]
-    NotOfCells(String),
-    #[error("the option {0:?} of a cell must be a string or a number")]
-    Option(String),
-    #[error("{0}")]
-    Name(String),
-}
-
 impl CampaignFile {
+    /// A campaign of these combinations, and nothing else.
+    #[must_use]
+    pub fn of(entry: CellEntry) -> Self {
+        Self { cells: vec![entry], ..Self::default() }
+    }
+
     /// Reads the file at `path`.
     ///
     /// # Errors
     /// When it cannot be read, or has a mistake; the sentence names the line.
-    pub fn read(path: &Path) -> Result<Self, FileError> {
-        let name = path.display().to_string();
+    pub fn read(path: &Path) -> Result<Self, String> {
         let text =
-            mistake::read(path).map_err(|error| FileError::Unreadable { path: name.clone(), error })?;
+            mistake::read(path).map_err(|error| format!("failed to read {}: {error}", path.display()))?;
         let mut file: Self = toml::from_str(&text).map_err(|error| {
-            let Mistake { line, message: reason } = Mistake::of(&text, &error);
-            let place = line.map_or_else(String::new, |line| format!(", line {line}"));
-            FileError::Malformed { path: name, place, reason }
+            let Mistake { line, message } = Mistake::of(&text, &error);
+            at_line(path, line, &message)
         })?;
-        if file.format != FORMAT {
-            return Err(FileError::Format(file.format));
+        if let Some(format) = file.format.filter(|format| *format != FORMAT) {
+            return Err(format!("format {format} is unknown; this program reads format {FORMAT}"));
         }
         // Paths are relative to the file.
         let folder = path.parent().unwrap_or(Path::new(""));
@@ -145,29 +125,17 @@ impl CampaignFile {
         Ok(file)
     }
 
-    /// The folder of recorded cases that must not fail again.
-    #[must_use]
-    pub fn regressions(&self) -> Option<&Path> {
-        self.regressions.as_deref()
-    }
-
     /// What the campaign is to do. A file without cells means all of them.
     ///
     /// # Errors
     /// When a cell names something unknown.
-    pub fn goals(self) -> Result<Goals, FileError> {
-        let entries = if self.cells.is_empty() { vec![CellEntry::default()] } else { self.cells };
-        let cells: Vec<Vec<Cell>> = entries.iter().map(CellEntry::cells).collect::<Result<_, _>>()?;
-        let builds: Vec<_> = entries.iter().map(CellEntry::builds).collect::<Result<_, _>>()?;
-        Ok(Goals {
-            budget: self.budget,
-            shrink: self.shrink,
-            fail_fast: self.fail_fast,
-            cells: cells.concat(),
-            canaries: self.canaries,
-            known: self.known,
-            builds: builds.into_iter().flatten().collect(),
-        })
+    pub fn goals(self) -> Result<Goals, String> {
+        let Self { budget, shrink, fail_fast, cells, canaries, known, .. } = self;
+        let mut goals = Goals { budget, shrink, fail_fast, canaries, known, ..Goals::default() };
+        for entry in if cells.is_empty() { vec![CellEntry::default()] } else { cells } {
+            entry.add_to(&mut goals)?;
+        }
+        Ok(goals)
     }
 }
 
@@ -178,7 +146,11 @@ pub fn located(path: &Path, sentence: &str) -> String {
     let told = sentence.split([' ', ':', ',', ';']).filter(|word| word.starts_with(['"', '\'', '-']));
     let mut values = told.map(|word| word.trim_matches(['"', '\'', '-'])).filter(|word| !word.is_empty());
     let line = values.find_map(|value| text.lines().position(|line| has_word(line, value)));
-    let place = line.map_or_else(String::new, |line| format!(", line {}", line + 1));
+    at_line(path, line.map(|line| line + 1), sentence)
+}
+
+fn at_line(path: &Path, line: Option<usize>, sentence: &str) -> String {
+    let place = line.map_or_else(String::new, |line| format!(", line {line}"));
     format!("{}{place}: {sentence}", path.display())
 }
 
@@ -190,42 +162,17 @@ fn has_word(line: &str, word: &str) -> bool {
 
 impl Default for CellEntry {
     fn default() -> Self {
-        let (world, options) = (WorldKind::Sim, Table::new());
-        Self { system: all(), workload: all(), nemesis: all(), world, weight: one(), runs: None, options }
+        let (world, options, all) = (WorldKind::Sim, Table::new(), || Names::parse(ALL));
+        Self { system: all(), workload: all(), nemesis: all(), world, weight: 1.0, runs: None, options }
     }
 }
 
 impl CellEntry {
-    /// Each system with each workload. Of `all` workloads those that the system offers.
-    ///
-    /// # Errors
-    /// When a name or an option is unknown.
-    pub fn cells(&self) -> Result<Vec<Cell>, FileError> {
-        let mut cells = Vec::new();
-        for system in self.systems()? {
-            for workload in self.workloads(&system)? {
-                cells.push(self.cell(&system, &workload)?);
-            }
-        }
-        let share = self.weight / cells.len() as f64;
-        cells.iter_mut().for_each(|cell| cell.weight = share);
-        Ok(cells)
-    }
-
-    /// Identifies the programs of each system that is not part of this one.
-    ///
-    /// # Errors
-    /// When a system is unknown.
-    pub fn builds(&self) -> Result<BTreeMap<String, String>, FileError> {
-        let systems = self.systems()?.into_iter();
-        Ok(systems.filter_map(|system| Some((String::from(system.clone()), system.build()?))).collect())
-    }
-
     /// All known bugs of the systems, each searched for from this number of seeds.
     ///
     /// # Errors
     /// When a system is unknown.
-    pub fn canaries(&self, starts: u64) -> Result<Vec<Canary>, FileError> {
+    pub fn canaries(&self, starts: u64) -> Result<Vec<Canary>, String> {
         let canary = |flaw: FlawNote, start: u64| Canary {
             system: flaw.system.to_owned(),
             flaw: flaw.name.to_owned(),
@@ -233,74 +180,62 @@ impl CellEntry {
             clients_within: CLIENTS_WITHIN,
             start: start * START_STEP,
         };
-        let flaws = self.systems()?.into_iter().flat_map(|system| system.flaws());
+        let flaws = self.system.or_all(SystemOnTrial::all)?.into_iter().flat_map(|system| system.flaws());
         Ok(flaws.flat_map(|flaw| (0..starts).map(move |start| canary(flaw, start))).collect())
     }
 
-    fn systems(&self) -> Result<Vec<SystemOnTrial>, FileError> {
-        if self.system.is_all() {
-            return Ok(SystemOnTrial::all());
+    /// Adds a cell for each system with each workload.
+    fn add_to(&self, goals: &mut Goals) -> Result<(), String> {
+        let mut cells = Vec::new();
+        for system in self.system.or_all(SystemOnTrial::all)? {
+            for workload in self.workload.or_all(|| offered_by(&system))? {
+                cells.push(self.cell(&system, &workload)?);
+            }
+            goals.builds.extend(system.build().map(|build| (String::from(system), build)));
         }
-        let named = |name: &String| name.parse().map_err(|error| FileError::Name(format!("{error}")));
-        self.system.0.iter().map(named).collect()
+        let weight = self.weight / cells.len() as f64;
+        goals.cells.extend(cells.into_iter().map(|cell| Cell { weight, ..cell }));
+        Ok(())
     }
 
-    fn workloads(&self, system: &SystemOnTrial) -> Result<Vec<Chosen>, FileError> {
-        let offered = |workload: &Workload| workload.definition().functions.iter().all(|f| system.offers(*f));
-        if self.workload.is_all() {
-            return Ok(Workload::ALL.iter().copied().filter(offered).map(Chosen::Known).collect());
-        }
-        let named = |name: &String| name.parse().map_err(|error| FileError::Name(format!("{error}")));
-        self.workload.0.iter().map(named).collect()
-    }
-
-    fn cell(&self, system: &SystemOnTrial, workload: &Chosen) -> Result<Cell, FileError> {
+    fn cell(&self, system: &SystemOnTrial, workload: &Chosen) -> Result<Cell, String> {
         let nemesis = self.nemesis.0.join(",");
         // Only the code of this program can be simulated.
         let world = if system.build().is_some() { WorldKind::Real } else { self.world };
         // A manifest is named by its absolute path, because other machines may use another working directory.
-        let path_or_name = String::from(system.clone());
-        let mut options: Vec<String> = [
-            ("--system", path_or_name.as_str()),
-            ("--workload", &workload.argument()),
-            ("--nemesis", &nemesis),
-            ("--world", world.name()),
-        ]
-        .iter()
-        .flat_map(|(option, value)| [(*option).to_owned(), (*value).to_owned()])
-        .collect();
+        let mut options = vec![
+            ["--system".to_owned(), String::from(system.clone())],
+            ["--workload".to_owned(), workload.argument()],
+            ["--nemesis".to_owned(), nemesis.clone()],
+            ["--world".to_owned(), world.name().to_owned()],
+        ];
         if world == WorldKind::Sim
             && !self.options.contains_key("time-limit")
             && SIMULATED < workload.kind().definition().defaults.time_limit
         {
-            options.extend(["--time-limit".to_owned(), format!("{}s", SIMULATED.as_secs())]);
+            options.push(["--time-limit".to_owned(), format!("{}s", SIMULATED.as_secs())]);
         }
         for (name, value) in &self.options {
-            options.extend([format!("--{name}"), argument(name, value)?]);
+            options.push([format!("--{name}"), argument(name, value)?]);
         }
-        Ok(Cell {
-            system: system.name().to_owned(),
-            workload: workload.to_string(),
-            nemesis,
-            world,
-            weight: self.weight,
-            runs: self.runs,
-            options,
-        })
+        let (system, workload) = (system.name().to_owned(), workload.to_string());
+        let Self { weight, runs, .. } = *self;
+        Ok(Cell { system, workload, nemesis, world, weight, runs, options: options.concat() })
     }
 }
 
-fn argument(name: &str, value: &Value) -> Result<String, FileError> {
-    if NOT_OF_CELLS.contains(&name) {
-        return Err(FileError::NotOfCells(name.to_owned()));
-    }
+fn offered_by(system: &SystemOnTrial) -> Vec<Chosen> {
+    let is_offered = |workload: &Workload| workload.definition().functions.iter().all(|f| system.offers(*f));
+    Workload::ALL.iter().copied().filter(is_offered).map(Chosen::Known).collect()
+}
+
+fn argument(name: &str, value: &Value) -> Result<String, String> {
     match value {
+        _ if NOT_OF_CELLS.contains(&name) => Err(format!("{name:?} belongs to the campaign, not to a cell")),
         Value::String(text) => Ok(text.clone()),
         Value::Integer(number) => Ok(number.to_string()),
         Value::Float(number) => Ok(number.to_string()),
-        Value::Boolean(_) | Value::Datetime(_) | Value::Array(_) | Value::Table(_) => {
-            Err(FileError::Option(name.to_owned()))
-        }
+        _ => Err(format!("the option {name:?} of a cell must be a string or a number")),
     }
 }
 
@@ -311,8 +246,12 @@ impl Names {
         Self(names.split(',').map(|name| name.trim().to_owned()).collect())
     }
 
-    fn is_all(&self) -> bool {
-        self.0 == [ALL]
+    /// What the names stand for, or what `all` gives.
+    fn or_all<T: FromStr<Err: Display>>(&self, all: impl FnOnce() -> Vec<T>) -> Result<Vec<T>, String> {
+        if self.0 == [ALL] {
+            return Ok(all());
+        }
+        self.0.iter().map(|name| name.parse().map_err(|error: T::Err| error.to_string())).collect()
     }
 }
 
@@ -323,22 +262,6 @@ impl From<OneOrMany> for Names {
             OneOrMany::Many(names) => Self(names),
         }
     }
-}
-
-const fn format() -> u32 {
-    FORMAT
-}
-
-fn all() -> Names {
-    Names(vec![ALL.to_owned()])
-}
-
-const fn simulated() -> WorldKind {
-    WorldKind::Sim
-}
-
-const fn one() -> f64 {
-    1.0
 }
 
 fn weight<'de, D: Deserializer<'de>>(deserializer: D) -> Result<f64, D::Error> {

@@ -1,90 +1,81 @@
 //! How searches for known bugs ended, and what they say about a bug together.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt;
 
 use record::shard::Finding;
 
+use crate::canary::Canary;
 use crate::plan::Plan;
 
-/// A known bug, and all searches for it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Bug {
+/// A known bug, and what all searches for it have found.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Bug {
     pub system: String,
     pub flaw: String,
-    pub findings: Vec<Finding>,
+    pub searches: usize,
+    /// The searches in which any checker found the bug.
+    pub found: Runs,
+    pub seen_by_clients: Runs,
+    /// Why the first search that broke off did so.
+    failure: Option<String>,
 }
 
 /// The searches that succeeded, as a number of runs each, in ascending order.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Runs(Vec<u64>);
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Runs(Vec<u64>);
 
 impl Bug {
-    /// The searches in which any checker found the bug.
-    #[must_use]
-    pub fn found(&self) -> Runs {
-        self.runs(|runs, _| Some(runs))
-    }
-
-    /// The searches in which clients saw the bug.
-    #[must_use]
-    pub fn seen_by_clients(&self) -> Runs {
-        self.runs(|_, clients| clients)
-    }
-
-    fn runs(&self, of: impl Fn(u64, Option<u64>) -> Option<u64>) -> Runs {
-        let runs = self.findings.iter().filter_map(|finding| match finding {
-            Finding::Found { runs, clients } => of(*runs, *clients),
-            Finding::Missed | Finding::Failed(_) => None,
-        });
-        let mut runs: Vec<u64> = runs.collect();
-        runs.sort_unstable();
-        Runs(runs)
-    }
-
     /// The bugs that `plan` searches for, in its order, with the `findings` so far. These are numbered like the searches of the plan.
-    #[must_use]
-    pub fn all(plan: &Plan, findings: &BTreeMap<usize, Finding>) -> Vec<Self> {
+    pub(crate) fn all(plan: &Plan, findings: &BTreeMap<usize, Finding>) -> Vec<Self> {
         let mut bugs: Vec<Self> = Vec::new();
-        for (place, canary) in plan.goals.canaries.iter().enumerate() {
+        for (place, Canary { system, flaw, .. }) in plan.goals.canaries.iter().enumerate() {
             let Some(finding) = findings.get(&place) else { continue };
-            let is_same = |bug: &&mut Self| bug.system == canary.system && bug.flaw == canary.flaw;
-            match bugs.iter_mut().find(is_same) {
-                Some(bug) => bug.findings.push(finding.clone()),
-                None => bugs.push(Self {
-                    system: canary.system.clone(),
-                    flaw: canary.flaw.clone(),
-                    findings: vec![finding.clone()],
-                }),
-            }
+            let known = bugs.iter().position(|bug| bug.system == *system && bug.flaw == *flaw);
+            let at = known.unwrap_or_else(|| {
+                bugs.push(Self { system: system.clone(), flaw: flaw.clone(), ..Self::default() });
+                bugs.len() - 1
+            });
+            bugs[at].add(finding);
         }
         bugs
     }
 
+    fn add(&mut self, finding: &Finding) {
+        self.searches += 1;
+        match finding {
+            Finding::Found { runs, clients } => {
+                self.found.add(*runs);
+                clients.iter().for_each(|runs| self.seen_by_clients.add(*runs));
+            }
+            Finding::Missed => {}
+            Finding::Failed(reason) => _ = self.failure.get_or_insert_with(|| reason.clone()),
+        }
+    }
+
     /// Whether every search found it.
-    #[must_use]
-    pub fn is_caught(&self) -> bool {
-        self.found().number() == self.findings.len()
+    pub(crate) fn is_caught(&self) -> bool {
+        self.found.number() == self.searches
     }
 
     /// Orders bugs by how hard they are to see for clients, the hardest first.
-    #[must_use]
-    pub fn ease(&self) -> impl Ord + use<> {
-        let clients = self.seen_by_clients();
-        (clients.number(), std::cmp::Reverse(clients.median()), std::cmp::Reverse(self.found().median()))
+    pub(crate) fn ease(&self) -> impl Ord + use<> {
+        let clients = &self.seen_by_clients;
+        (clients.number(), Reverse(clients.median()), Reverse(self.found.median()))
     }
 }
 
 impl Runs {
-    /// Number of searches.
-    #[must_use]
-    pub fn number(&self) -> usize {
+    fn add(&mut self, runs: u64) {
+        self.0.insert(self.0.partition_point(|other| *other < runs), runs);
+    }
+
+    pub(crate) fn number(&self) -> usize {
         self.0.len()
     }
 
-    /// The median number of runs.
-    #[must_use]
-    pub fn median(&self) -> Option<u64> {
+    pub(crate) fn median(&self) -> Option<u64> {
         self.0.get(self.0.len() / 2).copied()
     }
 }
@@ -101,16 +92,11 @@ impl fmt::Display for Runs {
 
 impl fmt::Display for Bug {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let failed = self.findings.iter().find_map(|finding| match finding {
-            Finding::Failed(reason) => Some(reason),
-            Finding::Found { .. } | Finding::Missed => None,
-        });
-        let (found, all) = (self.found(), self.findings.len());
-        match (failed, found.number()) {
+        match (&self.failure, &self.found.0[..]) {
             (Some(reason), _) => f.write_str(reason),
-            (None, 0) => f.write_str("NOT FOUND"),
-            (None, 1) if all == 1 => write!(f, "found in run {}", found.0[0]),
-            (None, number) => write!(f, "found by {number} of {all} searches"),
+            (None, []) => f.write_str("NOT FOUND"),
+            (None, [runs]) if self.searches == 1 => write!(f, "found in run {runs}"),
+            (None, found) => write!(f, "found by {} of {} searches", found.len(), self.searches),
         }
     }
 }
@@ -120,7 +106,9 @@ mod tests {
     use super::*;
 
     fn bug(findings: &[Finding]) -> Bug {
-        Bug { system: "pb".to_owned(), flaw: "x".to_owned(), findings: findings.to_vec() }
+        let mut bug = Bug::default();
+        findings.iter().for_each(|finding| bug.add(finding));
+        bug
     }
 
     #[test]
@@ -128,8 +116,8 @@ mod tests {
         let found = |runs, clients| Finding::Found { runs, clients };
         let caught = bug(&[found(9, None), found(1, Some(4)), found(3, Some(5))]);
         assert!(caught.is_caught());
-        assert_eq!(caught.found().to_string(), "3 (9)");
-        assert_eq!(caught.seen_by_clients().to_string(), "5 (5)");
+        assert_eq!(caught.found.to_string(), "3 (9)");
+        assert_eq!(caught.seen_by_clients.to_string(), "5 (5)");
         let missed = bug(&[found(9, None), Finding::Missed]);
         assert!(!missed.is_caught());
         assert_eq!(missed.to_string(), "found by 1 of 2 searches");

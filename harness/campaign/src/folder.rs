@@ -24,17 +24,11 @@ pub struct CampaignFolder {
     path: PathBuf,
 }
 
-/// The folder of a shard.
-#[derive(Debug, Clone)]
-pub struct ShardFolder {
-    path: PathBuf,
-}
-
 /// While it exists, no other process can work on the shard.
 #[derive(Debug)]
-pub enum Lock {
+pub(crate) enum Lock {
     /// The system frees it when the process ends, however it ends.
-    System(File),
+    System { _file: File },
     /// On file systems that do not lock files.
     Claim(Claim),
 }
@@ -87,15 +81,8 @@ impl CampaignFolder {
         &self.path
     }
 
-    /// The folder of a shard.
-    #[must_use]
-    pub fn shard(&self, number: u64) -> ShardFolder {
-        ShardFolder { path: self.path.join(format!("shard-{number}")) }
-    }
-
     /// A recorded case that must not fail again.
-    #[must_use]
-    pub fn regression(&self, name: &str) -> RunFolder {
+    pub(crate) fn regression(&self, name: &str) -> RunFolder {
         RunFolder::open(self.path.join("regressions").join(name))
     }
 
@@ -179,47 +166,42 @@ impl CampaignFolder {
     pub fn write(&self, name: &str, text: &str) -> io::Result<()> {
         files::write(&self.path.join(name), text)
     }
-}
 
-impl ShardFolder {
-    /// The store with the failing runs of the shard.
-    #[must_use]
-    pub fn runs(&self) -> PathBuf {
-        self.path.join("runs")
-    }
-
-    /// Reads the results so far. `None` before the work on the shard has begun.
+    /// The results of a shard so far. `None` before the work on it has begun.
     ///
     /// # Errors
-    /// When it cannot be read.
-    pub fn read(&self) -> io::Result<Option<Shard>> {
-        files::optional(files::read_json(&self.path.join("shard.json")))
+    /// When they cannot be read.
+    pub fn shard(&self, number: u64) -> io::Result<Option<Shard>> {
+        files::optional(files::read_json(&self.of_shard(number).join("shard.json")))
     }
 
-    /// Writes the results so far.
-    ///
-    /// # Errors
-    /// When it cannot be written.
-    pub fn write(&self, shard: &Shard) -> io::Result<()> {
-        files::write(&self.path.join("shard.json"), files::json(shard)?)
+    pub(crate) fn write_shard(&self, number: u64, shard: &Shard) -> io::Result<()> {
+        files::write(&self.of_shard(number).join("shard.json"), files::json(shard)?)
     }
 
-    /// Makes this process the only one that works on the shard.
-    ///
-    /// # Errors
-    /// When another process works on it.
-    pub fn lock(&self) -> io::Result<Lock> {
-        fs_err::create_dir_all(&self.path)?;
-        let file = File::create(self.path.join("lock"))?;
+    /// The store with the failing runs of a shard.
+    pub(crate) fn runs(&self, number: u64) -> PathBuf {
+        self.of_shard(number).join("runs")
+    }
+
+    /// Makes this process the only one that works on a shard, unless another one does.
+    pub(crate) fn lock(&self, number: u64) -> io::Result<Lock> {
+        let shard = self.of_shard(number);
+        fs_err::create_dir_all(&shard)?;
+        let file = File::create(shard.join("lock"))?;
         let lock = match file.file().try_lock() {
-            Ok(()) => Some(Lock::System(file)),
+            Ok(()) => Some(Lock::System { _file: file }),
             Err(TryLockError::WouldBlock) => None,
             Err(TryLockError::Error(error)) if has_no_locks(&error) => {
-                Claim::take(&self.path.join("claim"), PATIENCE)?.map(Lock::Claim)
+                Claim::take(&shard.join("claim"), PATIENCE)?.map(Lock::Claim)
             }
             Err(TryLockError::Error(error)) => return Err(error),
         };
-        lock.ok_or_else(|| io::Error::other(format!("another process works on {}", self.path.display())))
+        lock.ok_or_else(|| io::Error::other(format!("another process works on {}", shard.display())))
+    }
+
+    fn of_shard(&self, number: u64) -> PathBuf {
+        self.path.join(format!("shard-{number}"))
     }
 }
 
@@ -230,13 +212,10 @@ fn has_no_locks(error: &io::Error) -> bool {
 }
 
 impl Lock {
-    /// Shows processes on other machines that this one still works.
-    ///
-    /// # Errors
-    /// When another process has taken over.
-    pub fn renew(&mut self) -> io::Result<()> {
+    /// Shows processes on other machines that this one still works. Fails if another process has taken over.
+    pub(crate) fn renew(&mut self) -> io::Result<()> {
         match self {
-            Self::System(_) => Ok(()),
+            Self::System { .. } => Ok(()),
             Self::Claim(claim) => claim.renew(),
         }
     }

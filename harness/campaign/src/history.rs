@@ -1,6 +1,5 @@
 //! All campaigns of a folder, one line each, and a page that shows them: what was run, what failed, and since which commit.
 
-use std::fmt::Write as _;
 use std::fs::OpenOptions;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
@@ -10,9 +9,8 @@ use record::quoting::html;
 use record::results::Decision;
 use serde::{Deserialize, Serialize};
 
-use crate::finding::Bug;
 use crate::folder::CampaignFolder;
-use crate::summary::Summary;
+use crate::summary::{Failure, Summary};
 
 /// A finished campaign.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -38,9 +36,8 @@ impl Entry {
     /// The entry of the campaign in `folder`.
     #[must_use]
     pub fn of(folder: &CampaignFolder, summary: &Summary) -> Self {
-        let total = &summary.total;
-        let bugs = Bug::all(&summary.plan, &total.canaries);
-        let failure = |failure: &crate::summary::Failure| (failure.signature.to_string(), failure.runs);
+        let Summary { total, bugs, .. } = summary;
+        let failure = |failure: &Failure| (failure.signature.to_string(), failure.runs);
         Self {
             folder: folder.path().file_name().unwrap_or_default().into(),
             commit: summary.plan.commit_on_trial(),
@@ -50,24 +47,24 @@ impl Entry {
             seconds: total.seconds,
             failures: summary.failures.iter().map(failure).collect(),
             canaries: (bugs.len(), bugs.iter().filter(|bug| bug.is_caught()).count()),
-            runs_until_found: bugs.iter().filter_map(|bug| bug.found().median()).sum(),
+            runs_until_found: bugs.iter().filter_map(|bug| bug.found.median()).sum(),
         }
     }
 }
 
-/// Adds `entry` to `history.jsonl` in `parent`, and writes `index.html` anew.
+/// Adds `entry` to `history.jsonl` in `parent`, and writes `index.html` anew, with the latest campaign first.
 ///
 /// # Errors
 /// When a file cannot be read or written.
 pub fn add(parent: &Path, entry: &Entry) -> io::Result<()> {
     let path = parent.join("history.jsonl");
-    let mut line = serde_json::to_vec(entry)?;
-    line.push(b'\n');
-    OpenOptions::new().create(true).append(true).open(&path)?.write_all(&line)?;
+    let line = serde_json::to_string(entry)? + "\n";
+    OpenOptions::new().create(true).append(true).open(&path)?.write_all(line.as_bytes())?;
     // A line that was cut off by a crash is no campaign.
     let text = fs_err::read_to_string(&path)?;
-    let entries: Vec<Entry> = text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
-    files::write(&parent.join("index.html"), page(&entries))
+    let entries = text.lines().rev().filter_map(|line| serde_json::from_str(line).ok());
+    let rows: String = entries.map(row).collect();
+    files::write(&parent.join("index.html"), format!("{HEAD}{rows}</table>\n</html>\n"))
 }
 
 const HEAD: &str = "<!doctype html>
@@ -88,29 +85,19 @@ td.number { text-align: right; font-variant-numeric: tabular-nums }
 <tr><th>start<th>commit<th>verdict<th>runs<th>processor time<th>failures<th>known bugs caught<th>runs until then
 ";
 
-/// The page, with the latest campaign first.
-fn page(entries: &[Entry]) -> String {
-    let mut page = HEAD.to_owned();
-    for entry in entries.iter().rev() {
-        let Entry { folder, commit, verdict, runs, cpu_s, failures, canaries: (all, found), .. } = entry;
-        let until = entry.runs_until_found;
-        let failures: Vec<String> =
-            failures.iter().map(|(signature, runs)| format!("{} ({runs})", html(signature))).collect();
-        let (folder, failures) = (html(&folder.display().to_string()), failures.join("<br>"));
-        let canaries = if *all == 0 {
-            "<td>".to_owned()
-        } else {
-            format!("{found} of {all}<td class=\"number\">{until}")
-        };
-        writeln!(
-            page,
-            "<tr><td><a href=\"{folder}/summary.md\">{folder}</a><td><code>{}</code><td class=\"{verdict}\">{verdict}\
-             <td class=\"number\">{runs}<td class=\"number\">{cpu_s:.0} s<td>{failures}<td>{canaries}",
-            html(commit)
-        )
-        .expect("writing to a string cannot fail");
-    }
-    page + "</table>\n</html>\n"
+fn row(entry: Entry) -> String {
+    let Entry { folder, commit, verdict, runs, cpu_s, failures, canaries, runs_until_found, .. } = entry;
+    let failures: Vec<String> =
+        failures.iter().map(|(signature, runs)| format!("{} ({runs})", html(signature))).collect();
+    let (folder, commit, failures) = (html(&folder.to_string_lossy()), html(&commit), failures.join("<br>"));
+    let canaries = match canaries {
+        (0, _) => "<td>".to_owned(),
+        (all, found) => format!("{found} of {all}<td class=\"number\">{runs_until_found}"),
+    };
+    format!(
+        "<tr><td><a href=\"{folder}/summary.md\">{folder}</a><td><code>{commit}</code><td class=\"{verdict}\">{verdict}\
+         <td class=\"number\">{runs}<td class=\"number\">{cpu_s:.0} s<td>{failures}<td>{canaries}\n"
+    )
 }
 
 #[cfg(test)]

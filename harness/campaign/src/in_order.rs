@@ -4,25 +4,24 @@ use std::collections::BTreeMap;
 
 /// Items numbered from a first number on, handed out in that order.
 #[derive(Debug)]
-pub struct InOrder<T> {
+pub(crate) struct InOrder<T> {
     next: u64,
     early: BTreeMap<u64, T>,
 }
 
 impl<T> InOrder<T> {
     /// The first item to hand out has the number `next`.
-    #[must_use]
-    pub const fn starting_at(next: u64) -> Self {
+    pub(crate) const fn starting_at(next: u64) -> Self {
         Self { next, early: BTreeMap::new() }
     }
 
     /// Takes in the item with this number.
-    pub fn add(&mut self, number: u64, item: T) {
+    pub(crate) fn add(&mut self, number: u64, item: T) {
         self.early.insert(number, item);
     }
 
     /// Hands out the next item, if it has arrived.
-    pub fn take(&mut self) -> Option<T> {
+    pub(crate) fn take(&mut self) -> Option<T> {
         let item = self.early.remove(&self.next)?;
         self.next += 1;
         Some(item)

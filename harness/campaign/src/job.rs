@@ -15,7 +15,7 @@ use crate::plan::Candidates;
 
 /// What all jobs of a worker have in common. It is the first line of its input.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Setup {
+pub(crate) struct Setup {
     /// The options of `tribunal run` for each cell.
     pub cells: Vec<Vec<String>>,
     /// Folder in which runs are kept.
@@ -25,7 +25,7 @@ pub struct Setup {
 /// What a worker is asked to do.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Job {
+pub(crate) enum Job {
     /// Runs the most promising case that one of these seeds draws from the options of a cell. A real run is kept if it is not valid.
     Run { cell: usize, seeds: Candidates },
     /// Repeats a simulated run with the nodes' event logs, and keeps it. Its history must have this digest, if that is known.
@@ -38,13 +38,27 @@ pub enum Job {
     Find(Canary),
 }
 
+/// What a worker answers.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Answer {
+    /// The result of the run.
+    Ran(Outcome),
+    /// The run is in this folder.
+    Kept(PathBuf),
+    Shrunk(Shrunk),
+    /// How the search for a known bug ended.
+    Searched(Finding),
+    /// It could not be done.
+    Failed(String),
+}
+
 /// A real run that shows nothing is repeated with the next seed, at most twice.
 const RUNS_OF_A_JOB: u32 = 3;
 
 impl Job {
     /// How long it takes at least if everything goes as planned, setting up and judging not counted. Simulated runs take less.
-    #[must_use]
-    pub fn planned(&self, setup: &Setup) -> Duration {
+    pub(crate) fn planned(&self, setup: &Setup) -> Duration {
         match self {
             Self::Run { cell, .. } | Self::Keep { cell, .. } => {
                 RUNS_OF_A_JOB * load_of(&setup.cells[*cell]).unwrap_or_default()
@@ -55,6 +69,17 @@ impl Job {
                 .saturating_add(recorded_load(run)),
             Self::Replay { case } => recorded_load(case),
             Self::Find(_) => Duration::ZERO,
+        }
+    }
+}
+
+impl Answer {
+    /// The result of a run or a replay, or why there is none.
+    pub(crate) fn outcome(self) -> Result<Outcome, String> {
+        match self {
+            Self::Ran(outcome) => Ok(outcome),
+            Self::Failed(reason) => Err(reason),
+            answer => unreachable!("a worker answered a run with {answer:?}"),
         }
     }
 }
@@ -70,21 +95,6 @@ fn recorded_load(folder: &Path) -> Duration {
     Case::read(&RunFolder::open(folder)).map(|case| case.test.time_limit).unwrap_or_default()
 }
 
-/// What a worker answers.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Answer {
-    /// The result of the run.
-    Ran(Outcome),
-    /// The run is in this folder.
-    Kept(PathBuf),
-    Shrunk(Shrunk),
-    /// How the search for a known bug ended.
-    Searched(Finding),
-    /// It could not be done.
-    Failed(String),
-}
-
 #[cfg(test)]
 mod tests {
     use trials::Test;
@@ -92,7 +102,6 @@ mod tests {
     use trials::workload::Workload;
 
     use super::*;
-    use crate::plan::Candidates;
 
     #[test]
     fn a_long_run_is_planned_to_take_long() {

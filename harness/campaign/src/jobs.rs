@@ -22,8 +22,8 @@ use trials::trial::TrialOptions;
 use trials::{Case, Kept, RunOptions};
 
 use crate::canary::Canary;
+use crate::job::{Answer, Job, Setup};
 use crate::plan::Candidates;
-use crate::{Answer, Job, Setup};
 
 /// The most smaller cases that are tried for a failure.
 const SHRINK_TRIES_MAX: u64 = 10_000;
@@ -153,14 +153,10 @@ fn find(canary: &Canary) -> io::Result<Finding> {
         interrupted: Default::default(),
     };
     let detection = search.from(canary.start)?;
-    match detection.false_alarms.first() {
-        Some(seed) => {
-            Err(io::Error::other(format!("the system without the bug is not valid with seed {seed}")))
-        }
-        None => Ok(detection
-            .runs
-            .map_or(Finding::Missed, |runs| Finding::Found { runs, clients: detection.clients })),
+    if let Some(seed) = detection.false_alarms.first() {
+        return Err(io::Error::other(format!("the system without the bug is not valid with seed {seed}")));
     }
+    Ok(detection.runs.map_or(Finding::Missed, |runs| Finding::Found { runs, clients: detection.clients }))
 }
 
 /// Processor time of this process so far.

@@ -21,8 +21,7 @@ pub struct Known {
 
 impl Known {
     /// Whether its last day has passed.
-    #[must_use]
-    pub fn is_over(&self) -> bool {
+    pub(crate) fn is_over(&self) -> bool {
         self.until < Timestamp::now().to_zoned(TimeZone::UTC).date()
     }
 }

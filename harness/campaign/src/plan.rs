@@ -81,58 +81,47 @@ pub struct Program {
 
 /// Seeds from which a run chooses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Candidates {
+pub(crate) struct Candidates {
     pub first: u64,
     pub count: u64,
 }
 
 impl Candidates {
     /// No choice: this seed.
-    #[must_use]
-    pub const fn only(seed: u64) -> Self {
+    pub(crate) const fn only(seed: u64) -> Self {
         Self { first: seed, count: 1 }
     }
 
     /// The seeds.
-    pub fn seeds(self) -> impl Iterator<Item = u64> {
+    pub(crate) fn seeds(self) -> impl Iterator<Item = u64> {
         (0..self.count).map(move |number| self.first.wrapping_add(number))
     }
 }
 
 impl Goals {
-    /// Whether this failure is known, and its last day has not passed.
-    #[must_use]
-    pub fn is_known(&self, signature: &Signature) -> bool {
-        self.known.iter().any(|known| known.signature == *signature && !known.is_over())
+    /// What is known of this failure, unless its last day has passed.
+    pub(crate) fn known(&self, signature: &Signature) -> Option<&Known> {
+        self.known.iter().find(|known| known.signature == *signature && !known.is_over())
     }
 }
 
 impl Plan {
     /// The commits of what is on trial: `8ab1 of kv`; that of this program if the systems are part of it.
-    #[must_use]
-    pub fn commit_on_trial(&self) -> String {
+    pub(crate) fn commit_on_trial(&self) -> String {
         let commits = self.commits.iter().map(|(system, commit)| format!("{commit} of {system}"));
         let commits: Vec<String> = commits.collect();
         if commits.is_empty() { self.program.commit.clone() } else { commits.join(", ") }
     }
 
     /// The seeds for the run with this `index` in a cell of a shard. No two runs of a cell have a seed in common.
-    #[must_use]
-    pub fn candidates(&self, shard: u64, index: u64) -> Candidates {
+    pub(crate) fn candidates(&self, shard: u64, index: u64) -> Candidates {
         let number = index * self.shards + shard;
         let count = if number.is_multiple_of(FRESH_ONE_IN) { 1 } else { CANDIDATES };
         Candidates { first: self.first_seed.wrapping_add(number * CANDIDATES), count }
     }
 
-    /// The index of the run that chooses from the seeds beginning with `first`.
-    #[must_use]
-    pub fn index(&self, first: u64) -> u64 {
-        first.wrapping_sub(self.first_seed) / CANDIDATES / self.shards
-    }
-
     /// Number of runs of `cell` that belong to `shard`; `None` without a limit.
-    #[must_use]
-    pub fn runs(&self, cell: &Cell, shard: u64) -> Option<u64> {
+    pub(crate) fn runs(&self, cell: &Cell, shard: u64) -> Option<u64> {
         cell.runs.map(|runs| runs / self.shards + u64::from(shard < runs % self.shards))
     }
 }
@@ -152,8 +141,7 @@ impl Cell {
     }
 
     /// The command that runs the case of `seed`.
-    #[must_use]
-    pub fn command(&self, seed: u64) -> String {
+    pub(crate) fn command(&self, seed: u64) -> String {
         let options: Vec<String> = self.options.iter().map(shell).collect();
         format!("tribunal run {} --seed {seed}", options.join(" "))
     }
@@ -202,13 +190,5 @@ mod tests {
         let together: BTreeSet<u64> = (0..3).flat_map(|shard| seeds(&parts, shard)).collect();
         assert_eq!(together, seeds(&whole, 0));
         assert_eq!(together.len(), 100);
-    }
-
-    #[test]
-    fn the_seeds_of_a_run_tell_its_index() {
-        let plan = plan(3);
-        for (shard, index) in [(0, 0), (2, 1), (1, 77)] {
-            assert_eq!(plan.index(plan.candidates(shard, index).first), index);
-        }
     }
 }

@@ -60,15 +60,12 @@ fn clock(seconds: f64) -> String {
 fn failures(shard: &Shard) -> String {
     let mut groups: Vec<&Group> = shard.failures.values().collect();
     groups.sort_by_key(|group| std::cmp::Reverse(group.count()));
-    let mut text = String::new();
-    for group in groups.iter().take(SIGNATURES_MAX) {
-        let runs = group.count();
-        text += &format!(
-            "  {:<28}{runs:>7} runs, such as seed {}\n",
-            plain(&group.red.signature.to_string()),
-            group.first().seed
-        );
-    }
+    let line = |group: &&Group| {
+        let (signature, runs, seed) =
+            (plain(&group.red.signature.to_string()), group.count(), group.first().seed);
+        format!("  {signature:<28}{runs:>7} runs, such as seed {seed}\n")
+    };
+    let mut text: String = groups.iter().take(SIGNATURES_MAX).map(line).collect();
     if let Some(more @ 1..) = groups.len().checked_sub(SIGNATURES_MAX) {
         text += &format!("  and {more} more\n");
     }

@@ -53,11 +53,8 @@ impl Series {
         for case in &cases {
             match trials::run(case, &self.store, self.options) {
                 Ok(Kept { folder, results }) => {
-                    reporter.report(Event::Ran {
-                        test: &case.test,
-                        results: &results,
-                        folder: Some(&folder),
-                    })?;
+                    let (test, kept) = (&case.test, Some(&folder));
+                    reporter.report(Event::Ran { test, results: &results, folder: kept })?;
                     totals.add(&Outcome::of(&results, None));
                     totals.kept.insert(results.seed, folder.path().to_owned());
                     if results.cause == Some(Cause::Interrupted) {

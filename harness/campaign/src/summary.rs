@@ -1,10 +1,11 @@
 //! The result of a campaign: the verdict, every signature, and how to run it again. Screens and reports show this and nothing else.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use record::counted;
 use record::exit_code::{HARNESS_FAILURE, INVALID, UNKNOWN, VALID, worse};
+use record::outcome::Outcome;
 use record::quoting::{path, shell};
 use record::results::{Cause, Decision};
 use record::shard::{Counts, Group, Shard, Shrunk};
@@ -14,7 +15,7 @@ use serde::Serialize;
 use crate::cause::by_cause;
 use crate::finding::Bug;
 use crate::folder::CampaignFolder;
-use crate::plan::Plan;
+use crate::plan::{Cell, Plan};
 use crate::table::Table;
 
 /// The result of a campaign.
@@ -38,6 +39,8 @@ pub struct Summary {
     pub total: Shard,
     #[serde(skip)]
     pub plan: Plan,
+    #[serde(skip)]
+    pub(crate) bugs: Vec<Bug>,
 }
 
 /// A failure and its runs.
@@ -60,9 +63,9 @@ pub struct Failure {
     pub shrunk: Option<Shrunk>,
     /// The command that runs the first of them again.
     pub command: String,
-    /// The first run of each signature.
+    /// The runs of each signature.
     #[serde(skip)]
-    pub examples: Vec<Example>,
+    pub groups: Vec<Group>,
 }
 
 /// Repetitions of a failing run with another build.
@@ -71,17 +74,6 @@ pub struct Compared {
     pub runs: u64,
     /// Number of those that failed in the same way.
     pub failed: u64,
-}
-
-/// The first run with a signature.
-#[derive(Debug, Clone)]
-pub struct Example {
-    pub signature: Signature,
-    pub seed: u64,
-    /// The options of `tribunal run` for its cell.
-    pub options: Vec<String>,
-    /// Its folder, if it was kept.
-    pub record: Option<PathBuf>,
 }
 
 /// What a signature means for the campaign.
@@ -118,11 +110,11 @@ impl Summary {
         let mut total = Shard { finished: true, ..Shard::new(plan.goals.cells.len()) };
         let mut unfinished = Vec::new();
         for number in 0..plan.shards {
-            let shard = folder.shard(number).read()?;
-            if !shard.as_ref().is_some_and(|shard| shard.finished) {
+            let shard = folder.shard(number)?.unwrap_or_default();
+            if !shard.finished {
                 unfinished.push(number);
             }
-            total.merge(shard.unwrap_or_else(|| Shard::new(plan.goals.cells.len())));
+            total.merge(shard);
         }
         Ok(Self::new(plan, total, unfinished))
     }
@@ -133,39 +125,32 @@ impl Summary {
             total.failures.values().partition(|group| Status::of(group, &plan) == Status::New);
         let causes = by_cause(new).into_iter().chain(rest.into_iter().map(|group| vec![group]));
         let failures: Vec<Failure> = causes.map(|cause| Failure::of(&cause, &plan)).collect();
-        let regressions = total.regressions.iter().map(|(name, outcome)| Check {
-            name: name.clone(),
-            exit_code: outcome.exit_code(),
-            result: outcome
-                .red
-                .as_ref()
-                .map_or_else(|| "valid".to_owned(), |red| format!("{}: {}", red.signature, red.reason)),
-        });
-        let canaries = Bug::all(&plan, &total.canaries).iter().map(Check::of_bug).collect();
+        let bugs = Bug::all(&plan, &total.canaries);
         let mut summary = Self {
             verdict: Decision::Valid,
             exit_code: VALID,
             reasons: Vec::new(),
             failures,
-            regressions: regressions.collect(),
-            canaries,
+            regressions: total.regressions.iter().map(Check::of_regression).collect(),
+            canaries: bugs.iter().map(Check::of_bug).collect(),
             unfinished,
             commit: plan.program.commit.clone(),
             system_commits: plan.commits.clone(),
             first_seed: plan.first_seed,
             total,
             plan,
+            bugs,
         };
         summary.judge();
         summary
     }
 
     /// Marks new failures as old if the first run of each of their signatures fails with the `base`, too.
-    pub fn compare(&mut self, mut base: impl FnMut(&Example) -> Compared) {
+    pub fn compare(&mut self, mut base: impl FnMut(&Group, &Cell) -> Compared) {
         for failure in self.failures.iter_mut().filter(|failure| failure.status == Status::New) {
             let mut all = Compared::default();
-            let is_old = failure.examples.iter().all(|example| {
-                let Compared { runs, failed } = base(example);
+            let is_old = failure.groups.iter().all(|group| {
+                let Compared { runs, failed } = base(group, &self.plan.goals.cells[group.first().cell]);
                 all = Compared { runs: all.runs + runs, failed: all.failed + failed };
                 0 < failed
             });
@@ -180,27 +165,23 @@ impl Summary {
     fn judge(&mut self) {
         (self.exit_code, self.reasons) = (VALID, Vec::new());
         let count =
-            |code: u8, checks: &[Check]| checks.iter().filter(|check| check.exit_code == code).count();
+            |checks: &[Check], code: u8| checks.iter().filter(|check| check.exit_code == code).count();
+        let (cases, canaries) = (|code| count(&self.regressions, code), |code| count(&self.canaries, code));
         let with = |status: &Status| self.failures.iter().filter(|failure| failure.status == *status).count();
         let cells =
             |is_wrong: fn(&Counts) -> bool| self.total.cells.iter().filter(|cell| is_wrong(cell)).count();
         let findings = [
             (INVALID, with(&Status::New), "new signature", "new signatures"),
-            (INVALID, count(INVALID, &self.regressions), "regression", "regressions"),
-            (HARNESS_FAILURE, count(HARNESS_FAILURE, &self.canaries), "missed canary", "missed canaries"),
+            (INVALID, cases(INVALID), "regression", "regressions"),
+            (HARNESS_FAILURE, canaries(HARNESS_FAILURE), "missed canary", "missed canaries"),
             (HARNESS_FAILURE, with(&Status::Harness), "failure of the harness", "failures of the harness"),
             (
                 HARNESS_FAILURE,
-                count(HARNESS_FAILURE, &self.regressions),
+                cases(HARNESS_FAILURE),
                 "recorded case that could not be run",
                 "recorded cases that could not be run",
             ),
-            (
-                UNKNOWN,
-                count(UNKNOWN, &self.regressions),
-                "undecided recorded case",
-                "undecided recorded cases",
-            ),
+            (UNKNOWN, cases(UNKNOWN), "undecided recorded case", "undecided recorded cases"),
             (UNKNOWN, self.unfinished.len(), "unfinished shard", "unfinished shards"),
             (UNKNOWN, cells(|counts| counts.runs == 0), "cell without a run", "cells without a run"),
             (UNKNOWN, cells(Counts::is_undecided), "undecided cell", "undecided cells"),
@@ -218,26 +199,15 @@ impl Summary {
     }
 
     /// Number and rate of the runs, in a sentence.
-    #[must_use]
-    pub fn runs(&self) -> String {
-        let mut sum = Counts::default();
-        self.total.cells.iter().for_each(|counts| sum.merge(counts));
+    pub(crate) fn runs(&self) -> String {
+        let (Counts { runs, valid, unknown, invalid, cpu_s, .. }, seconds) =
+            (self.total.sum(), self.total.seconds);
         if self.total.cells.is_empty() {
-            return format!(
-                "{} in {:.0} s",
-                counted(self.canaries.len() as u64, "known bug"),
-                self.total.seconds
-            );
+            return format!("{} in {seconds:.0} s", counted(self.canaries.len() as u64, "known bug"));
         }
+        let (rate, runs) = (runs as f64 / seconds.max(1e-9), counted(runs, "run"));
         format!(
-            "{} in {:.0} s: {} valid, {} unknown, {} invalid; {:.1} runs per second, {:.0} s of processor time",
-            counted(sum.runs, "run"),
-            self.total.seconds,
-            sum.valid,
-            sum.unknown,
-            sum.invalid,
-            sum.runs as f64 / self.total.seconds.max(1e-9),
-            sum.cpu_s
+            "{runs} in {seconds:.0} s: {valid} valid, {unknown} unknown, {invalid} invalid; {rate:.1} runs per second, {cpu_s:.0} s of processor time"
         )
     }
 
@@ -249,7 +219,7 @@ impl Summary {
     /// The runs, and the known bugs of each system.
     pub(crate) fn tables(&self) -> Vec<Table> {
         let cells = (!self.plan.goals.cells.is_empty()).then(|| Table::of_runs(&self.plan, &self.total));
-        cells.into_iter().chain(Table::of_bugs(&Bug::all(&self.plan, &self.total.canaries))).collect()
+        cells.into_iter().chain(Table::of_bugs(&self.bugs)).collect()
     }
 }
 
@@ -271,20 +241,12 @@ impl Failure {
             record: group.red.record.clone(),
             shrunk: group.shrunk.clone(),
             command: plan.goals.cells[first.cell].command(first.seed),
-            examples: groups.iter().map(|group| Example::of(group, plan)).collect(),
+            groups: groups.iter().copied().cloned().collect(),
         }
     }
 
-    /// The run to look at: the smallest one.
-    #[must_use]
-    pub fn best_record(&self) -> Option<&Path> {
-        let shrunk = self.shrunk.as_ref().map(|shrunk| shrunk.record.as_path());
-        shrunk.or(self.record.as_deref())
-    }
-
     /// The signature, what it means, and where it was found.
-    #[must_use]
-    pub fn headline(&self) -> String {
+    pub(crate) fn headline(&self) -> String {
         let cells = match &self.cells[..] {
             [cell] => cell.clone(),
             [cell, rest @ ..] => format!("{cell}, and {}", counted(rest.len() as u64, "other cell")),
@@ -306,24 +268,13 @@ impl Failure {
         if let Some(shrunk) = &self.shrunk {
             facts.push(("smallest", shrunk.size.clone()));
         }
-        if let Some(record) = self.best_record() {
+        // The run to look at is the smallest one.
+        if let Some(record) = self.shrunk.as_ref().map(|shrunk| &shrunk.record).or(self.record.as_ref()) {
             facts.push(("report", path(&record.join("report.html"))));
             facts.push(("replay", format!("tribunal replay {}", shell(record))));
         }
         facts.push(("run again", self.command.clone()));
         facts
-    }
-}
-
-impl Example {
-    fn of(group: &Group, plan: &Plan) -> Self {
-        let first = group.first();
-        Self {
-            signature: group.red.signature.clone(),
-            seed: first.seed,
-            options: plan.goals.cells[first.cell].options.clone(),
-            record: group.red.record.clone(),
-        }
     }
 }
 
@@ -353,6 +304,13 @@ impl std::fmt::Display for Status {
 }
 
 impl Check {
+    fn of_regression((name, outcome): (&String, &Outcome)) -> Self {
+        let red = outcome.red.as_ref();
+        let result =
+            red.map_or_else(|| "valid".to_owned(), |red| format!("{}: {}", red.signature, red.reason));
+        Self { name: name.clone(), exit_code: outcome.exit_code(), result }
+    }
+
     fn of_bug(bug: &Bug) -> Self {
         let exit_code = if bug.is_caught() { VALID } else { HARNESS_FAILURE };
         Self { name: format!("canary {} {}", bug.system, bug.flaw), exit_code, result: bug.to_string() }

@@ -1,6 +1,7 @@
 //! A table as text or Markdown, and the runs of a campaign as one: systems down, workloads across.
 
-use std::fmt::Write;
+use std::collections::{BTreeMap, BTreeSet};
+use std::iter::once;
 
 use record::quoting::{markdown, plain};
 use record::shard::{Counts, Shard};
@@ -10,42 +11,31 @@ use crate::finding::{Bug, Runs};
 use crate::plan::{Cell, Plan};
 
 /// Rows of cells. The first row is the head.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Table(pub Vec<Vec<String>>);
+pub(crate) struct Table(Vec<Vec<String>>);
 
 impl Table {
     /// The number of runs of each system and workload, and how many of them are not valid.
-    #[must_use]
-    pub fn of_runs(plan: &Plan, shard: &Shard) -> Self {
-        let cells = || plan.goals.cells.iter().zip(&shard.cells);
-        let (mut systems, mut workloads) = (Vec::new(), Vec::new());
-        for (cell, _) in cells() {
-            add_new(&mut systems, row(cell));
-            add_new(&mut workloads, cell.workload.clone());
+    pub(crate) fn of_runs(plan: &Plan, shard: &Shard) -> Self {
+        let cells = &plan.goals.cells;
+        let mut sums: BTreeMap<(String, &str), Counts> = BTreeMap::new();
+        for (cell, counts) in cells.iter().zip(&shard.cells) {
+            sums.entry((row(cell), &cell.workload)).or_default().merge(counts);
         }
-        let head = std::iter::once("runs".to_owned()).chain(workloads.iter().cloned()).collect();
-        let row = |system: &String| {
-            let of = |workload: &String| {
-                let mut sum = Counts::default();
-                let these = cells().filter(|(cell, _)| row(cell) == *system && cell.workload == *workload);
-                let number = these.map(|(_, counts)| sum.merge(counts)).count();
-                if number == 0 { String::new() } else { runs(&sum) }
-            };
-            std::iter::once(system.clone()).chain(workloads.iter().map(of)).collect()
+        let workloads = distinct(cells.iter().map(|cell| cell.workload.clone()));
+        let head = once("runs".to_owned()).chain(workloads.clone()).collect();
+        let line = |system: String| {
+            let of = |workload: &String| sums.get(&(system.clone(), workload)).map_or_else(String::new, runs);
+            once(system.clone()).chain(workloads.iter().map(of)).collect()
         };
-        Self(std::iter::once(head).chain(systems.iter().map(row)).collect())
+        Self(once(head).chain(distinct(cells.iter().map(row)).into_iter().map(line)).collect())
     }
 
     /// One table for each system: how many searches found each of its known bugs, and after how many runs. The bugs that are hardest to see
     /// for clients come first.
-    #[must_use]
-    pub fn of_bugs(bugs: &[Bug]) -> Vec<Self> {
-        let mut systems = Vec::new();
-        bugs.iter().for_each(|bug| add_new(&mut systems, bug.system.clone()));
-        let row = |bug: &Bug| {
-            let of = |runs: &Runs| format!("{} of {}", runs.number(), bug.findings.len());
-            let (found, clients) = (bug.found(), bug.seen_by_clients());
-            vec![bug.flaw.clone(), of(&found), found.to_string(), of(&clients), clients.to_string()]
+    pub(crate) fn of_bugs(bugs: &[Bug]) -> Vec<Self> {
+        let row = |Bug { flaw, searches, found, seen_by_clients: clients, .. }: &Bug| {
+            let of = |runs: &Runs| format!("{} of {searches}", runs.number());
+            vec![flaw.clone(), of(found), found.to_string(), of(clients), clients.to_string()]
         };
         let table = |system: String| {
             let mut bugs: Vec<&Bug> = bugs.iter().filter(|bug| bug.system == system).collect();
@@ -53,47 +43,31 @@ impl Table {
             let caught = bugs.iter().filter(|bug| bug.is_caught()).count();
             let name = format!("{system}: {caught} of {} known bugs caught", bugs.len());
             let head = [&name, "found", "runs", "seen by clients", "runs"].map(str::to_owned).to_vec();
-            Self(std::iter::once(head).chain(bugs.into_iter().map(row)).collect())
+            Self(once(head).chain(bugs.into_iter().map(row)).collect())
         };
-        systems.into_iter().map(table).collect()
+        distinct(bugs.iter().map(|bug| bug.system.clone())).into_iter().map(table).collect()
     }
 
-    /// The table with columns of equal width, the first one to the left and the others to the right.
-    #[must_use]
-    pub fn text(&self) -> String {
-        self.with(plain).lines("  ", "  ", "")
+    pub(crate) fn text(&self) -> String {
+        self.aligned(plain).map(|cells| format!("  {}\n", cells.join("  "))).collect()
     }
 
-    /// The table in Markdown.
-    #[must_use]
-    pub fn markdown(&self) -> String {
-        let text = self.with(markdown).lines("| ", " | ", " |");
-        let (head, rows) = text.split_once('\n').unwrap_or((&text, ""));
-        let columns = self.0.first().map_or(0, Vec::len);
-        format!("{head}\n|---|{}\n{rows}", "---:|".repeat(columns.saturating_sub(1)))
+    pub(crate) fn markdown(&self) -> String {
+        let mut lines: Vec<_> =
+            self.aligned(markdown).map(|cells| format!("| {} |\n", cells.join(" | "))).collect();
+        lines.insert(1, format!("|---|{}\n", "---:|".repeat(self.0[0].len() - 1)));
+        lines.concat()
     }
 
-    /// The same table for another format, for which `quote` prepares a cell.
-    fn with(&self, quote: fn(&str) -> String) -> Self {
-        let row = |row: &Vec<String>| row.iter().map(|cell| quote(cell)).collect();
-        Self(self.0.iter().map(row).collect())
-    }
-
-    fn lines(&self, before: &str, between: &str, after: &str) -> String {
-        let columns = self.0.first().map_or(0, Vec::len);
-        let width = |column: usize| self.0.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
-        let widths: Vec<usize> = (0..columns).map(width).collect();
-        let mut text = String::new();
-        for row in &self.0 {
-            let cell = |(column, cell): (usize, &String)| match (column, widths[column]) {
-                (0, width) => format!("{cell:<width$}"),
-                (_, width) => format!("{cell:>width$}"),
-            };
-            let cells: Vec<String> = row.iter().enumerate().map(cell).collect();
-            writeln!(text, "{before}{}{after}", cells.join(between))
-                .expect("writing to a string cannot fail");
-        }
-        text
+    /// The rows with cells as `quote` prepares them, in columns of equal width: the first one to the left and the others to the right.
+    fn aligned(&self, quote: fn(&str) -> String) -> impl Iterator<Item = Vec<String>> {
+        let width = |column: usize| self.0.iter().map(|row| quote(&row[column]).chars().count()).max();
+        let widths: Vec<usize> = (0..self.0[0].len()).filter_map(width).collect();
+        let cell = move |(column, cell): (usize, &String)| match (column, widths[column]) {
+            (0, width) => format!("{:<width$}", quote(cell)),
+            (_, width) => format!("{:>width$}", quote(cell)),
+        };
+        self.0.iter().map(move |row| row.iter().enumerate().map(&cell).collect())
     }
 }
 
@@ -112,10 +86,10 @@ fn runs(counts: &Counts) -> String {
     }
 }
 
-fn add_new(names: &mut Vec<String>, name: String) {
-    if !names.contains(&name) {
-        names.push(name);
-    }
+/// Each of `names` once, in the order in which they first appear.
+fn distinct(names: impl Iterator<Item = String>) -> Vec<String> {
+    let mut seen = BTreeSet::new();
+    names.filter(|name| seen.insert(name.clone())).collect()
 }
 
 #[cfg(test)]

@@ -13,17 +13,18 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use record::shard::{Group, Shard};
-use trials::test::WorldKind;
+use trials::interrupt;
+use trials::test::WorldKind::{Real, Sim};
 use worlds::real::machine_time;
 
 use self::cells::Cells;
 use self::checks::Checks;
 use self::failures::Failures;
 use crate::event::{Event, Reporter};
-use crate::folder::{CampaignFolder, Lock, ShardFolder};
+use crate::folder::{CampaignFolder, Lock};
 use crate::job::Setup;
 use crate::plan::Plan;
-use crate::pool::{self, End, Scheduler};
+use crate::pool::{self, End};
 
 /// Time between two writes of the shard's file.
 const WRITE_EVERY: Duration = Duration::from_secs(2);
@@ -34,22 +35,11 @@ const REAL_RUNS_PER_PROCESSOR: usize = 4;
 /// Share of the budget that is kept for failures, once there are any.
 const FOR_FAILURES: f64 = 0.1;
 
-/// A part of a campaign to work on.
-#[derive(Debug)]
-pub struct Work<'a> {
-    pub folder: &'a CampaignFolder,
-    pub plan: &'a Plan,
-    pub shard: u64,
-    /// Number of worker processes.
-    pub workers: usize,
-    pub interrupted: &'a AtomicBool,
-}
-
-/// What all phases of the work share.
-struct Progress<'a> {
+/// The work on a shard. All phases share it.
+struct Work<'a> {
+    folder: &'a CampaignFolder,
     plan: &'a Plan,
     number: u64,
-    folder: ShardFolder,
     lock: Lock,
     shard: Shard,
     /// Folders of runs that are deleted once the shard's file no longer names them.
@@ -62,57 +52,44 @@ struct Progress<'a> {
     reporter: &'a mut dyn Reporter,
 }
 
-impl Work<'_> {
-    /// Works on the shard until it is finished or interrupted. Continues where an earlier process stopped.
-    ///
-    /// # Errors
-    /// When another process works on it, its files cannot be written, or no worker can be started.
-    pub fn execute(&self, reporter: &mut dyn Reporter) -> io::Result<Shard> {
-        let folder = self.folder.shard(self.shard);
-        let lock = folder.lock()?;
-        let shard = folder.read()?.unwrap_or_else(|| Shard::new(self.plan.goals.cells.len()));
-        if shard.finished {
-            return Ok(shard);
-        }
-        let began = machine_time().saturating_sub(Duration::from_secs_f64(shard.seconds));
-        let mut progress = Progress {
-            plan: self.plan,
-            number: self.shard,
-            folder,
-            lock,
-            shard,
-            unneeded: Vec::new(),
-            began,
-            written: Duration::ZERO,
-            renewed: Duration::ZERO,
-            reporter,
-        };
-        let end = self.all_phases(&mut progress)?;
-        progress.shard.finished = end == End::Done;
-        progress.write()?;
-        Ok(progress.shard)
+/// Works on the shard with this `number` and this many worker processes until it is finished or interrupted, and returns whether it is
+/// finished. Continues where an earlier process stopped.
+///
+/// # Errors
+/// When another process works on it, its files cannot be written, or no worker can be started.
+pub fn execute(
+    folder: &CampaignFolder,
+    plan: &Plan,
+    number: u64,
+    workers: usize,
+    reporter: &mut dyn Reporter,
+) -> io::Result<bool> {
+    let interrupted = interrupt::flag()?;
+    let lock = folder.lock(number)?;
+    let shard = folder.shard(number)?.unwrap_or_else(|| Shard::new(plan.goals.cells.len()));
+    if shard.finished {
+        return Ok(true);
     }
-
-    fn all_phases(&self, progress: &mut Progress<'_>) -> io::Result<End> {
-        let real = self.workers * REAL_RUNS_PER_PROCESSOR;
-        if self.phase(self.workers, &mut Checks::new(self.folder, progress))? == End::Interrupted
-            || self.phase(self.workers, &mut Cells::new(WorldKind::Sim, self.workers, progress))?
-                == End::Interrupted
-            || self.phase(real, &mut Cells::new(WorldKind::Real, real, progress))? == End::Interrupted
-        {
-            return Ok(End::Interrupted);
-        }
-        self.phase(self.workers, &mut Failures::new(self.workers, progress))
-    }
-
-    fn phase(&self, workers: usize, scheduler: &mut impl Scheduler) -> io::Result<End> {
-        let cells = self.plan.goals.cells.iter().map(|cell| cell.options.clone()).collect();
-        let setup = Setup { cells, store: self.folder.shard(self.shard).runs() };
-        pool::run(workers, &setup, self.interrupted, scheduler)
-    }
+    let began = machine_time().saturating_sub(Duration::from_secs_f64(shard.seconds));
+    let (unneeded, written, renewed) = (Vec::new(), Duration::ZERO, Duration::ZERO);
+    let mut work = Work { folder, plan, number, lock, shard, unneeded, began, written, renewed, reporter };
+    work.shard.finished = work.all_phases(workers, &interrupted)?;
+    work.write()?;
+    Ok(work.shard.finished)
 }
 
-impl Progress<'_> {
+impl Work<'_> {
+    /// Whether all phases came to their end.
+    fn all_phases(&mut self, workers: usize, interrupted: &AtomicBool) -> io::Result<bool> {
+        let cells = self.plan.goals.cells.iter().map(|cell| cell.options.clone()).collect();
+        let setup = &Setup { cells, store: self.folder.runs(self.number) };
+        let real = workers * REAL_RUNS_PER_PROCESSOR;
+        Ok(pool::run(workers, setup, interrupted, &mut Checks::new(self))? == End::Done
+            && pool::run(workers, setup, interrupted, &mut Cells::new(Sim, workers, self))? == End::Done
+            && pool::run(real, setup, interrupted, &mut Cells::new(Real, real, self))? == End::Done
+            && pool::run(workers, setup, interrupted, &mut Failures::new(workers, self))? == End::Done)
+    }
+
     /// How long the shard has been worked on.
     fn spent(&self) -> Duration {
         machine_time().saturating_sub(self.began)
@@ -128,13 +105,13 @@ impl Progress<'_> {
     /// Number of signatures that are not known.
     fn new_failures(&self) -> usize {
         let goals = &self.plan.goals;
-        let is_new = |group: &&Group| group.is_invalid() && !goals.is_known(&group.red.signature);
+        let is_new = |group: &&Group| group.is_invalid() && goals.known(&group.red.signature).is_none();
         self.shard.failures.values().filter(is_new).count()
     }
 
     fn write(&mut self) -> io::Result<()> {
         self.shard.seconds = self.spent().as_secs_f64();
-        self.folder.write(&self.shard)?;
+        self.folder.write_shard(self.number, &self.shard)?;
         // A folder that cannot be deleted only takes up room.
         self.unneeded.drain(..).for_each(|folder| drop(fs_err::remove_dir_all(folder)));
         self.written = machine_time();

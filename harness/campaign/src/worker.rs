@@ -4,7 +4,10 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom, Write};
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::process::{Child, ChildStdin, ChildStdout, Command, ExitStatus, Stdio};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::io::Errno;
 
 use crate::job::{Answer, Job, Setup};
 
@@ -20,16 +23,27 @@ const LAST_WORDS_BYTES: usize = 2_000;
 /// A worker process. It is killed when this is dropped.
 #[derive(Debug)]
 pub(crate) struct Worker {
-    process: Arc<Mutex<Child>>,
+    process: Child,
     jobs: ChildStdin,
     answers: BufReader<ChildStdout>,
     /// What it writes on standard error.
     errors: File,
 }
 
-/// Ends a worker from another thread.
-#[derive(Debug, Clone)]
-pub(crate) struct Killer(Arc<Mutex<Child>>);
+/// Waits at most `patience` until some of these busy workers have answered or died, and returns their places.
+pub(crate) fn ready<'a>(
+    workers: impl Iterator<Item = &'a Worker>,
+    patience: Duration,
+) -> io::Result<Vec<usize>> {
+    let mut pipes: Vec<_> =
+        workers.map(|worker| PollFd::new(worker.answers.get_ref(), PollFlags::IN)).collect();
+    match poll(&mut pipes, Some(&Timespec::try_from(patience).map_err(io::Error::other)?)) {
+        Ok(_) | Err(Errno::INTR) => {
+            Ok((0..pipes.len()).filter(|&at| !pipes[at].revents().is_empty()).collect())
+        }
+        Err(error) => Err(error.into()),
+    }
+}
 
 impl Worker {
     /// Starts a process with the command `worker`.
@@ -41,30 +55,32 @@ impl Worker {
         let mut process = command.process_group(0).spawn()?;
         let jobs = process.stdin.take().expect("it is piped");
         let answers = BufReader::new(process.stdout.take().expect("it is piped"));
-        let mut worker = Self { process: Arc::new(Mutex::new(process)), jobs, answers, errors };
+        let mut worker = Self { process, jobs, answers, errors };
         send(&mut worker.jobs, setup)?;
         Ok(worker)
     }
 
-    pub(crate) fn killer(&self) -> Killer {
-        Killer(Arc::clone(&self.process))
+    pub(crate) fn give(&mut self, job: &Job) {
+        // If the worker has died, its answer says so.
+        drop(send(&mut self.jobs, job));
     }
 
-    /// Lets the worker do `job`.
-    ///
-    /// # Errors
-    /// When the worker died. The error has the end of its output.
-    pub(crate) fn ask(&mut self, job: &Job) -> io::Result<Answer> {
+    /// The answer of a worker that is [`ready`]. If it has died, the error has the end of its output.
+    pub(crate) fn answer(&mut self) -> io::Result<Answer> {
         let mut line = String::new();
-        let read = send(&mut self.jobs, job).and_then(|()| self.answers.read_line(&mut line));
-        match read {
+        match self.answers.read_line(&mut line) {
             Ok(1..) => Ok(serde_json::from_str(&line)?),
             Ok(0) | Err(_) => Err(io::Error::other(self.cause_of_death()?)),
         }
     }
 
+    pub(crate) fn kill(&mut self) {
+        // It fails if the worker has ended already.
+        drop(self.process.kill().and_then(|()| self.process.wait()));
+    }
+
     fn cause_of_death(&mut self) -> io::Result<String> {
-        let status = self.process.lock().unwrap_or_else(PoisonError::into_inner).wait()?;
+        let status = self.process.wait()?;
         let mut words = Vec::new();
         self.errors.seek(SeekFrom::Start(0))?;
         self.errors.read_to_end(&mut words)?;
@@ -76,16 +92,7 @@ impl Worker {
 
 impl Drop for Worker {
     fn drop(&mut self) {
-        self.killer().kill();
-    }
-}
-
-impl Killer {
-    /// Kills the worker, if it still runs.
-    pub(crate) fn kill(&self) {
-        let mut process = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        // It has ended then.
-        drop(process.kill().and_then(|()| process.wait()));
+        self.kill();
     }
 }
 

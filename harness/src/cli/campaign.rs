@@ -7,12 +7,10 @@ mod what;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use campaign::file::FileError;
 use campaign::history::{self, Entry};
 use campaign::plan::{Goals, Program};
 use campaign::pool::processors;
-use campaign::work::Work;
-use campaign::{CampaignFolder, Plan};
+use campaign::{CampaignFolder, Plan, work};
 use clap::{Args, Subcommand};
 use jiff::Timestamp;
 use record::exit_code::{UNKNOWN, VALID};
@@ -20,7 +18,6 @@ use record::quantity::Count;
 use record::quoting::{path, shell};
 use report::gauge::{Gauge, ProgressMode};
 use report::terminal;
-use trials::interrupt;
 
 use self::engine::EngineArgs;
 use self::results::ResultArgs;
@@ -128,34 +125,31 @@ impl CampaignArgs {
             None => self.whole(),
             Some(Step::Plan(args)) => args.execute(),
             Some(Step::Work(args)) => args.execute(),
-            Some(Step::Merge(args)) => {
-                let summary = results::conclude(&CampaignFolder::at(args.folder), &args.results)?;
-                Ok(summary.exit_code)
-            }
+            Some(Step::Merge(args)) => Ok(args.results.conclude(&CampaignFolder::at(args.folder))?.exit_code),
             Some(Step::Submit(args)) => args.submit(),
             Some(Step::Emit(args)) => args.emit(),
         }
     }
 
     fn whole(self) -> Result<u8, Refusal> {
-        let (folder, plan) = match self.unfinished()? {
-            Some(unfinished) => unfinished,
-            None => {
-                let folder = CampaignFolder::create_in(&self.store, Timestamp::now())?;
-                let plan = self.what.plan(&folder, Machines::This).inspect_err(|_| {
-                    // Mistakes in the arguments are reported before a new folder is created.
-                    drop(fs_err::remove_dir_all(folder.path()));
-                })?;
-                folder.make_latest()?;
-                (folder, plan)
-            }
-        };
+        let (folder, plan) = self.unfinished()?.map_or_else(|| self.begin(), Ok)?;
         let is_finished = self.how.work(&folder, &plan, 0)?;
-        let summary = results::conclude(&folder, &self.results)?;
+        let summary = self.results.conclude(&folder)?;
         if is_finished {
             history::add(&self.store, &Entry::of(&folder, &summary))?;
         }
         Ok(summary.exit_code)
+    }
+
+    fn begin(&self) -> Result<(CampaignFolder, Plan), Refusal> {
+        let folder = CampaignFolder::create_in(&self.store, Timestamp::now())?;
+        // Mistakes in the arguments leave no folder behind.
+        let plan = self
+            .what
+            .plan(&folder, Machines::This)
+            .inspect_err(|_| drop(fs_err::remove_dir_all(folder.path())))?;
+        folder.make_latest()?;
+        Ok((folder, plan))
     }
 
     /// The last campaign, if it was planned in the same way by the same program, and interrupted.
@@ -164,22 +158,21 @@ impl CampaignArgs {
         let Some(folder) = CampaignFolder::latest_in(&self.store) else { return Ok(None) };
         // A folder without a plan was never begun.
         let Some(plan) = folder.plan().ok() else { return Ok(None) };
-        let shard = folder.shard(0).read()?;
+        let shard = folder.shard(0)?.unwrap_or_default();
         let is_same = Goals { builds: goals.builds.clone(), ..plan.goals.clone() } == goals
             && plan.program == Program::this()?
-            && self.what.seed().is_none_or(|seed| seed == plan.first_seed);
-        if !is_same || shard.as_ref().is_some_and(|shard| shard.finished) {
+            && self.what.seed.is_none_or(|seed| seed == plan.first_seed);
+        if !is_same || shard.finished {
             return Ok(None);
         }
+        let path = path(folder.path());
         if plan.goals.builds != goals.builds {
             terminal::print(&format!(
-                "the system on trial has changed since {} began, so a new campaign begins\n",
-                path(folder.path())
+                "the system on trial has changed since {path} began, so a new campaign begins\n"
             ))?;
             return Ok(None);
         }
-        let runs = shard.map_or(0, |shard| shard.runs());
-        terminal::print(&format!("continues {} after {runs} runs\n", path(folder.path())))?;
+        terminal::print(&format!("continues {path} after {} runs\n", shard.runs()))?;
         Ok(Some((folder, plan)))
     }
 }
@@ -233,20 +226,8 @@ impl WorkArgs {
 impl How {
     /// Works on a shard. Returns whether it is finished.
     fn work(&self, folder: &CampaignFolder, plan: &Plan, shard: u64) -> Result<bool, Refusal> {
-        let work = Work {
-            folder,
-            plan,
-            shard,
-            workers: self.processors.map_or_else(processors, Count::size),
-            interrupted: &*interrupt::flag()?,
-        };
+        let workers = self.processors.map_or_else(processors, Count::size);
         let gauge = Gauge::with_lines(self.progress, Duration::ZERO, LINE_EVERY);
-        Ok(work.execute(&mut Console::new(gauge, Form::Text))?.finished)
-    }
-}
-
-impl From<FileError> for Refusal {
-    fn from(error: FileError) -> Self {
-        Self::arguments(error)
+        Ok(work::execute(folder, plan, shard, workers, &mut Console::new(gauge, Form::Text))?)
     }
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use record::exit_code::{INVALID, VALID};
 use record::quoting::xml;
+use record::shard::Counts;
 
 use crate::summary::{Check, Failure, Status, Summary};
 
@@ -13,17 +14,12 @@ use crate::summary::{Check, Failure, Status, Summary};
 pub(super) fn junit(summary: &Summary) -> String {
     let mut cells = TestSuite::new("cells");
     for (cell, counts) in summary.plan.goals.cells.iter().zip(&summary.total.cells) {
-        let status = if counts.runs == 0 {
-            with(NonSuccessKind::Error, "it was never run", "")
-        } else {
-            TestCaseStatus::success()
-        };
-        let mut case = TestCase::new(xml(&cell.name()), status);
-        case.set_time(Duration::try_from_secs_f64(counts.cpu_s).unwrap_or_default());
-        case.set_system_out(format!(
-            "{} runs, {} valid, {} unknown, {} invalid",
-            counts.runs, counts.valid, counts.unknown, counts.invalid
-        ));
+        let Counts { runs, valid, unknown, invalid, cpu_s, .. } = *counts;
+        let never = || with(NonSuccessKind::Error, "it was never run", "");
+        let mut case =
+            TestCase::new(xml(&cell.name()), if runs == 0 { never() } else { TestCaseStatus::success() });
+        case.set_time(Duration::try_from_secs_f64(cpu_s).unwrap_or_default());
+        case.set_system_out(format!("{runs} runs, {valid} valid, {unknown} unknown, {invalid} invalid"));
         cells.add_test_case(case);
     }
     let mut failures = TestSuite::new("signatures");

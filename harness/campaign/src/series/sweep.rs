@@ -9,9 +9,9 @@ use trials::interrupt;
 use super::{Series, Totals};
 use crate::event::{Event, Reporter};
 use crate::in_order::InOrder;
+use crate::job::{Answer, Job, Setup};
 use crate::plan::Candidates;
 use crate::pool::{self, End, Scheduler, processors};
-use crate::{Answer, Job, Setup};
 
 /// The most runs of one kind of failure that are kept in folders.
 const KEPT_PER_FAILURE: usize = 5;
@@ -21,7 +21,7 @@ struct Sweep<'a> {
     reporter: &'a mut dyn Reporter,
     /// Number of runs that were begun.
     begun: u64,
-    finished: InOrder<Answer>,
+    finished: InOrder<Result<Outcome, String>>,
     to_keep: VecDeque<Job>,
     /// The failing runs that are kept, by seed.
     red: BTreeMap<u64, Red>,
@@ -40,12 +40,11 @@ pub(super) fn run(series: &Series, totals: &mut Totals, reporter: &mut dyn Repor
 impl Sweep<'_> {
     /// Counts the finished runs in the order of their seeds.
     fn count(&mut self, seed: u64, answer: Answer) {
-        self.finished.add(seed.wrapping_sub(self.totals.seed(0)), answer);
-        while let Some(answer) = self.finished.take() {
-            match answer {
-                Answer::Ran(outcome) => self.add(outcome),
-                Answer::Failed(reason) => self.totals.add_failed(reason),
-                answer => unreachable!("a worker answered a run with {answer:?}"),
+        self.finished.add(seed.wrapping_sub(self.totals.seed(0)), answer.outcome());
+        while let Some(outcome) = self.finished.take() {
+            match outcome {
+                Ok(outcome) => self.add(outcome),
+                Err(reason) => self.totals.add_failed(reason),
             }
         }
     }
@@ -75,18 +74,22 @@ impl Sweep<'_> {
 }
 
 impl Scheduler for Sweep<'_> {
-    fn next(&mut self) -> Option<Job> {
-        if !self.to_keep.is_empty() || self.begun == self.totals.asked {
-            return self.to_keep.pop_front();
-        }
-        self.begun += 1;
-        Some(Job::Run { cell: 0, seeds: Candidates::only(self.totals.seed(self.begun - 1)) })
+    type Purpose = Job;
+
+    fn next(&mut self) -> Option<(Job, Job)> {
+        let job = if self.to_keep.is_empty() && self.begun < self.totals.asked {
+            self.begun += 1;
+            Job::Run { cell: 0, seeds: Candidates::only(self.totals.seed(self.begun - 1)) }
+        } else {
+            self.to_keep.pop_front()?
+        };
+        Some((job.clone(), job))
     }
 
-    fn done(&mut self, job: &Job, answer: Answer) -> io::Result<()> {
+    fn done(&mut self, job: Job, answer: Answer) -> io::Result<()> {
         match job {
             Job::Run { seeds, .. } => self.count(seeds.first, answer),
-            Job::Keep { seed, .. } => self.kept(*seed, answer)?,
+            Job::Keep { seed, .. } => self.kept(seed, answer)?,
             job => unreachable!("a series has no {job:?}"),
         }
         Ok(())

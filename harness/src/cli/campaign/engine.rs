@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::SystemTime;
 
-use campaign::CampaignFolder;
+use campaign::{CampaignFolder, Summary};
 use clap::{Args, ValueEnum};
 use nemesis::lab::is_installed;
 use record::exit_code::VALID;
@@ -17,7 +17,7 @@ use serde_json::json;
 
 use super::super::Refusal;
 use super::PROCESSORS_MAX;
-use super::results::{self, ResultArgs};
+use super::results::ResultArgs;
 
 /// How often the engine gets shards that it did not finish.
 const ROUNDS_MAX: u32 = 5;
@@ -67,7 +67,7 @@ impl EngineArgs {
     /// Prints what would be handed to the engine.
     pub(super) fn emit(&self) -> Result<u8, Refusal> {
         let (path, shards) = self.campaign()?;
-        let unfinished = unfinished(&path, shards)?;
+        let unfinished = Summary::of(&CampaignFolder::at(&path))?.unfinished;
         let text = match self.round(&path, &unfinished) {
             Some(round) => format!("#!/bin/bash\n{round}\n{}\n", merge(&path)),
             None => self.kubernetes(&path, shards)?,
@@ -82,7 +82,7 @@ impl EngineArgs {
         let (path, shards) = self.campaign()?;
         self.check(shards)?;
         for _ in 0..ROUNDS_MAX {
-            let unfinished = unfinished(&path, shards)?;
+            let unfinished = Summary::of(&CampaignFolder::at(&path))?.unfinished;
             if unfinished.is_empty() {
                 break;
             }
@@ -94,7 +94,7 @@ impl EngineArgs {
             // It also fails if only one task did. What counts is which shards are finished.
             Command::new("bash").args(["-c", &round]).status()?;
         }
-        Ok(results::conclude(&CampaignFolder::at(path), &self.results)?.exit_code)
+        Ok(self.results.conclude(&CampaignFolder::at(path))?.exit_code)
     }
 
     /// Refuses at once what the engine would refuse each time.
@@ -222,16 +222,6 @@ fn array_size_max() -> Option<u64> {
     let config = String::from_utf8_lossy(&config.stdout).into_owned();
     let line = config.lines().find_map(|line| line.trim().strip_prefix("MaxArraySize"))?;
     line.trim_start_matches([' ', '=']).trim().parse().ok()
-}
-
-/// Numbers of the shards that still have to be worked on.
-fn unfinished(folder: &Path, shards: u64) -> io::Result<Vec<u64>> {
-    let folder = CampaignFolder::at(folder);
-    let is_unfinished = |number: u64| -> io::Result<Option<u64>> {
-        let is_finished = folder.shard(number).read()?.is_some_and(|shard| shard.finished);
-        Ok((!is_finished).then_some(number))
-    };
-    (0..shards).filter_map(|number| is_unfinished(number).transpose()).collect()
 }
 
 /// `0-2,5`, as engines name the tasks of an array.

@@ -5,13 +5,15 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use campaign::format::Format;
-use campaign::summary::{Compared, Example};
+use campaign::plan::Cell;
+use campaign::summary::Compared;
 use campaign::{CampaignFolder, Summary};
 use clap::Args;
 use fs_err::OpenOptions;
 use record::counted;
 use record::quoting::path;
 use record::results::Results;
+use record::shard::Group;
 use record::signature::Signature;
 use record::store::Store;
 use report::terminal;
@@ -45,29 +47,35 @@ enum Base {
 /// How often a run of real processes is repeated with another build of its system: it may fail only sometimes.
 const REPLAYS: u64 = 3;
 
-/// Merges the shards of a campaign, writes the results, and prints them.
-pub(super) fn conclude(folder: &CampaignFolder, results: &ResultArgs) -> Result<Summary, Refusal> {
-    let mut summary = Summary::of(folder).map_err(Refusal::arguments)?;
-    if let Some(base) = &results.base {
-        let base = Base::at(base)?;
-        base.announce(&summary)?;
-        summary.compare(|example| base.compare(example, folder));
+impl ResultArgs {
+    /// Merges the shards of a campaign, writes the results, and prints them.
+    pub(super) fn conclude(&self, folder: &CampaignFolder) -> Result<Summary, Refusal> {
+        let mut summary = Summary::of(folder).map_err(Refusal::arguments)?;
+        if let Some(base) = &self.base {
+            let base = Base::at(base)?;
+            base.announce(&summary)?;
+            summary.compare(|group, cell| base.compare(group, cell, folder));
+        }
+        let (markdown, xml) = (Format::Markdown.of(&summary), Format::JUnit.of(&summary));
+        folder.write("summary.json", &serde_json::to_string_pretty(&summary).map_err(io::Error::from)?)?;
+        folder.write("summary.md", &markdown)?;
+        folder.write("junit.xml", &xml)?;
+        if let Some(path) = &self.junit {
+            record::files::write(path, &xml)?;
+        }
+        if let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY") {
+            add(Path::new(&path), &markdown)?;
+        }
+        if std::env::var_os("GITHUB_ACTIONS").is_some() {
+            terminal::print_exactly(&Format::Annotations.of(&summary))?;
+        }
+        terminal::print(&format!(
+            "{}  results   {}\n\n",
+            Format::Terminal.of(&summary),
+            path(folder.path())
+        ))?;
+        Ok(summary)
     }
-    let (markdown, xml) = (Format::Markdown.of(&summary), Format::JUnit.of(&summary));
-    folder.write("summary.json", &serde_json::to_string_pretty(&summary).map_err(io::Error::from)?)?;
-    folder.write("summary.md", &markdown)?;
-    folder.write("junit.xml", &xml)?;
-    if let Some(path) = &results.junit {
-        record::files::write(path, &xml)?;
-    }
-    if let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY") {
-        add(Path::new(&path), &markdown)?;
-    }
-    if std::env::var_os("GITHUB_ACTIONS").is_some() {
-        terminal::print_exactly(&Format::Annotations.of(&summary))?;
-    }
-    terminal::print(&format!("{}  results   {}\n\n", Format::Terminal.of(&summary), path(folder.path())))?;
-    Ok(summary)
 }
 
 impl Base {
@@ -89,7 +97,7 @@ impl Base {
 
     /// Says how long the comparison takes, because the budget does not cover it.
     fn announce(&self, summary: &Summary) -> io::Result<()> {
-        let examples = summary.new_failures().map(|failure| failure.examples.len() as u64).sum();
+        let examples = summary.new_failures().map(|failure| failure.groups.len() as u64).sum();
         if examples == 0 {
             return Ok(());
         }
@@ -112,28 +120,26 @@ impl Base {
         }
     }
 
-    /// Repeats a run with this base until it fails in the same way. The repetitions are kept in the folder of the `campaign`.
-    fn compare(&self, example: &Example, campaign: &CampaignFolder) -> Compared {
+    /// Repeats the first run of `group`, which is of `cell`, with this base until it fails in the same way. The repetitions are kept in the
+    /// folder of the `campaign`.
+    fn compare(&self, group: &Group, cell: &Cell, campaign: &CampaignFolder) -> Compared {
         let store = campaign.path().join("base");
-        let shows = |results: Results| Signature::all_of(&results).contains(&example.signature);
-        let fails = || match (self, &example.record) {
-            (Self::Program(program), _) => run(program, example, &store).is_some_and(shows),
-            (Self::System(system), Some(record)) => replay(record, system, &store).is_some_and(shows),
-            (Self::System(_), None) => false,
+        let repeat = || match self {
+            Self::Program(program) => run(program, cell, group.first().seed, &store),
+            Self::System(system) => replay(group.red.record.as_ref()?, system, &store),
         };
-        for runs in 1..=self.repetitions() {
-            if fails() {
-                return Compared { runs, failed: 1 };
-            }
+        let shows = |results: Results| Signature::all_of(&results).contains(&group.red.signature);
+        match (1..=self.repetitions()).find(|_| repeat().is_some_and(shows)) {
+            Some(runs) => Compared { runs, failed: 1 },
+            None => Compared { runs: self.repetitions(), failed: 0 },
         }
-        Compared { runs: self.repetitions(), failed: 0 }
     }
 }
 
 /// The results of the same run by another build of this program.
-fn run(program: &Path, example: &Example, store: &Path) -> Option<Results> {
+fn run(program: &Path, cell: &Cell, seed: u64, store: &Path) -> Option<Results> {
     let mut command = Command::new(program);
-    command.arg("run").args(&example.options).args(["--seed", &example.seed.to_string()]);
+    command.arg("run").args(&cell.options).args(["--seed", &seed.to_string()]);
     let output = command.arg("--store").arg(store).arg("--json").output().ok()?;
     serde_json::from_slice(&output.stdout).ok()
 }

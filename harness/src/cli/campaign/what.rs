@@ -60,7 +60,7 @@ pub(super) struct What {
     budget: Option<Duration>,
     /// The first random seed [default: random, and written to the plan]
     #[arg(long)]
-    seed: Option<u64>,
+    pub(super) seed: Option<u64>,
 }
 
 /// Which machines work on a campaign.
@@ -74,28 +74,26 @@ pub(super) enum Machines {
 }
 
 impl What {
-    /// The seed that was asked for.
-    pub(super) const fn seed(&self) -> Option<u64> {
-        self.seed
-    }
-
     /// What the campaign is to do.
     pub(super) fn goals(&self) -> Result<Goals, Refusal> {
-        let mut goals = match &self.file {
-            Some(path) => {
-                CampaignFile::read(path)?.goals().map_err(|error| self.refused(&error.to_string()))?
-            }
-            None if self.flaws => Goals { canaries: self.canaries()?, ..Goals::default() },
-            None => {
-                let entry = self.entry();
-                Goals { cells: entry.cells()?, builds: entry.builds()?, ..Goals::default() }
-            }
+        let mut goals = if self.flaws {
+            Goals { canaries: self.canaries()?, ..Goals::default() }
+        } else {
+            self.file()?.goals().map_err(|sentence| self.refused(&sentence))?
         };
         goals.budget = self.budget.or(goals.budget);
         if goals.cells.iter().any(|cell| cell.runs.is_none()) {
             goals.budget.get_or_insert(BUDGET_DEFAULT);
         }
         Ok(goals)
+    }
+
+    /// The file, or one that says the same as the options.
+    fn file(&self) -> Result<CampaignFile, Refusal> {
+        match &self.file {
+            Some(path) => CampaignFile::read(path).map_err(Refusal::arguments),
+            None => Ok(CampaignFile::of(self.entry())),
+        }
     }
 
     /// The refusal of a value, with its place if it is from a file.
@@ -107,14 +105,11 @@ impl What {
     }
 
     fn canaries(&self) -> Result<Vec<Canary>, Refusal> {
-        let mut canaries = self.entry().canaries(self.starts.get())?;
-        if let Some(flaw) = &self.flaw {
-            canaries.retain(|canary| canary.flaw == *flaw);
-            if canaries.is_empty() {
-                return Err(Refusal::arguments(format!(
-                    "--flaw {flaw}: these systems have no such known bug"
-                )));
-            }
+        let mut canaries = self.entry().canaries(self.starts.get()).map_err(Refusal::arguments)?;
+        let Some(flaw) = &self.flaw else { return Ok(canaries) };
+        canaries.retain(|canary| canary.flaw == *flaw);
+        if canaries.is_empty() {
+            return Err(Refusal::arguments(format!("--flaw {flaw}: these systems have no such known bug")));
         }
         Ok(canaries)
     }
@@ -144,15 +139,11 @@ impl What {
         }
         cases.retain(|case| case.test.world == WorldKind::Real);
         lab::check(&cases, RunOptions::SILENT)?;
-        let cases = match &self.file {
-            Some(path) => CampaignFile::read(path)?.regressions().map(PathBuf::from),
-            None => None,
-        };
         let systems = goals.builds.keys().map(|manifest| manifest.parse().map_err(Refusal::arguments));
         let systems: Vec<SystemOnTrial> = systems.collect::<Result<_, _>>()?;
         let commits = systems.iter().filter_map(|system| Some((system.name().to_owned(), system.commit()?)));
         let commits = commits.collect();
-        let regressions = match cases {
+        let regressions = match self.file()?.regressions {
             // The usual folder is made when the first case is kept. Any other name is a mistake.
             Some(cases) if cases.ends_with("regressions") && !cases.exists() => {
                 terminal::print(&format!("{} does not exist yet: no recorded cases\n", cases.display()))?;
