@@ -1,16 +1,16 @@
 //! Campaigns: one verdict on many runs, the same whether they were interrupted, killed or shared between machines.
 
+use std::collections::BTreeSet;
 use std::fs;
-use std::io::{BufRead, BufReader};
 use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
-use std::process::Stdio;
+use std::path::Path;
 
 use campaign::CampaignFolder;
-use record::shard::{Finding, Shard};
-use serde_json::Value;
+use record::shard::{Counts, Finding, Found, Shard};
 
-use crate::home::{Ended, Home};
+use crate::home::{Ended, Home, contains, items, text};
+
+const LATEST: &str = "store/campaigns/latest";
 
 /// A bug that about one run in three shows.
 const FLAWED: &str = r#"
@@ -23,122 +23,94 @@ time-limit = "3s"
 runs = 24
 "#;
 
-impl Home {
-    fn latest(&self) -> PathBuf {
-        self.path().join("store/campaigns/latest")
+/// What must be the same however the runs were done: all counts but times, and the failing seeds of each signature.
+#[derive(Debug, PartialEq)]
+struct Runs {
+    cells: Vec<Counts>,
+    seeds: Vec<(String, BTreeSet<Found>)>,
+}
+
+fn runs(home: &Home, folder: &str) -> Runs {
+    let total = home.json(&format!("{folder}/summary.json"))["total"].take();
+    let Shard { cells, failures, .. } = serde_json::from_value(total).expect("it has the form of a shard");
+    Runs {
+        cells: cells.into_iter().map(|counts| Counts { length_s: 0.0, cpu_s: 0.0, ..counts }).collect(),
+        seeds: failures.into_iter().map(|(signature, group)| (signature.to_string(), group.seeds)).collect(),
     }
 }
 
-fn summary(folder: &Path) -> Value {
-    let text = fs::read(folder.join("summary.json")).expect("there is a summary");
-    serde_json::from_slice(&text).expect("it is JSON")
-}
-
-/// What must be the same however the runs were done: all counts but times, and the failing seeds.
-fn runs(folder: &Path) -> (Vec<[u64; 6]>, Vec<(String, Value)>) {
-    let total = &summary(folder)["total"];
-    let counts = ["runs", "valid", "unknown", "invalid", "operations", "faults"];
-    let cells = total["cells"].as_array().expect("a list").iter();
-    let cells = cells.map(|cell| counts.map(|name| cell[name].as_u64().expect("a number"))).collect();
-    let failures = total["failures"].as_object().expect("an object").iter();
-    (cells, failures.map(|(signature, group)| (signature.clone(), group["seeds"].clone())).collect())
+/// Number of runs of each cell, and of its valid ones.
+fn valid(home: &Home, folder: &str) -> Vec<[u64; 2]> {
+    runs(home, folder).cells.iter().map(|counts| [counts.runs, counts.valid]).collect()
 }
 
 #[test]
 fn a_campaign_of_a_correct_system_is_valid() {
     let home = Home::new();
-    let ended =
-        home.run("campaign --systems pb --workloads append,register --runs 5 --seed 1 --junit out.xml");
-    ended.prints(0, &[]);
-    assert!(ended.out.contains("VALID") && ended.out.contains("10 runs"), "{}", ended.out);
-    let cells = runs(&home.latest()).0;
-    assert_eq!(cells.iter().map(|counts| (counts[0], counts[1])).collect::<Vec<_>>(), [(5, 5), (5, 5)]);
-    let xml = home.read("out.xml");
-    assert!(xml.contains(r#"name="pb append all""#) && xml.contains(r#"failures="0""#), "{xml}");
+    let line = "campaign --systems pb --workloads append,register --runs 5 --seed 1 --junit out.xml";
+    home.run(line).prints(0, &["VALID", "10 runs"]);
+    assert_eq!(valid(&home, LATEST), [[5, 5], [5, 5]]);
+    contains(&home.read("out.xml"), &[r#"name="pb append all""#, r#"failures="0""#]);
 }
 
 #[test]
 fn a_bug_is_one_signature_with_a_smaller_case_that_fails_again() {
-    let home = Home::new();
-    home.write("ci.toml", FLAWED);
+    let home = Home::with(&[("ci.toml", FLAWED)]);
     let mut command = home.command("campaign ci.toml --seed 1");
     command.env("GITHUB_ACTIONS", "true").env("GITHUB_STEP_SUMMARY", home.path().join("step.md"));
     Ended::of(&mut command).prints(1, &["::error title=pb/"]);
     let step = home.read("step.md");
     assert!(step.starts_with("## tribunal: INVALID"), "{step}");
 
-    let summary = summary(&home.latest());
-    let failures = summary["failures"].as_array().expect("a list");
-    assert_eq!(failures.len(), 1, "{failures:#?}");
-    let (first, smallest) = (&failures[0]["record"], &failures[0]["shrunk"]["record"]);
-    let faults = |run: &Value| {
-        let path = home.path().join(run.as_str().expect("it was kept"));
-        assert!(path.join("report.html").is_file(), "{}", path.display());
-        let schedule = fs::read_to_string(path.join("schedule.toml")).expect("a run has a schedule");
-        schedule.matches("[[").count()
+    let failures = &home.json(&format!("{LATEST}/summary.json"))["failures"];
+    assert_eq!(items(failures).count(), 1, "{failures:#?}");
+    let (first, smallest) = (text(&failures[0]["record"]), text(&failures[0]["shrunk"]["record"]));
+    let faults = |run: &str| {
+        assert!(home.path().join(run).join("report.html").is_file(), "{run}");
+        home.read(&format!("{run}/schedule.toml")).matches("[[").count()
     };
     assert!(faults(smallest) < faults(first));
-    let again = home.run(&format!("replay {}", smallest.as_str().expect("it was kept")));
-    again.prints(1, &[]);
+    home.run(&format!("replay {smallest}")).prints(1, &[]);
 
     // A pull request does not answer for what fails without it.
-    let mut merge = home.command("campaign merge store/campaigns/latest --base");
-    // The path may have spaces.
-    Ended::of(merge.arg(env!("CARGO_BIN_EXE_tribunal"))).prints(0, &["(old)"]);
+    home.call(&["campaign", "merge", LATEST, "--base", env!("CARGO_BIN_EXE_tribunal")]).prints(0, &["(old)"]);
 
     // The smaller case is a regression from now on. What is known does not count, but a regression does.
-    let regressions = home.path().join("regressions");
-    fs::create_dir(&regressions).expect("the folder can be written");
-    fs::rename(home.path().join(smallest.as_str().expect("it was kept")), regressions.join("lost"))
-        .expect("it can be moved");
-    let known = format!(
-        "[[known]]\nsignature = {}\nuntil = \"2999-12-31\"\nissue = \"#12\"\n",
-        failures[0]["signature"]
-    );
+    fs::create_dir(home.path().join("regressions")).unwrap();
+    fs::rename(home.path().join(smallest), home.path().join("regressions/lost")).unwrap();
+    let signature = &failures[0]["signature"];
+    let known = format!("[[known]]\nsignature = {signature}\nuntil = \"2999-12-31\"\nissue = \"#12\"\n");
     home.write("known.toml", &format!("{FLAWED}{known}"));
     home.run("campaign known.toml --seed 1").prints(0, &["known until 2999-12-31, #12"]);
     home.write("regressions.toml", &format!("regressions = \"regressions\"{FLAWED}{known}"));
-    let ended = home.run("campaign regressions.toml --seed 1");
-    ended.prints(1, &[]);
-    assert!(ended.out.contains("1 regression") && ended.out.contains("lost: pb/"), "{}", ended.out);
+    home.run("campaign regressions.toml --seed 1").prints(1, &["1 regression", "lost: pb/"]);
 }
 
 #[test]
 fn a_killed_campaign_goes_on_and_counts_every_run_once() {
-    let (whole, killed) = (Home::new(), Home::new());
+    let [whole, killed] = [(); 2].map(|()| Home::with(&[("ci.toml", &FLAWED.replace("24", "60"))]));
     let line = "campaign ci.toml --seed 7 --progress plain";
-    for home in [&whole, &killed] {
-        home.write("ci.toml", &FLAWED.replace("24", "60"));
-    }
-    let mut running =
-        killed.command(line).stderr(Stdio::piped()).spawn().expect("the program can be started");
-    let mut progress = BufReader::new(running.stderr.take().expect("it is piped")).lines();
-    assert!(progress.next().is_some_and(|line| line.is_ok()), "there is no progress");
+    let mut running = killed.start(line);
     running.kill().expect("it runs");
     running.wait().expect("it ends");
 
-    let ended = killed.run(line);
-    let continued = ended.out.lines().find(|line| line.starts_with("continues "));
-    assert!(continued.is_some_and(|line| !line.contains("after 0 runs")), "{}{}", ended.out, ended.err);
+    killed.run(line).begins(1, "continues ").omits(&["after 0 runs"]);
     whole.run(line);
-    assert_eq!(runs(&killed.latest()), runs(&whole.latest()));
-    assert_eq!(runs(&killed.latest()).0[0][0], 60);
+    assert_eq!(runs(&killed, LATEST), runs(&whole, LATEST));
+    assert_eq!(runs(&killed, LATEST).cells[0].runs, 60);
 }
 
 #[test]
 fn shards_come_to_the_same_as_one_machine() {
-    let home = Home::new();
-    home.write("ci.toml", FLAWED);
+    let home = Home::with(&[("ci.toml", FLAWED)]);
     home.run("campaign ci.toml --seed 3");
     home.run("campaign plan ci.toml --seed 3 --shards 3 --folder parts");
     home.run("campaign merge parts").prints(2, &["3 unfinished shards"]);
     for shard in 0..3 {
-        let ended = home.run(&format!("campaign work parts --shard {shard} --processors 1"));
-        ended.prints(0, &[]);
+        home.run(&format!("campaign work parts --shard {shard} --processors 1")).prints(0, &[]);
     }
-    let merged = home.run("campaign merge parts");
-    merged.prints(1, &[]);
-    assert_eq!(runs(&home.path().join("parts")), runs(&home.latest()));
+    home.run("campaign merge parts").prints(1, &[]);
+    assert_eq!(runs(&home, "parts"), runs(&home, LATEST));
 }
 
 /// Runs the tasks of an array one after another.
@@ -152,38 +124,27 @@ done
 
 #[test]
 fn the_time_is_shared_between_entries_whatever_they_contain() {
-    let home = Home::new();
-    home.write(
-        "ci.toml",
-        "[[cells]]\nweight = 3\n\n[[cells]]\nworld = \"real\"\nsystem = \"pb\"\nworkload = \"append\"\n",
-    );
-    let ended = home.run("campaign plan ci.toml --shards 1 --folder planned");
-    ended.prints(0, &[]);
-    let plan = fs::read(home.path().join("planned/plan.json")).expect("it was written");
-    let plan: Value = serde_json::from_slice(&plan).expect("it is JSON");
-    let cells = plan["goals"]["cells"].as_array().expect("a list");
+    let file =
+        "[[cells]]\nweight = 3\n\n[[cells]]\nworld = \"real\"\nsystem = \"pb\"\nworkload = \"append\"\n";
+    let home = Home::with(&[("ci.toml", file)]);
+    home.run("campaign plan ci.toml --shards 1 --folder planned").prints(0, &[]);
+    let cells = &home.json("planned/plan.json")["goals"]["cells"];
     let weight = |world: &str| -> f64 {
-        let cells = cells.iter().filter(|cell| cell["world"] == world);
-        cells.map(|cell| cell["weight"].as_f64().expect("a number")).sum()
+        items(cells).filter(|cell| cell["world"] == world).map(|cell| cell["weight"].as_f64().unwrap()).sum()
     };
     assert!((weight("sim") - 3.0).abs() < 1e-9 && (weight("real") - 1.0).abs() < 1e-9, "{cells:#?}");
 }
 
 #[test]
 fn the_folder_of_a_planned_campaign_has_the_systems_on_trial() {
-    let home = Home::new();
-    home.write("kv.toml", "run = \"./server\"\nclient = \"./client\"\n");
-    home.write("server", "#!/bin/sh\n");
-    home.write("client", "#!/bin/sh\n");
+    let (manifest, script) = ("run = \"./server\"\nclient = \"./client\"\n", "#!/bin/sh\n");
+    let home = Home::with(&[("kv.toml", manifest), ("server", script), ("client", script)]);
     home.write("ci.toml", "cells = [{ system = \"kv.toml\", workload = \"append\", runs = 1 }]\n");
-    let ended = home.run("campaign plan ci.toml --shards 2 --folder planned");
-    ended.prints(0, &[]);
-    for file in ["kv.toml", "server", "client"] {
-        fs::remove_file(home.path().join(file)).expect("it is there");
-    }
+    home.run("campaign plan ci.toml --shards 2 --folder planned").prints(0, &[]);
     let elsewhere = Home::new();
     let moved = elsewhere.path().join("night");
     fs::rename(home.path().join("planned"), &moved).expect("both are temporary folders");
+    drop(home);
     let plan = CampaignFolder::at(&moved).plan().expect("it was written");
     let options = &plan.goals.cells[0].options;
     let manifest = options.iter().map(Path::new).find(|option| option.ends_with("kv.toml"));
@@ -198,31 +159,22 @@ fn engines_are_given_commands_that_work() {
     home.write("ci.toml", "cells = [{ system = \"pb\", workload = \"append\", runs = 8 }]\n");
     home.run("campaign plan ci.toml --seed 3 --shards 4 --folder parts");
 
-    let job: Value =
-        serde_json::from_str(&home.run("campaign emit kubernetes parts").out).expect("it is JSON");
+    let job = home.run("campaign emit kubernetes parts").json();
     assert_eq!(job["spec"]["completions"], 4);
-    let name = job["metadata"]["name"].as_str().expect("a name");
+    let name = text(&job["metadata"]["name"]);
     assert!(name.starts_with("tribunal-parts-") && name.len() <= 63, "{name}");
-    let inside = home.run("campaign emit kubernetes parts --sub-path nights/parts").out;
-    assert!(inside.contains("\"subPath\": \"nights/parts\""), "{inside}");
-    let command =
-        job["spec"]["template"]["spec"]["containers"][0]["command"].as_array().expect("a list").iter();
-    let words =
-        command.skip(1).map(|word| word.as_str().expect("a word").replace("$(JOB_COMPLETION_INDEX)", "1"));
-    let ended = home.run(&words.collect::<Vec<_>>().join(" "));
-    ended.prints(0, &[]);
+    let inside = home.run("campaign emit kubernetes parts --sub-path nights/parts");
+    inside.prints(0, &["\"subPath\": \"nights/parts\""]);
+    let words: Vec<_> =
+        items(&job["spec"]["template"]["spec"]["containers"][0]["command"]).map(text).collect();
+    home.run(&words[1..].join(" ").replace("$(JOB_COMPLETION_INDEX)", "1")).prints(0, &[]);
 
-    let nowhere = Ended::of(home.command("campaign submit hyperqueue parts").env("PATH", home.path()));
-    assert!(nowhere.code == 254 && nowhere.err.contains("hq is not in PATH"), "{}", nowhere.err);
-
-    home.write("hq", HYPERQUEUE);
-    fs::set_permissions(home.path().join("hq"), PermissionsExt::from_mode(0o755)).expect("it is ours");
-    let path = format!("{}:{}", home.path().display(), std::env::var("PATH").expect("there is a path"));
-    let ended = Ended::of(home.command("campaign submit hyperqueue parts").env("PATH", path));
-    ended.prints(0, &[]);
-    let tasks = home.read("tasks");
-    assert_eq!(tasks, "0\n2\n3\n", "the finished shard is not handed over again");
-    assert_eq!(runs(&home.path().join("parts")).0[0][..2], [8, 8]);
+    let mut submit = home.command("campaign submit hyperqueue parts");
+    Ended::of(submit.env("PATH", home.path())).complains(254, &["hq is not in PATH"]);
+    fs::set_permissions(home.write("hq", HYPERQUEUE), PermissionsExt::from_mode(0o755)).expect("it is ours");
+    Ended::of(submit.env("PATH", home.search_path())).prints(0, &[]);
+    assert_eq!(home.read("tasks"), "0\n2\n3\n", "the finished shard is not handed over again");
+    assert_eq!(valid(&home, "parts"), [[8, 8]]);
 }
 
 #[test]
@@ -233,8 +185,7 @@ fn a_canary_that_is_not_found_is_a_failure_of_the_harness() {
         |flaw: &str| format!("{cells}canaries = [{{ system = \"pb\", flaw = \"{flaw}\", within = 1 }}]\n");
     home.write("found.toml", &canary("pb-get-local-read"));
     home.write("missed.toml", &canary("pb-sole-primary-restart-serves"));
-    let found = home.run("campaign found.toml --seed 1");
-    found.prints(0, &[]);
+    home.run("campaign found.toml --seed 1").prints(0, &[]);
     home.run("campaign missed.toml --seed 1").prints(255, &["1 missed canary"]);
 }
 
@@ -259,13 +210,10 @@ fn a_mistake_is_told_in_a_sentence_and_nothing_is_begun() {
     home.write("lists.toml", "run = 'server'\nclient = 'client'\noffers = ['read', 'append']\n");
     for (text, place) in files {
         home.write("bad.toml", text);
-        let ended = home.run("campaign bad.toml");
-        assert_eq!(ended.code, 254, "{text}: {}", ended.err);
-        assert!(ended.err.contains(place) && ended.err.lines().count() == 1, "{text}: {}", ended.err);
-        assert!(!home.latest().exists(), "{text} was begun");
+        home.run("campaign bad.toml").expect_sentence(254, &[place]);
+        assert!(!home.path().join(LATEST).exists(), "{text} was begun");
     }
-    let ended = home.run("campaign work nowhere --shard 0");
-    assert_eq!(ended.code, 254, "{}", ended.err);
+    home.run("campaign work nowhere --shard 0").complains(254, &[]);
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::Parser;
 use tribunal::cli::Cli;
 
+use crate::files::ending_in;
 use crate::home::{Ended, Home};
 
 /// A command in a code block of a document, and the screen that follows it, if there is one.
@@ -19,7 +20,7 @@ impl Example {
     fn all() -> Vec<Self> {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
         let mut pages = vec![root.join("README.md"), root.join("harness/tests/it/screens.md")];
-        collect_pages(&root.join("docs"), &mut pages);
+        pages.extend(ending_in("md", &root.join("docs")));
         pages.iter().flat_map(|page| Self::of_page(page)).collect()
     }
 
@@ -33,21 +34,6 @@ impl Example {
             screen: screen(&lines[at + 1..]),
         };
         commands.map(example).collect()
-    }
-
-    fn is_simulated(&self) -> bool {
-        self.command.starts_with("tribunal run --world sim ")
-    }
-}
-
-fn collect_pages(folder: &Path, pages: &mut Vec<PathBuf>) {
-    for entry in std::fs::read_dir(folder).expect("the folder can be read") {
-        let path = entry.expect("the folder can be read").path();
-        if path.is_dir() {
-            collect_pages(&path, pages);
-        } else if path.extension().is_some_and(|extension| extension == "md") {
-            pages.push(path);
-        }
     }
 }
 
@@ -93,13 +79,11 @@ fn words_for_any_machine(command: &str) -> Vec<String> {
 #[test]
 fn simulated_runs_print_the_screens_of_the_documents() {
     let mut examples = Example::all();
-    examples.retain(|example| example.is_simulated() && !example.screen.trim().is_empty());
+    let is_simulated = |command: &str| command.starts_with("tribunal run --world sim ");
+    examples.retain(|example| is_simulated(&example.command) && !example.screen.trim().is_empty());
     assert!(5 <= examples.len(), "only {} screens were found", examples.len());
     for Example { page, command, screen } in examples {
-        let home = Home::new();
-        let options =
-            command.trim_start_matches("tribunal ").split_whitespace().collect::<Vec<_>>().join(" ");
-        let Ended { out, .. } = home.run(&options);
+        let Ended { out, .. } = Home::new().run(command.trim_start_matches("tribunal "));
         // Documents break long lines as terminals do.
         let [shown, printed] =
             [&screen, &out].map(|text| text.split_whitespace().collect::<Vec<_>>().join(" "));

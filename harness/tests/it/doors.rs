@@ -3,6 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use crate::files::ending_in;
+
 /// Each crate of the workspace, its folder, and the crates it may import.
 const CRATES: &[(&str, &str, &str)] = &[
     ("histories", "histories", ""),
@@ -47,27 +49,12 @@ fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("harness is a folder of the project").to_owned()
 }
 
-fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
-    let Ok(entries) = fs::read_dir(folder) else { return };
-    for path in entries.map(|entry| entry.expect("the folder is readable").path()) {
-        if path.is_dir() {
-            sources(&path, found);
-        } else if path.extension().is_some_and(|ending| ending == "rs") {
-            found.push(path);
-        }
-    }
-}
-
 /// The source files of the crate in `folder`, each with its text.
 fn texts(folder: &str) -> Vec<(PathBuf, String)> {
-    let mut files = Vec::new();
-    sources(&root().join(folder).join("src"), &mut files);
-    assert!(!files.is_empty(), "{folder} has no sources");
-    let read = |path: PathBuf| {
-        let text = fs::read_to_string(&path).expect("a source file is text");
-        (path, text)
-    };
-    files.into_iter().map(read).collect()
+    let read = |path: PathBuf| (path.clone(), fs::read_to_string(path).expect("a source file is text"));
+    let texts: Vec<_> = ending_in("rs", &root().join(folder).join("src")).map(read).collect();
+    assert!(!texts.is_empty(), "{folder} has no sources");
+    texts
 }
 
 /// Every line outside comments in which `name` is the first part of a path (`systems::`).

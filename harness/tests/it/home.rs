@@ -1,8 +1,9 @@
 //! A temporary folder in which the program is called, as users call it.
 
-use std::fs;
+use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Child, Command, Output, Stdio};
+use std::{env, fs};
 
 use serde_json::Value;
 use tempfile::TempDir;
@@ -47,6 +48,15 @@ impl Home {
         fs_err::read_to_string(self.path().join(name)).expect("it was written")
     }
 
+    pub(crate) fn json(&self, name: &str) -> Value {
+        serde_json::from_str(&self.read(name)).expect("it is JSON")
+    }
+
+    /// A `PATH` in which the programs in this folder come first.
+    pub(crate) fn search_path(&self) -> String {
+        format!("{}:{}", self.path().display(), env::var("PATH").expect("there is a path"))
+    }
+
     /// The program with the words of `line`.
     pub(crate) fn command(&self, line: &str) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_tribunal"));
@@ -60,6 +70,19 @@ impl Home {
         Ended::of(&mut self.command(line))
     }
 
+    /// Starts the program, and waits for its first line of progress.
+    pub(crate) fn start(&self, line: &str) -> Child {
+        let mut command = self.command(line);
+        let mut running = command
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+            .expect("the program can be started");
+        let progress = BufReader::new(running.stderr.as_mut().expect("it is piped")).lines().next();
+        assert!(progress.is_some_and(|line| line.is_ok()), "there is no progress");
+        running
+    }
+
     pub(crate) fn call(&self, args: &[&str]) -> Ended {
         Ended::of(self.command("").args(args))
     }
@@ -67,7 +90,10 @@ impl Home {
 
 impl Ended {
     pub(crate) fn of(command: &mut Command) -> Self {
-        let output = command.output().expect("the program can be started");
+        Self::with(command.output().expect("the program can be started"))
+    }
+
+    pub(crate) fn with(output: Output) -> Self {
         let text = |bytes| String::from_utf8(bytes).expect("the program writes text");
         let code = output.status.code().expect("the program ends by itself");
         Self { code, out: text(output.stdout), err: text(output.stderr) }
@@ -83,7 +109,21 @@ impl Ended {
         self.has(code, &self.out, words)
     }
 
-    /// The same for standard error.
+    /// Checks the exit code, and that standard output begins with `words`.
+    #[track_caller]
+    pub(crate) fn begins(&self, code: i32, words: &str) -> &Self {
+        assert!(self.out.starts_with(words), "{words:?} does not begin {self:?}");
+        self.prints(code, &[])
+    }
+
+    /// Checks that standard output has none of `words`.
+    #[track_caller]
+    pub(crate) fn omits(&self, words: &[&str]) -> &Self {
+        assert!(!words.iter().any(|word| self.out.contains(word)), "one of {words:?} is in {}", self.out);
+        self
+    }
+
+    /// Checks the exit code, and that standard error has all of `words`.
     #[track_caller]
     pub(crate) fn complains(&self, code: i32, words: &[&str]) -> &Self {
         self.has(code, &self.err, words)
@@ -99,9 +139,26 @@ impl Ended {
     #[track_caller]
     fn has(&self, code: i32, text: &str, words: &[&str]) -> &Self {
         assert_eq!(self.code, code, "{}{}", self.out, self.err);
-        for word in words {
-            assert!(text.contains(word), "{word:?} is not in {text}");
-        }
+        contains(text, words);
         self
     }
+}
+
+#[track_caller]
+pub(crate) fn contains(text: &str, words: &[&str]) {
+    for word in words {
+        assert!(text.contains(word), "{word:?} is not in {text}");
+    }
+}
+
+/// The items of a list.
+#[track_caller]
+pub(crate) fn items(list: &Value) -> impl Iterator<Item = &Value> + Clone {
+    list.as_array().expect("it is a list").iter()
+}
+
+/// The text of a string.
+#[track_caller]
+pub(crate) fn text(string: &Value) -> &str {
+    string.as_str().expect("it is a string")
 }

@@ -1,19 +1,19 @@
 //! Ctrl-C ends every long command with exit code 2, and prints what it has found so far.
 
-use std::fs;
 use std::io::{BufRead, BufReader, Read};
-use std::path::Path;
 use std::process::{Command, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
 
-/// Calls the program in `home`, and interrupts it once it prints a line with `begun`. Returns the exit code and everything it printed.
-fn interrupted(home: &Path, line: &str, begun: &str) -> (Option<i32>, String) {
+use crate::home::{Ended, Home, contains};
+
+/// Calls the program in `home`, and interrupts it once it prints a line with `begun`. Checks the exit code, and returns everything it printed.
+fn interrupted(home: &Home, line: &str, begun: &str) -> String {
     let mut command = Command::new("sh");
     // A command that does not end fails its test; it must not hold up all others.
     let limited = r#"exec timeout --foreground --signal KILL 60 "$0" "$@" 2>&1"#;
     command.args(["-c", limited, env!("CARGO_BIN_EXE_tribunal")]);
-    command.args(line.split(' ')).current_dir(home).stdout(Stdio::piped());
+    command.args(line.split(' ')).current_dir(home.path()).stdout(Stdio::piped());
     let mut running = command.spawn().expect("the program can be started");
     let mut out = BufReader::new(running.stdout.take().expect("it is piped"));
     let mut text = String::new();
@@ -23,7 +23,8 @@ fn interrupted(home: &Path, line: &str, begun: &str) -> (Option<i32>, String) {
     }
     kill_process(Pid::from_child(&running), Signal::INT).expect("it runs");
     out.read_to_string(&mut text).expect("the program writes text");
-    (running.wait().expect("it ends").code(), text)
+    assert_eq!(running.wait().expect("it ends").code(), Some(2), "{text}");
+    text
 }
 
 /// Increments of random amounts, all with unknown outcomes, and then a read that no sum explains. To decide that takes for ever.
@@ -37,14 +38,11 @@ fn hard() -> String {
 
 #[test]
 fn an_interrupted_check_keeps_the_verdicts_so_far() {
-    let home = tempfile::tempdir().expect("there is room for temporary files");
     let easy =
         "{:type :invoke, :f :write, :value 1, :process 0}\n{:type :ok, :f :write, :value 1, :process 0}\n";
-    fs::write(home.path().join("easy.edn"), easy).expect("the folder can be written");
-    fs::write(home.path().join("hard.edn"), hard()).expect("the folder can be written");
+    let home = Home::with(&[("easy.edn", easy), ("hard.edn", &hard())]);
     let line = "check easy.edn hard.edn easy.edn --memory 16GiB --timeout 600s";
-    let (code, out) = interrupted(home.path(), line, "easy.edn");
-    assert_eq!(code, Some(2), "{out}");
+    let out = interrupted(&home, line, "easy.edn");
     assert!(out.starts_with("VALID  easy.edn"), "{out}");
     // The signal may arrive before the search.
     let has_ended = ["UNKNOWN  hard.edn", "hard.edn: not checked"].iter().any(|words| out.contains(words));
@@ -55,33 +53,25 @@ fn an_interrupted_check_keeps_the_verdicts_so_far() {
 /// A pipe whose other end stays silent takes as long to read as the largest file.
 #[test]
 fn a_check_is_interrupted_while_it_reads() {
-    let home = tempfile::tempdir().expect("there is room for temporary files");
-    fs::write(home.path().join("easy.edn"), hard()).expect("the folder can be written");
-    let made = Command::new("mkfifo").arg(home.path().join("endless.edn")).status();
-    assert!(made.expect("mkfifo can be started").success());
-    let (code, out) = interrupted(home.path(), "check easy.edn endless.edn --timeout 1ms", "easy.edn");
-    assert_eq!(code, Some(2), "{out}");
+    let home = Home::with(&[("easy.edn", &hard())]);
+    Ended::of(Command::new("mkfifo").arg(home.path().join("endless.edn"))).prints(0, &[]);
+    let out = interrupted(&home, "check easy.edn endless.edn --timeout 1ms", "easy.edn");
     assert!(out.contains("endless.edn: not checked, because of the interruption"), "{out}");
 }
 
 #[test]
 fn an_interrupted_campaign_keeps_the_searches_so_far() {
-    let home = tempfile::tempdir().expect("there is room for temporary files");
     let line = "campaign --flaws --systems pb --starts 1000 --progress plain";
-    let (code, out) = interrupted(home.path(), line, "searches for known bugs");
-    assert_eq!(code, Some(2), "{out}");
-    assert!(out.contains("1 unfinished shard") && out.contains("known bugs caught"), "{out}");
+    let out = interrupted(&Home::new(), line, "searches for known bugs");
+    contains(&out, &["1 unfinished shard", "known bugs caught"]);
 }
 
 #[test]
 fn an_interrupted_shrinking_keeps_the_run_of_the_smallest_case() {
-    let home = tempfile::tempdir().expect("there is room for temporary files");
+    let home = Home::new();
     let run = "run --world sim --system pb --workload append --nemesis all --flaw vs-volatile --seed 2 --time-limit 30s --progress none";
-    let made =
-        Command::new(env!("CARGO_BIN_EXE_tribunal")).args(run.split(' ')).current_dir(home.path()).output();
-    assert_eq!(made.expect("the program can be started").status.code(), Some(1));
-    let (code, out) = interrupted(home.path(), "shrink latest", "cases tried");
-    assert_eq!(code, Some(2), "{out}");
+    home.run(run).prints(1, &[]);
+    let out = interrupted(&home, "shrink latest", "cases tried");
     let kept = out.lines().find_map(|line| line.split_once("tribunal replay ")).expect("a smaller case").1;
     let folder = home.path().join(kept.trim());
     assert!(folder.join("schedule.toml").exists() && folder.join("journal.jsonl").exists(), "{out}");

@@ -5,6 +5,7 @@ mod campaign;
 mod command_line;
 mod documents;
 mod doors;
+mod files;
 mod formats;
 mod home;
 mod interruption;

@@ -6,7 +6,7 @@ use clap::CommandFactory;
 use tribunal::cli::Cli;
 use tribunal::page;
 
-use crate::home::{Ended, Home};
+use crate::home::Home;
 
 #[test]
 fn every_page_has_a_name_of_its_own_that_is_no_command() {
@@ -19,16 +19,11 @@ fn every_page_has_a_name_of_its_own_that_is_no_command() {
 #[test]
 fn help_prints_pages_and_explains_commands() {
     let home = Home::new();
-
-    let Ended { code, out: page, .. } = home.run("help manifest");
-    assert!(code == 0 && page.starts_with("# Manifests and clients\n"), "{page}");
-    assert!(serde_json::from_str::<serde_json::Value>(&home.run("help schema").out).is_ok());
-    assert!(home.run("help pages").out.contains("(tribunal help manifest)"));
+    home.run("help manifest").begins(0, "# Manifests and clients\n");
+    assert!(home.run("help schema").json().is_object());
+    home.run("help pages").prints(0, &["(tribunal help manifest)"]);
     for (asked, option) in [("help run", "run --help"), ("help campaign plan", "campaign plan --help")] {
-        let explained = home.run(asked);
-        assert_eq!(explained, home.run(option));
-        assert!(explained.code == 0 && explained.out.contains("Usage: tribunal"), "{}", explained.out);
+        assert_eq!(home.run(asked).prints(0, &["Usage: tribunal"]), &home.run(option));
     }
-    let Ended { code, err: error, .. } = home.run("help manifesto");
-    assert!(code == 254 && error.contains("did you mean \"manifest\""), "{error}");
+    home.run("help manifesto").complains(254, &["did you mean \"manifest\""]);
 }

@@ -4,6 +4,7 @@
 use std::fs;
 use std::path::Path;
 
+use crate::files::files_in;
 use crate::home::Home;
 
 const RELEASED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released");
@@ -11,20 +12,11 @@ const RELEASED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released");
 /// A copy of the files, in which commands may write.
 fn released() -> Home {
     let home = Home::new();
-    copy(Path::new(RELEASED), home.path());
-    home
-}
-
-fn copy(from: &Path, to: &Path) {
-    for entry in fs::read_dir(from).expect("it is a folder") {
-        let (path, target) = entry.map(|entry| (entry.path(), to.join(entry.file_name()))).expect("an entry");
-        if path.is_dir() {
-            fs::create_dir(&target).expect("it is new");
-            copy(&path, &target);
-        } else {
-            fs::copy(&path, &target).expect("it is a file");
-        }
+    for file in files_in(Path::new(RELEASED)) {
+        let name = file.strip_prefix(RELEASED).expect("it is in the folder").to_string_lossy();
+        home.write(&name, &fs::read_to_string(&file).expect("it is text"));
     }
+    home
 }
 
 #[test]

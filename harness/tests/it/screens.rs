@@ -10,12 +10,12 @@ use serde_json::Value;
 use trials::Test;
 use trials::faults::Faults;
 use trials::progress::{Phase, Progress};
-use trials::template::CaseTemplate;
 use trials::test::WorldKind;
 use trials::trial::{Trial, TrialOptions};
 use trials::workload::Workload;
 
-use crate::home::{Ended, Home};
+use crate::home::{Ended, Home, contains, items, text};
+use crate::sim::{system, template};
 
 const VALID: &str = "run --world sim --system pb --workload append --nemesis none --time-limit 1s --seed 1";
 
@@ -51,29 +51,27 @@ fn a_named_line_of_the_journal_has_that_operation() {
 #[test]
 fn scripts_get_the_story_with_the_operations_that_prove_it() {
     let (_, home) = shown(INVALID);
-    let Ended { out, .. } = home.run("inspect latest --json");
-    let told: Value = serde_json::from_str(&out).expect("it is JSON");
-    assert_eq!((&told["verdict"], told["story"]["findings"].is_array()), (&"invalid".into(), true));
+    let told = home.run("inspect latest --json").json();
+    assert!(told["verdict"] == "invalid" && told["story"]["findings"].is_array(), "{told}");
     let journal = home.read("store/latest/journal.jsonl");
-    let operations = told["operations"].as_array().expect("a list");
-    assert!(!operations.is_empty(), "{out}");
-    for operation in operations {
+    assert_ne!(items(&told["operations"]).count(), 0, "{told}");
+    for operation in items(&told["operations"]) {
         let number = format!("{{\"i\":{},", operation["operation"]);
         let line = journal.lines().find(|line| line.starts_with(&number)).expect("the journal has the event");
         let event: Value = serde_json::from_str(line).expect("it is JSON");
-        assert_eq!(
-            [&event["f"], &event["value"], &event["key"]],
-            ["f", "value", "key"].map(|name| &operation[name])
+        assert!(
+            ["f", "value", "key"].iter().all(|name| event[name] == operation[name]),
+            "{event}, {operation}"
         );
     }
-    let replay = told["next"]["replay"].as_str().expect("a command").trim_start_matches("tribunal ");
+    let replay = text(&told["next"]["replay"]).trim_start_matches("tribunal ");
     assert_eq!(home.run(replay).code, 1);
 }
 
 #[test]
 fn the_final_kill_is_not_counted_as_a_fault() {
     let (out, home) = shown(VALID);
-    assert!(out.contains("no faults; n") && out.contains(" killed at the end"), "{out}");
+    contains(&out, &["no faults; n", " killed at the end"]);
     let page = home.read("store/latest/report.html");
     assert!(page.contains("<dt>Faults</dt><dd>0; n"), "the page counts a fault");
     let (series, _) = shown(&format!("{VALID} --test-count 2 --progress none"));
@@ -92,13 +90,9 @@ fn a_simulated_run_shows_no_times_that_were_not_measured() {
 #[test]
 fn what_happened_inside_is_told_with_node_and_time() {
     let (out, home) = shown(INVALID);
-    let results: Value = serde_json::from_str(&home.read("store/latest/results.json")).expect("it is JSON");
-    let findings = results["story"]["findings"].as_array().expect("the run is not valid");
-    let inside: Vec<&str> = findings
-        .iter()
-        .filter(|finding| finding["seen"] == "inside")
-        .filter_map(|finding| finding["sentence"].as_str())
-        .collect();
+    let findings = &home.json("store/latest/results.json")["story"]["findings"];
+    let inside = items(findings).filter(|finding| finding["seen"] == "inside");
+    let inside: Vec<&str> = inside.map(|finding| text(&finding["sentence"])).collect();
     assert!(!inside.is_empty(), "{out}");
     for sentence in inside {
         let has_node = (1..=5).any(|node| sentence.contains(&format!("n{node} ")));
@@ -138,15 +132,8 @@ impl Progress for Interruption {
 
 #[test]
 fn an_interrupted_run_took_as_long_as_it_ran() {
-    let pb = "pb".parse().expect("pb is a system");
-    let test =
-        Test { time_limit: Duration::from_secs(60), ..Test::new(pb, Workload::Append, WorldKind::Sim) };
-    let template = CaseTemplate {
-        test,
-        nemeses: "none".parse().expect("it is a selection"),
-        free: None,
-        schedule: None,
-    };
+    let test = Test::new(system("pb"), Workload::Append, WorldKind::Sim);
+    let template = template(Test { time_limit: Duration::from_secs(60), ..test }, "none");
     let options = TrialOptions::recording(Recording::Events);
     let mut interruption =
         Interruption { at: Duration::from_secs(2), flag: Arc::clone(&options.interrupted) };

@@ -1,8 +1,8 @@
 //! Properties of the simulated world: the same seed always gives the same bytes, and correct systems are valid.
 
 use std::collections::BTreeSet;
+use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::Duration;
 
 use contract::examination::RunFacts;
@@ -15,14 +15,16 @@ use record::results::{Decision, Results};
 use trials::progress::NoProgress;
 use trials::swarm::Free;
 use trials::template::CaseTemplate;
-use trials::test::{RESERVE, SystemOnTrial, WorldKind};
+use trials::test::{RESERVE, SystemOnTrial, WorldKind, families};
 use trials::trial::{Trial, TrialOptions};
 use trials::workload::Workload;
 use trials::{Case, Test};
 
+use crate::files::files_in;
+use crate::home::{Ended, Home};
 use crate::load::Load;
 
-fn system(name: &str) -> SystemOnTrial {
+pub(crate) fn system(name: &str) -> SystemOnTrial {
     name.parse().expect("it is one of ours")
 }
 
@@ -39,24 +41,32 @@ fn test(system: &SystemOnTrial, workload: Workload, seed: u64) -> Test {
     }
 }
 
-/// The case that a swarm draws from `seed` for primary/backup.
-fn drawn(workload: Workload, seed: u64) -> Case {
-    drawn_of(&system("pb"), workload, seed)
-}
-
-fn selection(names: &str, system: &SystemOnTrial) -> Selection {
-    Selection::within(names, &trials::test::families(&**system)).expect("it is a selection")
+/// Cases of `test` whose faults are drawn from `nemeses`.
+pub(crate) fn template(test: Test, nemeses: &str) -> CaseTemplate {
+    let nemeses = Selection::within(nemeses, &families(&*test.system)).expect("it is a selection");
+    CaseTemplate { test, nemeses, free: None, schedule: None }
 }
 
 /// The case that a swarm draws from `seed` for `system`.
 fn drawn_of(system: &SystemOnTrial, workload: Workload, seed: u64) -> Case {
-    let template = CaseTemplate {
-        test: test(system, workload, seed),
-        nemeses: selection("all", system),
-        free: Some(Free::ALL),
-        schedule: None,
-    };
+    let template = CaseTemplate { free: Some(Free::ALL), ..template(test(system, workload, seed), "all") };
     template.case(seed, 0).expect("the template makes a case")
+}
+
+/// The same for appends to primary/backup, with this known bug.
+fn drawn(seed: u64, flaw: Option<&str>) -> Case {
+    let mut case = drawn_of(&system("pb"), Workload::Append, seed);
+    case.test.flaw = flaw.map(str::to_owned);
+    case
+}
+
+fn judged(case: &Case) -> Results {
+    hold(case, Recording::Nothing).judgement.results
+}
+
+/// Whether any node has logged an `event` of this name.
+fn has_logged(trial: &Trial, event: &str) -> bool {
+    trial.events.values().any(|log| String::from_utf8_lossy(log).contains(event))
 }
 
 fn hold(case: &Case, recording: Recording) -> Trial {
@@ -65,10 +75,8 @@ fn hold(case: &Case, recording: Recording) -> Trial {
 
 #[test]
 fn every_answer_names_the_node_that_gave_it() {
-    let case = drawn(Workload::Append, 1);
-    let trial = Trial::run(&case, &TrialOptions::recording(Recording::Events), &mut NoProgress);
-    let answers =
-        trial.judgement.record.history.operations().iter().filter(|operation| operation.answer().is_some());
+    let history = hold(&drawn(1, None), Recording::Events).judgement.record.history;
+    let answers = history.operations().iter().filter(|operation| operation.answer().is_some());
     let nodes: BTreeSet<Option<&str>> = answers.map(|operation| operation.node).collect();
     assert!(!nodes.is_empty() && !nodes.contains(&None), "{nodes:?}");
 }
@@ -76,12 +84,8 @@ fn every_answer_names_the_node_that_gave_it() {
 #[test]
 fn a_fault_that_stops_all_replicas_is_judged_by_what_succeeds_after_it() {
     let check = |name: &str, nodes: u64, nemesis: &str, expected: Decision| {
-        let system = system(name);
-        let test = Test { nodes: Count::new(nodes), ..test(&system, Workload::Append, 1) };
-        let template =
-            CaseTemplate { test, nemeses: selection(nemesis, &system), free: None, schedule: None };
-        let case = template.case(1, 0).expect("the template makes a case");
-        let results = hold(&case, Recording::Nothing).judgement.results;
+        let test = Test { nodes: Count::new(nodes), ..test(&system(name), Workload::Append, 1) };
+        let results = judged(&template(test, nemesis).case(1, 0).unwrap());
         assert_eq!(results.verdict, expected, "{name}, {nemesis}: {:?}", results.reason);
         assert_eq!(results.under_fault["append"].ok, 0, "{name}, {nemesis}");
     };
@@ -96,27 +100,21 @@ fn a_fault_that_stops_all_replicas_is_judged_by_what_succeeds_after_it() {
 #[test]
 fn the_same_seed_gives_the_same_bytes() {
     for seed in 0..20 {
-        let case = drawn(Workload::Append, seed);
-        assert_eq!(case, drawn(Workload::Append, seed));
+        let case = drawn(seed, None);
+        assert_eq!(case, drawn(seed, None));
         let [one, other] = [(); 2].map(|()| hold(&case, Recording::Events));
         assert!(!one.events.is_empty());
         assert_eq!(one.judgement.record.journal, other.judgement.record.journal, "seed {seed}");
         assert_eq!(one.events, other.events, "seed {seed}");
-        let text = |trial: &Trial| {
-            serde_json::to_string(&trial.judgement.results).expect("it is there, and well formed")
-        };
+        let text = |trial: &Trial| serde_json::to_string(&trial.judgement.results).unwrap();
         assert_eq!(text(&one), text(&other), "seed {seed}");
     }
 }
 
 #[test]
 fn a_node_that_gave_up_before_the_load_is_told_with_its_reason_and_time() {
-    let silent = (0..20).find_map(|seed| {
-        let mut case = drawn(Workload::Append, seed);
-        case.test.flaw = Some("pb-exit-on-sync-failure".to_owned());
-        let results = hold(&case, Recording::Events).judgement.results;
-        (results.ops.ok == 0).then_some(results)
-    });
+    let run = |seed| hold(&drawn(seed, Some("pb-exit-on-sync-failure")), Recording::Events).judgement.results;
+    let silent = (0..20).map(run).find(|results| results.ops.ok == 0);
     let story = silent.and_then(|results| results.story).expect("one of the runs never begins to answer");
     let sentence = &story.findings[0].sentence;
     assert!(sentence.contains("before the load began: its new backup"), "{sentence}");
@@ -126,7 +124,7 @@ fn a_node_that_gave_up_before_the_load_is_told_with_its_reason_and_time() {
 #[test]
 fn recording_event_logs_does_not_change_a_run() {
     for workload in [Workload::Register, Workload::Append, Workload::Lock] {
-        let case = drawn(workload, 3);
+        let case = drawn_of(&system("pb"), workload, 3);
         let [with, without] = [Recording::Events, Recording::Nothing].map(|recording| hold(&case, recording));
         assert!(without.events.is_empty());
         let [with, without] = [&with, &without].map(|trial| &trial.judgement.record.history);
@@ -138,7 +136,7 @@ fn recording_event_logs_does_not_change_a_run() {
 #[test]
 fn different_seeds_give_different_runs() {
     let [one, other] =
-        [1, 2].map(|seed| hold(&drawn(Workload::Append, seed), Recording::Events).judgement.record.journal);
+        [1, 2].map(|seed| hold(&drawn(seed, None), Recording::Events).judgement.record.journal);
     assert_ne!(one, other);
 }
 
@@ -156,14 +154,8 @@ fn correct_systems_are_never_invalid() {
     for system in SystemOnTrial::all() {
         for seed in 100..130 {
             for workload in Workload::WITH_READS.into_iter().chain([Workload::Lock]) {
-                let results = hold(&drawn_of(&system, workload, seed), Recording::Nothing).judgement.results;
-                assert_ne!(
-                    results.verdict,
-                    Decision::Invalid,
-                    "{} {workload} seed {seed}: {:?}",
-                    system.name(),
-                    results.reason
-                );
+                let Results { verdict, reason, .. } = judged(&drawn_of(&system, workload, seed));
+                assert_ne!(verdict, Decision::Invalid, "{system} {workload} seed {seed}: {reason:?}");
             }
         }
     }
@@ -173,7 +165,7 @@ fn correct_systems_are_never_invalid() {
 fn keep_locks(seed: u64, flaw: Option<&str>) -> Results {
     let mut case = drawn_of(&system("rsm"), Workload::Lock, seed);
     (case.test.locks, case.test.flaw) = (Locks::Kept, flaw.map(str::to_owned));
-    hold(&case, Recording::Nothing).judgement.results
+    judged(&case)
 }
 
 #[test]
@@ -193,8 +185,7 @@ fn reads_locally(seed: u64, reads: Option<&str>) -> bool {
     case.test.reads = reads.map(str::to_owned);
     let trial = hold(&case, Recording::Events);
     assert_eq!(trial.judgement.results.verdict, Decision::Valid, "{:?}", trial.judgement.results.reason);
-    let local = |log: &Vec<u8>| String::from_utf8_lossy(log).contains("read-locally");
-    trial.events.values().any(local)
+    has_logged(&trial, "read-locally")
 }
 
 #[test]
@@ -208,33 +199,23 @@ fn the_option_decides_how_reads_are_answered_and_otherwise_the_seed_does() {
 
 /// The case of `nemeses` against vr with `nodes` replicas. Only the faults are drawn.
 fn changing(nemeses: &str, nodes: u64, seed: u64) -> Case {
-    let vr = system("vr");
-    let template = CaseTemplate {
-        test: Test {
-            nodes: Count::new(nodes),
-            reserve: RESERVE,
-            nemesis: nemeses.split(',').map(str::to_owned).collect(),
-            ..test(&vr, Workload::Append, seed)
-        },
-        nemeses: selection(nemeses, &vr),
-        free: None,
-        schedule: None,
-    };
-    template.case(seed, 0).expect("the template makes a case")
+    let test = test(&system("vr"), Workload::Append, seed);
+    let nemesis = nemeses.split(',').map(str::to_owned).collect();
+    let test = Test { nodes: Count::new(nodes), reserve: RESERVE, nemesis, ..test };
+    template(test, nemeses).case(seed, 0).expect("the template makes a case")
 }
 
 #[test]
 fn a_group_whose_members_change_is_valid_and_its_changes_are_verified() {
     for (nodes, seed) in [3, 5].into_iter().flat_map(|nodes| (0..10).map(move |seed| (nodes, seed))) {
         let trial = hold(&changing("membership", nodes, seed), Recording::Events);
-        let results = trial.judgement.results;
+        let results = &trial.judgement.results;
         assert_eq!(results.verdict, Decision::Valid, "seed {seed}: {:?}", results.reason);
         let changes = results.faults.iter().filter(|fault| fault.family == "membership");
         let (seen, others): (Vec<_>, Vec<_>) = changes.partition(|fault| fault.verified);
         assert!(!seen.is_empty(), "nothing changed: {others:?}");
         assert!(others.iter().all(|fault| fault.skipped.is_some()), "{others:?}");
-        let began = |log: &Vec<u8>| String::from_utf8_lossy(log).contains("epoch-began");
-        assert!(trial.events.values().any(began));
+        assert!(has_logged(&trial, "epoch-began"));
     }
 }
 
@@ -253,7 +234,7 @@ fn a_node_can_be_killed_at_every_kind_of_event() {
             // Makes the view change.
             let cut = "[[fault]]\nfrom = \"1s\"\nuntil = \"4s\"\nfault = \"primaries\"\n";
             let schedule = test.parse_schedule("faults", &format!("{cut}{kill}")).expect("it is a schedule");
-            let results = hold(&Case { test, schedule }, Recording::Nothing).judgement.results;
+            let results = judged(&Case { test, schedule });
             assert_eq!(results.verdict, Decision::Valid, "{name}, {event}: {:?}", results.reason);
         }
     }
@@ -289,7 +270,7 @@ fn groups_change_members_under_all_other_faults_and_impossible_changes_are_skipp
     let nemeses = "membership,partition,pause,kill,packet";
     let mut seen = 0;
     for (nodes, seed) in [3, 5].into_iter().flat_map(|nodes| (0..10).map(move |seed| (nodes, seed))) {
-        let results = hold(&changing(nemeses, nodes, seed), Recording::Nothing).judgement.results;
+        let results = judged(&changing(nemeses, nodes, seed));
         assert_eq!(results.verdict, Decision::Valid, "{nodes} nodes, seed {seed}: {:?}", results.reason);
         let changes = results.faults.iter().filter(|fault| fault.family == "membership");
         seen += changes.filter(|fault| fault.verified).count();
@@ -302,7 +283,7 @@ fn a_run_without_any_of_its_membership_changes_is_not_valid() {
     let mut case = changing("membership", 3, 1);
     // Without nodes in reserve, no node can join.
     case.test.reserve = 0;
-    let results = hold(&case, Recording::Nothing).judgement.results;
+    let results = judged(&case);
     assert_eq!(results.verdict, Decision::Unknown, "{:?}", results.reason);
     let reason = results.reason.unwrap_or_default();
     assert!(reason.starts_with("no fault took place"), "{reason}");
@@ -313,7 +294,7 @@ fn pressed(workload: Workload, flaw: Option<&str>) -> Results {
     let flaw = flaw.map(str::to_owned);
     let test = Test { flaw, seed: 1, ..Test::new(system("paxos"), workload, WorldKind::Sim) };
     let schedule = Schedule::default();
-    hold(&Case { test, schedule }, Recording::Nothing).judgement.results
+    judged(&Case { test, schedule })
 }
 
 #[test]
@@ -337,94 +318,47 @@ fn nodes_that_never_catch_up_are_reported() {
 }
 
 /// Runs the program with its store in `home` and with these environment variables. Returns the folder of the run.
-fn run_program(home: &Path, environment: &[(&str, &str)], seed: u64) -> PathBuf {
-    let line = format!(
-        "run --world sim --system pb --workload append --nemesis all --time-limit 5s --progress none --seed {seed} --store ."
+fn run_program(home: &Home, environment: &[(&str, &str)], seed: u64) -> PathBuf {
+    let line = "run --world sim --system pb --workload append --nemesis all --time-limit 5s --progress none --store .";
+    let run = Ended::of(
+        home.command(&format!("{line} --seed {seed}")).env_clear().envs(environment.iter().copied()),
     );
-    let run = Command::new(env!("CARGO_BIN_EXE_tribunal"))
-        .args(line.split(' '))
-        .env_clear()
-        .envs(environment.iter().copied())
-        .current_dir(home)
-        .output()
-        .expect("it is there, and well formed");
-    assert!(run.status.code().is_some_and(|code| code <= 2), "{run:?}");
-    home.join("latest").canonicalize().expect("it is there, and well formed")
+    assert!(run.code <= 2, "{run:?}");
+    home.path().join("latest").canonicalize().expect("the run was kept")
 }
 
-/// Runs the program in `home`. Returns its exit code and standard output.
-fn program(home: &Path, line: &str) -> (Option<i32>, String) {
-    let run = Command::new(env!("CARGO_BIN_EXE_tribunal"))
-        .args(line.split(' '))
-        .current_dir(home)
-        .output()
-        .expect("the program can be run");
-    let said = String::from_utf8(run.stdout).expect("what it says is text");
-    (run.status.code(), said)
-}
-
-/// The content of a file, without the name of `folder`, which the report contains.
-fn without_place(folder: &Path, file: Vec<u8>) -> Vec<u8> {
-    let text = String::from_utf8(file).expect("all files of a run are text");
+/// All files of a run by their path within its `folder`, and without the name of that, which the report contains.
+fn files(folder: &Path) -> Vec<(PathBuf, String)> {
     let name = folder.file_name().expect("a run's folder has a name").to_string_lossy();
-    text.replace(&*name, "FOLDER").into_bytes()
-}
-
-/// All files of the folder, by their path within it.
-fn files(folder: &Path) -> Vec<(PathBuf, Vec<u8>)> {
-    let mut files = Vec::new();
-    let mut folders = vec![folder.to_owned()];
-    while let Some(next) = folders.pop() {
-        for entry in std::fs::read_dir(next).expect("it is there, and well formed") {
-            let path = entry.expect("it is there, and well formed").path();
-            if path.is_dir() {
-                folders.push(path);
-            } else {
-                files.push((
-                    path.strip_prefix(folder).expect("it is there, and well formed").to_owned(),
-                    without_place(folder, std::fs::read(&path).expect("it is there, and well formed")),
-                ));
-            }
-        }
-    }
-    files.sort();
-    files
+    let file = |path: PathBuf| {
+        let text = fs::read_to_string(&path).expect("all files of a run are text").replace(&*name, "FOLDER");
+        (path.strip_prefix(folder).expect("it is in the folder").to_owned(), text)
+    };
+    files_in(folder).into_iter().map(file).collect()
 }
 
 #[test]
 fn a_new_process_in_another_environment_and_under_load_writes_the_same_files() {
-    let homes = [tempfile::tempdir().expect("it is there, and well formed"), tempfile::tempdir().unwrap()];
-    let long = "x".repeat(10_000);
+    let homes = [Home::new(), Home::new()];
+    let environment = [("TZ", "Asia/Tokyo"), ("LANG", "C"), ("PADDING", &"x".repeat(10_000))];
     for seed in [7, 8] {
         // Another size of the environment moves the stack; another process has other hash seeds and addresses.
-        let one = run_program(homes[0].path(), &[], seed);
+        let one = files(&run_program(&homes[0], &[], seed));
         let _load = Load::of(4);
-        let other =
-            run_program(homes[1].path(), &[("TZ", "Asia/Tokyo"), ("LANG", "C"), ("PADDING", &long)], seed);
-        let (one, other) = (files(&one), files(&other));
         assert!(5 < one.len());
-        assert_eq!(one, other, "seed {seed}");
+        assert_eq!(one, files(&run_program(&homes[1], &environment, seed)), "seed {seed}");
     }
 }
 
 #[test]
 fn a_run_replays_byte_for_byte_from_its_folder_and_a_changed_record_is_reported() {
-    let home = tempfile::tempdir().unwrap();
-    let folder = run_program(home.path(), &[], 11);
-    let replay = |folder: &Path| {
-        let run = Command::new(env!("CARGO_BIN_EXE_tribunal"))
-            .args(["replay", folder.to_str().unwrap(), "--times", "2"])
-            .output()
-            .unwrap();
-        (run.status.code(), String::from_utf8(run.stdout).unwrap())
-    };
-    let (code, text) = replay(&folder);
-    assert!(code.is_some_and(|code| code <= 2) && text.contains("replayed  2 times"), "{text}");
-    let journal = std::fs::read_to_string(folder.join("journal.jsonl")).unwrap();
-    std::fs::write(folder.join("journal.jsonl"), journal.replacen("\"t1\"", "\"t0\"", 1)).unwrap();
-    let (code, text) = replay(&folder);
-    assert_eq!(code, Some(255), "{text}");
-    assert!(text.contains("not the same"), "{text}");
+    let home = Home::new();
+    let folder = run_program(&home, &[], 11);
+    let replay = || Home::new().call(&["replay", folder.to_str().unwrap(), "--times", "2"]);
+    let same = replay();
+    assert!(same.code <= 2 && same.out.contains("replayed  2 times"), "{same:?}");
+    home.write("latest/journal.jsonl", &home.read("latest/journal.jsonl").replacen("\"t1\"", "\"t0\"", 1));
+    replay().prints(255, &["not the same"]);
 }
 
 /// Maximum number of seeds in the search for a flaw.
@@ -433,7 +367,7 @@ const SEEDS_MAX: u64 = 2_000;
 /// The first case that shows the flaw.
 fn first_caught(flaw: FlawNote) -> Case {
     let system = system(flaw.system);
-    let wrong = |case: &Case| hold(case, Recording::Nothing).judgement.results.verdict == Decision::Invalid;
+    let wrong = |case: &Case| judged(case).verdict == Decision::Invalid;
     let flawed = |seed: u64| {
         let workloads = Workload::that_show(Some(&flaw));
         let workload = workloads[(seed as usize + 1) % workloads.len()];
@@ -448,8 +382,7 @@ fn first_caught(flaw: FlawNote) -> Case {
 #[test]
 fn the_oracles_find_the_same_anomalies_in_the_event_logs() {
     for flaw in [None, Some("pb-ack-before-sync"), Some("pb-forward-unordered"), Some("vs-volatile")] {
-        let mut case = drawn(Workload::Append, 21);
-        case.test.flaw = flaw.map(str::to_owned);
+        let case = drawn(21, flaw);
         let trial = hold(&case, Recording::Events);
         let mut examiner = case.test.system.examiner(&case.test.roster()).unwrap();
         for (node, log) in &trial.events {
@@ -470,52 +403,45 @@ fn the_oracles_find_the_same_anomalies_in_the_event_logs() {
     }
 }
 
-/// Lets the program run a case in `home` that shows the flaw.
-fn red_run(home: &Path, flaw: &str) {
+/// A folder in which the program has run a case that shows the flaw.
+fn red_run(flaw: &str) -> Home {
     let flaws = system("pb").flaws();
     let note = flaws.iter().find(|note| note.name == flaw).expect("it is a flaw of pb");
     let Test { seed, workload, .. } = first_caught(*note).test;
     let line = format!(
         "run --world sim --system pb --workload {workload} --nemesis all --flaw {flaw} --time-limit 10s --progress none --seed {seed}"
     );
-    assert_eq!(program(home, &line).0, Some(1));
+    let home = Home::new();
+    home.run(&line).prints(1, &[]);
+    home
 }
 
 #[test]
 fn an_invalid_run_replays_byte_for_byte_from_its_folder_in_a_new_process() {
-    let home = tempfile::tempdir().unwrap();
-    red_run(home.path(), "pb-append-dedup-not-atomic");
+    let home = red_run("pb-append-dedup-not-atomic");
     let folder = home.path().join("store/latest").canonicalize().unwrap();
-    let elsewhere = tempfile::tempdir().unwrap();
-    let (code, text) = program(elsewhere.path(), &format!("replay {}", folder.display()));
-    assert_eq!(code, Some(1), "{text}");
-    assert!(text.contains("byte for byte"), "{text}");
-    let events = folder.join("n1/events.jsonl");
-    let changed = std::fs::read_to_string(&events).unwrap().replacen("primary", "backup", 1);
-    std::fs::write(&events, changed).unwrap();
-    let (code, text) = program(elsewhere.path(), &format!("replay {}", folder.display()));
-    assert_eq!(code, Some(255), "the nodes' event logs are compared, too: {text}");
+    let replay = || Home::new().call(&["replay", folder.to_str().unwrap()]);
+    replay().prints(1, &["byte for byte"]);
+    // The nodes' event logs are compared, too.
+    let events = "store/latest/n1/events.jsonl";
+    home.write(events, &home.read(events).replacen("primary", "backup", 1));
+    replay().prints(255, &[]);
 }
 
 #[test]
 fn a_failing_run_is_shrunk_to_at_most_three_faults_and_fails_in_the_same_way() {
-    let home = tempfile::tempdir().unwrap();
-    red_run(home.path(), "pb-handler-lock-deadlock");
-    let (code, text) = program(home.path(), "shrink latest");
-    assert_eq!(code, Some(1), "{text}");
-    let schedule = std::fs::read_to_string(home.path().join("store/latest/schedule.toml")).unwrap();
+    let home = red_run("pb-handler-lock-deadlock");
+    home.run("shrink latest").prints(1, &[]);
+    let schedule = home.read("store/latest/schedule.toml");
     assert!(schedule.matches("[[fault]]").count() <= 3, "{schedule}");
-    let (code, text) = program(home.path(), "replay latest");
-    assert_eq!(code, Some(1), "{text}");
-    assert!(text.contains("byte for byte"), "{text}");
+    home.run("replay latest").prints(1, &["byte for byte"]);
 }
 
 #[test]
 fn correct_systems_survive_what_seeds_draw_of_power_disks_clocks_and_resources() {
     for system in SystemOnTrial::all() {
-        let nemeses = selection("power,disk,clock,resource", &system);
-        let test = test(&system, Workload::Append, 0);
-        let template = CaseTemplate { test, nemeses, free: Some(Free::ALL), schedule: None };
+        let template = template(test(&system, Workload::Append, 0), "power,disk,clock,resource");
+        let template = CaseTemplate { free: Some(Free::ALL), ..template };
         for seed in 0..25 {
             let run = template.run(seed, &TrialOptions::recording(Recording::Nothing), &mut NoProgress);
             let Results { verdict, nemesis, reason, .. } = run.expect("it is a case").trial.judgement.results;

@@ -1,11 +1,8 @@
 //! Histories of transactions on the command line, and the workload that makes them.
 
-use std::fs;
 use std::process::Command;
 
-use serde_json::Value;
-
-use crate::home::{Ended, Home};
+use crate::home::{Ended, Home, contains};
 
 /// Two transactions that missed each other's writes.
 const WRITE_SKEW: &str = "\
@@ -21,13 +18,24 @@ fn check(text: &str, name: &str, options: &str) -> Ended {
     Home::with(&[(name, text)]).run(&format!("check {name} {options}"))
 }
 
+/// The call and the success of an operation.
+fn done(process: u64, f: &str, value: &str) -> String {
+    ["invoke", "ok"]
+        .map(|kind| format!("{{:type :{kind}, :f :{f}, :process {process}, :value {value}}}\n"))
+        .concat()
+}
+
+/// Two reads of all accounts, the second with these `balances`.
+fn bank(balances: &str) -> String {
+    ["{0 7, 1 3}", balances]
+        .map(|read| format!("{{:type :ok, :f :read, :process 0, :value {read}}}\n"))
+        .concat()
+}
+
 #[test]
 fn a_write_skew_keeps_snapshots_and_is_explained() {
-    let Ended { code, out, .. } = check(WRITE_SKEW, "history.edn", "--consistency snapshot-isolation");
-    assert_eq!(code, 0, "{out}");
-    let Ended { code, out, .. } = check(WRITE_SKEW, "history.edn", "--consistency serializable");
-    assert_eq!(code, 1, "{out}");
-    for said in [
+    check(WRITE_SKEW, "history.edn", "--consistency snapshot-isolation").prints(0, &[]);
+    let said = [
         "keeps     strong-snapshot-isolation",
         "breaks    repeatable-read",
         "G2-item",
@@ -35,13 +43,11 @@ fn a_write_skew_keeps_snapshots_and_is_explained() {
         "T1   event 0 of client 0: read 1 = [], append 7 to 2",
         "T1 read 1 before T2 appended 8 to it",
         "T2 read 2 before T1 appended 7 to it",
-    ] {
-        assert!(out.contains(said), "{said:?} is missing:\n{out}");
-    }
-    let Ended { out, .. } = check(WRITE_SKEW, "history.edn", "--json");
-    let judged: Value = serde_json::from_str(&out).expect("it is JSON");
-    assert_eq!(judged[0]["consistency"], "strict-serializable", "{out}");
-    assert_eq!(judged[0]["anomalies"][0]["kind"], "write-skew", "{out}");
+    ];
+    check(WRITE_SKEW, "history.edn", "--consistency serializable").prints(1, &said);
+    let judged = &check(WRITE_SKEW, "history.edn", "--json").json()[0];
+    assert_eq!(judged["consistency"], "strict-serializable", "{judged}");
+    assert_eq!(judged["anomalies"][0]["kind"], "write-skew", "{judged}");
 }
 
 #[test]
@@ -65,91 +71,68 @@ fn a_value_that_nobody_wrote_is_a_phantom_in_a_run_and_a_stated_assumption_elsew
 fn lists_that_differ_because_an_element_is_gone_show_a_loss() {
     let history = |last: &str| {
         let values = ["[:append 1 7] [:append 2 9]", "[:r 1 [7]]", "[:append 1 8]", last];
-        let both = |value| {
-            ["invoke", "ok"].map(|kind| format!("{{:type :{kind}, :f :txn, :process 0, :value [{value}]}}\n"))
-        };
-        values.map(both).concat().concat()
+        values.map(|value| done(0, "txn", &format!("[{value}]"))).concat()
     };
     check(&history("[:r 1 [8]]"), "history.edn", "--json")
         .prints(1, &["lost-append", "read 7 in 1", "without it"]);
     let swapped = check(&history("[:r 1 [8 7]]"), "history.edn", "--json");
-    assert!(!swapped.out.contains("G-nonadjacent"), "nobody missed a write: {}", swapped.out);
-    swapped.prints(1, &["reordered", "another element", "G0-process"]);
+    // Nobody missed a write.
+    swapped.prints(1, &["reordered", "another element", "G0-process"]).omits(&["G-nonadjacent"]);
 }
 
 #[test]
 fn the_page_draws_the_cycle() {
-    let home = Home::new();
-    fs::write(home.path().join("history.edn"), WRITE_SKEW).expect("it is written");
-    let Ended { code, out, .. } = home.run("check history.edn --report page.html");
-    assert_eq!(code, 1, "{out}");
-    let page = home.read("page.html");
-    for drawn in ["<li class=\"proof\">append 7 to 2</li>", "<p>T1 read 1 before T2 appended 8 to it</p>"] {
-        assert!(page.contains(drawn), "{drawn:?} is missing");
-    }
+    let home = Home::with(&[("history.edn", WRITE_SKEW)]);
+    home.run("check history.edn --report page.html").prints(1, &[]);
+    let drawn = ["<li class=\"proof\">append 7 to 2</li>", "<p>T1 read 1 before T2 appended 8 to it</p>"];
+    contains(&home.read("page.html"), &drawn);
 }
 
 #[test]
 fn the_order_of_a_valid_history_is_verified_without_the_judge() {
-    let home = Home::new();
     let valid = WRITE_SKEW.replace(":process 1, :value [[:r 2 []]", ":process 1, :value [[:r 2 [7]]");
-    fs::write(home.path().join("history.edn"), &valid).expect("it is written");
+    let home = Home::with(&[("history.edn", &valid)]);
     home.run("check history.edn").prints(0, &["certificate verified"]);
-    let Ended { code, out, err: error } = home.run("verify history.edn");
-    assert!(code == 0 && out.starts_with("HOLDS"), "{out}{error}");
+    home.run("verify history.edn").begins(0, "HOLDS");
 }
 
 #[test]
 fn a_weaker_level_has_a_certificate_too_and_a_changed_one_is_refused() {
-    let home = Home::new();
-    fs::write(home.path().join("history.edn"), WRITE_SKEW).expect("it is written");
+    let home = Home::with(&[("history.edn", WRITE_SKEW)]);
     home.run("check history.edn --consistency snapshot-isolation --certificate proof")
         .prints(0, &["certificate verified"]);
     home.run("verify history.edn proof").prints(0, &["3 transactions keep snapshot-isolation"]);
-    let proof = home.read("proof");
-    fs::write(home.path().join("proof"), proof.replace("\"snapshots\":[0,0,2]", "\"snapshots\":[0,1,2]"))
-        .expect("it is written");
-    let Ended { code, out, .. } = home.run("verify history.edn proof");
-    assert!(code == 1 && out.starts_with("DOES NOT HOLD"), "{out}");
+    home.write("proof", &home.read("proof").replace("\"snapshots\":[0,0,2]", "\"snapshots\":[0,1,2]"));
+    home.run("verify history.edn proof").begins(1, "DOES NOT HOLD");
 }
 
 #[test]
 fn sessions_without_times_are_read() {
     let lost = "w 0 0\n=====\nr 0 0\nw 0 1\n=====\nr 0 0\nw 0 2\n";
-    let Ended { code, out, .. } = check(lost, "history.txt", "--consistency snapshot-isolation");
-    assert!(code == 1 && out.contains("lost-update") && out.contains("keeps     causal"), "{out}");
+    check(lost, "history.txt", "--consistency snapshot-isolation")
+        .prints(1, &["lost-update", "keeps     causal"]);
 }
 
 #[test]
 fn bank_accounts_keep_their_total() {
-    let read = |balances: &str| format!("{{:type :ok, :f :read, :process 0, :value {balances}}}\n");
-    let history = |second: &str| read("{0 7, 1 3}") + &read(second);
-    assert_eq!(check(&history("{0 6, 1 4}"), "bank.edn", "").code, 0);
-    assert_eq!(check(&history("{0 6, 1 5}"), "bank.edn", "").code, 1);
-    assert_eq!(check(&history("{0 11, 1 -1}"), "bank.edn", "").code, 1);
-    assert_eq!(check(&history("{0 11, 1 -1}"), "bank.edn", "--negative-balances").code, 0);
+    assert_eq!(check(&bank("{0 6, 1 4}"), "bank.edn", "").code, 0);
+    assert_eq!(check(&bank("{0 6, 1 5}"), "bank.edn", "").code, 1);
+    assert_eq!(check(&bank("{0 11, 1 -1}"), "bank.edn", "").code, 1);
+    assert_eq!(check(&bank("{0 11, 1 -1}"), "bank.edn", "--negative-balances").code, 0);
 }
 
 #[test]
 fn expected_verdicts_are_those_of_a_plain_check() {
-    let home = Home::new();
-    let read = |balances: &str| format!("{{:type :ok, :f :read, :process 0, :value {balances}}}\n");
-    fs::write(home.path().join("bank.edn"), read("{0 7, 1 3}") + &read("{0 6, 1 5}")).expect("it is written");
-    fs::write(home.path().join("skew.edn"), WRITE_SKEW).expect("it is written");
-    fs::write(home.path().join("all.tsv"), "bank.edn\tillegal\nskew.edn\tillegal\n").expect("it is written");
+    let home = Home::with(&[("bank.edn", &bank("{0 6, 1 5}")), ("skew.edn", WRITE_SKEW)]);
+    home.write("all.tsv", "bank.edn\tillegal\nskew.edn\tillegal\n");
     home.run("check --expect all.tsv").prints(0, &["2 of 2 histories are as expected"]);
 }
 
 #[test]
 fn our_systems_carry_out_transactions() {
-    let home = Home::new();
+    let line = "run --world sim --workload txn --nemesis partition,kill --time-limit 3s --seed 5 --rate 300";
     for system in ["pb", "vr", "paxos", "rsm"] {
-        let line = format!(
-            "run --world sim --system {system} --workload txn --nemesis partition,kill --time-limit 3s --seed 5 --rate 300"
-        );
-        let Ended { code, out, err: error } = home.run(&line);
-        assert_eq!(code, 0, "{system}: {out}{error}");
-        assert!(out.contains("strict-serializable: valid"), "{out}");
+        Home::new().run(&format!("{line} --system {system}")).prints(0, &["strict-serializable: valid"]);
     }
 }
 
@@ -160,9 +143,7 @@ fn transactions_that_all_failed_show_nothing() {
 
 #[test]
 fn transactions_of_one_access_may_stand_beside_others_in_a_file_that_is_not_plain() {
-    let single = ["invoke", "ok"]
-        .map(|kind| format!("{{:type :{kind}, :f :txn, :process 3, :value [[:append 3 9]]}}\n"));
-    let fenced = format!("```\n{WRITE_SKEW}{}```\n", single.concat());
+    let fenced = format!("```\n{WRITE_SKEW}{}```\n", done(3, "txn", "[[:append 3 9]]"));
     assert_eq!(check(&fenced, "history.edn", "--consistency serializable").code, 1);
 }
 
@@ -189,10 +170,6 @@ fn a_history_has_its_verdict_in_a_folder_and_in_an_archive() {
 
 #[test]
 fn a_register_that_holds_maps_is_no_bank() {
-    let events = [("write", "{:a 1}"), ("write", "{:a 2}"), ("read", "{:a 1}")].map(|(f, value)| {
-        ["invoke", "ok"]
-            .map(|kind| format!("{{:type :{kind}, :f :{f}, :process 0, :value {value}}}\n"))
-            .concat()
-    });
-    check(&events.concat(), "history.edn", "").prints(1, &["register"]);
+    let history = [done(0, "write", "{:a 1}"), done(0, "write", "{:a 2}"), done(0, "read", "{:a 1}")];
+    check(&history.concat(), "history.edn", "").prints(1, &["register"]);
 }
