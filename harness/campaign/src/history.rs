@@ -10,53 +10,49 @@ use record::results::Decision;
 use serde::{Deserialize, Serialize};
 
 use crate::folder::CampaignFolder;
-use crate::summary::{Failure, Summary};
+use crate::summary::Summary;
 
 /// A finished campaign.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Entry {
+struct Entry {
     /// Its folder, which has the time of its start as a name.
-    pub folder: PathBuf,
+    folder: PathBuf,
     /// The commit of what was on trial.
-    pub commit: String,
-    pub verdict: Decision,
-    pub runs: u64,
-    pub cpu_s: f64,
-    pub seconds: f64,
+    commit: String,
+    verdict: Decision,
+    runs: u64,
+    cpu_s: f64,
+    seconds: f64,
     /// Each signature, with its number of runs.
-    pub failures: Vec<(String, u64)>,
+    failures: Vec<(String, u64)>,
     /// Number of canaries, and how many of them were found.
-    pub canaries: (usize, usize),
+    canaries: (usize, usize),
     /// Number of runs until the canaries were found, together.
     #[serde(default)]
-    pub runs_until_found: u64,
+    runs_until_found: u64,
 }
 
-impl Entry {
-    /// The entry of the campaign in `folder`.
-    #[must_use]
-    pub fn of(folder: &CampaignFolder, summary: &Summary) -> Self {
-        let Summary { total, bugs, .. } = summary;
-        let failure = |failure: &Failure| (failure.signature.to_string(), failure.runs);
-        Self {
-            folder: folder.path().file_name().unwrap_or_default().into(),
-            commit: summary.plan.commit_on_trial(),
-            verdict: summary.verdict,
-            runs: total.runs(),
-            cpu_s: total.cells.iter().map(|counts| counts.cpu_s).sum(),
-            seconds: total.seconds,
-            failures: summary.failures.iter().map(failure).collect(),
-            canaries: (bugs.len(), bugs.iter().filter(|bug| bug.is_caught()).count()),
-            runs_until_found: bugs.iter().filter_map(|bug| bug.found.median()).sum(),
-        }
-    }
-}
-
-/// Adds `entry` to `history.jsonl` in `parent`, and writes `index.html` anew, with the latest campaign first.
+/// Adds the campaign in `folder` to `history.jsonl` in `parent`, and writes `index.html` anew, with the latest campaign first.
 ///
 /// # Errors
 /// When a file cannot be read or written.
-pub fn add(parent: &Path, entry: &Entry) -> io::Result<()> {
+pub fn add(parent: &Path, folder: &CampaignFolder, summary: &Summary) -> io::Result<()> {
+    let Summary { total, bugs, failures, .. } = summary;
+    let entry = Entry {
+        folder: folder.path().file_name().unwrap_or_default().into(),
+        commit: summary.plan.commit_on_trial(),
+        verdict: summary.verdict,
+        runs: total.runs(),
+        cpu_s: total.cells.iter().map(|counts| counts.cpu_s).sum(),
+        seconds: total.seconds,
+        failures: failures.iter().map(|failure| (failure.signature.to_string(), failure.runs)).collect(),
+        canaries: (bugs.len(), bugs.iter().filter(|bug| bug.is_caught()).count()),
+        runs_until_found: bugs.iter().filter_map(|bug| bug.found.median()).sum(),
+    };
+    append(parent, &entry)
+}
+
+fn append(parent: &Path, entry: &Entry) -> io::Result<()> {
     let path = parent.join("history.jsonl");
     let line = serde_json::to_string(entry)? + "\n";
     OpenOptions::new().create(true).append(true).open(&path)?.write_all(line.as_bytes())?;
@@ -118,8 +114,8 @@ mod tests {
             canaries: (3, 2),
             runs_until_found: 17,
         };
-        add(parent.path(), &entry("first")).unwrap();
-        add(parent.path(), &entry("second")).unwrap();
+        append(parent.path(), &entry("first")).unwrap();
+        append(parent.path(), &entry("second")).unwrap();
         let page = std::fs::read_to_string(parent.path().join("index.html")).unwrap();
         assert!(page.find("second/summary.md") < page.find("first/summary.md"), "{page}");
         assert!(page.contains("&lt;kv&gt;/stale-read (4)"), "{page}");

@@ -107,7 +107,7 @@ mod tests {
     fn a_long_run_is_planned_to_take_long() {
         let options = ["--system", "kv.toml", "--time-limit", "40m"].map(str::to_owned).to_vec();
         let setup = Setup { cells: vec![options], store: PathBuf::new() };
-        let run = Job::Run { cell: 0, seeds: Candidates::only(1) };
+        let run = Job::Run { cell: 0, seeds: Candidates { first: 1, count: 1 } };
         assert_eq!(run.planned(&setup), Duration::from_mins(120));
         let folder = tempfile::tempdir().expect("there is room for temporary files");
         let test = Test::new("pb".parse().expect("it is one of ours"), Workload::Append, WorldKind::Real);

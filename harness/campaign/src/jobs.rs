@@ -76,7 +76,8 @@ impl Worker {
     }
 
     fn run(&self, template: &CaseTemplate, seeds: Candidates) -> io::Result<Outcome> {
-        let seed = template.most_promising(seeds.first, seeds.seeds().skip(1))?;
+        let others = (1..seeds.count).map(|number| seeds.first.wrapping_add(number));
+        let seed = template.most_promising(seeds.first, others)?;
         if template.test.world == WorldKind::Real {
             return self.run_in_lab_with_faults(template, seed);
         }

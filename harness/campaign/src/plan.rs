@@ -86,18 +86,6 @@ pub(crate) struct Candidates {
     pub count: u64,
 }
 
-impl Candidates {
-    /// No choice: this seed.
-    pub(crate) const fn only(seed: u64) -> Self {
-        Self { first: seed, count: 1 }
-    }
-
-    /// The seeds.
-    pub(crate) fn seeds(self) -> impl Iterator<Item = u64> {
-        (0..self.count).map(move |number| self.first.wrapping_add(number))
-    }
-}
-
 impl Goals {
     /// What is known of this failure, unless its last day has passed.
     pub(crate) fn known(&self, signature: &Signature) -> Option<&Known> {

@@ -7,10 +7,9 @@ mod what;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use campaign::history::{self, Entry};
 use campaign::plan::{Goals, Program};
 use campaign::pool::processors;
-use campaign::{CampaignFolder, Plan, work};
+use campaign::{CampaignFolder, Plan, history, work};
 use clap::{Args, Subcommand};
 use jiff::Timestamp;
 use record::exit_code::{UNKNOWN, VALID};
@@ -63,7 +62,13 @@ enum Step {
     /// Works on one shard. Exits with 0 once it is finished, whatever it found
     Work(WorkArgs),
     /// Merges all shards and gives the verdict
-    Merge(MergeArgs),
+    #[command(after_help = "Example: tribunal campaign merge /shared/nightly")]
+    Merge {
+        /// Folder of the campaign
+        folder: PathBuf,
+        #[command(flatten)]
+        results: ResultArgs,
+    },
     /// Runs all unfinished shards on a cluster, waits, and gives the verdict
     Submit(EngineArgs),
     /// Prints the job for a cluster without submitting it
@@ -95,15 +100,6 @@ struct WorkArgs {
     how: How,
 }
 
-#[derive(Debug, Args)]
-#[command(after_help = "Example: tribunal campaign merge /shared/nightly")]
-struct MergeArgs {
-    /// Folder of the campaign
-    folder: PathBuf,
-    #[command(flatten)]
-    results: ResultArgs,
-}
-
 /// How a machine works on a campaign.
 #[derive(Debug, Args)]
 struct How {
@@ -125,7 +121,9 @@ impl CampaignArgs {
             None => self.whole(),
             Some(Step::Plan(args)) => args.execute(),
             Some(Step::Work(args)) => args.execute(),
-            Some(Step::Merge(args)) => Ok(args.results.conclude(&CampaignFolder::at(args.folder))?.exit_code),
+            Some(Step::Merge { folder, results }) => {
+                Ok(results.conclude(&CampaignFolder::at(folder))?.exit_code)
+            }
             Some(Step::Submit(args)) => args.submit(),
             Some(Step::Emit(args)) => args.emit(),
         }
@@ -136,7 +134,7 @@ impl CampaignArgs {
         let is_finished = self.how.work(&folder, &plan, 0)?;
         let summary = self.results.conclude(&folder)?;
         if is_finished {
-            history::add(&self.store, &Entry::of(&folder, &summary))?;
+            history::add(&self.store, &folder, &summary)?;
         }
         Ok(summary.exit_code)
     }

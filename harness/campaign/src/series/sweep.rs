@@ -78,8 +78,9 @@ impl Scheduler for Sweep<'_> {
 
     fn next(&mut self) -> Option<(Job, Job)> {
         let job = if self.to_keep.is_empty() && self.begun < self.totals.asked {
+            let seeds = Candidates { first: self.totals.seed(self.begun), count: 1 };
             self.begun += 1;
-            Job::Run { cell: 0, seeds: Candidates::only(self.totals.seed(self.begun - 1)) }
+            Job::Run { cell: 0, seeds }
         } else {
             self.to_keep.pop_front()?
         };
