@@ -22,7 +22,7 @@ use trials::{Case, Test};
 
 use crate::files::files_in;
 use crate::home::{Ended, Home};
-use crate::load::Load;
+use crate::load::under_load;
 
 pub(crate) fn system(name: &str) -> SystemOnTrial {
     name.parse().expect("it is one of ours")
@@ -344,9 +344,9 @@ fn a_new_process_in_another_environment_and_under_load_writes_the_same_files() {
     for seed in [7, 8] {
         // Another size of the environment moves the stack; another process has other hash seeds and addresses.
         let one = files(&run_program(&homes[0], &[], seed));
-        let _load = Load::of(4);
+        let other = under_load(4, || run_program(&homes[1], &environment, seed));
         assert!(5 < one.len());
-        assert_eq!(one, files(&run_program(&homes[1], &environment, seed)), "seed {seed}");
+        assert_eq!(one, files(&other), "seed {seed}");
     }
 }
 
