@@ -1,6 +1,5 @@
 //! All campaigns of a folder, one line each, and a page that shows them: what was run, what failed, and since which commit.
 
-use std::fmt::Write as _;
 use std::fs::OpenOptions;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
@@ -10,64 +9,58 @@ use record::quoting::html;
 use record::results::Decision;
 use serde::{Deserialize, Serialize};
 
-use crate::finding::Bug;
 use crate::folder::CampaignFolder;
 use crate::summary::Summary;
 
 /// A finished campaign.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Entry {
+struct Entry {
     /// Its folder, which has the time of its start as a name.
-    pub folder: PathBuf,
+    folder: PathBuf,
     /// The commit of what was on trial.
-    pub commit: String,
-    pub verdict: Decision,
-    pub runs: u64,
-    pub cpu_s: f64,
-    pub seconds: f64,
+    commit: String,
+    verdict: Decision,
+    runs: u64,
+    cpu_s: f64,
+    seconds: f64,
     /// Each signature, with its number of runs.
-    pub failures: Vec<(String, u64)>,
+    failures: Vec<(String, u64)>,
     /// Number of canaries, and how many of them were found.
-    pub canaries: (usize, usize),
+    canaries: (usize, usize),
     /// Number of runs until the canaries were found, together.
     #[serde(default)]
-    pub runs_until_found: u64,
+    runs_until_found: u64,
 }
 
-impl Entry {
-    /// The entry of the campaign in `folder`.
-    #[must_use]
-    pub fn of(folder: &CampaignFolder, summary: &Summary) -> Self {
-        let total = &summary.total;
-        let bugs = Bug::all(&summary.plan, &total.canaries);
-        let failure = |failure: &crate::summary::Failure| (failure.signature.to_string(), failure.runs);
-        Self {
-            folder: folder.path().file_name().unwrap_or_default().into(),
-            commit: summary.plan.commit_on_trial(),
-            verdict: summary.verdict,
-            runs: total.runs(),
-            cpu_s: total.cells.iter().map(|counts| counts.cpu_s).sum(),
-            seconds: total.seconds,
-            failures: summary.failures.iter().map(failure).collect(),
-            canaries: (bugs.len(), bugs.iter().filter(|bug| bug.is_caught()).count()),
-            runs_until_found: bugs.iter().filter_map(|bug| bug.found().median()).sum(),
-        }
-    }
-}
-
-/// Adds `entry` to `history.jsonl` in `parent`, and writes `index.html` anew.
+/// Adds the campaign in `folder` to `history.jsonl` in `parent`, and writes `index.html` anew, with the latest campaign first.
 ///
 /// # Errors
 /// When a file cannot be read or written.
-pub fn add(parent: &Path, entry: &Entry) -> io::Result<()> {
+pub fn add(parent: &Path, folder: &CampaignFolder, summary: &Summary) -> io::Result<()> {
+    let Summary { total, bugs, failures, .. } = summary;
+    let entry = Entry {
+        folder: folder.path().file_name().unwrap_or_default().into(),
+        commit: summary.plan.commit_on_trial(),
+        verdict: summary.verdict,
+        runs: total.runs(),
+        cpu_s: total.cells.iter().map(|counts| counts.cpu_s).sum(),
+        seconds: total.seconds,
+        failures: failures.iter().map(|failure| (failure.signature.to_string(), failure.runs)).collect(),
+        canaries: (bugs.len(), bugs.iter().filter(|bug| bug.is_caught()).count()),
+        runs_until_found: bugs.iter().filter_map(|bug| bug.found.median()).sum(),
+    };
+    append(parent, &entry)
+}
+
+fn append(parent: &Path, entry: &Entry) -> io::Result<()> {
     let path = parent.join("history.jsonl");
-    let mut line = serde_json::to_vec(entry)?;
-    line.push(b'\n');
-    OpenOptions::new().create(true).append(true).open(&path)?.write_all(&line)?;
+    let line = serde_json::to_string(entry)? + "\n";
+    OpenOptions::new().create(true).append(true).open(&path)?.write_all(line.as_bytes())?;
     // A line that was cut off by a crash is no campaign.
     let text = fs_err::read_to_string(&path)?;
-    let entries: Vec<Entry> = text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
-    files::write(&parent.join("index.html"), page(&entries))
+    let entries = text.lines().rev().filter_map(|line| serde_json::from_str(line).ok());
+    let rows: String = entries.map(row).collect();
+    files::write(&parent.join("index.html"), format!("{HEAD}{rows}</table>\n</html>\n"))
 }
 
 const HEAD: &str = "<!doctype html>
@@ -88,29 +81,19 @@ td.number { text-align: right; font-variant-numeric: tabular-nums }
 <tr><th>start<th>commit<th>verdict<th>runs<th>processor time<th>failures<th>known bugs caught<th>runs until then
 ";
 
-/// The page, with the latest campaign first.
-fn page(entries: &[Entry]) -> String {
-    let mut page = HEAD.to_owned();
-    for entry in entries.iter().rev() {
-        let Entry { folder, commit, verdict, runs, cpu_s, failures, canaries: (all, found), .. } = entry;
-        let until = entry.runs_until_found;
-        let failures: Vec<String> =
-            failures.iter().map(|(signature, runs)| format!("{} ({runs})", html(signature))).collect();
-        let (folder, failures) = (html(&folder.display().to_string()), failures.join("<br>"));
-        let canaries = if *all == 0 {
-            "<td>".to_owned()
-        } else {
-            format!("{found} of {all}<td class=\"number\">{until}")
-        };
-        writeln!(
-            page,
-            "<tr><td><a href=\"{folder}/summary.md\">{folder}</a><td><code>{}</code><td class=\"{verdict}\">{verdict}\
-             <td class=\"number\">{runs}<td class=\"number\">{cpu_s:.0} s<td>{failures}<td>{canaries}",
-            html(commit)
-        )
-        .expect("writing to a string cannot fail");
-    }
-    page + "</table>\n</html>\n"
+fn row(entry: Entry) -> String {
+    let Entry { folder, commit, verdict, runs, cpu_s, failures, canaries, runs_until_found, .. } = entry;
+    let failures: Vec<String> =
+        failures.iter().map(|(signature, runs)| format!("{} ({runs})", html(signature))).collect();
+    let (folder, commit, failures) = (html(&folder.to_string_lossy()), html(&commit), failures.join("<br>"));
+    let canaries = match canaries {
+        (0, _) => "<td>".to_owned(),
+        (all, found) => format!("{found} of {all}<td class=\"number\">{runs_until_found}"),
+    };
+    format!(
+        "<tr><td><a href=\"{folder}/summary.md\">{folder}</a><td><code>{commit}</code><td class=\"{verdict}\">{verdict}\
+         <td class=\"number\">{runs}<td class=\"number\">{cpu_s:.0} s<td>{failures}<td>{canaries}\n"
+    )
 }
 
 #[cfg(test)]
@@ -131,8 +114,8 @@ mod tests {
             canaries: (3, 2),
             runs_until_found: 17,
         };
-        add(parent.path(), &entry("first")).unwrap();
-        add(parent.path(), &entry("second")).unwrap();
+        append(parent.path(), &entry("first")).unwrap();
+        append(parent.path(), &entry("second")).unwrap();
         let page = std::fs::read_to_string(parent.path().join("index.html")).unwrap();
         assert!(page.find("second/summary.md") < page.find("first/summary.md"), "{page}");
         assert!(page.contains("&lt;kv&gt;/stale-read (4)"), "{page}");
