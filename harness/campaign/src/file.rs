@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use contract::FlawNote;
 use record::duration;
+use record::quantity::weight;
 use serde::de::Error;
 use serde::{Deserialize, Deserializer};
 use toml::{Table, Value};
@@ -188,7 +189,9 @@ impl CellEntry {
     fn add_to(&self, goals: &mut Goals) -> Result<(), String> {
         let mut cells = Vec::new();
         for system in self.system.or_all(SystemOnTrial::all)? {
-            for workload in self.workload.or_all(|| offered_by(&system))? {
+            for workload in
+                self.workload.or_all(|| Workload::offered_by(&*system).map(Chosen::Known).collect())?
+            {
                 cells.push(self.cell(&system, &workload)?);
             }
             goals.builds.extend(system.build().map(|build| (String::from(system), build)));
@@ -224,11 +227,6 @@ impl CellEntry {
     }
 }
 
-fn offered_by(system: &SystemOnTrial) -> Vec<Chosen> {
-    let is_offered = |workload: &Workload| workload.definition().functions.iter().all(|f| system.offers(*f));
-    Workload::ALL.iter().copied().filter(is_offered).map(Chosen::Known).collect()
-}
-
 fn argument(name: &str, value: &Value) -> Result<String, String> {
     match value {
         _ if NOT_OF_CELLS.contains(&name) => Err(format!("{name:?} belongs to the campaign, not to a cell")),
@@ -262,12 +260,6 @@ impl From<OneOrMany> for Names {
             OneOrMany::Many(names) => Self(names),
         }
     }
-}
-
-fn weight<'de, D: Deserializer<'de>>(deserializer: D) -> Result<f64, D::Error> {
-    let weight = f64::deserialize(deserializer)?;
-    let is_share = weight.is_finite() && 0.0 < weight;
-    if is_share { Ok(weight) } else { Err(Error::custom(format!("weight {weight} is not a number above 0"))) }
 }
 
 fn runs<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<u64>, D::Error> {

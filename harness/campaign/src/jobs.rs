@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use contract::Recording;
 use record::failure::Failure;
-use record::outcome::{Outcome, Red, digest_of};
+use record::outcome::{Outcome, digest_of};
 use record::results::{Cause, Results};
 use record::shard::{Finding, Shrunk};
 use record::signature::Signature;
@@ -90,16 +90,15 @@ impl Worker {
 
     /// Runs the case of `seed` with real processes. If nothing succeeded under a fault, the run shows nothing, and the next seed is tried.
     fn run_in_lab_with_faults(&self, template: &CaseTemplate, seed: u64) -> io::Result<Outcome> {
-        for redrawn in 0..REDRAWN_MAX {
+        let mut redrawn = 0;
+        loop {
             let outcome = self.run_case(&template.case(seed.wrapping_add(u64::from(redrawn)), 0)?)?;
-            match &outcome.red {
-                Some(Red { cause: Cause::Vacuous, record: Some(folder), .. }) => {
-                    fs_err::remove_dir_all(folder)?
-                }
-                _ => return Ok(Outcome { redrawn, ..outcome }),
+            match outcome.red.as_ref().filter(|red| red.cause == Cause::Vacuous && redrawn < REDRAWN_MAX) {
+                Some(red) => red.record.iter().try_for_each(fs_err::remove_dir_all)?,
+                None => return Ok(Outcome { redrawn, ..outcome }),
             }
+            redrawn += 1;
         }
-        self.run_case(&template.case(seed.wrapping_add(u64::from(REDRAWN_MAX)), 0)?)
     }
 
     /// Runs a case. The folder stays only if the run is not valid.
@@ -143,21 +142,9 @@ impl Worker {
     }
 }
 
-/// Searches for a known bug. It counts as found only if the same run is valid without the bug.
-fn find(canary: &Canary) -> io::Result<Finding> {
-    let system = canary.system.parse().map_err(io::Error::other)?;
-    let search = Search {
-        templates: templates(&system, &canary.flaw, CANARY_TIME_LIMIT),
-        flaw: canary.flaw.clone(),
-        seeds_max: canary.within,
-        client_seeds_max: canary.clients_within,
-        interrupted: Default::default(),
-    };
-    let detection = search.from(canary.start)?;
-    if let Some(seed) = detection.false_alarms.first() {
-        return Err(io::Error::other(format!("the system without the bug is not valid with seed {seed}")));
-    }
-    Ok(detection.runs.map_or(Finding::Missed, |runs| Finding::Found { runs, clients: detection.clients }))
+fn find(Canary { system, flaw, within, clients_within, start }: &Canary) -> io::Result<Finding> {
+    let templates = templates(&system.parse().map_err(io::Error::other)?, flaw, CANARY_TIME_LIMIT);
+    Ok(Search { templates, flaw, seeds_max: *within, client_seeds_max: *clients_within }.from(*start)?)
 }
 
 /// Processor time of this process so far.

@@ -280,8 +280,7 @@ impl Failure {
 
 impl Status {
     fn of(group: &Group, plan: &Plan) -> Self {
-        let known = plan.goals.known.iter().find(|known| known.signature == group.red.signature);
-        match (known.filter(|known| !known.is_over()), group.red.cause) {
+        match (plan.goals.known(&group.red.signature), group.red.cause) {
             (Some(known), _) => Self::Known { issue: known.issue.clone(), until: known.until.to_string() },
             (None, Cause::Harness) => Self::Harness,
             (None, _) if group.is_invalid() => Self::New,

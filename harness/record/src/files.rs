@@ -1,7 +1,5 @@
 //! Writes files completely or not at all, also if the machine crashes meanwhile. Errors name the file.
 
-pub mod untrusted;
-
 use std::fmt::Display;
 use std::fs::{File, Permissions};
 use std::io::{self, BufWriter, Write};

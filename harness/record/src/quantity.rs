@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, de};
 
 /// The longest allowed duration: 30 days.
 pub const DURATION_MAX: Duration = Duration::from_hours(30 * 24);
@@ -135,6 +135,20 @@ impl FromStr for Rate {
 impl fmt::Display for Rate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(f)
+    }
+}
+
+/// Reads a share, compared with other shares.
+///
+/// # Errors
+/// When it is no number above 0.
+pub fn weight<'de, D: Deserializer<'de>>(deserializer: D) -> Result<f64, D::Error> {
+    let weight = f64::deserialize(deserializer)?;
+    let is_share = weight.is_finite() && 0.0 < weight;
+    if is_share {
+        Ok(weight)
+    } else {
+        Err(de::Error::custom(format!("weight {weight} is not a number above 0")))
     }
 }
 

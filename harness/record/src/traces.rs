@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::{fs, io};
 
-use crate::files::untrusted;
+use nemesis::lab::plain;
+
 use crate::message::Message;
 
 /// Only the last bytes of a node's stderr.log are shown.
@@ -34,7 +35,7 @@ impl Traces {
         for entry in fs::read_dir(folder)? {
             let (path, name) = entry.map(|entry| (entry.path(), entry.file_name()))?;
             let name = name.to_string_lossy().into_owned();
-            if let Ok(events) = untrusted::read(&path.join("events.jsonl"), EVENTS_BYTES_MAX) {
+            if let Ok(events) = plain::read_begin(&path.join("events.jsonl"), EVENTS_BYTES_MAX) {
                 traces.logs.insert(name.clone(), events);
             }
             if let Some(end) = end_of(&path.join("stderr.log")) {
@@ -50,7 +51,7 @@ impl Traces {
 
 /// The last lines of a file, if it has any.
 fn end_of(path: &Path) -> Option<String> {
-    let end = untrusted::read_end(path, STDERR_BYTES_MAX).ok()?;
+    let end = plain::read_end(path, STDERR_BYTES_MAX).ok()?;
     let end = String::from_utf8_lossy(&end).trim().to_owned();
     (!end.is_empty()).then_some(end)
 }

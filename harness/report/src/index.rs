@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use crate::campaign::Campaign;
 
 /// A file that was written to within this time belongs to a run or a campaign that is still going on.
-pub const RUNNING_WITHIN: Duration = Duration::from_secs(15);
+const RUNNING_WITHIN: Duration = Duration::from_secs(15);
 
 /// The folder of a store that has the campaigns.
 const CAMPAIGNS: &str = "campaigns";
@@ -165,9 +165,10 @@ fn started(folder: &str) -> &str {
 }
 
 /// Whether whatever writes to `file` is still going on.
-pub(crate) fn is_recent(file: &Path, now: SystemTime) -> bool {
+#[must_use]
+pub fn is_recent(file: &Path, now: SystemTime) -> bool {
     let written = fs::metadata(file).and_then(|file| file.modified());
-    written.is_ok_and(|at| now.duration_since(at).is_ok_and(|silence| silence < RUNNING_WITHIN))
+    written.is_ok_and(|at| now.duration_since(at).unwrap_or_default() < RUNNING_WITHIN)
 }
 
 /// The names of the folders in `parent`, without links such as `latest`.

@@ -11,8 +11,9 @@ use std::rc::Rc;
 use std::time::{Duration, SystemTime};
 
 use clap::Args;
+use nemesis::lab::plain;
 use record::quoting;
-use report::index::{Listing, PAGE, RUNNING_WITHIN};
+use report::index::{Listing, PAGE, is_recent};
 use report::{Index, Run, terminal};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -185,7 +186,7 @@ fn file_or_page(path: &Path) -> io::Result<Answer> {
             return file_or_page(&page);
         }
         let (run, end) = match Run::read(path)? {
-            run if is_going_on(path) => (run.going_on(), LIVE),
+            run if is_recent(&path.join("journal.jsonl"), SystemTime::now()) => (run.going_on(), LIVE),
             run => (run, ""),
         };
         let again = next::replay(path);
@@ -198,14 +199,7 @@ fn file_or_page(path: &Path) -> io::Result<Answer> {
         Some("json") => "application/json",
         _ => "text/plain; charset=utf-8",
     };
-    Ok(Answer::ok(kind, record::files::untrusted::read(path, FILE_BYTES_MAX)?))
-}
-
-/// Whether the run in `folder` still writes its journal.
-fn is_going_on(folder: &Path) -> bool {
-    let written = folder.join("journal.jsonl").metadata().and_then(|file| file.modified());
-    let silence = written.map(|written| SystemTime::now().duration_since(written).unwrap_or_default());
-    silence.is_ok_and(|silence| silence < RUNNING_WITHIN)
+    Ok(Answer::ok(kind, plain::read_begin(path, FILE_BYTES_MAX)?))
 }
 
 /// A path without its percent signs.

@@ -24,9 +24,7 @@ fn check(home: &Home, file: &str) -> Value {
 fn a_record_has_the_verdict_of_its_run_in_every_format() {
     let home = Home::new();
     for system in SystemOnTrial::all() {
-        let offered =
-            |workload: &&Workload| workload.definition().functions.iter().all(|f| system.offers(*f));
-        for workload in Workload::ALL.iter().filter(offered) {
+        for workload in Workload::offered_by(&*system) {
             let what = format!("--system {} --workload {}", system.name(), workload.name());
             let expected = run(&home, &format!("{what} --nemesis kill --rate 100"));
             home.run("convert store/latest --to edn a.edn").prints(0, &[]);

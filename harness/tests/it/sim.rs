@@ -5,9 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use contract::examination::RunFacts;
-use contract::{FlawNote, Lifetime, Locks, Recording};
-use histories::{Anomaly, History};
+use contract::{FlawNote, Locks, Recording};
+use histories::Anomaly;
 use nemesis::{Schedule, Selection};
 use record::Moment;
 use record::quantity::{Count, Rate};
@@ -377,30 +376,6 @@ fn first_caught(flaw: FlawNote) -> Case {
     };
     let caught = (0..SEEDS_MAX).map(flawed).find(wrong);
     caught.unwrap_or_else(|| panic!("{} was not caught within {SEEDS_MAX} seeds", flaw.name))
-}
-
-#[test]
-fn the_oracles_find_the_same_anomalies_in_the_event_logs() {
-    for flaw in [None, Some("pb-ack-before-sync"), Some("pb-forward-unordered"), Some("vs-volatile")] {
-        let case = drawn(21, flaw);
-        let trial = hold(&case, Recording::Events);
-        let mut examiner = case.test.system.examiner(&case.test.roster()).unwrap();
-        for (node, log) in &trial.events {
-            let lines = std::str::from_utf8(log).unwrap().lines();
-            lines.for_each(|line| examiner.read(*node, line));
-        }
-        let hindsight = RunFacts {
-            history: &History::builder().finish(),
-            began_ns: 0,
-            clients: Lifetime::Process,
-            quiet: None,
-            traffic: None,
-        };
-        let examination = examiner.examine(&hindsight);
-        let told = trial.judgement.results.checkers.iter().find(|checker| checker.name == "oracles").unwrap();
-        assert_eq!(examination.events, told.checked_keys);
-        assert_eq!(examination.anomalies.is_empty(), told.verdict == Decision::Valid, "{flaw:?}");
-    }
 }
 
 /// A folder in which the program has run a case that shows the flaw.

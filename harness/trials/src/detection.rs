@@ -1,7 +1,5 @@
 //! Searches for a known bug: how many runs it takes until one shows it.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use contract::{Locks, Recording};
@@ -9,6 +7,7 @@ use histories::{Anomaly, AnomalyKind};
 use nemesis::{COMMON_NODE, LATE_VOTES, ROUND, Selection};
 use record::quantity::{Count, Rate};
 use record::results::{Decision, ORACLES, Results};
+use record::shard::Finding;
 
 use crate::case::Case;
 use crate::progress::NoProgress;
@@ -51,28 +50,15 @@ pub fn templates(system: &SystemOnTrial, flaw: &str, time_limit: Duration) -> Ve
 
 /// A search for a known bug.
 #[derive(Debug)]
-pub struct Search {
+pub struct Search<'a> {
     /// What the cases are made from, at least one; the seeds use them in turn.
     pub templates: Vec<CaseTemplate>,
     /// The known bug to inject.
-    pub flaw: String,
+    pub flaw: &'a str,
     /// The most seeds to try.
     pub seeds_max: u64,
     /// The most seeds to try until clients see the bug, once the oracles have.
     pub client_seeds_max: u64,
-    /// Ends the search when set.
-    pub interrupted: Arc<AtomicBool>,
-}
-
-/// What a search found.
-#[derive(Debug, Clone, Default)]
-pub struct Detection {
-    /// Number of runs until the first invalid one.
-    pub runs: Option<u64>,
-    /// Number of runs until clients saw the bug.
-    pub clients: Option<u64>,
-    /// Seeds under which the same system without the bug was invalid too.
-    pub false_alarms: Vec<u64>,
 }
 
 /// Who noticed that a run is invalid.
@@ -82,31 +68,32 @@ pub enum Witness {
     Clients,
 }
 
-impl Search {
-    /// Tries seeds from `start` on, until clients could see the bug or the limit is reached. Runs each case that detects the bug again
-    /// without it: if that is also invalid, the seed is a false alarm.
+impl Search<'_> {
+    /// Tries seeds from `start` on, until clients could see the bug or the limit is reached. It counts as found only if the same run is valid
+    /// without the bug.
     ///
     /// # Errors
     /// When no case can be made.
-    pub fn from(&self, start: u64) -> Result<Detection, TemplateError> {
-        let mut detection = Detection::default();
+    pub fn from(&self, start: u64) -> Result<Finding, TemplateError> {
+        let mut first = None;
         for number in 0..self.seeds_max {
-            let only_clients = detection.runs.is_some();
-            if self.is_interrupted() || only_clients && self.client_seeds_max <= number {
+            if first.is_some() && self.client_seeds_max <= number {
                 break;
             }
             let case = self.case(start, number)?;
-            let Some(witness) = noticed_by(&self.run(&case, Some(&self.flaw))) else { continue };
-            if noticed_by(&self.run(&case, None)).is_some() {
-                detection.false_alarms.push(case.test.seed);
+            let Some(witness) = noticed_with(&case, Some(self.flaw)) else { continue };
+            if noticed_with(&case, None).is_some() {
+                let seed = case.test.seed;
+                return Ok(Finding::Failed(format!(
+                    "the system without the bug is not valid with seed {seed}"
+                )));
             }
-            detection.runs.get_or_insert(number + 1);
+            let runs = *first.get_or_insert(number + 1);
             if witness == Witness::Clients {
-                detection.clients = Some(number + 1);
-                break;
+                return Ok(Finding::Found { runs, clients: Some(number + 1) });
             }
         }
-        Ok(detection)
+        Ok(first.map_or(Finding::Missed, |runs| Finding::Found { runs, clients: None }))
     }
 
     /// The case of the `number`-th seed from `start` on. It is the same for every bug.
@@ -119,19 +106,15 @@ impl Search {
         let free = template.free.map(|free| Free { nemeses: Choice::Given, ..free });
         CaseTemplate { test: template.test.clone(), nemeses, free, schedule: None }.case(start + number, 0)
     }
+}
 
-    /// Runs `case` with the known bug `flaw`, or without any.
-    fn run(&self, case: &Case, flaw: Option<&str>) -> Results {
-        let mut case = case.clone();
-        case.test.flaw = flaw.map(str::to_owned);
-        let interrupted = Arc::clone(&self.interrupted);
-        let options = TrialOptions { recording: Recording::Nothing, interrupted };
-        Trial::run(&case, &options, &mut NoProgress).judgement.results
-    }
-
-    fn is_interrupted(&self) -> bool {
-        self.interrupted.load(Ordering::Relaxed)
-    }
+/// Runs `case` with the known bug `flaw`, or without any.
+fn noticed_with(case: &Case, flaw: Option<&str>) -> Option<Witness> {
+    let mut case = case.clone();
+    case.test.flaw = flaw.map(str::to_owned);
+    noticed_by(
+        &Trial::run(&case, &TrialOptions::recording(Recording::Nothing), &mut NoProgress).judgement.results,
+    )
 }
 
 /// Who noticed that the run is invalid, if it is.
@@ -149,7 +132,6 @@ pub fn noticed_by(results: &Results) -> Option<Witness> {
 
 #[cfg(test)]
 mod tests {
-
     use record::results::{Cause, CheckerResult};
 
     use super::*;
@@ -158,13 +140,8 @@ mod tests {
     fn clients_see_a_silence_even_if_an_oracle_found_the_cause() {
         let mut results = Results::default();
         assert_eq!(noticed_by(&results), None);
-        results.checkers.push(CheckerResult {
-            name: ORACLES.to_owned(),
-            verdict: Decision::Invalid,
-            ms: 0.0,
-            checked_keys: 0,
-            certificate: false,
-        });
+        let (name, verdict) = (ORACLES.to_owned(), Decision::Invalid);
+        results.checkers.push(CheckerResult { name, verdict, ..CheckerResult::default() });
         results.cause = Some(Cause::Violation);
         assert_eq!(noticed_by(&results), Some(Witness::Oracles));
         let (kind, sentence) = (AnomalyKind::Unavailable, "nobody answered".to_owned());

@@ -16,7 +16,7 @@ mod txn;
 
 use std::str::FromStr;
 
-use contract::FlawNote;
+use contract::{FlawNote, System};
 use histories::Process;
 use nemesis::UnknownName;
 use serde::{Deserialize, Serialize};
@@ -76,6 +76,14 @@ impl Workload {
     pub fn that_show(flaw: Option<&FlawNote>) -> &'static [Self] {
         let trial = flaw.and_then(|flaw| flaw.trial).unwrap_or_default();
         if trial.contains("--workload lock") { &[Self::Lock] } else { &Self::WITH_READS }
+    }
+
+    /// The workloads whose operations `system` offers.
+    pub fn offered_by(system: &dyn System) -> impl Iterator<Item = Self> {
+        Self::ALL
+            .iter()
+            .copied()
+            .filter(|workload| workload.definition().functions.iter().all(|f| system.offers(*f)))
     }
 
     /// What it is.

@@ -17,6 +17,16 @@ pub fn open_with(path: &Path, options: &mut OpenOptions) -> io::Result<File> {
     Err(io::Error::other(format!("{} is not a file", path.display())))
 }
 
+/// The first bytes of the file at `path`, at most `bytes_max`.
+///
+/// # Errors
+/// When it cannot be read.
+pub fn read_begin(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
+    let mut begin = Vec::new();
+    open_with(path, OpenOptions::new().read(true))?.take(bytes_max).read_to_end(&mut begin)?;
+    Ok(begin)
+}
+
 /// The last bytes of the file at `path`, at most `bytes_max`.
 ///
 /// # Errors
@@ -44,6 +54,7 @@ mod tests {
         symlink(&plain, &link).expect("the folder can be written");
         nix::unistd::mkfifo(&pipe, nix::sys::stat::Mode::S_IRWXU).expect("the folder can be written");
         assert_eq!(read_end(&plain, 4).expect("it is a file"), b"6789");
+        assert_eq!(read_begin(&plain, 4).expect("it is a file"), b"0123");
         assert!(read_end(&link, 4).is_err());
         assert!(read_end(&pipe, 4).is_err());
         assert!(open_with(&link, OpenOptions::new().append(true)).is_err());

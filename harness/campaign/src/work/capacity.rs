@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
 use std::time::Duration;
 
+use record::duration::nanos;
 use worlds::real::machine_time;
 
 /// How long the thread sleeps at a time.
@@ -71,7 +72,7 @@ fn measure(latest_ns: &Arc<AtomicU64>) {
         let asleep = machine_time();
         thread::sleep(NAP);
         let late = machine_time().saturating_sub(asleep + NAP);
-        latest_ns.fetch_max(u64::try_from(late.as_nanos()).unwrap_or(u64::MAX), Ordering::Relaxed);
+        latest_ns.fetch_max(nanos(late), Ordering::Relaxed);
     }
 }
 

@@ -8,6 +8,7 @@ use foreign::ManifestError;
 use histories::ModelName;
 use nemesis::{Mistake, UnknownName};
 use record::duration;
+use record::quantity::weight;
 use serde::{Deserialize, Deserializer, de};
 use serde_json::Value;
 use strum::IntoStaticStr;
@@ -265,16 +266,6 @@ const fn current() -> u32 {
 
 const fn one() -> f64 {
     1.0
-}
-
-fn weight<'de, D: Deserializer<'de>>(deserializer: D) -> Result<f64, D::Error> {
-    let weight = f64::deserialize(deserializer)?;
-    let is_share = weight.is_finite() && 0.0 < weight;
-    if is_share {
-        Ok(weight)
-    } else {
-        Err(de::Error::custom(format!("weight {weight} is not a number above 0")))
-    }
 }
 
 fn model_name<'de, D: Deserializer<'de>>(deserializer: D) -> Result<ModelName, D::Error> {

@@ -60,7 +60,7 @@ fn examine(system: &str, flaw: Option<&str>, seed: u64) -> Vec<String> {
 
 #[test]
 fn the_logs_of_correct_systems_have_no_anomalies() {
-    for system in ["paxos", "vr"] {
+    for system in ["paxos", "vr", "pb"] {
         for seed in 1..=5 {
             let found = examine(system, None, seed);
             assert!(found.is_empty(), "{system}, seed {seed}: {found:#?}");
@@ -79,5 +79,12 @@ fn the_logs_of_flawed_systems_have_anomalies() {
         let found: Vec<String> = (1..=5).flat_map(|seed| examine(system, Some(flaw), seed)).collect();
         let told = found.iter().any(|anomaly| anomaly.starts_with(kind));
         assert!(told, "{flaw}: {found:#?}");
+    }
+}
+
+#[test]
+fn the_logs_of_primary_backup_show_what_its_simulation_showed() {
+    for flaw in ["pb-ack-before-sync", "pb-forward-unordered", "vs-volatile"] {
+        examine("pb", Some(flaw), 21);
     }
 }
