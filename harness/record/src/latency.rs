@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
 
-use histories::History;
+use histories::{History, plain};
 use serde::{Deserialize, Serialize};
+
+use crate::Naming;
 
 /// Latency and throughput of one kind of operation.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -33,14 +35,19 @@ impl Latency {
     /// The latency of each function in the first `load_ns` of `history`. `faults` are the times, in nanoseconds, at which faults were
     /// active.
     #[must_use]
-    pub fn by_function(history: &History, load_ns: u64, faults: &[Range<u64>]) -> BTreeMap<String, Self> {
+    pub fn by_function(
+        history: &History,
+        naming: Naming,
+        load_ns: u64,
+        faults: &[Range<u64>],
+    ) -> BTreeMap<String, Self> {
         let faults = merged(faults);
         let mut took: BTreeMap<&str, [Vec<u64>; 2]> = BTreeMap::new();
         let mut end = 0;
         for operation in history.operations().iter().take_while(|operation| operation.call.0 < load_ns) {
             if let (Some(_), Some(completed)) = (operation.answer(), operation.completed) {
                 let is_touched = touches(&faults, operation.call.0, completed.0);
-                took.entry(operation.f.name()).or_default()[usize::from(is_touched)]
+                took.entry(naming.of(&operation).0).or_default()[usize::from(is_touched)]
                     .push(completed.0 - operation.call.0);
                 end = end.max(completed.0);
             }
@@ -50,7 +57,7 @@ impl Latency {
             without_faults: Speed::of(without, end - faulty),
             under_faults: Speed::of(under, faulty),
         };
-        took.into_iter().map(|(f, took)| (f.to_owned(), latency(took))).collect()
+        took.into_iter().map(|(f, took)| (plain(f), latency(took))).collect()
     }
 
     /// The speeds that were measured, each with the words for when.
@@ -124,7 +131,8 @@ mod tests {
         }
         // Faults that overlap count as one.
         let faults = [7_000_000_000..10_000_000_000, 4_500_000_000..8_000_000_000];
-        let latency = &Latency::by_function(&builder.finish(), 10_000_000_000, &faults)["write"];
+        let latency =
+            &Latency::by_function(&builder.finish(), Naming::Function, 10_000_000_000, &faults)["write"];
         let (without, under) = (latency.without_faults.unwrap(), latency.under_faults.unwrap());
         assert_eq!((without.ok, without.p99_ms), (5, 1.0));
         assert_eq!((under.ok, under.p50_ms), (5, 9.0));

@@ -122,7 +122,7 @@ pub struct Results {
 /// The outage of a single client or key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OutageAlone {
-    /// `client 3` or `key k7`.
+    /// `client 3`, `key k7` or `operation transfer`.
     pub of: String,
     pub ns: u64,
 }

@@ -50,7 +50,14 @@ fn a_named_line_of_the_journal_has_that_operation() {
 
 #[test]
 fn scripts_get_the_story_with_the_operations_that_prove_it() {
-    let (_, home) = shown(INVALID);
+    check_story(INVALID);
+    check_story(
+        "run --world sim --system pb --workload txn-short --nemesis partition,kill --flaw pb-restarted-backup-not-resynced --time-limit 3s --nemesis-interval 1s --seed 2",
+    );
+}
+
+fn check_story(line: &str) {
+    let (_, home) = shown(line);
     let told = home.run("inspect latest --json").json();
     assert!(told["verdict"] == "invalid" && told["story"]["findings"].is_array(), "{told}");
     let journal = home.read("store/latest/journal.jsonl");

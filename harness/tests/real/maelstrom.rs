@@ -13,7 +13,8 @@ pub(crate) const TESTS: &[Test] = &[
         test("-w broadcast --nemesis partition.majority", "no-retry").exits(1).says(&["acknowledged values"]);
     }),
     ("a_program_for_maelstrom_knows_its_neighbours_before_the_first_broadcast", || {
-        test("-w broadcast --topology line --latency 50 --availability total", "no-retry").exits(0);
+        let ended = test("-w broadcast --topology line --latency 50 --availability total", "no-retry");
+        ended.exits(0).says(&["latency   broadcast: "]);
     }),
     ("a_program_for_maelstrom_that_needs_n0_is_not_totally_available", || {
         let ended = test("-w unique-ids --nemesis partition --availability total", "ask-n0");

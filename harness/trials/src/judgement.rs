@@ -12,7 +12,7 @@ use record::latency::Latency;
 use record::quoting::shell;
 use record::results::{Cause, Decision, Results};
 use record::store::RunFolder;
-use record::{Story, Traces, files};
+use record::{Naming, Story, Traces, files};
 use report::Run;
 use serde_json::Value;
 
@@ -98,7 +98,8 @@ impl Judgement {
     ) {
         let faults: Vec<_> = self.results.injected().map(|fault| fault.begin_ns..fault.end_ns).collect();
         let load_ns = (self.results.durations_ms.load * 1e6) as u64;
-        self.results.latency = Latency::by_function(&self.record.history, load_ns, &faults);
+        let naming = if self.case.test.own.is_some() { Naming::Key } else { Naming::Function };
+        self.results.latency = Latency::by_function(&self.record.history, naming, load_ns, &faults);
         if self.results.verdict == Decision::Invalid
             && let Some(level) = self.case.test.level()
         {

@@ -1,12 +1,13 @@
 //! Operations as JSON, for scripts and for programs that judge a run.
 
+use histories::History;
 use histories::history::{Ending, Operation, Time};
-use histories::{Function, History};
+use record::Naming;
 use serde_json::{Value, json};
 
-/// An operation of `history`. One of a user's own workload goes by the name that the workload gives it.
+/// An operation of `history`.
 #[must_use]
-pub fn told(history: &History, operation: &Operation<'_>) -> Value {
+pub fn told(history: &History, operation: &Operation<'_>, naming: Naming) -> Value {
     let values = history.values();
     let (kind, answer, error) = match &operation.ending {
         Ending::Ok(answer) => ("ok", values.json(answer), None),
@@ -14,11 +15,7 @@ pub fn told(history: &History, operation: &Operation<'_>) -> Value {
         Ending::Info { error } => ("info", Value::Null, Some(*error)),
         Ending::Unfinished => ("info", Value::Null, Some("unfinished")),
     };
-    let key = operation.key.map(|key| &*key.0);
-    let (f, key) = match (operation.f, key) {
-        (Function::Txn, Some(name)) => (name, None),
-        (f, key) => (f.name(), key),
-    };
+    let (f, key) = naming.of(operation);
     let ns = |Time(ns): Time| ns;
     json!({
         "operation": operation.index.0,

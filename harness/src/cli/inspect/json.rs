@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use histories::journal::Index;
-use record::Story;
 use record::quoting::shell;
+use record::store::RunFolder;
+use record::{Naming, Story};
 use report::Run;
 use serde_json::{Value, json};
 use trials::told::told;
@@ -18,6 +19,7 @@ pub(super) fn of(folder: &Path, run: &Run, story: &Story) -> Value {
     let proof: BTreeSet<Index> =
         story.findings.iter().flat_map(|finding| finding.ops.iter().copied()).collect();
     let operations = run.history.operations().iter().filter(|operation| proof.contains(&operation.index));
+    let naming = if RunFolder::open(folder).workload().is_dir() { Naming::Key } else { Naming::Function };
     json!({
         "run": folder,
         "verdict": results.verdict,
@@ -29,7 +31,7 @@ pub(super) fn of(folder: &Path, run: &Run, story: &Story) -> Value {
         "flaw": results.flaw,
         "seed": results.seed,
         "story": story,
-        "operations": operations.map(|operation| told(&run.history, &operation)).collect::<Vec<Value>>(),
+        "operations": operations.map(|operation| told(&run.history, &operation, naming)).collect::<Vec<Value>>(),
         "faults": results.faults,
         "next": {
             "replay": next::replay(folder),

@@ -195,7 +195,8 @@ fn measure_groups(test: &Test, history: &History, results: &mut Results) {
         operation.key.filter(|_| others(operation))
     });
     let client = client.map(|(client, outage)| (format!("client {client}"), outage));
-    let key = key.map(|(key, outage)| (format!("key {key}"), outage));
+    let noun = if test.own.is_some() { "operation" } else { "key" };
+    let key = key.map(|(key, outage)| (format!("{noun} {key}"), outage));
     for (name, outage) in client.into_iter().chain(key) {
         let known = results.longest_alone.as_ref().map_or(results.longest_unavailable_ns, |alone| alone.ns);
         if known.saturating_add(NOTABLE_NS) < outage.length_ns() {

@@ -7,6 +7,7 @@ use foreign::dialogue::print_of;
 use histories::history::Ending;
 use histories::journal::Index;
 use histories::{Checker, History, Limits, Report, Verdict, plain};
+use record::Naming;
 use record::results::RULES;
 use serde::Deserialize;
 use serde_json::json;
@@ -89,8 +90,11 @@ impl Rules {
 
     /// Lets a program judge. `Err` says why it gave no judgement.
     fn ask(&self, command: &str, history: &History) -> Result<Verdict, String> {
-        let lines: String =
-            history.operations().iter().map(|it| told(history, &it).to_string() + "\n").collect();
+        let lines: String = history
+            .operations()
+            .iter()
+            .map(|it| told(history, &it, Naming::Key).to_string() + "\n")
+            .collect();
         let printed = print_of(command, self.0.folder(), lines.as_bytes())?;
         let last = printed.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
         // Without the map, a list such as `[true]` would pass for a judgement.
