@@ -7,7 +7,6 @@ use std::str::FromStr;
 
 use clap::{Args, Subcommand};
 use contract::{Addresses, NodeOptions, Place};
-use foreign::node::NodeConfig;
 use systems::NodeId;
 
 /// The words after `tribunal node`.
@@ -89,8 +88,7 @@ impl NodeCommand {
                 Ok(system.ok_or(NodeError::System(name))?.serve(place.name, &place.checked()?).map(|()| 0)?)
             }
             Self::Foreign { manifest, place } => {
-                let (node, Place { addresses, data, events, seed, .. }) = (place.name, place.checked()?);
-                Ok(foreign::node::run(&NodeConfig { node, manifest, addresses, data, events, seed })?)
+                Ok(foreign::node::run(&manifest, place.name, &place.checked()?)?)
             }
         }
     }

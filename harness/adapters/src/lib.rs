@@ -3,7 +3,6 @@
 //! A new system of our own needs an implementation of [`OwnSystem`], an oracle, and a line in [`own_systems`].
 
 pub mod command;
-pub mod kv;
 mod node;
 pub mod own;
 pub mod paxos;
@@ -18,7 +17,8 @@ use contract::System;
 use foreign::{Foreign, ManifestError, Package};
 
 pub use node::OwnNode;
-pub use own::{Own, OwnSystem};
+pub use own::Own;
+pub use worlds::own::OwnSystem;
 
 /// A system that a program has added to those of this project.
 struct Added(fn() -> Box<dyn OwnNode>);
@@ -26,8 +26,8 @@ struct Added(fn() -> Box<dyn OwnNode>);
 static ADDED: Mutex<Vec<Added>> = Mutex::new(Vec::new());
 
 /// Adds a system to this program. Call it before anything asks for systems.
-pub fn add<S: OwnSystem + Default>() {
-    added().push(Added(|| Box::new(Own(S::default()))));
+pub fn add(system: fn() -> Box<dyn OwnNode>) {
+    added().push(Added(system));
 }
 
 fn added() -> MutexGuard<'static, Vec<Added>> {

@@ -7,7 +7,7 @@ use nemesis::Roster;
 use systems::NodeId;
 use systems::server::{BootArgs, Listen, serve};
 
-use crate::own::{Own, OwnSystem};
+use crate::{Own, OwnSystem};
 
 /// A system whose nodes this program runs.
 pub trait OwnNode: System {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
-use contract::{ClientsConfig, Health, NodeOptions, SimConfig, Witness};
+use contract::{ClientsConfig, Health, NodeOptions, Observing, SimConfig, Witness};
 use histories::Process;
 use nemesis::{Roster, Standing};
 use oracles::paxos::PaxosOracle;
@@ -13,12 +13,11 @@ use systems::claims::{self, Claims};
 use systems::flaw::Description;
 use systems::group::LeaderFinder;
 use systems::paxos::{Config, Event, Flaw, Message, Node, Observer, Reads};
-use systems::service::kv::KeyValue;
 use systems::session::{Patience, Retry};
 use systems::{NodeId, Slot};
-use worlds::sim::{NoAdministrator, Observing};
+use worlds::own::{NoAdministrator, OwnSystem};
 
-use crate::own::{self, OwnSystem, SIMULATED_KEPT_TRANSFERS};
+use crate::own::{self, SIMULATED_KEPT_TRANSFERS};
 
 /// Minimum size of a piece of a state transfer in a simulation, in bytes. With smaller ones a node would never catch up.
 const SIMULATED_PIECE_BYTES_MIN: usize = 512;
@@ -36,7 +35,6 @@ pub struct PaxosWitness(Observer);
 
 impl OwnSystem for Paxos {
     type Replica = Node;
-    type Service = KeyValue;
     type Session = Retry<LeaderFinder<Node>>;
     type Admin = NoAdministrator<Node>;
     type Witness = PaxosWitness;
@@ -101,12 +99,11 @@ impl OwnSystem for Paxos {
     }
 }
 
-impl Observing<Event> for PaxosWitness {
-    fn observe(&mut self, node: NodeId, event: &Event) {
-        self.0.note(node, event);
-    }
+impl Observing for PaxosWitness {
+    type Event = Event;
 
-    fn milestone_of(event: &Event) -> Option<nemesis::Event> {
+    fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis::Event> {
+        self.0.note(node, event);
         match event {
             Event::TookOver { .. } => Some(nemesis::Event::NewPrimary),
             Event::Preparing { .. } => Some(nemesis::Event::ViewChange),
@@ -116,16 +113,6 @@ impl Observing<Event> for PaxosWitness {
 }
 
 impl Witness for PaxosWitness {
-    fn note(&mut self, node: NodeId, line: &str) {
-        if let Some(event) = own::event(line) {
-            self.observe(node, &event);
-        }
-    }
-
-    fn milestone(&self, line: &str) -> Option<nemesis::Event> {
-        own::event(line).as_ref().and_then(Self::milestone_of)
-    }
-
     fn formed(&self) -> bool {
         !self.0.leaders().is_empty()
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
-use contract::{ClientsConfig, Health, NodeOptions, SimConfig, Witness};
+use contract::{ClientsConfig, Health, NodeOptions, Observing, SimConfig, Witness};
 use histories::Process;
 use nemesis::{Roster, Standing};
 use oracles::pb::PbOracle;
@@ -13,11 +13,10 @@ use systems::NodeId;
 use systems::claims::{self, Claims};
 use systems::flaw::Description;
 use systems::pb::{Config, Event, Flaw, Message, Node, Observer, PrimaryFinder, Role};
-use systems::service::kv::KeyValue;
 use systems::session::{Patience, Retry};
-use worlds::sim::{NoAdministrator, Observing};
+use worlds::own::{NoAdministrator, OwnSystem};
 
-use crate::own::{self, OwnSystem};
+use crate::own;
 
 /// The primary/backup service with its view service.
 #[derive(Debug, Clone, Copy)]
@@ -43,7 +42,6 @@ impl Pb {
 
 impl OwnSystem for Pb {
     type Replica = Node;
-    type Service = KeyValue;
     type Session = Retry<PrimaryFinder>;
     type Admin = NoAdministrator<Node>;
     type Witness = PbWitness;
@@ -101,12 +99,11 @@ impl OwnSystem for Pb {
     }
 }
 
-impl Observing<Event> for PbWitness {
-    fn observe(&mut self, node: NodeId, event: &Event) {
-        self.observer.note(node, event);
-    }
+impl Observing for PbWitness {
+    type Event = Event;
 
-    fn milestone_of(event: &Event) -> Option<nemesis::Event> {
+    fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis::Event> {
+        self.observer.note(node, event);
         match event {
             Event::ViewInstalled { role: Role::Primary, .. } => Some(nemesis::Event::NewPrimary),
             Event::ViewAnnounced { .. } => Some(nemesis::Event::ViewChange),
@@ -116,18 +113,8 @@ impl Observing<Event> for PbWitness {
 }
 
 impl Witness for PbWitness {
-    fn note(&mut self, node: NodeId, line: &str) {
-        if let Some(event) = own::event(line) {
-            self.observe(node, &event);
-        }
-    }
-
     fn note_death(&mut self, node: NodeId) {
         self.observer.note_death(node);
-    }
-
-    fn milestone(&self, line: &str) -> Option<nemesis::Event> {
-        own::event(line).as_ref().and_then(Self::milestone_of)
     }
 
     fn formed(&self) -> bool {

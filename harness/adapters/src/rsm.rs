@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
-use contract::{ClientsConfig, Health, Locks, NodeOptions, SimConfig, Witness};
+use contract::{ClientsConfig, Health, Locks, NodeOptions, Observing, SimConfig, Witness};
 use histories::Process;
 use nemesis::{Roster, Standing};
 use oracles::rsm::RsmOracle;
@@ -16,9 +16,9 @@ use systems::rsm::{Client, Config, Event, Flaw, Message, Node, Observer, View};
 use systems::service::kv::{KeyValue, Op};
 use systems::session::Patience;
 use systems::{ClientId, NodeId, quorum};
-use worlds::sim::{NoAdministrator, Observing};
+use worlds::own::{NoAdministrator, OwnSystem};
 
-use crate::own::{self, OwnSystem, SIMULATED_KEPT_TRANSFERS};
+use crate::own::{self, SIMULATED_KEPT_TRANSFERS};
 
 mod client;
 
@@ -44,7 +44,6 @@ pub struct RsmWitness {
 
 impl OwnSystem for Rsm {
     type Replica = Node<KeyValue>;
-    type Service = KeyValue;
     type Session = RsmClient;
     type Admin = NoAdministrator<Node<KeyValue>>;
     type Witness = RsmWitness;
@@ -115,8 +114,10 @@ impl OwnSystem for Rsm {
     }
 }
 
-impl Observing<Event> for RsmWitness {
-    fn observe(&mut self, node: NodeId, event: &Event) {
+impl Observing for RsmWitness {
+    type Event = Event;
+
+    fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis::Event> {
         self.observer.note(node, event);
         if let Event::Accepted { next, .. } = event
             && !self.accepted.contains(next)
@@ -125,9 +126,6 @@ impl Observing<Event> for RsmWitness {
         }
         let number = self.observer.view().map(|view| view.number);
         self.accepted.retain(|next| number < Some(next.number));
-    }
-
-    fn milestone_of(event: &Event) -> Option<nemesis::Event> {
         match event {
             Event::Serving { .. } => Some(nemesis::Event::NewPrimary),
             Event::Proposed { .. } => Some(nemesis::Event::ViewChange),
@@ -137,16 +135,6 @@ impl Observing<Event> for RsmWitness {
 }
 
 impl Witness for RsmWitness {
-    fn note(&mut self, node: NodeId, line: &str) {
-        if let Some(event) = own::event(line) {
-            self.observe(node, &event);
-        }
-    }
-
-    fn milestone(&self, line: &str) -> Option<nemesis::Event> {
-        own::event(line).as_ref().and_then(Self::milestone_of)
-    }
-
     fn formed(&self) -> bool {
         let members = self.observer.view().map_or(0, |view| view.members.len());
         members == self.replicas && !self.observer.serving().is_empty()

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
-use contract::{ClientsConfig, Group, Health, NodeOptions, SimConfig, Witness};
+use contract::{ClientsConfig, Group, Health, NodeOptions, Observing, SimConfig, Witness};
 use histories::Process;
 use nemesis::{Roster, Standing};
 use oracles::vr::VrOracle;
@@ -18,9 +18,9 @@ use systems::session::{Patience, Retry};
 use systems::vr::{
     Batching, Config, Event, Flaw, LEASE, Message, Node, Observer, Reads, Reconfiguration, Role,
 };
-use worlds::sim::Observing;
+use worlds::own::OwnSystem;
 
-use crate::own::{self, OwnSystem};
+use crate::own;
 
 /// A simulated replica takes snapshots often if the size limit of its state transfers is below this, in bytes.
 const OFTEN_BELOW_BYTES: u32 = 100 << 10;
@@ -38,7 +38,6 @@ pub struct VrWitness(Observer);
 
 impl OwnSystem for Vr {
     type Replica = Node<KeyValue>;
-    type Service = KeyValue;
     type Session = Retry<LeaderFinder<Node<KeyValue>>>;
     type Admin = Retry<LeaderFinder<Reconfiguration<KeyValue>>>;
     type Witness = VrWitness;
@@ -115,12 +114,11 @@ const fn drawn_reads(seed: u64) -> Reads {
     }
 }
 
-impl Observing<Event> for VrWitness {
-    fn observe(&mut self, node: NodeId, event: &Event) {
-        self.0.note(node, event);
-    }
+impl Observing for VrWitness {
+    type Event = Event;
 
-    fn milestone_of(event: &Event) -> Option<nemesis::Event> {
+    fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis::Event> {
+        self.0.note(node, event);
         match event {
             Event::Normal { role: Role::Primary, .. } => Some(nemesis::Event::NewPrimary),
             Event::ViewEntered { .. } => Some(nemesis::Event::ViewChange),
@@ -130,18 +128,8 @@ impl Observing<Event> for VrWitness {
 }
 
 impl Witness for VrWitness {
-    fn note(&mut self, node: NodeId, line: &str) {
-        if let Some(event) = own::event(line) {
-            self.observe(node, &event);
-        }
-    }
-
     fn note_death(&mut self, node: NodeId) {
         self.0.note_death(node);
-    }
-
-    fn milestone(&self, line: &str) -> Option<nemesis::Event> {
-        own::event(line).as_ref().and_then(Self::milestone_of)
     }
 
     fn formed(&self) -> bool {

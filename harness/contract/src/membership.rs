@@ -7,10 +7,7 @@ use std::pin::Pin;
 use systems::NodeId;
 
 /// Opens an administrator on the thread that will use it.
-pub trait Administration: Send {
-    /// Opens an administrator.
-    fn open(&self) -> Box<dyn Administrator>;
-}
+pub struct Administration(pub Box<dyn FnOnce() -> Box<dyn Administrator> + Send>);
 
 /// Asks the system to change its members.
 pub trait Administrator {

@@ -16,8 +16,8 @@ use systems::claims::{Claims, FaultKind};
 
 use crate::examination::Examiner;
 use crate::{
-    Administration, Clients, ClientsConfig, Delivery, Framed, NodeOptions, Place, SimConfig, Simulation,
-    Witness,
+    Administration, Clients, ClientsConfig, Delivery, Framed, LogWitness, NodeOptions, Place, SimConfig,
+    Simulation,
 };
 
 /// File name of a node's event log in the node's folder.
@@ -145,12 +145,12 @@ pub trait System: fmt::Debug + Send + Sync {
     fn clients(&self, roster: &Roster, addresses: &Addresses, config: ClientsConfig) -> Box<dyn Clients>;
 
     /// The administration of a real cluster, if its members can change.
-    fn administration(&self, _roster: &Roster, _addresses: &Addresses) -> Option<Box<dyn Administration>> {
+    fn administration(&self, _roster: &Roster, _addresses: &Addresses) -> Option<Administration> {
         None
     }
 
     /// A reader of its nodes' event logs.
-    fn witness(&self, roster: &Roster) -> Box<dyn Witness>;
+    fn witness(&self, roster: &Roster) -> Box<dyn LogWitness>;
 
     /// A judge of its nodes' event logs, if there is one for this protocol.
     fn examiner(&self, _roster: &Roster) -> Option<Box<dyn Examiner>> {

@@ -3,25 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use nemesis::Standing;
+use serde::de::DeserializeOwned;
 use systems::NodeId;
+use systems::server::EventLine;
 
 use crate::Group;
 
-/// Reads the event logs of all nodes and derives the state of the cluster from them.
+/// Knows the state of the cluster from what its nodes report.
 ///
 /// It reads files instead of asking over the network, so it knows the primary while the network is cut.
 pub trait Witness: std::fmt::Debug {
-    /// Reads one line of the event log of `node`.
-    fn note(&mut self, node: NodeId, line: &str);
-
     /// Records that `node` was killed, after everything it logged. The next process under this name may already run without having logged
     /// anything, so the reports of the old process no longer count.
     fn note_death(&mut self, _node: NodeId) {}
-
-    /// The event that this line of an event log reports, for faults that wait for a new primary or a view change.
-    fn milestone(&self, _line: &str) -> Option<nemesis::Event> {
-        None
-    }
 
     /// Whether the cluster is complete and serves requests.
     fn formed(&self) -> bool;
@@ -46,6 +40,27 @@ pub trait Witness: std::fmt::Debug {
 
     /// The reason why the system's own claims allow it to stop answering for ever, given the `running` nodes. `None` while it must answer.
     fn excuse(&self, running: &BTreeSet<NodeId>) -> Option<String>;
+}
+
+/// A witness that receives the events of the nodes.
+pub trait Observing: Witness {
+    type Event: DeserializeOwned;
+
+    /// Receives an event of `node`. Returns what it means for faults that wait for a new primary or a view change.
+    fn observe(&mut self, node: NodeId, event: &Self::Event) -> Option<nemesis::Event>;
+}
+
+/// A witness that receives them as lines of the event logs.
+pub trait LogWitness: Witness {
+    /// Observes the event in `line`, unless that is incomplete because the node was killed while it wrote.
+    fn note(&mut self, node: NodeId, line: &str) -> Option<nemesis::Event>;
+}
+
+impl<W: Observing> LogWitness for W {
+    fn note(&mut self, node: NodeId, line: &str) -> Option<nemesis::Event> {
+        let line: EventLine<W::Event> = serde_json::from_str(line).ok()?;
+        self.observe(node, &line.event)
+    }
 }
 
 /// The state of the nodes, as far as the active faults determine it.

@@ -15,8 +15,8 @@ mod protocol;
 mod store;
 mod system;
 mod trial;
-mod witness;
 
+use std::marker::PhantomData;
 use std::process::ExitCode;
 
 use adapters::Own;
@@ -35,12 +35,12 @@ use system::Embedded;
 /// The system whose nodes run `P`, for programs that use the harness as a library.
 #[must_use]
 pub fn system<P: Protocol>() -> impl System + 'static {
-    Own(Embedded::<P>::default())
+    Own(Embedded::<P>(PhantomData))
 }
 
 /// The whole program `tribunal` with `P` as one of its systems, called [`Protocol::NAME`]. Call it first in `main`.
 #[must_use]
 pub fn run<P: Protocol>() -> ExitCode {
-    adapters::add::<Embedded<P>>();
+    adapters::add(|| Box::new(Own(Embedded::<P>(PhantomData))));
     tribunal::main()
 }

@@ -1,57 +1,33 @@
 //! Describes a protocol of the user's own like the systems of this project.
 
-use std::fmt::{self, Debug};
 use std::io;
 use std::marker::PhantomData;
 use std::time::Duration;
 
-use adapters::OwnSystem;
 use adapters::own::replicas_in_turn;
 use contract::{ClientsConfig, NodeOptions, SimConfig};
+use foreign::witness::{Durability, ForeignWitness, Leadership};
 use histories::Process;
 use nemesis::Roster;
 use systems::NodeId;
 use systems::claims::{Claims, FaultKind, Promise, Spares, Survival};
 use systems::flaw::Description;
 use systems::group::LeaderFinder;
-use systems::service::kv::KeyValue;
 use systems::session::{Patience, Retry};
-use worlds::sim::NoAdministrator;
+use worlds::own::{NoAdministrator, OwnSystem};
 
 use crate::decisions::Decisions;
 use crate::hosted::Hosted;
 use crate::protocol::Protocol;
-use crate::witness::EmbeddedWitness;
 
 /// A system whose nodes run `P`.
-pub(crate) struct Embedded<P>(PhantomData<fn() -> P>);
-
-impl<P: Protocol> Debug for Embedded<P> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(P::NAME)
-    }
-}
-
-impl<P> Default for Embedded<P> {
-    fn default() -> Self {
-        Self(PhantomData)
-    }
-}
-
-impl<P> Clone for Embedded<P> {
-    fn clone(&self) -> Self {
-        *self
-    }
-}
-
-impl<P> Copy for Embedded<P> {}
+pub(crate) struct Embedded<P>(pub(crate) PhantomData<fn() -> P>);
 
 impl<P: Protocol> OwnSystem for Embedded<P> {
     type Replica = Hosted<P>;
-    type Service = KeyValue;
     type Session = Retry<LeaderFinder<Hosted<P>>>;
     type Admin = NoAdministrator<Hosted<P>>;
-    type Witness = EmbeddedWitness;
+    type Witness = ForeignWitness;
     type Oracle = Decisions;
 
     const CLAIMS: &'static Claims = &Claims {
@@ -105,8 +81,8 @@ impl<P: Protocol> OwnSystem for Embedded<P> {
         Retry::new(LeaderFinder::new(replicas_in_turn(roster, process)), patience)
     }
 
-    fn witness(roster: &Roster) -> EmbeddedWitness {
-        EmbeddedWitness::new(roster)
+    fn witness(roster: &Roster) -> ForeignWitness {
+        ForeignWitness::new(roster, Leadership::Announced, Durability::Durable)
     }
 
     fn oracle(_: &Vec<NodeId>) -> Decisions {

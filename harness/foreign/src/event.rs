@@ -37,12 +37,6 @@ pub enum Event {
     Decided { subject: String, value: String },
 }
 
-/// Reads one line of an event log. `None` if the line is incomplete because its writer was killed.
-#[must_use]
-pub fn read(line: &str) -> Option<EventLine<Event>> {
-    serde_json::from_str(line).ok()
-}
-
 /// An event log that is being written.
 #[derive(Debug)]
 pub struct EventLog {

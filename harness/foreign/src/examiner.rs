@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use contract::examination::{Examination, Examiner, RunFacts};
 use histories::{Anomaly, AnomalyKind, plain};
 use systems::NodeId;
+use systems::server::EventLine;
 
-use crate::event::{self, Event};
+use crate::event::Event;
 use crate::manifest::Manifest;
 
 /// Collects the log lines that match an alarm pattern of the manifest, and the version of the system.
@@ -39,7 +40,8 @@ impl Alarms {
 
 impl Examiner for Alarms {
     fn read(&mut self, node: NodeId, line: &str) {
-        let Some(line) = event::read(line) else { return };
+        // A line is incomplete if its writer was killed.
+        let Ok(line) = serde_json::from_str::<EventLine<Event>>(line) else { return };
         self.events += u64::from(self.watched);
         match line.event {
             Event::Alarm(text) => {

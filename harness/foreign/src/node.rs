@@ -5,7 +5,6 @@
 #![expect(clippy::disallowed_methods, reason = "it watches real processes, with a clock")]
 
 mod probe;
-mod tail;
 
 use std::fs;
 use std::io;
@@ -17,14 +16,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use contract::Addresses;
+use contract::Place;
+use contract::event_log::EventLog as Tail;
 use nemesis::lab::entrusted_folder;
 use nix::unistd::User;
 use signal_hook::consts::SIGTERM;
 use systems::NodeId;
 
 use self::probe::{Pace, Probe};
-use self::tail::Tail;
 use crate::event::{Event, EventLog};
 use crate::maelstrom::carrier::Carrier;
 use crate::manifest::{Primary, Protocol};
@@ -54,32 +53,21 @@ const SETUP_DONE: &str = "setup.done";
 /// The file in a node's home with the output of the manifest's version command.
 const VERSION: &str = "version.log";
 
-/// Where a node runs.
-#[derive(Debug, Clone)]
-pub struct NodeConfig {
-    pub node: NodeId,
-    pub manifest: PathBuf,
-    /// Addresses of all nodes.
-    pub addresses: Addresses,
-    /// Data folder. Its parent is the node's home, with its logs.
-    pub data: PathBuf,
-    /// Path of the event log.
-    pub events: PathBuf,
-    pub seed: u64,
-}
+/// The longest line of a server that is kept, in bytes.
+const LINE_BYTES_MAX: usize = 64 << 10;
 
-/// Runs the node until its last process ends. Returns the exit code of its command.
+/// Runs `node` until its last process ends. Returns the exit code of its command. The parent of its data folder is its home, with its logs.
 ///
 /// # Errors
 /// When the manifest or a file cannot be read, or the command cannot be started.
-pub fn run(config: &NodeConfig) -> io::Result<u8> {
-    let package = Package::load(&config.manifest).map_err(io::Error::other)?;
-    let (manifest, data) = (&package.manifest, &config.data);
+pub fn run(manifest: &Path, node: NodeId, place: &Place) -> io::Result<u8> {
+    let package = Package::load(manifest).map_err(io::Error::other)?;
+    let (manifest, data) = (&package.manifest, &place.data);
     let home = data.parent().unwrap_or(data);
     // The servers can only read it.
     let records = entrusted_folder()?.unwrap_or_else(|| home.to_owned());
     let named = without_quotes(home)?;
-    let template = Template::new(manifest, config.node, &config.addresses)
+    let template = Template::new(manifest, node, &place.addresses)
         .with_paths(&named, &named.join(data.file_name().unwrap_or_default()));
     let user = manifest.user.as_deref().map(find_user).transpose()?.flatten();
     set_up(&package, &template, data)?;
@@ -93,18 +81,19 @@ pub fn run(config: &NodeConfig) -> io::Result<u8> {
     }
     let is_stopping = Arc::<AtomicBool>::default();
     signal_hook::flag::register(SIGTERM, Arc::clone(&is_stopping))?;
-    let mut log = EventLog::open(&records.join(config.events.file_name().unwrap_or_default()), config.node)?;
+    let mut log = EventLog::open(&records.join(place.events.file_name().unwrap_or_default()), node)?;
     log.write(Event::Started)?;
     let without_shell =
         |error: io::Error| io::Error::new(error.kind(), format!("failed to start a shell: {error}"));
     let mut server = server.spawn().map_err(without_shell)?;
-    let carrier =
-        manifest.protocol.map(|Protocol::Maelstrom| Carrier::start(&mut server, config, manifest.maelstrom));
+    let carrier = manifest
+        .protocol
+        .map(|Protocol::Maelstrom| Carrier::start(&mut server, node, place, manifest.maelstrom));
     let probe = |text: Option<&String>, name: &str, pace| {
         text.map(|text| Probe::new(command(text, manifest, &template, data), &records.join(name), pace))
     };
     // The first node sets the cluster up.
-    let is_first = config.addresses.0.keys().next() == Some(&config.node);
+    let is_first = place.addresses.0.keys().next() == Some(&node);
     let setup = manifest.setup.as_ref().filter(|_| is_first && !home.join(SETUP_DONE).exists());
     let watch = Watch {
         carrier: carrier.transpose()?,
@@ -113,7 +102,8 @@ pub fn run(config: &NodeConfig) -> io::Result<u8> {
         primary: probe(manifest.primary_command(), "primary.log", PRIMARY),
         version: probe(manifest.version.as_ref().filter(|_| is_first), VERSION, READY),
         records: &records,
-        tails: ["stdout.log", "stderr.log"].map(|name| Tail::at_end(home.join(name))),
+        // Earlier lines belong to an earlier incarnation.
+        tails: ["stdout.log", "stderr.log"].map(|name| Tail::at_end(home.join(name), LINE_BYTES_MAX)),
         manifest,
         is_stopping,
         role: Event::LostPrimary,
@@ -267,7 +257,8 @@ impl Watch<'_> {
     }
 
     fn read_logs(&mut self) -> io::Result<()> {
-        let lines: Vec<String> = self.tails.iter_mut().flat_map(Tail::fresh_lines).collect();
+        let lines: Vec<String> =
+            self.tails.iter_mut().flat_map(|tail| tail.fresh_lines().unwrap_or_default()).collect();
         for (place, line) in lines.into_iter().enumerate() {
             if let Some(Primary::Log(roles)) = &self.manifest.primary {
                 if roles.gained.0.is_match(&line) {

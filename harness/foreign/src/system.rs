@@ -8,7 +8,7 @@ use std::{fs, io};
 
 use contract::examination::Examiner;
 use contract::{
-    Addresses, Clients, ClientsConfig, Delivery, FlawNote, Framed, NodeProgram, Place, System, Witness,
+    Addresses, Clients, ClientsConfig, Delivery, FlawNote, Framed, LogWitness, NodeProgram, Place, System,
 };
 use histories::Function;
 use nemesis::Roster;
@@ -207,7 +207,7 @@ impl System for Foreign {
         Box::new(ForeignClients { config, nodes, pool })
     }
 
-    fn witness(&self, roster: &Roster) -> Box<dyn Witness> {
+    fn witness(&self, roster: &Roster) -> Box<dyn LogWitness> {
         let manifest = &self.package.manifest;
         let leadership = if manifest.primary.is_some() { Leadership::Known } else { Leadership::Unknown };
         let durability = if manifest.durable { Durability::Durable } else { Durability::Volatile };

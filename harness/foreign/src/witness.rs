@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use contract::{Health, Witness};
+use contract::{Health, Observing, Witness};
 use nemesis::{Roster, Standing};
 use systems::NodeId;
 
-use crate::event::{self, Event};
+use crate::event::Event;
 
 /// Whether the primary of the system can be found.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -15,6 +15,8 @@ pub enum Leadership {
     Known,
     /// It does not. Every node counts as primary, so that faults on primaries hit some node.
     Unknown,
+    /// There is no manifest. A node says so in the moment in which it becomes the primary, so faults can wait for that.
+    Announced,
 }
 
 /// Whether a node still has its data when it restarts after a kill.
@@ -50,8 +52,16 @@ impl ForeignWitness {
         }
     }
 
-    /// Learns what `node` has reported.
-    pub fn observe(&mut self, node: NodeId, event: &Event) {
+    /// Whether the system can continue with this many `nodes`.
+    fn can_continue_with(&self, nodes: usize) -> bool {
+        self.replicas.len() <= nodes + self.spares
+    }
+}
+
+impl Observing for ForeignWitness {
+    type Event = Event;
+
+    fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis::Event> {
         match event {
             Event::Started => self.note_death(node),
             Event::Ready => drop(self.ready.insert(node)),
@@ -59,21 +69,12 @@ impl ForeignWitness {
             Event::LostPrimary => drop(self.primaries.remove(&node)),
             Event::Alarm(_) | Event::Said(_) | Event::Version(_) | Event::Decided { .. } => {}
         }
-    }
-
-    /// Whether the system can continue with this many `nodes`.
-    fn can_continue_with(&self, nodes: usize) -> bool {
-        self.replicas.len() <= nodes + self.spares
+        let is_announced = self.leadership == Leadership::Announced && *event == Event::BecamePrimary;
+        is_announced.then_some(nemesis::Event::NewPrimary)
     }
 }
 
 impl Witness for ForeignWitness {
-    fn note(&mut self, node: NodeId, line: &str) {
-        if let Some(line) = event::read(line) {
-            self.observe(node, &line.event);
-        }
-    }
-
     fn note_death(&mut self, node: NodeId) {
         self.ready.remove(&node);
         self.primaries.remove(&node);
@@ -87,7 +88,7 @@ impl Witness for ForeignWitness {
     fn missing(&self) -> Option<String> {
         let waiting: Vec<&str> = self.replicas.difference(&self.ready).map(NodeId::as_str).collect();
         match waiting[..] {
-            [] if self.formed() => None,
+            _ if self.formed() || self.leadership == Leadership::Announced => None,
             [] => Some("no node is the primary; see `primary` in the manifest".to_owned()),
             [first, ..] => Some(format!(
                 "not ready: {}; see {first}/ready.log and {first}/stderr.log",
@@ -98,7 +99,7 @@ impl Witness for ForeignWitness {
 
     fn standing(&self, health: &Health) -> Standing {
         let (candidates, role) = match self.leadership {
-            Leadership::Known => (&self.primaries, "primary"),
+            Leadership::Known | Leadership::Announced => (&self.primaries, "primary"),
             Leadership::Unknown => (&self.replicas, "one of equal nodes"),
         };
         let primaries = candidates.intersection(&health.running).map(|node| (*node, role.to_owned()));
@@ -124,6 +125,8 @@ impl Witness for ForeignWitness {
 
 #[cfg(test)]
 mod tests {
+    use contract::LogWitness;
+
     use super::*;
 
     fn line(node: NodeId, event: &str) -> String {

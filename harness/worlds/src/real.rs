@@ -7,7 +7,6 @@
 mod admin;
 pub mod clients;
 mod cluster;
-pub mod event_log;
 mod network_log;
 mod packets;
 mod pcap;
@@ -33,6 +32,8 @@ use self::clients::ClientThread;
 use self::cluster::RealCluster;
 use self::starvation::ProcessorWatch;
 use crate::cluster::Machine;
+
+pub use contract::event_log;
 
 pub use self::network_log::NetworkLog;
 

@@ -17,7 +17,6 @@ mod machine;
 mod network;
 mod nodes;
 mod packet;
-pub mod protocol;
 mod queue;
 mod shortage;
 mod storm;
@@ -25,7 +24,6 @@ mod time_of_day;
 mod timers;
 
 use std::collections::BTreeMap;
-use std::fmt::Debug;
 use std::io;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -34,7 +32,7 @@ use contract::chance::{Purpose, stream};
 use contract::examination::{Examination, RunFacts};
 use contract::message::{REQUEST, RESPONSE};
 use contract::testimony::Departure;
-use contract::{Lifetime, Message, Recording, SimConfig, Simulation, Witness, World};
+use contract::{ClientsConfig, Lifetime, Message, Recording, Setting, SimConfig, Simulation, Witness, World};
 use histories::checker::progress::Window;
 use histories::{Completion, History, Invocation, Outcome, Process};
 use nemesis::{Cluster, Link, Roster};
@@ -45,8 +43,6 @@ use serde::Serialize;
 use systems::server::EventLine;
 use systems::{ClientId, Input, NodeId, Outbox, Replica, Session, SessionInput, SessionOutbox};
 
-pub use protocol::{NoAdministrator, Observing, Protocol};
-
 use self::admin::{ADMIN, SimAdmin};
 use self::clients::{Client, heard};
 use self::clock::{NodeClock, SimTime};
@@ -56,15 +52,16 @@ use self::packet::Packet;
 use self::queue::{Moment, Queue};
 use self::timers::Arming;
 use crate::cluster::{Demands, Machine};
+use crate::own::{OwnSystem, kv, patience};
 
 /// Longest virtual time until the cluster serves requests.
 const FORMED_WITHIN: Duration = Duration::from_secs(20);
 
 /// A simulated cluster and its clients.
-#[derive(Debug)]
-pub struct SimWorld<P: Protocol> {
-    protocol: P,
+pub struct SimWorld<P: OwnSystem> {
     roster: Roster,
+    nodes_config: <P::Replica as Replica>::Config,
+    clients_config: ClientsConfig,
     config: SimConfig,
     now: SimTime,
     /// When the load began.
@@ -126,38 +123,42 @@ impl<R: Replica, A: Session> Queue<Due<R, A>> {
     }
 }
 
-impl<P: Protocol> SimWorld<P> {
-    /// Starts a cluster of `protocol` and waits until it serves requests. If it does not within [`FORMED_WITHIN`], although there was no
+impl<P: OwnSystem> SimWorld<P> {
+    /// Starts the nodes of `roster` and waits until they serve requests. If they do not within [`FORMED_WITHIN`], although there was no
     /// fault, the load begins anyway and shows whether the cluster answers.
-    #[must_use]
-    pub fn open(protocol: P, config: SimConfig) -> Self {
-        let mut world = Self::new(protocol, config);
+    ///
+    /// # Errors
+    /// When an option of `setting` is wrong.
+    pub fn open(roster: Roster, setting: &Setting, config: SimConfig) -> io::Result<Self> {
+        let mut world = Self::new(roster, setting, config)?;
         for host_id in 0..world.hosts.len() {
             world.start_node(HostId(host_id));
         }
         let give_up = SimTime::default() + FORMED_WITHIN;
         while !world.witness.formed() && world.advance(give_up) {}
         world.start = world.now;
-        world
+        Ok(world)
     }
 
-    fn new(protocol: P, config: SimConfig) -> Self {
+    fn new(roster: Roster, setting: &Setting, config: SimConfig) -> io::Result<Self> {
+        let mut nodes_config = P::config(&roster);
+        P::configure(&mut nodes_config, &setting.options)?;
+        let nodes_config = P::simulated(nodes_config, &setting.options, &config);
         let mut chance = stream(config.seed, Purpose::World);
         let mut rng = ChaCha8Rng::seed_from_u64(chance.next_u64());
-        let roster = protocol.roster();
-        Self {
+        Ok(Self {
             now: SimTime::default(),
             start: SimTime::default(),
             queue: Queue::new(),
             hosts: roster.all_nodes().into_iter().map(Host::new).collect(),
             clients: BTreeMap::new(),
-            admin: protocol.admin().map(SimAdmin::new),
+            admin: P::admin(&roster, patience::of_admin(&config.conditions)).map(SimAdmin::new),
             clients_clock: NodeClock::draw(config.conditions.drift_ppm_max, &mut rng),
             network: Network::new(config.conditions, chance.next_u64()),
             demands: Demands::default(),
             halted: None,
-            witness: protocol.witness(),
-            oracle: protocol.oracle(),
+            witness: P::witness(&roster),
+            oracle: P::oracle(&nodes_config),
             observed: 0,
             events: Vec::new(),
             messages: Vec::new(),
@@ -167,10 +168,11 @@ impl<P: Protocol> SimWorld<P> {
             rng,
             outbox: Outbox::new(),
             session_outbox: SessionOutbox::new(),
-            protocol,
             roster,
+            nodes_config,
+            clients_config: setting.clients,
             config,
-        }
+        })
     }
 
     /// Handles the next event, if one is due by `until`. Otherwise advances the time to `until` and returns false.
@@ -257,19 +259,22 @@ impl<P: Protocol> SimWorld<P> {
     }
 }
 
-impl<P: Protocol> World for SimWorld<P> {
+impl<P: OwnSystem> World for SimWorld<P> {
     fn now(&self) -> Duration {
         self.now.since(self.start)
     }
 
     fn invoke(&mut self, invocation: &Invocation) {
         let process = invocation.process;
-        let Some(op) = self.protocol.op(invocation) else {
+        let Some(op) = kv::op(invocation) else {
             let outcome = Outcome::Fail { error: "not-offered".to_owned(), saw: None };
             return self.completions.push(Completion { process, outcome, node: None });
         };
-        let name = self.protocol.lifetime().client_of(process);
-        let client = self.clients.entry(name).or_insert_with(|| Client::new(self.protocol.session(name)));
+        let name = self.clients_config.lifetime().client_of(process);
+        let client = self.clients.entry(name).or_insert_with(|| {
+            let patience = patience::of_client(name, self.clients_config, &self.config.conditions);
+            Client::new(P::session(&self.roster, name, patience, self.clients_config))
+        });
         client.invocation = Some(invocation.clone());
         self.step_client(name, SessionInput::Invoke(op));
     }
@@ -285,7 +290,7 @@ impl<P: Protocol> World for SimWorld<P> {
     }
 
     fn retire(&mut self, process: Process) {
-        if self.protocol.lifetime() == Lifetime::Process {
+        if self.clients_config.lifetime() == Lifetime::Process {
             self.clients.remove(&process);
         }
     }
@@ -311,7 +316,7 @@ impl<P: Protocol> World for SimWorld<P> {
     }
 }
 
-impl<P: Protocol> Simulation for SimWorld<P> {
+impl<P: OwnSystem> Simulation for SimWorld<P> {
     fn began_ns(&self) -> u64 {
         self.start.0
     }
@@ -340,7 +345,7 @@ impl<P: Protocol> Simulation for SimWorld<P> {
         let hindsight = RunFacts {
             history,
             began_ns: self.start.0,
-            clients: self.protocol.lifetime(),
+            clients: self.clients_config.lifetime(),
             quiet,
             traffic: Some(self.network.traffic(self.now)),
         };

@@ -9,7 +9,7 @@ use std::sync::{Arc, OnceLock};
 use std::thread;
 use std::time::Instant;
 
-use contract::Addresses;
+use contract::{Addresses, Place};
 use serde_json::json;
 use systems::NodeId;
 
@@ -18,7 +18,6 @@ use super::inbox::Inbox;
 use super::message::{BYTES_MAX, Message, body, receive};
 use super::sender::{Outward, to_clients, to_node};
 use super::settings::Settings;
-use crate::node::NodeConfig;
 
 /// The name of the clients' host as the sender of the first message of its connection.
 pub(super) const CLIENTS: &str = "clients";
@@ -47,10 +46,11 @@ impl Carrier {
     /// Begins to carry the messages of `program`, whose input and output are pipes. Fails if the node cannot listen at its address.
     pub(crate) fn start(
         program: &mut Child,
-        config: &NodeConfig,
+        node: NodeId,
+        place: &Place,
         settings: Settings,
     ) -> io::Result<Arc<Self>> {
-        let NodeConfig { node, ref addresses, seed, .. } = *config;
+        let Place { ref addresses, seed, .. } = *place;
         let (input, output) = program.stdin.take().zip(program.stdout.take()).expect("both are pipes");
         let (own, arrivals) = channel();
         let peers = addresses.0.iter().filter(|(peer, _)| **peer != node);

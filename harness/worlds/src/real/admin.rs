@@ -18,9 +18,9 @@ pub(super) struct AdminThread {
 
 impl AdminThread {
     /// Starts the thread. It asks for nothing yet.
-    pub(super) fn start(administration: Box<dyn Administration>) -> io::Result<Self> {
+    pub(super) fn start(Administration(open): Administration) -> io::Result<Self> {
         let (goal, wanted) = watch::channel(None);
-        let work = async move || run_administrator(administration.open(), wanted).await;
+        let work = async move || run_administrator(open(), wanted).await;
         Ok(Self { goal, _thread: RuntimeThread::start("admin", work)? })
     }
 

@@ -10,9 +10,10 @@ use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
 use contract::chance::{Purpose, stream};
+use contract::event_log::EventLog;
 use contract::system::EVENT_LOG;
 use contract::testimony::{Departure, OUT_OF_MEMORY};
-use contract::{Addresses, NodeProgram, Place, System, Witness};
+use contract::{Addresses, LogWitness, NodeProgram, Place, System, Witness};
 use nemesis::lab::{
     Capture, Evidence, FileNotice, Impairment, Lab, LabConfig, LabError, NodeCommand, NodeExit, NodeState,
     ProbeResult, ProcessorWaits, Use, plain,
@@ -25,7 +26,6 @@ use rand::Rng;
 use systems::NodeId;
 
 use super::admin::AdminThread;
-use super::event_log::EventLog;
 use super::packets::impairment;
 use super::{Clocks, Disks, POLL_INTERVAL, RealConfig, go_on_unless, machine_time};
 use crate::active_faults::LinkState;
@@ -56,7 +56,7 @@ pub(super) struct RealCluster {
     logs: BTreeMap<NodeId, EventLog>,
     /// What the nodes print. Read only while a fault waits for a line of it.
     outputs: Vec<(NodeId, EventLog)>,
-    witness: Box<dyn Witness>,
+    witness: Box<dyn LogWitness>,
     /// What programs are about to do to files, until a fault could begin at that moment. They are held.
     held: Vec<FileNotice>,
     /// Those of which the nemesis was told last.
@@ -226,13 +226,10 @@ impl RealCluster {
         for (node, log) in &mut self.logs {
             // An unreadable log reports nothing new. Every wait for a report has a time-out.
             for line in log.fresh_lines().unwrap_or_default() {
-                self.witness.note(*node, &line);
-                if self.demands.watch.is_active() {
-                    if let Some(milestone) = self.witness.milestone(&line) {
-                        self.demands.watch.notice(milestone, "", *node);
-                    }
-                    self.demands.watch.notice(Event::Log, &line, *node);
+                if let Some(milestone) = self.witness.note(*node, &line) {
+                    self.demands.watch.notice(milestone, "", *node);
                 }
+                self.demands.watch.notice(Event::Log, &line, *node);
             }
         }
         for notice in self.lab.file_notices() {

@@ -8,7 +8,8 @@ use systems::{Conclusion, NodeId, Session, SessionEffect, SessionInput, SessionO
 
 use super::packet::Packet;
 use super::timers::{Arming, Timers};
-use super::{Due, Protocol, SimWorld};
+use super::{Due, SimWorld};
+use crate::own::{OwnSystem, is_settled};
 
 /// The process number under which it sends. No workload uses it.
 pub(super) const ADMIN: Process = Process(u64::MAX);
@@ -27,7 +28,7 @@ impl<S: Session> SimAdmin<S> {
     }
 }
 
-impl<P: Protocol> SimWorld<P> {
+impl<P: OwnSystem> SimWorld<P> {
     /// Sets the wanted members.
     pub(super) fn set_goal(&mut self, members: &BTreeSet<NodeId>) {
         if let (Some(admin), Some(members)) = (&mut self.admin, Members::of(members.iter().copied())) {
@@ -72,13 +73,7 @@ impl<P: Protocol> SimWorld<P> {
     fn conclude_admin(&mut self, conclusion: &Conclusion<Configuration>) {
         let Some(admin) = &mut self.admin else { return };
         admin.busy = false;
-        let is_so = |goal: &Members| match conclusion {
-            Conclusion::Answered(now) => goal.iter().eq(now.members.iter().copied()),
-            // A group that cannot exist is not asked for again.
-            Conclusion::NeverSent => true,
-            Conclusion::Unknown => false,
-        };
-        admin.goal.take_if(|goal| is_so(goal));
+        admin.goal.take_if(|goal| is_settled(goal, conclusion));
         self.ask_next();
     }
 

@@ -8,7 +8,8 @@ use systems::{NodeId, Replica, Session, SessionEffect, SessionInput};
 use super::alarm::Alarm;
 use super::packet::Packet;
 use super::queue::Moment;
-use super::{Due, Protocol, SimWorld};
+use super::{Due, SimWorld};
+use crate::own::{OwnSystem, kv};
 
 /// A client. All of them are on one host.
 #[derive(Debug)]
@@ -27,7 +28,7 @@ impl<S: Session> Client<S> {
     }
 }
 
-impl<P: Protocol> SimWorld<P> {
+impl<P: OwnSystem> SimWorld<P> {
     pub(super) fn step_client(&mut self, process: Process, input: SessionInput<P::Session>) {
         let Some(client) = self.clients.get_mut(&process) else { return };
         let from = input.responder();
@@ -55,7 +56,7 @@ impl<P: Protocol> SimWorld<P> {
             SessionEffect::Disarm(timer) => client.alarm.disarm(timer),
             SessionEffect::Conclude(conclusion) => {
                 let Some(invocation) = client.invocation.take() else { return };
-                let outcome = self.protocol.outcome(&invocation, conclusion);
+                let outcome = kv::outcome(&invocation, self.clients_config.object, conclusion);
                 let node =
                     self.hosts.iter().find(|host| Some(host.node) == from).map(|host| host.name.clone());
                 self.completions.push(Completion { process: invocation.process, outcome, node });

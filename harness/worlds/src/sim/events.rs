@@ -4,12 +4,13 @@ use std::fmt::Debug;
 
 use contract::message::RESPONSE;
 use nemesis::Event;
-use systems::{Effect, Replica};
+use systems::Effect;
 
 use super::host::HostId;
-use super::{Due, Observing, Protocol, SimWorld};
+use super::{Due, SimWorld};
+use crate::own::OwnSystem;
 
-impl<P: Protocol> SimWorld<P> {
+impl<P: OwnSystem> SimWorld<P> {
     /// Reports an event at a node. If a fault waits for it, the node is stopped, and this returns true.
     #[inline]
     pub(super) fn notice(&mut self, host_id: HostId, event: Event, detail: &str) -> bool {
@@ -35,20 +36,6 @@ impl<P: Protocol> SimWorld<P> {
                 self.notice(host_id, Event::BeforeWrite, &variant(record))
             }
             Some(_) | None => false,
-        }
-    }
-
-    /// Reports an event that a node observed.
-    pub(super) fn notice_observed(&mut self, host_id: HostId, event: &<P::Replica as Replica>::Event) {
-        if !self.demands.watch.is_active() {
-            return;
-        }
-        if let Some(milestone) = P::Witness::milestone_of(event) {
-            self.notice(host_id, milestone, "");
-        }
-        if self.demands.watch.wants(Event::Log) {
-            let line = serde_json::to_string(event).unwrap_or_default();
-            self.notice(host_id, Event::Log, &line);
         }
     }
 }

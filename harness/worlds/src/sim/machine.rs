@@ -17,9 +17,10 @@ use systems::NodeId;
 use super::host::{Host, HostId};
 use super::shortage::Shortage;
 use super::time_of_day::TimeOfDay;
-use super::{Due, Protocol, SimWorld};
+use super::{Due, SimWorld};
 use crate::active_faults::LinkState;
 use crate::cluster::{self, Demands, Machine};
+use crate::own::OwnSystem;
 
 /// If a node is to crash in the middle of a step but has none within this time, it crashes between steps.
 const STEP_WITHIN: Duration = Duration::from_millis(20);
@@ -27,7 +28,7 @@ const STEP_WITHIN: Duration = Duration::from_millis(20);
 /// Largest number of effects of its last step that a crashing node still performs.
 const LAST_EFFECTS_MAX: usize = 4;
 
-impl<P: Protocol> Machine for SimWorld<P> {
+impl<P: OwnSystem> Machine for SimWorld<P> {
     const KINDS: &'static [&'static str] = P::KINDS;
 
     fn demands(&mut self) -> &mut Demands {
@@ -148,7 +149,7 @@ impl<P: Protocol> Machine for SimWorld<P> {
     }
 }
 
-impl<P: Protocol> Cluster for SimWorld<P> {
+impl<P: OwnSystem> Cluster for SimWorld<P> {
     fn roster(&self) -> &Roster {
         &self.roster
     }
@@ -178,7 +179,7 @@ impl<P: Protocol> Cluster for SimWorld<P> {
     }
 }
 
-impl<P: Protocol> SimWorld<P> {
+impl<P: OwnSystem> SimWorld<P> {
     fn change_host(&mut self, node: NodeId, change: impl FnOnce(&mut Host<P::Replica>)) -> io::Result<()> {
         if let Some(host) = self.hosts.iter_mut().find(|host| host.node == node) {
             change(host);

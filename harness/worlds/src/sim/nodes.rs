@@ -6,7 +6,7 @@ use std::vec::Drain;
 
 use contract::message::RESPONSE;
 use contract::testimony::Departure;
-use contract::{Recording, Witness};
+use contract::{Observing, Recording, Witness};
 use histories::Process;
 use nemesis::Event;
 use oracles::Oracle;
@@ -19,12 +19,13 @@ use super::disk::Write;
 use super::events::variant;
 use super::host::{Arrival, HostId, Instance, InstanceNumber};
 use super::packet::Packet;
-use super::{Due, Observing, Protocol, SimWorld, storm};
+use super::{Due, SimWorld, storm};
+use crate::own::OwnSystem;
 
 /// An incarnation fits into a double, as in the real world.
 const INCARNATION_BITS: u32 = 53;
 
-impl<P: Protocol> SimWorld<P> {
+impl<P: OwnSystem> SimWorld<P> {
     pub(super) fn start_node(&mut self, host_id: HostId) {
         let Some(records) = self.hosts[host_id.0].read_records() else { return };
         self.instances += 1;
@@ -33,7 +34,7 @@ impl<P: Protocol> SimWorld<P> {
         let incarnation = Incarnation(self.rng.next_u64() >> (u64::BITS - INCARNATION_BITS));
         let boot = Boot { node: host.node, incarnation, seed: self.rng.next_u64() };
         let clock = NodeClock::draw(self.config.conditions.drift_ppm_max, &mut self.rng);
-        let replica = P::Replica::recover(self.protocol.config(), boot, records);
+        let replica = P::Replica::recover(&self.nodes_config, boot, records);
         host.instance = Some(Instance::new(number, incarnation, replica, clock));
         self.receive(host_id, Arrival::Input(Input::Start));
     }
@@ -162,8 +163,10 @@ impl<P: Protocol> SimWorld<P> {
             Effect::Persist(record) => self.write(host_id, Write::Append(record)),
             Effect::Compact(records) => self.write(host_id, Write::Replace(records)),
             Effect::Observe(event) => {
-                self.notice_observed(host_id, &event);
-                self.observe(EventLine { t: self.now.0, wall: self.now.0, node, incarnation, event });
+                self.observe(
+                    host_id,
+                    EventLine { t: self.now.0, wall: self.now.0, node, incarnation, event },
+                );
             }
         }
     }
@@ -194,9 +197,14 @@ impl<P: Protocol> SimWorld<P> {
         Duration::from_micros(self.rng.random_range(1..=sync_us_max))
     }
 
-    fn observe(&mut self, line: EventLine<<P::Replica as Replica>::Event>) {
+    fn observe(&mut self, host_id: HostId, line: EventLine<<P::Replica as Replica>::Event>) {
         self.observed += 1;
-        self.witness.observe(line.node, &line.event);
+        if let Some(milestone) = self.witness.observe(line.node, &line.event) {
+            self.notice(host_id, milestone, "");
+        }
+        if self.demands.watch.wants(Event::Log) {
+            self.notice(host_id, Event::Log, &serde_json::to_string(&line.event).unwrap_or_default());
+        }
         self.oracle.note(&line);
         if self.config.recording == Recording::Events {
             self.events.push(line);

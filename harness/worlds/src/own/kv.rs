@@ -7,11 +7,9 @@ use contract::Object;
 use histories::history::PRECONDITION_FAILED;
 use histories::{Function, Invocation, Outcome};
 use serde_json::{Value, json};
-use systems::service::kv::{Access, Answer, KeyValue, Op};
+use systems::service::kv::{Access, Answer, Op};
 use systems::service::lock::{self, Token};
 use systems::{ClientId, Conclusion};
-
-use crate::own::Service;
 
 /// Ends an element.
 const SEPARATOR: char = ' ';
@@ -19,54 +17,51 @@ const SEPARATOR: char = ' ';
 /// Begins a value that transactions replace. Others are lists.
 const REGISTER: char = '=';
 
-impl Service for KeyValue {
-    type Op = Op;
-    type Answer = Answer;
-
-    fn op(invocation: &Invocation) -> Option<Op> {
-        let key = String::from(&*invocation.key.0);
-        match invocation.f {
-            Function::Read | Function::Get => Some(Op::Get { key }),
-            Function::Write | Function::Put => Some(Op::Put { key, value: text(&invocation.value) }),
-            Function::Append | Function::Add | Function::Enqueue => {
-                Some(Op::Append { key, value: format!("{}{SEPARATOR}", text(&invocation.value)) })
-            }
-            Function::Cas => {
-                let (from, to) = (invocation.value.get(0)?, invocation.value.get(1)?);
-                Some(Op::Cas { key, from: (!from.is_null()).then(|| text(from)), to: text(to) })
-            }
-            Function::Dequeue => Some(Op::Take { key, end: SEPARATOR }),
-            Function::Inc => Some(Op::Add { key, by: invocation.value.as_i64().unwrap_or(1) }),
-            Function::Acquire => {
-                let instead_of = invocation.value["instead-of"].as_u64().map(Token);
-                Some(Op::Lock(lock::Op::Acquire { lock: key, owner: client(invocation), instead_of }))
-            }
-            Function::Release => {
-                // A client that keeps its locks knows the fence itself.
-                let token = Token(invocation.value["fence"].as_u64().unwrap_or_default());
-                Some(Op::Lock(lock::Op::Release { lock: key, owner: client(invocation), token }))
-            }
-            Function::Txn => transaction(&invocation.value).map(Op::Transaction),
-            _ => None,
+/// `None` if the service does not offer this operation.
+#[must_use]
+pub fn op(invocation: &Invocation) -> Option<Op> {
+    let key = String::from(&*invocation.key.0);
+    match invocation.f {
+        Function::Read | Function::Get => Some(Op::Get { key }),
+        Function::Write | Function::Put => Some(Op::Put { key, value: text(&invocation.value) }),
+        Function::Append | Function::Add | Function::Enqueue => {
+            Some(Op::Append { key, value: format!("{}{SEPARATOR}", text(&invocation.value)) })
         }
+        Function::Cas => {
+            let (from, to) = (invocation.value.get(0)?, invocation.value.get(1)?);
+            Some(Op::Cas { key, from: (!from.is_null()).then(|| text(from)), to: text(to) })
+        }
+        Function::Dequeue => Some(Op::Take { key, end: SEPARATOR }),
+        Function::Inc => Some(Op::Add { key, by: invocation.value.as_i64().unwrap_or(1) }),
+        Function::Acquire => {
+            let instead_of = invocation.value["instead-of"].as_u64().map(Token);
+            Some(Op::Lock(lock::Op::Acquire { lock: key, owner: client(invocation), instead_of }))
+        }
+        Function::Release => {
+            // A client that keeps its locks knows the fence itself.
+            let token = Token(invocation.value["fence"].as_u64().unwrap_or_default());
+            Some(Op::Lock(lock::Op::Release { lock: key, owner: client(invocation), token }))
+        }
+        Function::Txn => transaction(&invocation.value).map(Op::Transaction),
+        _ => None,
     }
+}
 
-    fn outcome(invocation: &Invocation, object: Object, conclusion: Conclusion<Answer>) -> Outcome {
-        match conclusion {
-            Conclusion::NeverSent => Outcome::Fail { error: "never-sent".to_owned(), saw: None },
-            Conclusion::Unknown => Outcome::Info { error: "timeout".to_owned() },
-            Conclusion::Answered(Answer::Done) => Outcome::Ok(invocation.value.clone()),
-            Conclusion::Answered(Answer::Value(value)) => Outcome::Ok(self::value(object, value)),
-            Conclusion::Answered(Answer::Mismatch { saw }) => {
-                let saw = Some(value(Object::Register, saw));
-                Outcome::Fail { error: PRECONDITION_FAILED.to_owned(), saw }
-            }
-            Conclusion::Answered(Answer::Lock(answer)) => locked(invocation, &answer),
-            Conclusion::Answered(Answer::Values(values)) => Outcome::Ok(read_by(&invocation.value, values)),
-            Conclusion::Answered(Answer::Refused(rule)) => {
-                Outcome::Fail { error: rule.to_string(), saw: None }
-            }
+/// The outcome of `invocation`. `object` says how the workload understands a read value.
+#[must_use]
+pub fn outcome(invocation: &Invocation, object: Object, conclusion: Conclusion<Answer>) -> Outcome {
+    match conclusion {
+        Conclusion::NeverSent => Outcome::Fail { error: "never-sent".to_owned(), saw: None },
+        Conclusion::Unknown => Outcome::Info { error: "timeout".to_owned() },
+        Conclusion::Answered(Answer::Done) => Outcome::Ok(invocation.value.clone()),
+        Conclusion::Answered(Answer::Value(value)) => Outcome::Ok(self::value(object, value)),
+        Conclusion::Answered(Answer::Mismatch { saw }) => {
+            let saw = Some(value(Object::Register, saw));
+            Outcome::Fail { error: PRECONDITION_FAILED.to_owned(), saw }
         }
+        Conclusion::Answered(Answer::Lock(answer)) => locked(invocation, &answer),
+        Conclusion::Answered(Answer::Values(values)) => Outcome::Ok(read_by(&invocation.value, values)),
+        Conclusion::Answered(Answer::Refused(rule)) => Outcome::Fail { error: rule.to_string(), saw: None },
     }
 }
 
@@ -189,28 +184,25 @@ mod tests {
     fn a_lock_is_released_with_the_fence_of_its_acquire() {
         let acquire = invocation(Function::Acquire, json!("p0"));
         let granted = Conclusion::Answered(Answer::Lock(lock::Answer::Granted(Token(5))));
-        assert_eq!(KeyValue::outcome(&acquire, Object::Lock, granted), Outcome::Ok(json!(5)));
+        assert_eq!(outcome(&acquire, Object::Lock, granted), Outcome::Ok(json!(5)));
         let release = invocation(Function::Release, json!({"client": "p0", "fence": 5}));
         let expected = lock::Op::Release { lock: "k".into(), owner: ClientId(0), token: Token(5) };
-        assert_eq!(KeyValue::op(&release), Some(Op::Lock(expected)));
+        assert_eq!(op(&release), Some(Op::Lock(expected)));
     }
 
     #[test]
     fn a_failed_cas_says_what_it_saw() {
         let cas = invocation(Function::Cas, json!([1, 2]));
-        assert_eq!(
-            KeyValue::op(&cas),
-            Some(Op::Cas { key: "k".into(), from: Some("1".into()), to: "2".into() })
-        );
+        assert_eq!(op(&cas), Some(Op::Cas { key: "k".into(), from: Some("1".into()), to: "2".into() }));
         let saw = Conclusion::Answered(Answer::Mismatch { saw: Some("7".into()) });
         let expected = Outcome::Fail { error: "precondition-failed".into(), saw: Some(json!(7)) };
-        assert_eq!(KeyValue::outcome(&cas, Object::Register, saw), expected);
+        assert_eq!(outcome(&cas, Object::Register, saw), expected);
     }
 
     #[test]
     fn only_a_request_that_was_never_sent_has_surely_failed() {
         let write = invocation(Function::Write, json!(3));
-        let outcome = |conclusion| KeyValue::outcome(&write, Object::Register, conclusion);
+        let outcome = |conclusion| super::outcome(&write, Object::Register, conclusion);
         assert!(matches!(outcome(Conclusion::NeverSent), Outcome::Fail { .. }));
         assert!(matches!(outcome(Conclusion::Unknown), Outcome::Info { .. }));
     }

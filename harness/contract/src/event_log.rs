@@ -1,0 +1,95 @@
+//! Reads a node's event log, or what the node prints, while it grows.
+
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, Read, Seek, SeekFrom};
+use std::path::PathBuf;
+
+use nemesis::lab::plain;
+
+/// At most this much is read at a time.
+const READ_BYTES_MAX: u64 = 64 << 20;
+
+/// The longest line of an event log, in bytes.
+const LINE_BYTES_MAX: usize = 16 << 20;
+
+/// Reads a growing file line by line.
+#[derive(Debug)]
+pub struct EventLog {
+    path: PathBuf,
+    file: Option<File>,
+    /// Where reading begins.
+    start: u64,
+    line_bytes_max: usize,
+    partial: Vec<u8>,
+}
+
+impl EventLog {
+    /// Opens the file at `path` as soon as it exists.
+    #[must_use]
+    pub const fn new(path: PathBuf) -> Self {
+        Self { path, file: None, start: 0, line_bytes_max: LINE_BYTES_MAX, partial: Vec::new() }
+    }
+
+    /// Begins at the current end of the file at `path`. An incomplete line is dropped when it is longer than `line_bytes_max`.
+    #[must_use]
+    pub fn at_end(path: PathBuf, line_bytes_max: usize) -> Self {
+        let start = fs::metadata(&path).map_or(0, |file| file.len());
+        Self { start, line_bytes_max, ..Self::new(path) }
+    }
+
+    /// The complete lines written since the last call.
+    ///
+    /// # Errors
+    /// When the file exists and cannot be read.
+    pub fn fresh_lines(&mut self) -> io::Result<Vec<String>> {
+        let file = match &mut self.file {
+            Some(file) => file,
+            None => {
+                let mut file = match plain::open_with(&self.path, OpenOptions::new().read(true)) {
+                    Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+                    opened => opened?,
+                };
+                file.seek(SeekFrom::Start(self.start))?;
+                self.file.insert(file)
+            }
+        };
+        // A log that grew too long was emptied.
+        if file.metadata()?.len() < file.stream_position()? {
+            file.rewind()?;
+        }
+        if file.take(READ_BYTES_MAX).read_to_end(&mut self.partial)? == 0 {
+            return Ok(Vec::new());
+        }
+        let end = self.partial.iter().rposition(|&byte| byte == b'\n').map_or(0, |end| end + 1);
+        let lines = String::from_utf8_lossy(&self.partial[..end]).lines().map(str::to_owned).collect();
+        self.partial = self.partial.split_off(end);
+        if self.line_bytes_max < self.partial.len() {
+            self.partial.clear();
+        }
+        Ok(lines)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_complete_lines_of_this_incarnation_are_read() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path().join("log");
+        let append = |text: &str| {
+            let before = fs::read_to_string(&path).unwrap_or_default();
+            fs::write(&path, before + text).expect("it is written");
+        };
+        append("old\n");
+        let mut tail = EventLog::at_end(path.clone(), LINE_BYTES_MAX);
+        assert_eq!(tail.fresh_lines().unwrap(), Vec::<String>::new());
+        append("a\nb\nc");
+        assert_eq!(tail.fresh_lines().unwrap(), ["a", "b"]);
+        append("c\n");
+        assert_eq!(tail.fresh_lines().unwrap(), ["cc"]);
+        fs::write(&path, "d\n").expect("it is written");
+        assert_eq!(tail.fresh_lines().unwrap(), ["d"], "the log was emptied");
+    }
+}
