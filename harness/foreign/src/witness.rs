@@ -15,7 +15,7 @@ pub enum Leadership {
     Known,
     /// It does not. Every node counts as primary, so that faults on primaries hit some node.
     Unknown,
-    /// There is no manifest. A node says so in the moment in which it becomes the primary, so faults can wait for that.
+    /// There is no manifest. A node says itself that it becomes the primary.
     Announced,
 }
 
@@ -69,8 +69,7 @@ impl Observing for ForeignWitness {
             Event::LostPrimary => drop(self.primaries.remove(&node)),
             Event::Alarm(_) | Event::Said(_) | Event::Version(_) | Event::Decided { .. } => {}
         }
-        let is_announced = self.leadership == Leadership::Announced && *event == Event::BecamePrimary;
-        is_announced.then_some(nemesis::Event::NewPrimary)
+        (*event == Event::BecamePrimary).then_some(nemesis::Event::NewPrimary)
     }
 }
 
@@ -156,7 +155,8 @@ mod tests {
             witness.note(node, &line(node, "\"ready\""));
         }
         assert!(!witness.formed());
-        witness.note(NodeId::replica(2), &line(NodeId::replica(2), "\"became-primary\""));
+        let takeover = witness.note(NodeId::replica(2), &line(NodeId::replica(2), "\"became-primary\""));
+        assert_eq!(takeover, Some(nemesis::Event::NewPrimary), "faults can wait for it");
         assert!(witness.formed() && witness.missing().is_none());
         witness.note_death(NodeId::replica(2));
         assert!(!witness.formed());
