@@ -6,7 +6,9 @@ use std::error::Error;
 use std::time::Instant;
 
 use clap::{Parser, ValueEnum};
-use explorer::{Bounds, End, Explored, Found, Past, Paxos, Pb, Plan, Question, Rsm, Vr, detect};
+use explorer::{Bounds, End, Explored, Found, Past, Plan, Question, detect};
+use systems::service::kv::KeyValue;
+use systems::{paxos, pb, rsm, vr};
 
 /// Searches every interleaving of a small cluster.
 #[derive(Debug, Parser)]
@@ -61,10 +63,10 @@ enum System {
 fn main() -> Result<(), Box<dyn Error>> {
     let options = Options::parse();
     match options.system {
-        System::Pb => options.run::<Pb>(),
-        System::Vr => options.run::<Vr>(),
-        System::Paxos => options.run::<Paxos>(),
-        System::Rsm => options.run::<Rsm>(),
+        System::Pb => options.run::<pb::Node>(),
+        System::Vr => options.run::<vr::Node<KeyValue>>(),
+        System::Paxos => options.run::<paxos::Node>(),
+        System::Rsm => options.run::<rsm::Node<KeyValue>>(),
     }
 }
 

@@ -8,8 +8,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
+use systems::Time;
 use systems::service::kv::Op;
-use systems::{Replica, Time};
 
 use crate::caller::{Caller, Progress};
 use crate::collection::Collection;
@@ -96,8 +96,8 @@ pub(crate) struct Spent {
 /// The states, packets and steps that were found so far. The numbers of the steps of one cause are consecutive.
 #[derive(Debug)]
 pub(crate) struct Atlas<S: Explored> {
-    pub(crate) config: <S::Replica as Replica>::Config,
-    actors: Collection<Actor<S>>,
+    pub(crate) config: S::Config,
+    pub(crate) actors: Collection<Actor<S>>,
     packets: Collection<Packet<S>>,
     places: Vec<Place>,
     /// The receiver of each packet, as an index of `places`.
@@ -109,7 +109,7 @@ pub(crate) struct Atlas<S: Explored> {
 
 impl<S: Explored> Atlas<S> {
     /// The atlas of a cluster whose nodes and clients are at `places`.
-    pub(crate) fn new(config: <S::Replica as Replica>::Config, places: Vec<Place>) -> Self {
+    pub(crate) fn new(config: S::Config, places: Vec<Place>) -> Self {
         Self {
             config,
             actors: Collection::new(),
@@ -120,11 +120,6 @@ impl<S: Explored> Atlas<S> {
             steps: Vec::new(),
             caused: HashMap::default(),
         }
-    }
-
-    /// Number of different states of nodes and clients.
-    pub(crate) const fn actor_count(&self) -> usize {
-        self.actors.len()
     }
 
     pub(crate) fn actor(&self, id: ActorId) -> &Actor<S> {

@@ -1,6 +1,6 @@
 //! What a search needs to know about a system.
 
-use std::fmt::{Debug, Display};
+use std::fmt::Display;
 use std::str::FromStr;
 use std::time::Duration;
 
@@ -22,15 +22,17 @@ const SHORT: Duration = Duration::from_millis(50);
 /// The name of the view service.
 const SERVICE: &str = "vs";
 
-/// A key-value store whose interleavings can be searched.
-pub trait Explored: Debug + Clone + 'static {
-    type Replica: Replica;
-    type Session: Session<Replica = Self::Replica, Op = Op, Answer = Answer>;
-    type Oracle: Oracle<Self::Replica> + Clone;
+/// A node of a key-value store whose interleavings can be searched.
+pub trait Explored: Replica + 'static {
+    type Session: Session<Replica = Self, Op = Op, Answer = Answer>;
+    type Oracle: Oracle<Self> + Clone;
     type Flaw: FromStr<Err = UnknownFlaw> + Display;
 
     /// Its known bugs.
     const FLAWS: &'static [Self::Flaw];
+
+    /// Makes an oracle that has seen nothing.
+    const ORACLE: fn(&Self::Config) -> Self::Oracle;
 
     /// After this time without faults a new cluster is ready for clients, and no message is on its way.
     const READY_AFTER: Duration;
@@ -47,7 +49,7 @@ pub trait Explored: Debug + Clone + 'static {
 
     /// The configuration with the shortest waiting times, counted in timers that run out. So a few of them are enough for everything that
     /// can happen.
-    fn config(replicas: Vec<NodeId>, flaw: Option<Self::Flaw>) -> <Self::Replica as Replica>::Config;
+    fn config(replicas: Vec<NodeId>, flaw: Option<Self::Flaw>) -> Self::Config;
 
     /// Nodes that are not replicas.
     fn services() -> Vec<NodeId> {
@@ -55,38 +57,19 @@ pub trait Explored: Debug + Clone + 'static {
     }
 
     /// A client's session.
-    fn session(config: &<Self::Replica as Replica>::Config, patience: Patience) -> Self::Session;
+    fn session(config: &Self::Config, patience: Patience) -> Self::Session;
 
-    /// Whether clients get answers from `replica`, which is called `node`.
-    fn leads(node: NodeId, replica: &Self::Replica) -> bool;
-
-    /// An oracle that has seen nothing.
-    fn oracle(config: &<Self::Replica as Replica>::Config) -> Self::Oracle;
+    /// Whether clients get answers from this node, which is called `node`.
+    fn leads(&self, node: NodeId) -> bool;
 }
 
-/// Viewstamped Replication.
-#[derive(Debug, Clone)]
-pub enum Vr {}
-
-/// The Paxos log.
-#[derive(Debug, Clone)]
-pub enum Paxos {}
-
-/// Primary/backup with a view service.
-#[derive(Debug, Clone)]
-pub enum Pb {}
-
-/// The replicated state machine with agreed views.
-#[derive(Debug, Clone)]
-pub enum Rsm {}
-
-impl Explored for Vr {
-    type Replica = vr::Node<KeyValue>;
-    type Session = Retry<LeaderFinder<Self::Replica>>;
+impl Explored for vr::Node<KeyValue> {
+    type Session = Retry<LeaderFinder<Self>>;
     type Oracle = VrOracle;
     type Flaw = vr::Flaw;
 
     const FLAWS: &'static [Self::Flaw] = &Self::Flaw::ALL;
+    const ORACLE: fn(&vr::Config) -> VrOracle = VrOracle::new;
     const READY_AFTER: Duration = Duration::from_millis(20);
     const SUCCESSION: (Duration, Duration) = (Duration::from_millis(100), Duration::from_millis(50));
     const IGNORES_EARLY: bool = false;
@@ -103,22 +86,18 @@ impl Explored for Vr {
         Retry::new(LeaderFinder::new(config.members.clone()), patience)
     }
 
-    fn leads(_: NodeId, replica: &Self::Replica) -> bool {
-        replica.normal() == Some(vr::Role::Primary)
-    }
-
-    fn oracle(config: &vr::Config) -> VrOracle {
-        VrOracle::new(config)
+    fn leads(&self, _: NodeId) -> bool {
+        self.normal() == Some(vr::Role::Primary)
     }
 }
 
-impl Explored for Paxos {
-    type Replica = paxos::Node;
-    type Session = Retry<LeaderFinder<Self::Replica>>;
+impl Explored for paxos::Node {
+    type Session = Retry<LeaderFinder<Self>>;
     type Oracle = PaxosOracle;
     type Flaw = paxos::Flaw;
 
     const FLAWS: &'static [Self::Flaw] = &Self::Flaw::ALL;
+    const ORACLE: fn(&paxos::Config) -> PaxosOracle = PaxosOracle::new;
     const READY_AFTER: Duration = Duration::from_millis(520);
     const SUCCESSION: (Duration, Duration) = (Duration::from_millis(300), Duration::from_millis(300));
     const IGNORES_EARLY: bool = true;
@@ -134,22 +113,18 @@ impl Explored for Paxos {
         Retry::new(LeaderFinder::new(config.members.clone()), patience)
     }
 
-    fn leads(_: NodeId, replica: &Self::Replica) -> bool {
-        replica.leading().is_some()
-    }
-
-    fn oracle(config: &paxos::Config) -> PaxosOracle {
-        PaxosOracle::new(config)
+    fn leads(&self, _: NodeId) -> bool {
+        self.leading().is_some()
     }
 }
 
-impl Explored for Pb {
-    type Replica = pb::Node;
+impl Explored for pb::Node {
     type Session = Retry<PrimaryFinder>;
     type Oracle = PbOracle;
     type Flaw = pb::Flaw;
 
     const FLAWS: &'static [Self::Flaw] = &Self::Flaw::ALL;
+    const ORACLE: fn(&pb::Config) -> PbOracle = PbOracle::new;
     const READY_AFTER: Duration = Duration::from_millis(720);
     const SUCCESSION: (Duration, Duration) = (Duration::from_millis(200), Duration::from_millis(300));
     const IGNORES_EARLY: bool = false;
@@ -168,22 +143,18 @@ impl Explored for Pb {
         Retry::new(PrimaryFinder::new(config.service), patience)
     }
 
-    fn leads(node: NodeId, replica: &Self::Replica) -> bool {
-        replica.machine().is_some() && replica.view().is_some_and(|view| view.primary.node == node)
-    }
-
-    fn oracle(config: &pb::Config) -> PbOracle {
-        PbOracle::new(config)
+    fn leads(&self, node: NodeId) -> bool {
+        self.machine().is_some() && self.view().is_some_and(|view| view.primary.node == node)
     }
 }
 
-impl Explored for Rsm {
-    type Replica = rsm::Node<KeyValue>;
+impl Explored for rsm::Node<KeyValue> {
     type Session = rsm::Client<KeyValue>;
     type Oracle = RsmOracle;
     type Flaw = rsm::Flaw;
 
     const FLAWS: &'static [Self::Flaw] = &Self::Flaw::ALL;
+    const ORACLE: fn(&rsm::Config) -> RsmOracle = RsmOracle::new;
     const READY_AFTER: Duration = Duration::from_millis(1_020);
     const SUCCESSION: (Duration, Duration) = (Duration::from_millis(300), Duration::from_millis(500));
     const IGNORES_EARLY: bool = false;
@@ -199,11 +170,7 @@ impl Explored for Rsm {
         rsm::Client::new(config.nodes.clone(), patience, config.flaw)
     }
 
-    fn leads(_: NodeId, replica: &Self::Replica) -> bool {
-        replica.is_serving()
-    }
-
-    fn oracle(config: &rsm::Config) -> RsmOracle {
-        RsmOracle::new(config)
+    fn leads(&self, _: NodeId) -> bool {
+        self.is_serving()
     }
 }

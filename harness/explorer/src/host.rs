@@ -11,8 +11,6 @@ use crate::kind::kind;
 use crate::packet::{Body, Packet, Place};
 use crate::reaction::{Reaction, Sight};
 
-type Config<S> = <<S as Explored>::Replica as Replica>::Config;
-
 /// Incarnations of one node are this far apart, and their last digits name the node.
 const LIFE: u64 = 1000;
 
@@ -26,22 +24,22 @@ pub(crate) struct Host<S: Explored> {
     pub(crate) lives: u32,
     /// How often its clock has advanced.
     pub(crate) waits: u32,
-    replica: S::Replica,
-    disk: Vec<<S::Replica as Replica>::Record>,
-    pub(crate) clock: Clock<<S::Replica as Replica>::Timer>,
+    replica: S,
+    disk: Vec<S::Record>,
+    pub(crate) clock: Clock<S::Timer>,
 }
 
 impl<S: Explored> Host<S> {
     /// A node without records, before its first input.
-    pub(crate) fn new(config: &Config<S>, node: NodeId, place: u64, now: Time) -> Self {
+    pub(crate) fn new(config: &S::Config, node: NodeId, place: u64, now: Time) -> Self {
         let boot = Boot { node, incarnation: Incarnation(LIFE + place), seed: place };
-        let replica = S::Replica::recover(config, boot, Vec::new());
+        let replica = S::recover(config, boot, Vec::new());
         Self { node, place, lives: 1, waits: 0, replica, disk: Vec::new(), clock: Clock::new(now) }
     }
 
     /// Whether clients get answers from it.
     pub(crate) fn leads(&self) -> bool {
-        S::leads(self.node, &self.replica)
+        self.replica.leads(self.node)
     }
 
     /// Tells two states of this node apart.
@@ -74,7 +72,7 @@ impl<S: Explored> Host<S> {
     }
 
     /// Dies before effect number `last`, and is started again.
-    fn die(&self, config: &Config<S>, effects: &[Effect<S::Replica>], last: usize) -> (Self, Reaction<S>) {
+    fn die(&self, config: &S::Config, effects: &[Effect<S>], last: usize) -> (Self, Reaction<S>) {
         let death = Some(match &effects[last] {
             Effect::Persist(record) => format!("persist {}", kind(record)),
             _ => "compact".to_owned(),
@@ -86,11 +84,11 @@ impl<S: Explored> Host<S> {
         (host, reaction)
     }
 
-    fn restart(&mut self, config: &Config<S>) -> Vec<Effect<S::Replica>> {
+    fn restart(&mut self, config: &S::Config) -> Vec<Effect<S>> {
         self.lives += 1;
         self.clock = Clock::new(self.clock.now);
         let boot = Boot { node: self.node, incarnation: self.incarnation(), seed: self.incarnation().0 };
-        self.replica = S::Replica::recover(config, boot, self.disk.clone());
+        self.replica = S::recover(config, boot, self.disk.clone());
         self.step(Input::Start)
     }
 
@@ -99,24 +97,20 @@ impl<S: Explored> Host<S> {
     }
 
     /// The timer that is due first runs out.
-    pub(crate) fn time_out(&mut self) -> Vec<Effect<S::Replica>> {
+    pub(crate) fn time_out(&mut self) -> Vec<Effect<S>> {
         let timer = self.clock.run_out();
         self.step(Input::Timeout(timer))
     }
 
     /// The effects that `input` asks for.
-    pub(crate) fn step(&mut self, input: Input<S::Replica>) -> Vec<Effect<S::Replica>> {
+    pub(crate) fn step(&mut self, input: Input<S>) -> Vec<Effect<S>> {
         let mut out = Outbox::new();
         self.replica.step(self.clock.now, input, &mut out);
         out.drain().collect()
     }
 
     /// Carries out `effects`, and adds to `reaction` what they do to others.
-    pub(crate) fn perform(
-        &mut self,
-        effects: Vec<Effect<S::Replica>>,
-        mut reaction: Reaction<S>,
-    ) -> Reaction<S> {
+    pub(crate) fn perform(&mut self, effects: Vec<Effect<S>>, mut reaction: Reaction<S>) -> Reaction<S> {
         let (node, incarnation) = (self.node, self.incarnation());
         let mut send = |to, body| reaction.sent.push(Packet { from: Place::Node(node), to, body });
         for effect in effects {
@@ -140,7 +134,7 @@ impl<S: Explored> Host<S> {
 }
 
 /// `packet` as the node that receives it sees it.
-pub(crate) fn input_of<S: Explored>(packet: Packet<S>) -> Input<S::Replica> {
+pub(crate) fn input_of<S: Explored>(packet: Packet<S>) -> Input<S> {
     match (packet.from, packet.body) {
         (Place::Node(from), Body::Message(message)) => Input::Message { from, message },
         (Place::Client(from), Body::Request(request)) => Input::Request { from, request },

@@ -27,7 +27,7 @@ pub(crate) struct StoryId(u32);
 /// Judges the states of one search.
 #[derive(Debug)]
 pub(crate) struct Judge<S: Explored> {
-    oracles: Collection<S::Oracle>,
+    pub(crate) oracles: Collection<S::Oracle>,
     stories: Collection<Story>,
     /// The largest number of operations that were answered in one state.
     pub(crate) answered: usize,
@@ -46,11 +46,6 @@ impl<S: Explored> Judge<S> {
             told: HashMap::default(),
             judged: HashSet::default(),
         }
-    }
-
-    /// Number of different states of the oracle.
-    pub(crate) const fn oracle_count(&self) -> usize {
-        self.oracles.len()
     }
 
     pub(crate) fn hash(&self, oracle: OracleId, story: StoryId) -> u64 {

@@ -22,7 +22,7 @@ mod search;
 mod story;
 
 pub use bounds::Bounds;
-pub use explored::{Explored, Paxos, Pb, Rsm, Vr};
+pub use explored::Explored;
 pub use ladder::detect;
 pub use opening::Past;
 pub use plan::{Plan, Question};

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use systems::{Effect, Input, NodeId, Replica, Time};
+use systems::{Effect, Input, NodeId, Time};
 
 use crate::explored::Explored;
 use crate::host::{Host, input_of};
@@ -39,7 +39,7 @@ pub(crate) struct Opening<S: Explored> {
 
 impl<S: Explored> Opening<S> {
     /// Starts `nodes`, and runs them through `past`.
-    pub(crate) fn play(config: &<S::Replica as Replica>::Config, nodes: &[NodeId], past: Past) -> Self {
+    pub(crate) fn play(config: &S::Config, nodes: &[NodeId], past: Past) -> Self {
         let mut opening = Self::start(config, nodes);
         opening.run(S::READY_AFTER);
         if past == Past::Succeeded {
@@ -51,7 +51,7 @@ impl<S: Explored> Opening<S> {
         opening
     }
 
-    fn start(config: &<S::Replica as Replica>::Config, nodes: &[NodeId]) -> Self {
+    fn start(config: &S::Config, nodes: &[NodeId]) -> Self {
         let names: Vec<String> = nodes.iter().map(ToString::to_string).collect();
         let mut opening = Self {
             hosts: Vec::new(),
@@ -112,7 +112,7 @@ impl<S: Explored> Opening<S> {
     }
 
     /// The node at `index` takes a step now.
-    fn act(&mut self, index: usize, step: impl FnOnce(&mut Host<S>) -> Vec<Effect<S::Replica>>) {
+    fn act(&mut self, index: usize, step: impl FnOnce(&mut Host<S>) -> Vec<Effect<S>>) {
         let host = &mut self.hosts[index];
         host.clock.wait_until(self.now);
         let effects = step(host);

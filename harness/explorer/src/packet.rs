@@ -1,6 +1,6 @@
 //! What nodes and clients send each other.
 
-use systems::{ClientId, NodeId, Replica};
+use systems::{ClientId, NodeId};
 
 use crate::explored::Explored;
 use crate::kind::kind;
@@ -15,9 +15,9 @@ pub(crate) enum Place {
 /// The content of a packet.
 #[derive(Debug, Clone)]
 pub(crate) enum Body<S: Explored> {
-    Message(<S::Replica as Replica>::Message),
-    Request(<S::Replica as Replica>::Request),
-    Response(<S::Replica as Replica>::Response),
+    Message(S::Message),
+    Request(S::Request),
+    Response(S::Response),
 }
 
 /// A message on its way.

@@ -1,7 +1,7 @@
 //! What comes of an input, apart from the new state of the node or client.
 
 use systems::server::EventLine;
-use systems::{ClientId, NodeId, Replica};
+use systems::{ClientId, NodeId};
 
 use crate::explored::Explored;
 use crate::packet::Packet;
@@ -24,8 +24,8 @@ pub(crate) struct Reaction<S: Explored> {
 /// What an oracle sees.
 #[derive(Debug, Clone)]
 pub(crate) enum Sight<S: Explored> {
-    Event(EventLine<<S::Replica as Replica>::Event>),
-    Answer { from: NodeId, to: ClientId, response: <S::Replica as Replica>::Response },
+    Event(EventLine<S::Event>),
+    Answer { from: NodeId, to: ClientId, response: S::Response },
 }
 
 impl<S: Explored> Default for Reaction<S> {

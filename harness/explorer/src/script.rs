@@ -17,49 +17,45 @@ pub(crate) struct Passage {
     pub(crate) again: bool,
 }
 
-/// The messages on their way, in the order in which they were sent.
-#[derive(Debug, Default)]
-struct Wire(Vec<PacketId>);
-
 /// The commands for the steps of `path`.
 pub(crate) fn commands<S: Explored>(atlas: &Atlas<S>, path: &[Passage]) -> Vec<String> {
-    let (mut wire, mut commands) = (Wire::default(), Vec::new());
+    let (mut wire, mut commands) = (Vec::new(), Vec::new());
     for passage in path {
         let actor = atlas.actor(passage.actor);
         let (name, step) = (name(actor.place()), atlas.step(passage.step));
         commands.extend(step.death.as_ref().map(|effect| format!("kill {name} before {effect}")));
         commands.push(match (passage.cause, actor) {
-            (Cause::Packet(packet), _) => wire.deliver(atlas, packet, passage),
+            (Cause::Packet(packet), _) => deliver(&mut wire, atlas, packet, passage),
             (Cause::Timeout, _) => format!("time-out {name}"),
             (Cause::Wait, _) => format!("idle {name}"),
             (Cause::Call, Actor::Caller(caller)) => format!("begin {name} {}", operation(&caller.op)),
             (Cause::Restart | Cause::Call, _) => format!("restart {name}"),
         });
         commands.extend(step.death.as_ref().map(|_| format!("start {name}")));
-        wire.0.extend(&step.sent);
+        wire.extend(&step.sent);
     }
     commands
 }
 
-impl Wire {
-    fn deliver<S: Explored>(&mut self, atlas: &Atlas<S>, id: PacketId, passage: &Passage) -> String {
-        let description = description(atlas.packet(id));
-        let Some(place) = self.0.iter().position(|other| *other == id) else {
-            // It was sent before the search began.
-            return format!("deliver late {description}");
-        };
-        let before =
-            self.0[..place].iter().filter(|other| self::description(atlas.packet(**other)) == description);
-        let number = match before.count() {
-            0 => String::new(),
-            before => format!(" number={}", before + 1),
-        };
-        if passage.again {
-            return format!("deliver again {description}{number}");
-        }
-        self.0.remove(place);
-        format!("deliver {description}{number}")
+/// The command that delivers `id`. `wire` has the messages on their way, in the order in which they were sent.
+fn deliver(
+    wire: &mut Vec<PacketId>,
+    atlas: &Atlas<impl Explored>,
+    id: PacketId,
+    passage: &Passage,
+) -> String {
+    let words = description(atlas.packet(id));
+    let Some(place) = wire.iter().position(|other| *other == id) else {
+        // It was sent before the search began.
+        return format!("deliver late {words}");
+    };
+    let before = wire[..place].iter().filter(|other| description(atlas.packet(**other)) == words).count();
+    let number = if before == 0 { String::new() } else { format!(" number={}", before + 1) };
+    if passage.again {
+        return format!("deliver again {words}{number}");
     }
+    wire.remove(place);
+    format!("deliver {words}{number}")
 }
 
 /// `prepare from=n1 to=n2`. Clients and nodes send each other only requests and responses, so these need no kind.

@@ -3,7 +3,7 @@
 use hashbrown::HashSet;
 use rustc_hash::FxBuildHasher;
 
-use crate::atlas::{Actor, ActorId, Atlas, Cause, PacketId, Spent, Step};
+use crate::atlas::{Actor, ActorId, Atlas, Cause, PacketId, Spent};
 use crate::bounds::Bounds;
 use crate::caller::Progress;
 use crate::explored::Explored;
@@ -33,14 +33,6 @@ struct Link {
     /// The number of the state before.
     before: u32,
     passage: Passage,
-}
-
-/// How a message that arrives changes those on their way.
-#[derive(Debug, Clone, Copy, Default)]
-struct Arrival {
-    gone: Option<PacketId>,
-    /// A copy that may arrive later.
-    late: Option<PacketId>,
 }
 
 /// What a search has found.
@@ -108,7 +100,7 @@ impl<S: Explored> Search<S> {
     /// Searches everything that can follow a cluster of `actors`, whose nodes have reported `seen`. One message of `late` may still arrive,
     /// if there are any.
     pub(crate) fn run(mut self, actors: Box<[ActorId]>, seen: &[Sight<S>], late: &[PacketId]) -> Found {
-        let blank = self.judge.enter_oracle(S::oracle(&self.atlas.config));
+        let blank = self.judge.enter_oracle((S::ORACLE)(&self.atlas.config));
         let oracle = self.judge.show(blank, seen);
         let story = self.judge.enter_story(Vec::new());
         let beginnings = if late.is_empty() { vec![late] } else { late.chunks(1).collect() };
@@ -139,8 +131,8 @@ impl<S: Explored> Search<S> {
         };
         Found {
             states: self.known.len(),
-            actors: self.atlas.actor_count(),
-            oracles: self.judge.oracle_count(),
+            actors: self.atlas.actors.len(),
+            oracles: self.judge.oracles.len(),
             answered: self.judge.answered,
             steps,
             end,
@@ -153,11 +145,8 @@ impl<S: Explored> Search<S> {
         if let Some(&urgent) = urgent.filter(|_| self.bounds.hurries_clients()) {
             return self.deliver(cluster, urgent);
         }
-        let mut last = None;
-        for &packet in &cluster.packets {
-            if last.replace(packet) != Some(packet) {
-                self.deliver(cluster, packet);
-            }
+        for equal in cluster.packets.chunk_by(PartialEq::eq) {
+            self.deliver(cluster, equal[0]);
         }
         let spent = self.atlas.spent(cluster.actors.iter().copied());
         let waiting = cluster.actors.iter().find(|actor| self.atlas.is_planned_append(**actor)).copied();
@@ -168,8 +157,7 @@ impl<S: Explored> Search<S> {
             let spent = if may_wait { spent } else { Spent { timeouts: self.bounds.timeouts, ..spent } };
             for cause in self.own_causes(actor, spent).filter(|_| !is_later) {
                 for step in self.atlas.steps(actor, cause) {
-                    let passage = Passage { actor, cause, step, again: false };
-                    self.reach(cluster, passage, Arrival::default());
+                    self.reach(cluster, Passage { actor, cause, step, again: false }, None);
                 }
             }
         }
@@ -179,13 +167,9 @@ impl<S: Explored> Search<S> {
     fn deliver(&mut self, cluster: &Cluster, packet: PacketId) {
         let (actor, cause) = (cluster.actors[self.atlas.receiver(packet)], Cause::Packet(packet.original()));
         for step in self.atlas.steps(actor, cause) {
-            let passage = Passage { actor, cause, step, again: false };
-            let arrival = Arrival { gone: Some(packet), late: None };
-            self.reach(cluster, passage, arrival);
+            self.reach(cluster, Passage { actor, cause, step, again: false }, Some(packet));
             if cluster.copies < self.bounds.copies && packet == packet.original() {
-                let passage = Passage { again: true, ..passage };
-                let arrival = Arrival { late: Some(packet.late()), ..arrival };
-                self.reach(cluster, passage, arrival);
+                self.reach(cluster, Passage { actor, cause, step, again: true }, Some(packet));
             }
         }
     }
@@ -213,8 +197,8 @@ impl<S: Explored> Search<S> {
         causes.into_iter().filter_map(|(may, cause)| may.then_some(cause))
     }
 
-    /// Does the step of `passage`, caused by `arrival`.
-    fn reach(&mut self, cluster: &Cluster, passage: Passage, arrival: Arrival) {
+    /// Does the step of `passage`. If a message caused it, that one has `arrived`.
+    fn reach(&mut self, cluster: &Cluster, passage: Passage, arrived: Option<PacketId>) {
         if !self.wrong.is_empty() {
             return;
         }
@@ -230,19 +214,21 @@ impl<S: Explored> Search<S> {
         let told = step.edge.as_ref().map(|edge| judge.tell(cluster.story, passage.step, edge));
         let story = told.unwrap_or(cluster.story);
         let changes = step.actor != former || oracle != cluster.oracle || !step.sent.is_empty();
-        let unblocks = bounds.hurries_clients() && arrival.gone.is_some_and(|packet| atlas.is_urgent(packet));
+        let unblocks = bounds.hurries_clients() && arrived.is_some_and(|packet| atlas.is_urgent(packet));
         let actors = cluster.actors.iter().map(|&actor| if actor == former { step.actor } else { actor });
         if !(changes || unblocks) || !bounds.allow(atlas.spent(actors.clone())) {
             return;
         }
-        let copies = cluster.copies + u32::from(arrival.late.is_some());
-        let sum = sum_after(atlas, cluster, step, arrival);
+        let copies = cluster.copies + u32::from(passage.again);
+        let sent = step.sent.iter().copied().chain(arrived.filter(|_| passage.again).map(PacketId::late));
+        let sum = cluster.sum.wrapping_sub(arrived.map_or(0, |packet| atlas.packet_hash(packet)));
+        let sum = sent.clone().fold(sum, |sum, packet| sum.wrapping_add(atlas.packet_hash(packet)));
         let sum = sum.wrapping_sub(atlas.actor_hash(former)).wrapping_add(atlas.actor_hash(step.actor));
         let hash = sum.wrapping_add(judge.hash(oracle, story)).wrapping_add(u64::from(copies));
         if !self.known.insert(hash) {
             return;
         }
-        let (actors, packets) = (actors.collect(), packets_after(cluster, step, arrival));
+        let (actors, packets) = (actors.collect(), packets_after(&cluster.packets, arrived, sent));
         let number = self.links.len() as u32;
         self.links.push(link);
         self.next.push(Cluster { number, actors, packets, copies, sum, oracle, story });
@@ -273,23 +259,16 @@ impl<S: Explored> Search<S> {
     }
 }
 
-/// The sum of hashes after `step`, apart from the one of its node or client.
-fn sum_after<S: Explored>(atlas: &Atlas<S>, cluster: &Cluster, step: &Step, arrival: Arrival) -> u64 {
-    let hash = |packet: PacketId| atlas.packet_hash(packet);
-    let sum = cluster.sum.wrapping_sub(arrival.gone.map_or(0, hash));
-    let new = arrival.late.iter().chain(&step.sent);
-    new.fold(sum, |sum, &packet| sum.wrapping_add(hash(packet)))
-}
-
-/// The messages that may arrive after `step`.
-fn packets_after(cluster: &Cluster, step: &Step, arrival: Arrival) -> Box<[PacketId]> {
-    let mut packets = Vec::with_capacity(cluster.packets.len() + step.sent.len() + 1);
-    packets.extend_from_slice(&cluster.packets);
-    if let Some(place) = arrival.gone.and_then(|gone| packets.binary_search(&gone).ok()) {
+/// The messages that may arrive after a step: those `before` it without the one that has `arrived`, and the `new` ones.
+fn packets_after(
+    before: &[PacketId],
+    arrived: Option<PacketId>,
+    new: impl Iterator<Item = PacketId>,
+) -> Box<[PacketId]> {
+    let mut packets: Vec<PacketId> = before.iter().copied().chain(new).collect();
+    if let Some(place) = arrived.and_then(|arrived| before.binary_search(&arrived).ok()) {
         packets.remove(place);
     }
-    packets.extend(arrival.late);
-    packets.extend_from_slice(&step.sent);
     packets.sort_unstable();
     packets.into()
 }

@@ -1,6 +1,8 @@
 //! Searches find known bugs. The command in `docs/reference/detection.md` searches for all of them.
 
-use explorer::{Explored, Paxos, Pb, Rsm, Vr, detect};
+use explorer::{Explored, detect};
+use systems::service::kv::KeyValue;
+use systems::{paxos, pb, rsm, vr};
 
 /// Searches for each of `flaws`, which are found after few states.
 fn check<S: Explored>(flaws: &[&str]) {
@@ -12,20 +14,25 @@ fn check<S: Explored>(flaws: &[&str]) {
 
 #[test]
 fn bugs_of_pb_are_found() {
-    check::<Pb>(&["pb-get-local-read", "pb-execute-before-backup", "pb-forward-unordered", "vs-volatile"]);
+    check::<pb::Node>(&[
+        "pb-get-local-read",
+        "pb-execute-before-backup",
+        "pb-forward-unordered",
+        "vs-volatile",
+    ]);
 }
 
 #[test]
 fn bugs_of_vr_are_found() {
-    check::<Vr>(&["vr-quorum-counts-self-twice", "vr-prepare-gap-accepted"]);
+    check::<vr::Node<KeyValue>>(&["vr-quorum-counts-self-twice", "vr-prepare-gap-accepted"]);
 }
 
 #[test]
 fn bugs_of_paxos_are_found() {
-    check::<Paxos>(&["px-duplicate-command", "px-quorum-two-of-five"]);
+    check::<paxos::Node>(&["px-duplicate-command", "px-quorum-two-of-five"]);
 }
 
 #[test]
 fn bugs_of_rsm_are_found() {
-    check::<Rsm>(&["rsm-primary-executes-first", "rsm-minority-view"]);
+    check::<rsm::Node<KeyValue>>(&["rsm-primary-executes-first", "rsm-minority-view"]);
 }

@@ -1,8 +1,19 @@
 //! No order of events leads a correct protocol to a wrong state.
 
-use explorer::{Bounds, End, Explored, Paxos, Pb, Plan, Rsm, Vr};
+use explorer::{Bounds, End, Explored, Past, Plan, Question};
+use systems::service::kv::KeyValue;
+use systems::{paxos, pb, rsm, vr};
 
-use crate::CALM;
+/// A search of three nodes that have just started, in which nothing goes wrong.
+const CALM: Plan<'static> = Plan {
+    nodes: 3,
+    operations: 1,
+    flaw: None,
+    past: Past::Started,
+    late: None,
+    question: Question::Safety,
+    bounds: Bounds { timeouts: 0, crashes: 0, resends: 0, copies: 0, states: 1_000_000 },
+};
 
 /// Searches all states of `plan`, in at least one of which all clients have their answers.
 fn check<S: Explored>(plan: Plan<'_>) {
@@ -24,21 +35,39 @@ fn check_all<S: Explored>() {
 
 #[test]
 fn pb_is_right_in_every_order() {
-    check_all::<Pb>();
-    check::<Pb>(Plan { operations: 3, bounds: Bounds { timeouts: 2, ..CALM.bounds }, ..CALM });
+    check_all::<pb::Node>();
+    check::<pb::Node>(Plan { operations: 3, bounds: Bounds { timeouts: 2, ..CALM.bounds }, ..CALM });
 }
 
 #[test]
 fn vr_is_right_in_every_order() {
-    check_all::<Vr>();
+    check_all::<vr::Node<KeyValue>>();
 }
 
 #[test]
 fn paxos_is_right_in_every_order() {
-    check_all::<Paxos>();
+    check_all::<paxos::Node>();
 }
 
 #[test]
 fn rsm_is_right_in_every_order() {
-    check_all::<Rsm>();
+    check_all::<rsm::Node<KeyValue>>();
+}
+
+/// A replica that fetches entries of its view must not take a late copy of the message that started the view for news. Before it was corrected,
+/// the shortest path to a lost entry had 18 steps: `systems/testdata/vr/late_start_view.txt`.
+#[test]
+#[ignore = "it examines three million states"]
+fn a_late_start_of_a_view_shortens_no_log() {
+    let bounds = Bounds { timeouts: 1, states: 10_000_000, ..CALM.bounds };
+    let (past, late) = (Past::Succeeded, Some("start-view"));
+    check::<vr::Node<KeyValue>>(Plan { operations: 2, past, late, bounds, ..CALM });
+}
+
+#[test]
+fn a_node_that_hears_nothing_ends_no_healthy_primary() {
+    let plan = Plan { question: Question::DeafNode, bounds: Bounds { timeouts: 4, ..CALM.bounds }, ..CALM };
+    check::<paxos::Node>(plan);
+    check::<vr::Node<KeyValue>>(plan);
+    check::<pb::Node>(plan);
 }
