@@ -55,11 +55,11 @@ pub struct RsmOracle {
     /// The state of each member after each request that the primary has not executed yet.
     executed: BTreeMap<Viewstamp, BTreeMap<NodeId, StateId>>,
     /// Number of commands that each node had executed when it last started. It may have died before it could log the last ones.
-    recovered: BTreeMap<NodeId, u64>,
+    recovered: BTreeMap<NodeId, Slot>,
     /// The states that clients may have seen, by number of commands.
-    seen: BTreeMap<u64, StateId>,
+    seen: BTreeMap<Slot, StateId>,
     /// Number of commands that each node has executed.
-    reached: BTreeMap<NodeId, u64>,
+    reached: BTreeMap<NodeId, Slot>,
     requests: Requests<Slot>,
     view_changes: ViewChanges<ViewNumber>,
     catch_up: CatchUp,
@@ -93,10 +93,12 @@ impl RsmOracle {
         match &line.event {
             Event::Started { synced, state, .. } => {
                 self.synced.entry((*synced, node)).or_insert(*state);
-                self.recovered.insert(node, state.executed.0);
-                self.reach(node, *state);
+                self.recovered.insert(node, state.executed);
+                self.reached.insert(node, state.executed);
             }
-            Event::Replaced { state, .. } => self.reach(node, *state),
+            Event::Replaced { state, .. } => {
+                self.reached.insert(node, state.executed);
+            }
             Event::Proposed { ballot, next } => {
                 self.proposed.insert((next.number, *ballot), next.clone());
             }
@@ -110,7 +112,7 @@ impl RsmOracle {
             }
             Event::Serving { view, state } => self.serve(node, *view, *state),
             Event::Executed { stamp, role, command, outcome, state, .. } => {
-                self.reach(node, *state);
+                self.reached.insert(node, state.executed);
                 match role {
                     Role::Backup => {
                         self.executed.entry(*stamp).or_default().insert(node, *state);
@@ -125,26 +127,22 @@ impl RsmOracle {
         }
     }
 
-    fn reach(&mut self, node: NodeId, state: StateId) {
-        self.reached.insert(node, state.executed.0);
-    }
-
     fn accept(&mut self, node: NodeId, ballot: Ballot, next: &View) {
         self.promises.reach(node, ballot, "accepted a view in", &mut self.findings);
-        if self.proposed.get(&(next.number, ballot)) != Some(next) {
+        let number = next.number;
+        if self.proposed.get(&(number, ballot)) != Some(next) {
             let sentence =
-                format!("{node} accepted a view {} at ballot {ballot} that was not proposed", next.number);
+                format!("{node} accepted a view {number} at ballot {ballot} that was not proposed");
             self.findings.add(AnomalyKind::Invented, sentence);
         }
-        let former = self.views.get(&ViewNumber(next.number.0.saturating_sub(1))).cloned();
+        let former = self.views.get(&ViewNumber(number.0.saturating_sub(1))).cloned();
         let Some(former) = former.filter(|former| former.has(node)) else {
-            let sentence = format!("{node} voted for view {} without being in the one before", next.number);
+            let sentence = format!("{node} voted for view {number} without being in the one before");
             return self.findings.add(AnomalyKind::BrokenSuccession, sentence);
         };
-        let (view, voters) =
-            self.votes.entry((next.number, ballot)).or_insert_with(|| (next.clone(), BTreeSet::new()));
+        let (view, voters) = self.votes.entry((number, ballot)).or_insert((next.clone(), BTreeSet::new()));
         if view != next {
-            let sentence = format!("ballot {ballot} stands for two views {}", next.number);
+            let sentence = format!("ballot {ballot} stands for two views {number}");
             self.findings.add(AnomalyKind::TwoValues, sentence);
         }
         voters.insert(node);
@@ -154,17 +152,16 @@ impl RsmOracle {
     }
 
     fn decide(&mut self, former: &View, next: &View) {
-        if !former.has(next.primary) || !next.has(next.primary) {
-            let sentence = format!(
-                "{} became primary of view {} without having been in the one before",
-                next.primary, next.number
-            );
+        let View { number, primary, .. } = *next;
+        if !former.has(primary) || !next.has(primary) {
+            let sentence =
+                format!("{primary} became primary of view {number} without having been in the one before");
             self.findings.add(AnomalyKind::BrokenSuccession, sentence);
         }
-        let first = self.views.entry(next.number).or_insert_with(|| next.clone());
+        let first = self.views.entry(number).or_insert_with(|| next.clone());
         if first != next {
             let [first, second] = [&first.members, &next.members].map(names);
-            let sentence = format!("two views {} were decided: {first} and {second}", next.number);
+            let sentence = format!("two views {number} were decided: {first} and {second}");
             self.findings.add(AnomalyKind::TwoValues, sentence);
         }
     }
@@ -205,7 +202,7 @@ impl RsmOracle {
         let executed = self.executed.remove(&stamp).unwrap_or_default();
         let lacks = |member: &NodeId| match executed.get(member) {
             Some(executed) => *executed != state,
-            None => self.recovered.get(member).is_none_or(|recovered| *recovered < state.executed.0),
+            None => self.recovered.get(member).is_none_or(|recovered| *recovered < state.executed),
         };
         if let Some(view) = self.views.get(&stamp.view)
             && let Some(member) = view.others(node).find(lacks)
@@ -217,11 +214,10 @@ impl RsmOracle {
     }
 
     fn see(&mut self, node: NodeId, state: StateId) {
-        if *self.seen.entry(state.executed.0).or_insert(state) != state {
-            let sentence = format!(
-                "{node} showed another state after {} commands than clients had seen",
-                state.executed
-            );
+        let commands = state.executed;
+        if *self.seen.entry(commands).or_insert(state) != state {
+            let sentence =
+                format!("{node} showed another state after {commands} commands than clients had seen");
             self.findings.add(AnomalyKind::DivergentState, sentence);
         }
         if STATES_KEPT_MAX < self.seen.len() {
@@ -236,7 +232,7 @@ impl Oracle<Node<KeyValue>> for RsmOracle {
         self.observe(line);
         let through = self.reached.get(&line.node).copied().unwrap_or_default();
         let highest = self.seen.keys().next_back().copied().unwrap_or_default();
-        self.catch_up.note(line.t, line.node, Slot(through), Slot(highest));
+        self.catch_up.note(line.t, line.node, through, highest);
     }
 
     fn answer(&mut self, t: u64, from: NodeId, client: ClientId, response: &Response<Answer>) {

@@ -40,7 +40,6 @@ use systems::vr::event::Logged;
 use systems::vr::{Config, Event, Node, Nonce, Report, Role, View};
 use systems::{ClientId, NodeId, Slot};
 
-use self::commits::Committed;
 use self::epochs::Started;
 use self::logs::{Entry, Logs, Snapshot};
 use self::reads::Reads;
@@ -51,6 +50,7 @@ use super::latest_views::LatestViews;
 use super::requests::Requests;
 use super::view_change_votes::ViewChangeVotes;
 use super::view_changes::ViewChanges;
+use super::votes::Proposal;
 use super::{Findings, Oracle};
 
 /// Judges one group.
@@ -69,8 +69,8 @@ pub struct VrOracle {
     /// Replicas that are not members of their epoch.
     outside: BTreeSet<NodeId>,
     logs: Logs,
-    /// The last committed entry.
-    committed: Option<Committed>,
+    /// The last committed entry, with the first view in which it was committed.
+    committed: Option<Proposal<View>>,
     applied: AppliedLog<View>,
     requests: Requests<Slot>,
     reads: Reads,
@@ -153,8 +153,7 @@ impl VrOracle {
             Event::ReadLocally { view, op, client, number } => {
                 let request = CommandId { client: *client, number: *number };
                 self.requests.execute(line, *op, request, Outcome::Before);
-                self.act_as_primary(node, *view);
-                self.reads.answer(node, *view, request, *op, &mut self.findings);
+                self.answer_read(node, *view, request, *op);
             }
             Event::Checkpointed { op, .. } => self.applied.persist(instance, *op),
             Event::HandedOver { .. }

@@ -78,17 +78,15 @@ impl PbOracle {
         self.states.insert(instance, state);
         let first = Operation { request, state, by: instance, backup: None };
         let first = self.operations.entry(position).or_insert(first);
-        let node = instance.node;
-        if first.request != request {
-            let other = instance.refer_to(first.by);
-            let sentence = format!(
-                "{node} executed {request} as operation {position}, but {other} had executed {} there",
-                first.request
-            );
-            self.findings.add(AnomalyKind::DivergentState, sentence);
-        } else if first.state != state {
-            let other = instance.refer_to(first.by);
-            let sentence = format!("{node} had another state after operation {position} than {other}");
+        if first.request != request || first.state != state {
+            let (node, other, theirs) = (instance.node, instance.refer_to(first.by), first.request);
+            let sentence = if theirs == request {
+                format!("{node} had another state after operation {position} than {other}")
+            } else {
+                format!(
+                    "{node} executed {request} as operation {position}, but {other} had executed {theirs} there"
+                )
+            };
             self.findings.add(AnomalyKind::DivergentState, sentence);
         }
         first

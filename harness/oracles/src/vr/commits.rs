@@ -6,15 +6,7 @@ use systems::vr::event::Logged;
 use systems::{NodeId, Slot};
 
 use super::VrOracle;
-use super::logs::Entry;
 use crate::votes::Proposal;
-
-/// An entry, and the first view in which it was committed.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Committed {
-    view: View,
-    entry: Entry,
-}
 
 impl VrOracle {
     /// `node` has `entries` after slot `after`. Each was proposed by the primary of the view with which it is stamped.
@@ -27,33 +19,31 @@ impl VrOracle {
 
     /// `node` has the log of `view`. Everything in it after slot `after` counts as accepted in that view.
     pub(super) fn count_entries(&mut self, node: NodeId, view: View, after: Slot) {
-        let committed = self.committed.map_or(Slot::ZERO, |committed| committed.entry.slot);
+        let committed = self.committed.map_or(Slot::ZERO, |committed| committed.slot);
         let mut slot = after.max(committed).next();
         while slot <= self.logs.last(node) {
             // An unreported entry is the one that other replicas have there, because a view has one log.
             let prefix = self.logs.prefix(node, slot).or_else(|| self.applied.votes.value(view, slot));
-            if let Some(prefix) = prefix {
-                self.accept(node, view, Entry { slot, prefix });
+            if let Some(value) = prefix {
+                self.accept(node, Proposal { view, slot, value });
             }
             slot = slot.next();
         }
     }
 
-    /// `node` accepted `entry` in `view`, and so did the replicas that have an unreported entry there.
-    fn accept(&mut self, node: NodeId, view: View, entry: Entry) {
-        let unreported = self.logs.unreported_holders(view, entry.slot);
-        for acceptor in unreported.into_iter().chain([node]) {
-            let Some(epoch) = self.epochs.get(&view.epoch) else { return };
-            let proposal = Proposal { view, slot: entry.slot, value: entry.prefix };
-            if self.applied.votes.accept(acceptor, proposal, &epoch.members, &mut self.findings) {
-                self.commit(Committed { view, entry });
+    /// `node` accepted `entry`, and so did the replicas that have an unreported entry there.
+    fn accept(&mut self, node: NodeId, entry: Proposal<View>) {
+        for acceptor in self.logs.unreported_holders(entry.view, entry.slot).into_iter().chain([node]) {
+            let Some(epoch) = self.epochs.get(&entry.view.epoch) else { return };
+            if self.applied.votes.accept(acceptor, entry, &epoch.members, &mut self.findings) {
+                self.commit(entry);
             }
         }
     }
 
-    /// A quorum has the entry. All replicas that are in a later view must have it, too.
-    fn commit(&mut self, committed: Committed) {
-        let Committed { view, entry: Entry { slot, .. } } = committed;
+    /// A quorum has `entry`. All replicas that are in a later view must have it, too.
+    fn commit(&mut self, entry: Proposal<View>) {
+        let Proposal { view, slot, .. } = entry;
         // Logs that are equal in one slot are equal up to there.
         self.applied.votes.choose_through(slot);
         for (node, later) in self.logs.shorter_in_later_views(view, slot) {
@@ -62,21 +52,18 @@ impl VrOracle {
             );
             self.findings.add(AnomalyKind::Forgotten, sentence);
         }
-        if self.committed.is_none_or(|former| former.entry.slot < slot) {
-            self.committed = Some(committed);
+        if self.committed.is_none_or(|former| former.slot < slot) {
+            self.committed = Some(entry);
         }
     }
 
     /// `node` has installed the log of `view`. It must contain everything that was committed in earlier views.
     pub(super) fn compare_with_committed(&mut self, node: NodeId, view: View) {
-        let Some(Committed { view: former, entry }) = self.committed.filter(|former| former.view < view)
-        else {
-            return;
-        };
-        let (last, slot) = (self.logs.last(node), entry.slot);
+        let Some(committed) = self.committed.filter(|committed| committed.view < view) else { return };
+        let (Proposal { view: former, slot, value }, last) = (committed, self.logs.last(node));
         let problem = if last < slot {
             format!("which ends at slot {last}")
-        } else if self.logs.prefix(node, slot).is_some_and(|prefix| prefix != entry.prefix) {
+        } else if self.logs.prefix(node, slot).is_some_and(|prefix| prefix != value) {
             format!("with another entry in slot {slot}")
         } else {
             return;

@@ -77,7 +77,8 @@ impl Logs {
             findings.add(AnomalyKind::Forgotten, sentence);
         }
         let path = self.path(last);
-        let is_known = last.slot == Slot::ZERO || self.is_whole(&path);
+        // The path must go back to the first slot that still matters.
+        let is_known = last.slot == Slot::ZERO || path.keys().next().is_some_and(|slot| *slot <= self.first);
         let kept = former.filter(|former| !is_known && former.end.view == view);
         let mut prefixes = kept.map_or_else(BTreeMap::new, |former| former.prefixes);
         prefixes.extend(path);
@@ -148,17 +149,14 @@ impl Logs {
         entries: &[Logged],
         findings: &mut Findings,
     ) {
-        let end = self.log(node).end;
-        if end.slot != after {
-            let sentence = format!(
-                "{node} appended entries after slot {after} although its log ended at slot {}",
-                end.slot
-            );
-            let kind = if end.slot < after { AnomalyKind::Hole } else { AnomalyKind::Forgotten };
-            findings.add(kind, sentence);
+        let LogEnd { view: own, slot: last } = self.log(node).end;
+        if last != after {
+            let sentence =
+                format!("{node} appended entries after slot {after} although its log ended at slot {last}");
+            findings.add(if last < after { AnomalyKind::Hole } else { AnomalyKind::Forgotten }, sentence);
         }
-        if end.view != view {
-            let sentence = format!("{node} appended entries of view {view} to its log of view {}", end.view);
+        if own != view {
+            let sentence = format!("{node} appended entries of view {view} to its log of view {own}");
             findings.add(AnomalyKind::OutOfTurn, sentence);
         }
         self.extend(node, after, entries);
@@ -249,11 +247,6 @@ impl Logs {
             prefixes.insert(slot, prefix);
         }
         prefixes
-    }
-
-    /// Whether the path goes back to the first slot that still matters.
-    fn is_whole(&self, path: &BTreeMap<Slot, Digest>) -> bool {
-        path.keys().next().is_some_and(|begin| *begin <= self.first)
     }
 
     fn find_link(&self, slot: Slot, prefix: Digest) -> Option<&Link> {

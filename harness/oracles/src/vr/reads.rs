@@ -10,7 +10,7 @@ use systems::group::CommandId;
 use systems::vr::View;
 use systems::{NodeId, Slot};
 
-use crate::Findings;
+use super::VrOracle;
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Reads {
@@ -36,29 +36,25 @@ impl Reads {
         }
     }
 
+    /// An event of `node` was examined.
+    pub(super) fn finish_event(&mut self, node: NodeId) {
+        if let Some(newest) = self.newest {
+            self.at_last_event.insert(node, newest);
+        }
+    }
+}
+
+impl VrOracle {
     /// `node` answered a read as primary of `view`, from its state after slot `state`.
-    pub(super) fn answer(
-        &self,
-        node: NodeId,
-        view: View,
-        request: CommandId,
-        state: Slot,
-        findings: &mut Findings,
-    ) {
-        if let Some(&Applied { primary, view: later, slot }) = self.at_last_event.get(&node)
+    pub(super) fn answer_read(&mut self, node: NodeId, view: View, request: CommandId, state: Slot) {
+        self.act_as_primary(node, view);
+        if let Some(&Applied { primary, view: later, slot }) = self.reads.at_last_event.get(&node)
             && state < slot
         {
             let sentence = format!(
                 "{node} answered a read ({request}) as primary of view {view} from its state after slot {state} although {primary} had applied slot {slot} as primary of view {later}"
             );
-            findings.add(AnomalyKind::StaleAnswer, sentence);
-        }
-    }
-
-    /// An event of `node` was examined.
-    pub(super) fn finish_event(&mut self, node: NodeId) {
-        if let Some(newest) = self.newest {
-            self.at_last_event.insert(node, newest);
+            self.findings.add(AnomalyKind::StaleAnswer, sentence);
         }
     }
 }

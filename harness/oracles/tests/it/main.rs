@@ -6,7 +6,6 @@ mod rsm;
 mod vr;
 
 use std::collections::BTreeMap;
-use std::marker::PhantomData;
 use std::time::Duration;
 
 use contract::Lifetime;
@@ -29,27 +28,19 @@ const STEP_NS: u64 = 1_000_000;
 const CLIENT: u64 = 7;
 
 /// Feeds an oracle with events, and builds the history of the clients beside it.
-struct Script<R: Replica, O> {
-    oracle: O,
+struct Script<R: Replica> {
+    oracle: Box<dyn Oracle<R>>,
     now: u64,
     restarts: BTreeMap<usize, u64>,
     history: Builder,
     quiet: Option<Window>,
     traffic: Option<Traffic>,
-    replica: PhantomData<R>,
 }
 
-impl<R: Replica, O: Oracle<R>> Script<R, O> {
-    fn new(oracle: O) -> Self {
-        Self {
-            oracle,
-            now: 0,
-            restarts: BTreeMap::new(),
-            history: History::builder(),
-            quiet: None,
-            traffic: None,
-            replica: PhantomData,
-        }
+impl<R: Replica> Script<R> {
+    fn new(oracle: impl Oracle<R> + 'static) -> Self {
+        let (oracle, history) = (Box::new(oracle), History::builder());
+        Self { oracle, now: 0, restarts: BTreeMap::new(), history, quiet: None, traffic: None }
     }
 
     /// `node` logs an event.
@@ -137,7 +128,7 @@ impl<R: Replica, O: Oracle<R>> Script<R, O> {
     }
 }
 
-impl<R: Replica<Response = Response<Answer>>, O: Oracle<R>> Script<R, O> {
+impl<R: Replica<Response = Response<Answer>>> Script<R> {
     /// `node` sends `answer` to the first request of the client.
     fn answer(mut self, node: usize, answer: Answer) -> Self {
         let response = Response::Answered { number: RequestNumber(1), answer };

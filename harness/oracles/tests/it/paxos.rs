@@ -14,7 +14,7 @@ use systems::{ClientId, Incarnation, Slot};
 
 use super::{CLIENT, digest, n, nodes};
 
-type Script = super::Script<Node, PaxosOracle>;
+type Script = super::Script<Node>;
 
 fn ballot(round: u64) -> Ballot {
     Ballot { round: Round(round), node: n((round % 3) as usize + 1) }
@@ -53,10 +53,6 @@ fn accepted(round: u64, slot: u64, value: &str) -> Event {
     Event::Accepted { ballot: ballot(round), first: Slot(slot), values: vec![digest(value)] }
 }
 
-fn learned(slot: u64, value: &str) -> Event {
-    Event::Learned { from: n(1), first: Slot(slot), values: vec![digest(value)] }
-}
-
 fn applied(slot: u64, value: &str, state: &str) -> Event {
     command_applied(slot, value, state, slot, Outcome::Now)
 }
@@ -93,10 +89,21 @@ fn one_chosen() -> Script {
     led().choose(1, "a", "a")
 }
 
+/// Only n2 has accepted `a` in slot 1 when a `quorum` promises ballot 2.
+fn overtaken(quorum: &[usize]) -> Script {
+    led().propose(1, "a", &[2]).each(quorum, promised(2))
+}
+
 impl Script {
     /// n2 proposes `value` for `slot` in ballot 1, and `acceptors` accept it.
     fn propose(self, slot: u64, value: &str, acceptors: &[usize]) -> Self {
         self.log(2, proposed(1, slot, value)).each(acceptors, accepted(1, slot, value))
+    }
+
+    /// n3 learns and applies `a` in slot 1.
+    fn catch_up(self) -> Self {
+        let learned = Event::Learned { from: n(1), first: Slot(1), values: vec![digest("a")] };
+        self.log(3, learned).log(3, applied(1, "a", "a"))
     }
 
     /// n1 and n2 accept and apply `value` in `slot`.
@@ -116,10 +123,9 @@ fn a_restarted_leader_needs_a_new_ballot() {
 
 #[test]
 fn a_node_leads_only_its_own_ballots() {
-    cluster()
-        .log(3, preparing(1))
-        .breaks(TwoPrimaries, "n3 acted as leader of ballot 1.n2, which belongs to n2");
-    cluster().log(3, preparing(2)).holds();
+    let prepares = |round| cluster().log(3, preparing(round));
+    prepares(1).breaks(TwoPrimaries, "n3 acted as leader of ballot 1.n2, which belongs to n2");
+    prepares(2).holds();
 }
 
 #[test]
@@ -150,17 +156,11 @@ fn rounds_only_rise_until_a_restart() {
 }
 
 #[test]
-fn states_are_equal_after_a_slot() {
-    let third = |state| one_chosen().log(3, applied(1, "a", state));
-    third("b").breaks(DivergentState, "n3 had another state after slot 1 than n2");
-    third("a").holds();
-}
-
-#[test]
-fn all_nodes_apply_the_same_value_in_a_slot() {
-    let third = |value| one_chosen().log(3, applied(1, value, "a"));
-    third("b").breaks(DivergentState, "n3 applied another command in slot 1 than n2");
-    third("a").holds();
+fn all_nodes_apply_the_same_value_in_a_slot_and_have_equal_states_after_it() {
+    let third = |value, state| one_chosen().log(3, applied(1, value, state));
+    third("a", "b").breaks(DivergentState, "n3 had another state after slot 1 than n2");
+    third("b", "a").breaks(DivergentState, "n3 applied another command in slot 1 than n2");
+    third("a", "a").holds();
 }
 
 #[test]
@@ -190,13 +190,7 @@ fn later_ballots_keep_a_chosen_value() {
 #[test]
 fn a_value_chosen_late_is_the_one_of_later_ballots() {
     // n1 has not promised ballot 2 and still accepts values in ballot 1.
-    let late = |value| {
-        led()
-            .propose(1, "a", &[2])
-            .each(&[3, 2], promised(2))
-            .log(3, proposed(2, 1, value))
-            .log(1, accepted(1, 1, "a"))
-    };
+    let late = |value| overtaken(&[3, 2]).log(3, proposed(2, 1, value)).log(1, accepted(1, 1, "a"));
     late("b").breaks(
         TwoValues,
         "n2, n1 accepted a value for slot 1 in ballot 1.n2 although ballot 2.n3 has another one",
@@ -282,11 +276,7 @@ fn a_slot_is_applied_after_a_quorum_has_accepted_it() {
 
 #[test]
 fn acceptances_in_two_ballots_are_no_quorum() {
-    let script = led()
-        .propose(1, "a", &[2])
-        .each(&[3, 1], promised(2))
-        .log(3, proposed(2, 1, "a"))
-        .log(3, accepted(2, 1, "a"));
+    let script = overtaken(&[3, 1]).log(3, proposed(2, 1, "a")).log(3, accepted(2, 1, "a"));
     script.log(3, applied(1, "a", "a")).breaks(NotReplicated, "n3 applied slot 1");
 }
 
@@ -301,14 +291,8 @@ fn an_answered_request_had_been_applied() {
 
 #[test]
 fn a_write_takes_effect_in_one_slot() {
-    let again = |outcome| {
-        led()
-            .call()
-            .choose(1, "a", "a")
-            .done()
-            .propose(2, "a", &[2, 1])
-            .log(1, command_applied(2, "a", "aa", 1, outcome))
-    };
+    let repeated = || led().call().choose(1, "a", "a").done().propose(2, "a", &[2, 1]);
+    let again = |outcome| repeated().log(1, command_applied(2, "a", "aa", 1, outcome));
     again(Outcome::Now)
         .breaks(AppliedTwice, "the append on key k by process 7 took effect twice, as slot 1 (by n2 at 0.011 s) and as slot 2 (by n1 at 0.017 s)");
     again(Outcome::Before).holds();
@@ -321,7 +305,7 @@ fn a_running_node_catches_up_without_a_fault() {
         DivergentState,
         "n3 had applied the log only through slot 0, but slot 1 had been applied elsewhere before",
     );
-    lagging().log(3, learned(1, "a")).log(3, applied(1, "a", "a")).holds();
+    lagging().catch_up().holds();
 }
 
 #[test]
@@ -373,12 +357,7 @@ fn a_follower_begins_a_round_only_if_a_quorum_misses_the_leader() {
 
 #[test]
 fn durable_slots_survive_a_restart() {
-    let restarted = |committed, state| {
-        one_chosen()
-            .log(3, learned(1, "a"))
-            .log(3, applied(1, "a", "a"))
-            .restart(3, started(None, committed, state))
-    };
+    let restarted = |committed, state| one_chosen().catch_up().restart(3, started(None, committed, state));
     restarted(0, "").breaks(
         Forgotten,
         "n3 restarted with its state after slot 0 although everything through slot 1 had been durable",
@@ -411,10 +390,9 @@ fn a_snapshot_has_the_state_of_the_others_and_does_not_go_back() {
 
 #[test]
 fn the_number_of_messages_is_limited() {
-    one_chosen()
-        .traffic("Accept", 1_000)
-        .breaks(Chatter, "the nodes sent 1000 messages to fill the log through slot 1");
-    one_chosen().traffic("Accept", 100).holds();
+    let sent = |count| one_chosen().traffic("Accept", count);
+    sent(1_000).breaks(Chatter, "the nodes sent 1000 messages to fill the log through slot 1");
+    sent(100).holds();
 }
 
 #[test]

@@ -15,7 +15,7 @@ use systems::{ClientId, Slot};
 
 use super::{CLIENT, digest, n, nodes};
 
-type Script = super::Script<Node<KeyValue>, RsmOracle>;
+type Script = super::Script<Node<KeyValue>>;
 
 fn ballot(round: u64) -> Ballot {
     Ballot { round: Round(round), node: n(1) }
@@ -81,9 +81,9 @@ fn served() -> Script {
     joined().log(2, synced(2, "")).log(1, serving(2, ""))
 }
 
-/// Both members have executed `a`.
-fn one_executed() -> Script {
-    served().log(2, executed(Backup, 1, "a")).log(1, executed(Primary, 1, "a"))
+/// n2 and then n1 execute the request `number`, which leads to the state `text`.
+fn replicated(script: Script, number: u64, text: &str) -> Script {
+    script.log(2, executed(Backup, number, text)).log(1, executed(Primary, number, text))
 }
 
 /// n1 and n2 decide on `next` and install it.
@@ -93,12 +93,11 @@ fn decided(script: Script, next: &View) -> Script {
 
 #[test]
 fn a_client_is_answered_after_all_members_have_executed_the_same() {
-    one_executed().holds();
-    served().log(1, executed(Primary, 1, "a")).breaks(NotReplicated, "before n2 had executed the same");
-    served()
-        .log(2, executed(Backup, 1, "b"))
-        .log(1, executed(Primary, 1, "a"))
-        .breaks(NotReplicated, "before n2 had executed the same");
+    let answers = |script: Script| script.log(1, executed(Primary, 1, "a"));
+    let backup_has = |text| served().log(2, executed(Backup, 1, text));
+    answers(backup_has("a")).holds();
+    answers(served()).breaks(NotReplicated, "before n2 had executed the same");
+    answers(backup_has("b")).breaks(NotReplicated, "before n2 had executed the same");
 }
 
 #[test]
@@ -131,15 +130,9 @@ fn only_the_primary_of_a_view_serves_clients() {
 fn members_of_the_view_before_decide_on_a_view() {
     let next = view(3, &[1, 2, 3], 1);
     decided(served(), &next).holds();
-    served()
-        .log(1, proposed(2, &next))
-        .log(3, accepted(2, &next))
-        .breaks(BrokenSuccession, "n3 voted for view 3");
-    served()
-        .log(1, proposed(2, &next))
-        .log(1, accepted(2, &next))
-        .log(1, installed(&next))
-        .breaks(BrokenSuccession, "no majority");
+    let accepted_by = |node| served().log(1, proposed(2, &next)).log(node, accepted(2, &next));
+    accepted_by(3).breaks(BrokenSuccession, "n3 voted for view 3");
+    accepted_by(1).log(1, installed(&next)).breaks(BrokenSuccession, "no majority");
 }
 
 #[test]
@@ -150,35 +143,22 @@ fn a_primary_was_in_the_view_before() {
 #[test]
 fn a_node_accepts_what_was_proposed_and_nothing_below_its_promise() {
     let next = view(3, &[1, 2, 3], 1);
-    served().log(2, accepted(2, &next)).breaks(Invented, "was not proposed");
-    served()
-        .log(1, proposed(2, &next))
-        .log(2, promised(3))
-        .log(2, accepted(2, &next))
-        .breaks(ViewRegressed, "n2");
+    let accepts = |script: Script| script.log(2, accepted(2, &next));
+    accepts(served()).breaks(Invented, "was not proposed");
+    accepts(served().log(1, proposed(2, &next)).log(2, promised(3))).breaks(ViewRegressed, "n2");
 }
 
 #[test]
 fn states_that_clients_have_seen_are_not_lost() {
-    let next = view(3, &[1, 2], 1);
-    decided(one_executed(), &next).log(2, synced(3, "a")).log(1, serving(3, "a")).holds();
-    decided(one_executed(), &next)
-        .log(2, synced(3, "b"))
-        .log(1, serving(3, "b"))
-        .breaks(DivergentState, "another state after 1 commands");
+    let third_view = || decided(replicated(served(), 1, "a"), &view(3, &[1, 2], 1));
+    let serves = |text| third_view().log(2, synced(3, text)).log(1, serving(3, text));
+    serves("a").holds();
+    serves("b").breaks(DivergentState, "another state after 1 commands");
 }
 
 #[test]
 fn a_write_takes_effect_once() {
-    let twice = |number| {
-        served()
-            .call()
-            .log(2, executed(Backup, 1, "a"))
-            .log(1, executed(Primary, 1, "a"))
-            .log(2, executed(Backup, number, "aa"))
-            .log(1, executed(Primary, number, "aa"))
-            .done()
-    };
+    let twice = |number| replicated(replicated(served().call(), 1, "a"), number, "aa").done();
     twice(2).holds();
     twice(1).breaks(AppliedTwice, "took effect twice");
 }

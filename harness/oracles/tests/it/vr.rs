@@ -16,7 +16,7 @@ use systems::{ClientId, Incarnation, Slot};
 
 use super::{CLIENT, digest, n, nodes};
 
-pub(super) type Script = super::Script<Node<KeyValue>, VrOracle>;
+pub(super) type Script = super::Script<Node<KeyValue>>;
 
 pub(super) const V0: View = View::FIRST;
 const V1: View = View::in_first_epoch(1);
@@ -151,10 +151,10 @@ fn only_the_primary_of_a_view_acts_as_primary() {
 
 #[test]
 fn a_primary_answers_no_stale_reads() {
-    second_view().log(2, executed(V1, Primary, "a")).log(1, read(V0, "a")).holds();
+    let serving = || second_view().log(2, executed(V1, Primary, "a"));
+    serving().log(1, read(V0, "a")).holds();
     let replaced = || {
-        second_view()
-            .log(2, executed(V1, Primary, "a"))
+        serving()
             .log(2, appended(V1, "ab"))
             .log(3, installed(V1, Backup, "a"))
             .log(3, appended(V1, "ab"))
@@ -163,9 +163,7 @@ fn a_primary_answers_no_stale_reads() {
     };
     // n1 may have been paused after it had computed the first answer, but not after the second.
     replaced().holds();
-    replaced()
-        .log(1, read(V0, "a"))
-        .breaks(
+    replaced().log(1, read(V0, "a")).breaks(
             StaleAnswer,
             "n1 answered a read (request 9 of client 7) as primary of view 0 from its state after slot 1 although n2 had applied slot 2 as primary of view 1",
         );
@@ -221,17 +219,11 @@ fn a_view_keeps_what_was_committed_before() {
 
 #[test]
 fn what_is_committed_late_is_in_all_later_views() {
-    let late = |log| {
-        group()
-            .log(1, appended(V0, "a"))
-            .each(&[2, 3], entered(V1))
-            .each(&[2, 3], reported(0))
-            .log(2, installed(V1, Primary, log))
-    };
-    let n3_dies_before_it_logs_the_entry = |script: Script| script.restart(3, started(V1, V0, "a"));
-    n3_dies_before_it_logs_the_entry(late(""))
-        .breaks(Forgotten, "n2 has the log of view 1 without slot 1, which was committed in view 0");
-    n3_dies_before_it_logs_the_entry(late("a")).holds();
+    let left = || group().log(1, appended(V0, "a")).each(&[2, 3], entered(V1)).each(&[2, 3], reported(0));
+    // n3 died before it logged the entry.
+    let late = |log| left().log(2, installed(V1, Primary, log)).restart(3, started(V1, V0, "a"));
+    late("").breaks(Forgotten, "n2 has the log of view 1 without slot 1, which was committed in view 0");
+    late("a").holds();
 }
 
 #[test]
@@ -320,11 +312,8 @@ fn a_replica_reports_the_log_that_it_has() {
 
 #[test]
 fn a_report_does_not_contradict_itself() {
-    let reports = |commit| {
-        let report = Report { commit: Slot(commit), ..report(1) };
-        let event = Event::Reported { view: V1, report };
-        one_committed().log(3, entered(V1)).log(3, event)
-    };
+    let event = |commit| Event::Reported { view: V1, report: Report { commit: Slot(commit), ..report(1) } };
+    let reports = |commit| one_committed().log(3, entered(V1)).log(3, event(commit));
     reports(2)
         .breaks(OutOfTurn, "n3 reported to view 1 that slot 2 is committed although its log ends at slot 1");
     reports(1).holds();
@@ -397,12 +386,10 @@ fn a_received_snapshot_counts_when_the_log_is_installed() {
         digest: digest(state),
     };
     let installed = Event::Installed { view: V0, role: Backup, after: Slot(1), entries: Vec::new() };
+    let installs = |state| one_committed().log(2, snapshot(state)).log(2, installed.clone());
     one_committed().log(2, snapshot("a")).restart(2, started(V0, V0, "")).holds();
-    one_committed().log(2, snapshot("a")).log(2, installed.clone()).holds();
-    one_committed()
-        .log(2, snapshot("b"))
-        .log(2, installed)
-        .breaks(DivergentState, "n2 had another state after slot 1 than n1");
+    installs("a").holds();
+    installs("b").breaks(DivergentState, "n2 had another state after slot 1 than n1");
 }
 
 #[test]
@@ -417,14 +404,8 @@ fn an_answered_request_had_been_executed() {
 
 #[test]
 fn a_write_takes_effect_in_one_slot() {
-    let again = |outcome| {
-        group()
-            .call()
-            .commit("a")
-            .done()
-            .each(&[1, 3], appended(V0, "aa"))
-            .log(3, command_executed(V0, Backup, "aa", 1, outcome))
-    };
+    let repeated = || group().call().commit("a").done().each(&[1, 3], appended(V0, "aa"));
+    let again = |outcome| repeated().log(3, command_executed(V0, Backup, "aa", 1, outcome));
     again(Outcome::Now)
         .breaks(AppliedTwice, "the append on key k by process 7 took effect twice, as slot 1 (by n1 at");
     again(Outcome::Before).holds();
