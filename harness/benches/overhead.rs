@@ -32,10 +32,11 @@ const CONCURRENCY: u64 = 10;
 /// A client that answers each operation at once with its argument.
 struct EchoClient;
 
+/// It is its own cluster, without nodes.
 struct EmptyWorld {
     start: Instant,
     clients: ClientThread,
-    cluster: EmptyCluster,
+    roster: Roster,
 }
 
 impl Clients for EchoClient {
@@ -50,12 +51,7 @@ impl Client for EchoClient {
     }
 }
 
-#[derive(Debug)]
-struct EmptyCluster {
-    roster: Roster,
-}
-
-impl Cluster for EmptyCluster {
+impl Cluster for EmptyWorld {
     fn roster(&self) -> &Roster {
         &self.roster
     }
@@ -95,7 +91,7 @@ impl World for EmptyWorld {
     }
 
     fn cluster(&mut self) -> &mut dyn Cluster {
-        &mut self.cluster
+        self
     }
 
     fn departures(&mut self) -> Vec<Departure> {
@@ -128,7 +124,7 @@ fn record(workload: Workload) -> std::io::Result<f64> {
     let mut world = EmptyWorld {
         start: Instant::now(),
         clients: ClientThread::start(Box::new(EchoClient))?,
-        cluster: EmptyCluster { roster: test.system.roster(0) },
+        roster: test.system.roster(0),
     };
     let mut load = Until::new((workload.definition().generator)(&test, stream(1, Purpose::Operations)), LOAD);
     let mut counter = Counter(0);

@@ -18,6 +18,7 @@ use trials::trial::TrialOptions;
 use trials::workload::Workload;
 
 const RUN_FOR: Duration = Duration::from_secs(5);
+const TIME_LIMIT: Duration = Duration::from_secs(10);
 
 fn main() {
     for workload in Workload::WITH_READS {
@@ -29,14 +30,11 @@ fn main() {
 }
 
 fn measure(workload: Workload, rate: f64, free: Option<Free>) {
-    let test = test(workload, rate);
+    let test = Test::new("pb".parse().expect("pb is a system"), workload, WorldKind::Sim);
+    let test = Test { concurrency: Count::new(5), rate: Rate::new(rate), time_limit: TIME_LIMIT, ..test };
     let families = trials::test::families(&*test.system);
-    let template = CaseTemplate {
-        test,
-        nemeses: Selection::within("all", &families).expect("all is a selection"),
-        free,
-        schedule: None,
-    };
+    let nemeses = Selection::within("all", &families).expect("all is a selection");
+    let template = CaseTemplate { test, nemeses, free, schedule: None };
     let options = TrialOptions::recording(Recording::Nothing);
     let (begin, mut runs, mut operations, mut simulated_s) = (Instant::now(), 0_u32, 0, 0.0);
     while begin.elapsed() < RUN_FOR {
@@ -56,13 +54,4 @@ fn measure(workload: Workload, rate: f64, free: Option<Free>) {
         simulated_s / took_s,
         operations as f64 / took_s,
     );
-}
-
-fn test(workload: Workload, rate: f64) -> Test {
-    Test {
-        concurrency: Count::new(5),
-        rate: Rate::new(rate),
-        time_limit: Duration::from_secs(10),
-        ..Test::new("pb".parse().expect("pb is a system"), workload, WorldKind::Sim)
-    }
 }
