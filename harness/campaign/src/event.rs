@@ -10,7 +10,7 @@ use record::store::RunFolder;
 use trials::Test;
 
 use crate::Plan;
-use crate::series::Totals;
+use crate::totals::Totals;
 
 /// Something that a user may want to see.
 #[derive(Debug, Clone, Copy)]

@@ -25,6 +25,7 @@ pub mod progress;
 pub mod series;
 pub mod summary;
 mod table;
+mod totals;
 pub mod work;
 mod worker;
 

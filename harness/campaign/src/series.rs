@@ -1,7 +1,6 @@
 //! The runs of `tribunal run`: one cell, one seed after another.
 
 mod sweep;
-mod totals;
 
 use std::io;
 
@@ -16,8 +15,7 @@ use trials::trial::TrialOptions;
 use trials::{Case, Kept, RunOptions, interrupt, lab};
 
 use crate::event::{Event, Reporter};
-
-pub use totals::Totals;
+pub use crate::totals::Totals;
 
 /// Runs that differ in their seed only. The first has the seed of the template.
 #[derive(Debug)]

@@ -13,14 +13,14 @@ use trials::shrink::{Shrinker, Tries};
 use trials::template::CaseTemplate;
 use trials::trial::{Trial, TrialOptions};
 
-use crate::trial::{SEED, simulate};
+use crate::seed::{SEED, simulate};
 
 /// The most smaller cases that are tried.
 const SMALLER_MAX: u64 = 300;
 
 /// The story of the smallest run that fails like that of `seed`.
 pub(crate) fn explain(template: &CaseTemplate, seed: u64, test: &str) -> String {
-    let failed = simulate(template, seed, Recording::Nothing).judgement;
+    let failed = simulate(template, seed).judgement;
     let smallest = Failure::of(&failed.results).and_then(|failure| smallest(&failed.case, failure));
     let run = Trial::run(
         &smallest.unwrap_or(failed.case),

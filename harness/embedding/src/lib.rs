@@ -12,6 +12,7 @@ mod hosted;
 mod installed;
 mod io;
 mod protocol;
+mod seed;
 mod store;
 mod system;
 mod trial;

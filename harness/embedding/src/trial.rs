@@ -8,23 +8,18 @@ use std::thread::{self, Scope, ScopedJoinHandle};
 use std::time::Duration;
 use std::{env, panic};
 
-use contract::Recording;
 use nemesis::Selection;
 use record::quantity::Count;
 use record::results::{Cause, Decision};
 use trials::Test;
-use trials::progress::NoProgress;
 use trials::swarm::{Choice, Free};
 use trials::template::CaseTemplate;
 use trials::test::{SystemOnTrial, WorldKind, families};
-use trials::trial::{Trial as SimulatedRun, TrialOptions};
 
 use crate::explanation::explain;
 use crate::protocol::Protocol;
+use crate::seed::{SEED, simulate};
 use crate::system;
-
-/// Names the only seed that is run, to repeat a failure.
-pub(crate) const SEED: &str = "TRIBUNAL_SEED";
 
 /// The name of the threads that run simulations.
 const WORKER: &str = "tribunal";
@@ -129,7 +124,7 @@ fn run(template: &CaseTemplate, first: u64, runs: u64) -> Series {
                 return;
             }
             let seed = first.wrapping_add(number);
-            let results = simulate(template, seed, Recording::Nothing).judgement.results;
+            let results = simulate(template, seed).judgement.results;
             let mut series = series.lock().expect("no run panics while it holds this");
             match results.verdict {
                 Decision::Valid => series.valid += 1,
@@ -170,10 +165,4 @@ fn quiet() {
             }
         }));
     });
-}
-
-pub(crate) fn simulate(template: &CaseTemplate, seed: u64, recording: Recording) -> SimulatedRun {
-    let options = TrialOptions::recording(recording);
-    let run = template.run(seed, &options, &mut NoProgress);
-    run.expect("the first case was drawn, and the others differ only by their seed").trial
 }

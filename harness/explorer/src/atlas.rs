@@ -12,6 +12,7 @@ use systems::Time;
 use systems::service::kv::Op;
 
 use crate::caller::{Caller, Progress};
+use crate::cause::Cause;
 use crate::collection::Collection;
 use crate::explored::Explored;
 use crate::fingerprint::fingerprint;
@@ -58,20 +59,6 @@ pub(crate) struct SeenId(u32);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct StepId(u32);
 
-/// What a node or client can be told.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(crate) enum Cause {
-    Packet(PacketId),
-    /// The timer that is due first runs out.
-    Timeout,
-    /// The clock of a node advances almost to the next timer.
-    Wait,
-    /// A node dies and is started again.
-    Restart,
-    /// A client calls its operation.
-    Call,
-}
-
 /// What may come of a [`Cause`].
 #[derive(Debug)]
 pub(crate) struct Step {
@@ -104,7 +91,7 @@ pub(crate) struct Atlas<S: Explored> {
     receivers: Vec<u8>,
     seen: Collection<Vec<Sight<S>>>,
     steps: Vec<Step>,
-    caused: HashMap<(ActorId, Cause), (u32, u32), FxBuildHasher>,
+    caused: HashMap<(ActorId, Cause<PacketId>), (u32, u32), FxBuildHasher>,
 }
 
 impl<S: Explored> Atlas<S> {
@@ -178,7 +165,11 @@ impl<S: Explored> Atlas<S> {
     }
 
     /// All that can come of `cause` at `actor`.
-    pub(crate) fn steps(&mut self, actor: ActorId, cause: Cause) -> impl Iterator<Item = StepId> + use<S> {
+    pub(crate) fn steps(
+        &mut self,
+        actor: ActorId,
+        cause: Cause<PacketId>,
+    ) -> impl Iterator<Item = StepId> + use<S> {
         let (from, to) = match self.caused.get(&(actor, cause)) {
             Some(&range) => range,
             None => self.find(actor, cause),
@@ -186,17 +177,18 @@ impl<S: Explored> Atlas<S> {
         (from..to).map(StepId)
     }
 
-    fn find(&mut self, id: ActorId, cause: Cause) -> (u32, u32) {
+    fn find(&mut self, id: ActorId, cause: Cause<PacketId>) -> (u32, u32) {
         let from = self.steps.len() as u32;
+        let told = cause.map(|packet| self.packet(packet).clone());
         match self.actor(id).clone() {
             Actor::Host(host) => {
-                let react = AssertUnwindSafe(|| host.react(cause, self));
+                let react = AssertUnwindSafe(|| host.react(told, &self.config));
                 for (host, reaction) in catch_unwind(react).unwrap_or_else(|it| vec![broken(&host, &*it)]) {
                     self.enter_step(Actor::Host(Box::new(host)), reaction);
                 }
             }
             Actor::Caller(mut caller) => {
-                let reaction = caller.react(cause, self);
+                let reaction = caller.react(told);
                 self.enter_step(Actor::Caller(caller), reaction);
             }
         }

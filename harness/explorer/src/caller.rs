@@ -3,7 +3,7 @@
 use systems::service::kv::Op;
 use systems::{ClientId, Session, SessionEffect, SessionInput, SessionOutbox, Time};
 
-use crate::atlas::{Atlas, Cause};
+use crate::cause::Cause;
 use crate::clock::Clock;
 use crate::explored::Explored;
 use crate::fingerprint::fingerprint;
@@ -50,11 +50,11 @@ impl<S: Explored> Caller<S> {
     }
 
     /// Handles `cause`.
-    pub(crate) fn react(&mut self, cause: Cause, atlas: &Atlas<S>) -> Reaction<S> {
+    pub(crate) fn react(&mut self, cause: Cause<Packet<S>>) -> Reaction<S> {
         let mut reaction = Reaction::default();
         let input = match cause {
             Cause::Packet(_) if self.progress == Progress::Ended => return reaction,
-            Cause::Packet(packet) => answer_of(atlas.packet(packet).clone()),
+            Cause::Packet(packet) => answer_of(packet),
             Cause::Call => {
                 self.progress = Progress::Open;
                 reaction.edge = Some(Edge { client: self.client, op: self.op.clone(), end: None });

@@ -3,7 +3,7 @@
 use systems::server::EventLine;
 use systems::{Boot, Effect, Incarnation, Input, NodeId, Outbox, Replica, Time};
 
-use crate::atlas::{Atlas, Cause};
+use crate::cause::Cause;
 use crate::clock::Clock;
 use crate::explored::Explored;
 use crate::fingerprint::fingerprint;
@@ -49,13 +49,13 @@ impl<S: Explored> Host<S> {
     }
 
     /// All that can come of `cause`: the node handles it, or dies at one of the effects and is started again.
-    pub(crate) fn react(&self, cause: Cause, atlas: &Atlas<S>) -> Vec<(Self, Reaction<S>)> {
+    pub(crate) fn react(&self, cause: Cause<Packet<S>>, config: &S::Config) -> Vec<(Self, Reaction<S>)> {
         let mut host = self.clone();
         host.waits += u32::from(matches!(cause, Cause::Timeout | Cause::Wait) && self.clock.must_wait());
         let effects = match cause {
-            Cause::Packet(packet) => host.step(input_of(atlas.packet(packet).clone())),
+            Cause::Packet(packet) => host.step(input_of(packet)),
             Cause::Timeout => host.time_out(),
-            Cause::Restart => host.restart(&atlas.config),
+            Cause::Restart => host.restart(config),
             Cause::Wait => {
                 let due = self.clock.due().expect("only a node with a timer waits");
                 host.clock.wait_until(Time::from_nanos(due.as_nanos().saturating_sub(1)));
@@ -65,7 +65,7 @@ impl<S: Explored> Host<S> {
         };
         let differs =
             |last: &usize| is_durable(&effects[*last]) && effects[..*last].iter().any(leaves_a_trace);
-        let deaths = (0..effects.len()).filter(differs).map(|last| host.die(&atlas.config, &effects, last));
+        let deaths = (0..effects.len()).filter(differs).map(|last| host.die(config, &effects, last));
         let deaths: Vec<_> = deaths.collect();
         let reaction = host.perform(effects, Reaction::default());
         std::iter::once((host, reaction)).chain(deaths).collect()

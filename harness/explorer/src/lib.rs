@@ -5,6 +5,7 @@
 mod atlas;
 mod bounds;
 mod caller;
+mod cause;
 mod clock;
 mod collection;
 mod explored;

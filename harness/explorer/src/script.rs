@@ -2,7 +2,8 @@
 
 use systems::service::kv::Op;
 
-use crate::atlas::{Actor, ActorId, Atlas, Cause, PacketId, StepId};
+use crate::atlas::{Actor, ActorId, Atlas, PacketId, StepId};
+use crate::cause::Cause;
 use crate::explored::Explored;
 use crate::packet::{Body, Packet, Place};
 
@@ -11,7 +12,7 @@ use crate::packet::{Body, Packet, Place};
 pub(crate) struct Passage {
     /// Who did it, in the state before.
     pub(crate) actor: ActorId,
-    pub(crate) cause: Cause,
+    pub(crate) cause: Cause<PacketId>,
     pub(crate) step: StepId,
     /// Whether the message that arrived may arrive once more.
     pub(crate) again: bool,

@@ -3,9 +3,10 @@
 use hashbrown::HashSet;
 use rustc_hash::FxBuildHasher;
 
-use crate::atlas::{Actor, ActorId, Atlas, Cause, PacketId, Spent};
+use crate::atlas::{Actor, ActorId, Atlas, PacketId, Spent};
 use crate::bounds::Bounds;
 use crate::caller::Progress;
+use crate::cause::Cause;
 use crate::explored::Explored;
 use crate::judge::{Judge, OracleId, StoryId};
 use crate::reaction::Sight;
@@ -175,7 +176,7 @@ impl<S: Explored> Search<S> {
     }
 
     /// What a node or client can do without a message.
-    fn own_causes(&self, actor: ActorId, spent: Spent) -> impl Iterator<Item = Cause> + use<S> {
+    fn own_causes(&self, actor: ActorId, spent: Spent) -> impl Iterator<Item = Cause<PacketId>> + use<S> {
         let bounds = self.bounds;
         let (may_time_out, may_restart, may_wait, may_call) = match self.atlas.actor(actor) {
             Actor::Host(host) => {

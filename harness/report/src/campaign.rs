@@ -8,7 +8,7 @@ use record::files::{optional, read_json};
 use record::shard::{Counts, Shard};
 use serde::Serialize;
 
-use crate::index::{is_recent, names};
+use crate::folder::{is_recent, names};
 
 /// A campaign in the index.
 #[derive(Debug, PartialEq, Eq, Serialize)]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 use std::{fs, io};
 
 use histories::journal::Header;
@@ -14,9 +14,8 @@ use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Value, json};
 
 use crate::campaign::Campaign;
-
-/// A file that was written to within this time belongs to a run or a campaign that is still going on.
-const RUNNING_WITHIN: Duration = Duration::from_secs(15);
+pub use crate::folder::is_recent;
+use crate::folder::names;
 
 /// The folder of a store that has the campaigns.
 const CAMPAIGNS: &str = "campaigns";
@@ -162,25 +161,6 @@ fn by_name(folder: &str) -> Results {
 /// When the run in `folder` was started: the name of a run begins with that.
 fn started(folder: &str) -> &str {
     folder.rsplit('/').next().unwrap_or_default()
-}
-
-/// Whether whatever writes to `file` is still going on.
-#[must_use]
-pub fn is_recent(file: &Path, now: SystemTime) -> bool {
-    let written = fs::metadata(file).and_then(|file| file.modified());
-    written.is_ok_and(|at| now.duration_since(at).unwrap_or_default() < RUNNING_WITHIN)
-}
-
-/// The names of the folders in `parent`, without links such as `latest`.
-pub(crate) fn names(parent: &Path) -> io::Result<Vec<String>> {
-    let mut names = Vec::new();
-    for entry in fs::read_dir(parent)? {
-        let entry = entry?;
-        if entry.file_type()?.is_dir() {
-            names.extend(entry.file_name().into_string());
-        }
-    }
-    Ok(names)
 }
 
 /// The page that shows the index.

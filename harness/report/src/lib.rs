@@ -9,6 +9,7 @@ mod campaign;
 mod clock;
 mod event;
 mod explanation;
+mod folder;
 pub mod gauge;
 pub mod index;
 pub mod node_log;

@@ -1,33 +1,17 @@
 //! The course of every run, in both worlds: [`play`] the case, then [`conclude`] from what is left.
 
 use std::io;
-use std::ops::RangeInclusive;
 use std::sync::atomic::AtomicBool;
 
-use contract::examination::Examination;
 use contract::testimony::Testimony;
-use histories::History;
-use histories::checker::progress::Window;
-use record::{Message, Traces};
 
 use crate::faults::Stage;
 use crate::interpreter::Interpreter;
 use crate::judge::judge;
 use crate::judgement::Record;
 use crate::progress::Progress;
+use crate::remains::Remains;
 use crate::{Case, Judgement, generator};
-
-/// What a world has left when the run is over.
-pub(crate) trait Remains {
-    /// What the oracles find, given the time in which no fault was active. `None` if the system has none.
-    fn examine(&self, history: &History, quiet: Option<Window>) -> Option<Examination>;
-
-    /// Gives away what the nodes wrote. `None` if it was not recorded, because nobody will read about this run.
-    fn traces(&mut self) -> Option<Traces>;
-
-    /// The messages of these times, in nanoseconds since the load began.
-    fn messages(&self, times: &[RangeInclusive<i64>]) -> Vec<Message>;
-}
 
 /// Lets clients work while the faults happen, heals everything, and reads every object.
 pub(crate) fn play<'a>(

@@ -17,10 +17,11 @@ use record::store::RunFolder;
 use record::{Message, Traces, files};
 use worlds::real::{Clocks, Disks, NetworkLog, RealConfig, RealWorld, machine_time};
 
-use crate::course::{Remains, conclude, play};
+use crate::course::{conclude, play};
 use crate::faults::Stage;
 use crate::judgement::Record;
 use crate::progress::ProgressLine;
+use crate::remains::Remains;
 use crate::{Case, Judgement, RunOptions, Test, interrupt};
 
 /// The arguments of `tribunal engine`.

@@ -24,7 +24,7 @@ use crate::primary_watch::PrimaryWatch;
 use crate::process_pool::ProcessPool;
 use crate::progress::{Phase, Progress};
 use crate::test::WorldKind;
-use crate::workload::Attempt;
+use crate::workload::{Attempt, Recovered};
 use crate::{Case, Test};
 
 /// The longest wait. It ensures that the progress line is updated.
@@ -45,17 +45,6 @@ pub const LAST_KEY: &str = "after-faults";
 
 /// Number of keys that are read after a change of primary.
 const RECENT_KEYS: usize = 5;
-
-/// When a system counts as recovered.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Recovered {
-    /// This operation has succeeded on every key. Queues are emptied, and locks are given back.
-    Answers(Function),
-    /// Every key can be read, and all nodes have applied the same number of log positions.
-    Level,
-    /// Every client has done the last operations of a workload of the user's own.
-    Settled,
-}
 
 /// Runs a trial in a world.
 pub struct Interpreter<'run> {

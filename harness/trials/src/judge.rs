@@ -27,7 +27,7 @@ use record::results::{Cause, Decision, Results};
 use self::budget::Budget;
 pub use self::copies::of_recorded_copies;
 use crate::Test;
-use crate::course::Remains;
+use crate::remains::Remains;
 
 /// A verdict about one aspect of a run, and the cause to report if it is not valid.
 #[derive(Debug)]

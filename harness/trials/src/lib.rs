@@ -25,6 +25,7 @@ pub mod own;
 mod primary_watch;
 mod process_pool;
 pub mod progress;
+mod remains;
 mod run;
 pub mod shrink;
 pub mod swarm;

@@ -23,9 +23,8 @@ use nemesis::{UnknownName, mistake};
 use serde::{Deserialize, Serialize};
 
 use crate::Test;
-use crate::interpreter::Recovered;
 use crate::workload::register::REGISTER;
-use crate::workload::{Definition, Workload};
+use crate::workload::{Definition, Recovered, Workload};
 
 pub use file::{File, Step};
 pub use load::OwnLoad;

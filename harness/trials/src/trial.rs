@@ -17,11 +17,12 @@ use record::{Traces, files};
 use systems::NodeId;
 
 use crate::case::Case;
-use crate::course::{Remains, conclude, play};
+use crate::course::{conclude, play};
 use crate::faults::Stage;
 use crate::judgement::{Judgement, Record};
 use crate::limited::Limited;
 use crate::progress::Progress;
+use crate::remains::Remains;
 
 /// A simulated run. The same case always gives the same bytes.
 #[derive(Debug)]

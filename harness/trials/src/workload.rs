@@ -22,7 +22,7 @@ use nemesis::UnknownName;
 use serde::{Deserialize, Serialize};
 use strum::{Display, IntoStaticStr, VariantArray};
 
-pub use definition::{Attempt, Defaults, Definition};
+pub use definition::{Attempt, Defaults, Definition, Recovered};
 use keys::Keys;
 
 /// One process in N only reads. It never waits for a write, so it stays connected to a server that the others have already left. Such a

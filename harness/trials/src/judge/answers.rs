@@ -14,7 +14,7 @@ use record::results::{Cause, CheckerResult, Decision, ORACLES, Results};
 
 use super::budget::Budget;
 use super::{Check, Facts, busy, doubtful};
-use crate::course::Remains;
+use crate::remains::Remains;
 
 /// Runs the checkers of the workload. Verifies their certificates and adds them to `results`.
 pub(super) fn check(

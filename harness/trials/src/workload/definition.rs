@@ -9,7 +9,6 @@ use serde_json::{Value, json};
 
 use crate::consistency::Consistency;
 use crate::generator::Generator;
-use crate::interpreter::Recovered;
 use crate::test::Test;
 
 /// What the clients of a workload do, and how its history is judged.
@@ -44,6 +43,17 @@ pub struct Defaults {
     /// Operations per second, of all clients together.
     pub rate: f64,
     pub time_limit: Duration,
+}
+
+/// When a system counts as recovered.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Recovered {
+    /// This operation has succeeded on every key. Queues are emptied, and locks are given back.
+    Answers(Function),
+    /// Every key can be read, and all nodes have applied the same number of log positions.
+    Level,
+    /// Every client has done the last operations of a workload of the user's own.
+    Settled,
 }
 
 /// A write that is tried until it succeeds.

@@ -19,12 +19,11 @@ use rand_chacha::ChaCha12Rng;
 use serde_json::{Value, json};
 
 use super::Keys;
-use super::definition::{Definition, of_model};
+use super::definition::{Definition, Recovered, of_model};
 use super::protected::Counter;
 use super::register::REGISTER;
 use crate::Test;
 use crate::generator::{Generator, Next, Op};
-use crate::interpreter::Recovered;
 
 pub(super) const LOCK: Definition = Definition {
     description: "critical sections of clients that take and release locks; judged for mutual exclusion, growing fences, lost updates, and free locks that no client gets",

@@ -7,9 +7,8 @@ use histories::Function;
 use serde_json::Value;
 
 use super::append::APPEND;
-use super::definition::{Defaults, Definition};
+use super::definition::{Defaults, Definition, Recovered};
 use super::elements::Elements;
-use crate::interpreter::Recovered;
 
 pub(super) const LOG: Definition = Definition {
     description: "unique tokens of 1000 bytes appended and read at the end only; then all nodes must have applied the same number of log positions",

@@ -4,11 +4,10 @@ use contract::Object;
 use histories::{Function, ModelName};
 use serde_json::Value;
 
-use super::definition::{Attempt, Definition};
+use super::definition::{Attempt, Definition, Recovered};
 use super::elements::{Elements, Look};
 use super::register::REGISTER;
 use crate::consistency::queue_checker;
-use crate::interpreter::Recovered;
 
 pub(super) const QUEUE: Definition = Definition {
     description: "unique numbers put into queues and taken out; judged for linearizability",

@@ -9,11 +9,10 @@ use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
 use serde_json::{Value, json};
 
-use super::definition::{Attempt, Defaults, Definition, of_model};
+use super::definition::{Attempt, Defaults, Definition, Recovered, of_model};
 use super::{Keys, only_reads};
 use crate::Test;
 use crate::generator::{Generator, Next, Op};
-use crate::interpreter::Recovered;
 
 pub(crate) const REGISTER: Definition = Definition {
     description: "unique writes, reads, and cas that returns what it saw, on registers; judged for linearizability",

@@ -6,12 +6,11 @@ use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
 use serde_json::{Value, json};
 
-use super::definition::{Attempt, Definition};
+use super::definition::{Attempt, Definition, Recovered};
 use super::register::REGISTER;
 use super::{Keys, only_reads};
 use crate::Test;
 use crate::generator::{Generator, Op};
-use crate::interpreter::Recovered;
 
 pub(super) const KV: Definition = Definition {
     description: "unique texts put into strings, appended to them, and got; judged for linearizability",

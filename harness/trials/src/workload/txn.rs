@@ -14,12 +14,11 @@ use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
 use serde_json::{Value, json};
 
-use super::definition::{Attempt, Defaults, Definition};
+use super::definition::{Attempt, Defaults, Definition, Recovered};
 use super::register::REGISTER;
 use super::{Keys, only_reads};
 use crate::Test;
 use crate::generator::{Generator, Next, Op};
-use crate::interpreter::Recovered;
 use crate::transactions::Transactions;
 
 pub(super) const TXN: Definition = Definition {

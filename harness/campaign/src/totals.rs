@@ -23,7 +23,7 @@ pub struct Totals {
     pub(crate) asked: u64,
     pub(crate) counts: Counts,
     /// The folders of the runs that were kept, by seed.
-    pub(super) kept: BTreeMap<u64, PathBuf>,
+    pub(crate) kept: BTreeMap<u64, PathBuf>,
     first_seed: u64,
     not_judged: u64,
     /// Number of settings that were drawn again because nothing succeeded under a fault.
@@ -86,16 +86,16 @@ impl Totals {
         }))
     }
 
-    pub(super) fn new(first_seed: u64, asked: u64) -> Self {
+    pub(crate) fn new(first_seed: u64, asked: u64) -> Self {
         Self { first_seed, asked, ..Self::default() }
     }
 
     /// The seed of the run with this number.
-    pub(super) const fn seed(&self, number: u64) -> u64 {
+    pub(crate) const fn seed(&self, number: u64) -> u64 {
         self.first_seed.wrapping_add(number)
     }
 
-    pub(super) fn add(&mut self, outcome: &Outcome) {
+    pub(crate) fn add(&mut self, outcome: &Outcome) {
         self.counts.add(outcome);
         self.redrawn += u64::from(outcome.redrawn);
         self.code = worse(self.code, outcome.exit_code());
@@ -104,7 +104,7 @@ impl Totals {
     }
 
     /// Counts a run that could not be judged.
-    pub(super) fn add_failed(&mut self, reason: String) {
+    pub(crate) fn add_failed(&mut self, reason: String) {
         self.counts.runs += 1;
         self.not_judged += 1;
         self.code = worse(self.code, HARNESS_FAILURE);
@@ -112,12 +112,12 @@ impl Totals {
     }
 
     /// Notes that a run could not be written. Returns the sentence that says so.
-    pub(super) fn lose(&mut self, seed: u64, reason: &impl Display) -> String {
+    pub(crate) fn lose(&mut self, seed: u64, reason: &impl Display) -> String {
         self.code = worse(self.code, HARNESS_FAILURE);
         format!("the run with seed {seed} was not kept: {reason}")
     }
 
-    pub(super) fn interrupt(&mut self) {
+    pub(crate) fn interrupt(&mut self) {
         (self.interrupted, self.code) = (true, worse(self.code, UNKNOWN));
     }
 
