@@ -13,6 +13,7 @@ pub mod client;
 pub mod dialogue;
 pub mod event;
 mod examiner;
+pub mod json;
 pub mod maelstrom;
 pub mod manifest;
 pub mod node;
