@@ -204,7 +204,7 @@ impl CellEntry {
     fn cell(&self, system: &SystemOnTrial, workload: &Chosen) -> Result<Cell, String> {
         let nemesis = self.nemesis.0.join(",");
         // Only the code of this program can be simulated.
-        let world = if system.build().is_some() { WorldKind::Real } else { self.world };
+        let world = if system.is_external() { WorldKind::Real } else { self.world };
         // A manifest is named by its absolute path, because other machines may use another working directory.
         let mut options = vec![
             ["--system".to_owned(), String::from(system.clone())],

@@ -103,6 +103,7 @@ impl CampaignFolder {
                 if let Some(system) = systems.iter().find(|system| system.name() == case.test.system.name()) {
                     case.test.take_system(system.clone());
                 }
+                case.test.system.check_installed().map_err(io::Error::other)?;
                 case.write(&copy)?;
                 names.push(name);
             }

@@ -77,7 +77,7 @@ pub trait System: fmt::Debug + Send + Sync {
         None
     }
 
-    /// A program that must be installed first: a sentence that says how to install it.
+    /// A program that must be installed first: a sentence that says how to install it. This may run commands of its manifest.
     fn missing_program(&self) -> Option<String> {
         None
     }
@@ -108,7 +108,12 @@ pub trait System: fmt::Debug + Send + Sync {
         None
     }
 
-    /// Identifies its programs as they are now, if it is not part of this program.
+    /// Whether its code is not part of this program.
+    fn is_external(&self) -> bool {
+        self.build().is_some()
+    }
+
+    /// Identifies its programs as they are now, if it is not part of this program. This reads all of its files.
     fn build(&self) -> Option<String> {
         None
     }

@@ -164,6 +164,10 @@ impl System for Foreign {
         self.package.path.clone()
     }
 
+    fn is_external(&self) -> bool {
+        true
+    }
+
     fn build(&self) -> Option<String> {
         Some(self.package.digest())
     }

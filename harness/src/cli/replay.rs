@@ -70,6 +70,7 @@ impl ReplayArgs {
                 if self.system.is_none() {
                     self.take_current_system(&mut case)?;
                 }
+                case.test.system.check_installed().map_err(Refusal::arguments)?;
                 self.real(&folder, &case)
             }
         }

@@ -62,6 +62,7 @@ impl ShrinkArgs {
         // `latest` will soon be another run.
         let folder = RunFolder::open(fs_err::canonicalize(find(&self.store, &self.run)?.path())?);
         let case = Case::read(&folder).map_err(Refusal::arguments)?;
+        case.test.system.check_installed().map_err(Refusal::arguments)?;
         let results = Results::read(&folder.results())?;
         let failure = Failure::of(&results)
             .ok_or_else(|| Refusal::arguments("the run is valid: there is nothing to shrink"))?;

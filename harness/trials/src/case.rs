@@ -12,7 +12,7 @@ use record::store::{RunFolder, Store};
 use serde::Deserialize;
 
 use crate::hits::Hits;
-use crate::test::{COMMIT, Test, VERSION, WorldKind};
+use crate::test::{COMMIT, SystemOnTrial, Test, VERSION, WorldKind};
 
 /// Everything needed to run a trial again.
 #[derive(Debug, Clone, PartialEq)]
@@ -56,7 +56,7 @@ impl Case {
     /// When a file cannot be written.
     pub fn write(&self, folder: &RunFolder) -> io::Result<()> {
         let system = match self.test.system.save(&folder.system())? {
-            Some(manifest) => manifest.display().to_string().parse().map_err(invalid)?,
+            Some(manifest) => SystemOnTrial::look_up(&manifest.display().to_string()).map_err(invalid)?,
             None => self.test.system.clone(),
         };
         let own = self.test.own.as_ref().map(|own| own.save(&folder.workload())).transpose()?;

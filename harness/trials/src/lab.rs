@@ -40,11 +40,12 @@ pub fn check(cases: &[Case], options: RunOptions) -> io::Result<()> {
 
 pub(crate) fn run(case: &Case, store: &Store, options: RunOptions) -> io::Result<Kept> {
     let started = machine_time();
+    case.test.system.check_installed().map_err(io::Error::other)?;
     let folder = case.create_in(store)?;
     // The processes of the lab have working folders of their own.
     let engine = command(fs_err::canonicalize(folder.path())?, started, options);
     let results = results(case, &folder, lab::confine(&engine).map_err(io::Error::other)?)?;
-    if case.test.system.build().is_some() {
+    if case.test.system.is_external() {
         // Databases leave a hundred megabytes a run, and after a valid one nobody looks at them.
         if results.verdict == Decision::Valid {
             drop_data(&folder);

@@ -118,7 +118,7 @@ fn draw_schedule(test: &Test, nemeses: Selection) -> Result<Schedule, TemplateEr
 
 /// Other people's systems need seconds to recover. Who asks for many faults gets them.
 fn overlap(test: &Test) -> Overlap {
-    let is_ours = test.system.build().is_none();
+    let is_ours = !test.system.is_external();
     if is_ours || test.nemesis_interval < Profile::INTERVAL_DEFAULT { Overlap::Usual } else { Overlap::Rare }
 }
 

@@ -245,7 +245,7 @@ impl Test {
             format!("a {workload} history cannot be judged for {consistency} consistency")
         } else if self.own.is_some() != (*workload == Workload::Own) {
             "the workload own needs a workload-file, and no other workload has one".to_owned()
-        } else if let Some(own) = self.own.as_ref().filter(|_| system.build().is_none()) {
+        } else if let Some(own) = self.own.as_ref().filter(|_| !system.is_external()) {
             format!(
                 "{system} knows only the workloads of this program: the operations of {own} need a system with a manifest"
             )
@@ -388,6 +388,30 @@ impl SystemOnTrial {
         Self(Arc::new(system))
     }
 
+    /// The system with this name, or with the manifest at this path. This executes no command, and the system need not be installed.
+    ///
+    /// # Errors
+    /// When there is no such system, or its manifest has a mistake.
+    pub fn look_up(name: &str) -> Result<Self, SystemError> {
+        let system = if foreign::is_manifest(name) {
+            adapters::described(Path::new(name))?
+        } else {
+            adapters::system(name).ok_or_else(|| unknown(name))?
+        };
+        Ok(Self(system.into()))
+    }
+
+    /// Checks that this machine can start the system. This runs the commands in `needs` of its manifest.
+    ///
+    /// # Errors
+    /// When a program is missing: the sentence says how to install it.
+    pub fn check_installed(&self) -> Result<(), SystemError> {
+        match self.missing_program() {
+            Some(missing) => Err(SystemError::MissingProgram(missing)),
+            None => Ok(()),
+        }
+    }
+
     /// What `--system` was, or can be.
     #[must_use]
     pub fn argument(&self) -> String {
@@ -411,19 +435,14 @@ impl Deref for SystemOnTrial {
     }
 }
 
+/// Parses an argument that names a system to start, so the system must be installed. Stored files use [`SystemOnTrial::look_up`].
 impl FromStr for SystemOnTrial {
     type Err = SystemError;
 
     fn from_str(name: &str) -> Result<Self, SystemError> {
-        let system: Arc<dyn System> = if foreign::is_manifest(name) {
-            adapters::described(Path::new(name))?.into()
-        } else {
-            adapters::system(name).ok_or_else(|| unknown(name))?.into()
-        };
-        match system.missing_program() {
-            Some(missing) => Err(SystemError::MissingProgram(missing)),
-            None => Ok(Self(system)),
-        }
+        let system = Self::look_up(name)?;
+        system.check_installed()?;
+        Ok(system)
     }
 }
 
@@ -436,7 +455,7 @@ impl TryFrom<String> for SystemOnTrial {
     type Error = SystemError;
 
     fn try_from(name: String) -> Result<Self, SystemError> {
-        name.parse()
+        Self::look_up(&name)
     }
 }
 
@@ -479,5 +498,28 @@ impl WorldKind {
             Self::Real => Sight::Outside,
             Self::Sim => Sight::Inside,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_check_before_a_start_runs_the_commands_of_a_manifest() {
+        let directory = tempfile::tempdir().unwrap();
+        let manifest = directory.path().join("kv.toml");
+        let marker = directory.path().join("ran");
+        let text =
+            format!("run = 'a'\nclient = 'b'\nneeds.'touch {}; false' = 'install it'", marker.display());
+        std::fs::write(&manifest, text).unwrap();
+
+        let system: SystemOnTrial = serde_json::from_value(json!(manifest)).unwrap();
+        assert!(system.is_external());
+        assert!(!marker.exists());
+
+        let missing = system.check_installed().unwrap_err().to_string();
+        assert!(missing.ends_with("false` fails; install it"), "{missing}");
+        assert!(marker.exists());
     }
 }
