@@ -10,6 +10,7 @@ use record::results::{Decision, DeliveryCounts, OpCounts, Results};
 use record::store::RunFolder;
 use report::terminal::{self, banner, coloured, print};
 use trials::Test;
+use trials::generator::Load;
 use trials::test::WorldKind;
 
 mod shortfall;
@@ -63,6 +64,8 @@ fn what_was_done(test: &Test, results: &Results) -> String {
         text += &row("delivered", format!("{elements}, {repeated} again, {overtaken} after a later one"));
     }
     text.extend(results.latency.iter().map(|(f, latency)| row("latency", format!("{f}: {latency}"))));
+    text.extend(results.net.map(|net| row("messages", net)));
+    text.extend(results.stable_latencies.map(|latencies| row("stable", format!("latencies: {latencies}"))));
     text.extend(results.checkers.iter().map(|checker| row("checked", checker)));
     text.extend(results.excuse.iter().map(|excuse| row("excused", excuse)));
     text + &row("time", format!("{}; seed {}", time(results, test.world), test.seed))
@@ -88,6 +91,9 @@ fn hidden_flaw(test: &Test, results: &Results) -> Option<String> {
 }
 
 fn operations(test: &Test, results: &Results) -> String {
+    if test.load == Load::Idle {
+        return format!("no load for {:.1} s", results.durations_ms.load / 1_000.0);
+    }
     let (OpCounts { invoked, ok, fail, info, .. }, load_s) =
         (results.ops, results.durations_ms.load / 1_000.0);
     let (operations, clients) = (counted(invoked, "operation"), counted(test.concurrency.get(), "client"));

@@ -437,7 +437,7 @@ impl Lab {
     }
 
     /// Empties every log that is longer than `bytes_max`, and returns their paths.
-    pub fn shorten_logs(&mut self, bytes_max: u64) -> Vec<PathBuf> {
+    pub fn shorten_logs(&self, bytes_max: u64) -> Vec<PathBuf> {
         self.logs.shorten(bytes_max)
     }
 

@@ -34,7 +34,36 @@ impl EventLog {
     #[must_use]
     pub fn at_end(path: PathBuf, line_bytes_max: usize) -> Self {
         let start = fs::metadata(&path).map_or(0, |file| file.len());
+        Self::at(path, start, line_bytes_max)
+    }
+
+    /// The same, but begins at the offset `start`.
+    #[must_use]
+    pub fn at(path: PathBuf, start: u64, line_bytes_max: usize) -> Self {
         Self { start, line_bytes_max, ..Self::new(path) }
+    }
+
+    /// The offset of the first byte that has been neither returned nor dropped.
+    #[must_use]
+    pub fn offset(&self) -> u64 {
+        let position = self.file.as_ref().and_then(|mut file| file.stream_position().ok());
+        position.map_or(self.start, |position| position.saturating_sub(self.partial.len() as u64))
+    }
+
+    /// Passes the lines up to the current end of the file to `consume`, also a last one that has no newline.
+    ///
+    /// # Errors
+    /// When the file exists and cannot be read, or `consume` fails.
+    pub fn drain(&mut self, mut consume: impl FnMut(Vec<String>) -> io::Result<()>) -> io::Result<()> {
+        let length = fs::metadata(&self.path).map_or(0, |file| file.len());
+        for _ in 0..length.div_ceil(READ_BYTES_MAX) {
+            consume(self.fresh_lines()?)?;
+        }
+        let rest = std::mem::take(&mut self.partial);
+        if rest.is_empty() {
+            return Ok(());
+        }
+        consume(vec![String::from_utf8_lossy(&rest).into_owned()])
     }
 
     /// The complete lines written since the last call.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
+use std::ops::Range;
 use std::time::Duration;
 
 use histories::checker::progress::Window;
@@ -12,11 +13,27 @@ use crate::Lifetime;
 
 /// Checks the event logs of a finished run.
 pub trait Examiner: Debug {
+    /// Learns when nodes had a good reason to abort. Called before the first line is read.
+    fn allow_aborts(&mut self, _shortages: &[Shortage]) {}
+
+    /// Sentences about lines that did not count because of [`Examiner::allow_aborts`].
+    fn warnings(&self) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Reads a line of the event log of `node`. Lines of different nodes may come in any order.
     fn read(&mut self, node: NodeId, line: &str);
 
     /// Returns everything that contradicts the protocol.
     fn examine(&mut self, hindsight: &RunFacts<'_>) -> Examination;
+}
+
+/// A time in which a fault denied a node its disk, memory or file descriptors. A correct program may abort then.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Shortage {
+    pub node: NodeId,
+    /// By the clock of the event logs.
+    pub during: Range<Duration>,
 }
 
 /// What is known once a run is over.

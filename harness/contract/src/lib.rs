@@ -5,6 +5,7 @@
 //!
 //! Nothing here imports a simulator or names a system of ours: the registry of systems is in `adapters`.
 
+mod broken;
 pub mod chance;
 pub mod client;
 pub mod conditions;
@@ -21,12 +22,13 @@ pub mod testimony;
 pub mod witness;
 pub mod world;
 
+pub use broken::BrokenProgram;
 pub use client::{Client, Clients, ClientsConfig, Lifetime, Locks, Object, Pause};
 pub use conditions::Conditions;
 pub use copies::Copies;
 pub use delivery::Delivery;
 pub use membership::{Administration, Administrator, Group};
-pub use message::{Framed, Message};
+pub use message::{Framed, Message, MessageTotals};
 pub use place::{NodeOptions, Place};
 pub use simulation::{Recording, SimConfig, Simulation};
 pub use system::{Addresses, FlawNote, NodeProgram, Setting, System};

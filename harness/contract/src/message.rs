@@ -21,3 +21,14 @@ pub struct Framed {
     /// Its length on the connection.
     pub bytes: usize,
 }
+
+/// How many messages were sent during a whole run, lost ones included.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct MessageTotals {
+    /// Messages between nodes, and between nodes and services.
+    pub servers: u64,
+    /// Messages from or to clients.
+    pub clients: u64,
+    /// Sentences about messages that were probably mistakes.
+    pub warnings: Vec<String>,
+}

@@ -16,8 +16,8 @@ use systems::claims::{Claims, FaultKind};
 
 use crate::examination::Examiner;
 use crate::{
-    Administration, Clients, ClientsConfig, Delivery, Framed, LogWitness, NodeOptions, Place, SimConfig,
-    Simulation,
+    Administration, Clients, ClientsConfig, Delivery, Framed, LogWitness, MessageTotals, NodeOptions, Place,
+    SimConfig, Simulation,
 };
 
 /// File name of a node's event log in the node's folder.
@@ -165,6 +165,29 @@ pub trait System: fmt::Debug + Send + Sync {
     /// The message between two nodes that `bytes` of a connection begin with, if this program knows the protocol. A long message may be
     /// cut short.
     fn framed(&self, _bytes: &[u8]) -> Option<Framed> {
+        None
+    }
+
+    /// The beginning of the body of that message, if its messages are text.
+    fn message_body(&self, _bytes: &[u8]) -> Option<String> {
+        None
+    }
+
+    /// How many messages were sent in the real run in `folder`, if its nodes count them.
+    fn message_totals(&self, _roster: &Roster, _folder: &Path) -> Option<MessageTotals> {
+        None
+    }
+
+    /// Completes the event logs of the real run in `folder`, just before its nodes are killed.
+    ///
+    /// # Errors
+    /// When a log cannot be read or written.
+    fn flush_logs(&self, _roster: &Roster, _folder: &Path) -> io::Result<()> {
+        Ok(())
+    }
+
+    /// The directory in which its client programs write their logs, if its clients are programs.
+    fn client_logs(&self) -> Option<PathBuf> {
         None
     }
 

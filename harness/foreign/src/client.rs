@@ -36,6 +36,9 @@ pub const NOT_OFFERED: &str = "not-offered";
 /// The error with which a client reports that its node is down. Its next operation goes to another node, as a real client's would.
 pub const REFUSED: &str = "connection-refused";
 
+/// The directory beside the manifest in which each client program has its log.
+pub(crate) const CLIENT_LOGS: &str = "clients";
+
 /// Longest time until a program has read a question, its start included.
 const READS_WITHIN: Duration = Duration::from_secs(31);
 

@@ -9,6 +9,7 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use nemesis::lab::plain;
 use rustix::time::{ClockId, clock_gettime};
 use serde::{Deserialize, Serialize};
 use systems::NodeId;
@@ -43,6 +44,8 @@ pub struct EventLog {
     file: File,
     node: NodeId,
     incarnation: Incarnation,
+    /// The last event about its role.
+    role: Event,
 }
 
 impl EventLog {
@@ -51,12 +54,32 @@ impl EventLog {
     /// # Errors
     /// When it cannot be written.
     pub fn open(path: &Path, node: NodeId) -> io::Result<Self> {
-        let mut file = OpenOptions::new().create(true).append(true).open(path)?;
+        Self::resume(path, node, Incarnation(machine_ns()))
+    }
+
+    /// The same for an `incarnation` that has written to it before.
+    pub(crate) fn resume(path: &Path, node: NodeId, incarnation: Incarnation) -> io::Result<Self> {
+        let mut file = plain::open_with(path, OpenOptions::new().create(true).append(true))?;
         if file.metadata()?.len() != 0 {
             // An earlier incarnation may have left half a line.
             file.write_all(b"\n")?;
         }
-        Ok(Self { file, node, incarnation: Incarnation(machine_ns()) })
+        Ok(Self { file, node, incarnation, role: Event::LostPrimary })
+    }
+
+    pub(crate) const fn incarnation(&self) -> Incarnation {
+        self.incarnation
+    }
+
+    /// Writes `event`, unless it names the role that the node has already.
+    pub(crate) fn write_change(&mut self, event: Event) -> io::Result<()> {
+        if event == self.role {
+            return Ok(());
+        }
+        if matches!(event, Event::BecamePrimary | Event::LostPrimary) {
+            self.role = event.clone();
+        }
+        self.write(event)
     }
 
     /// Writes `event`.
@@ -64,9 +87,14 @@ impl EventLog {
     /// # Errors
     /// When the log cannot be written.
     pub fn write(&mut self, event: Event) -> io::Result<()> {
+        self.write_at(machine_ns(), event)
+    }
+
+    /// Writes an `event` that happened when the monotonic clock showed `t`.
+    pub(crate) fn write_at(&mut self, t: u64, event: Event) -> io::Result<()> {
         let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let line = EventLine {
-            t: machine_ns(),
+            t,
             wall: u64::try_from(wall.as_nanos()).unwrap_or(u64::MAX),
             node: self.node,
             incarnation: self.incarnation,
@@ -79,7 +107,7 @@ impl EventLog {
 }
 
 /// The monotonic clock, which all nodes on one machine share.
-fn machine_ns() -> u64 {
+pub(crate) fn machine_ns() -> u64 {
     let now = clock_gettime(ClockId::Monotonic);
     u64::try_from(now.tv_sec).unwrap_or(0) * 1_000_000_000 + u64::try_from(now.tv_nsec).unwrap_or(0)
 }

@@ -1,8 +1,9 @@
 //! Finds alarms and the system's version in the event logs of a finished run.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
-use contract::examination::{Examination, Examiner, RunFacts};
+use contract::examination::{Examination, Examiner, RunFacts, Shortage};
 use histories::{Anomaly, AnomalyKind, plain};
 use systems::NodeId;
 use systems::server::EventLine;
@@ -17,6 +18,9 @@ pub(crate) struct Alarms {
     watched: bool,
     events: u64,
     alarms: BTreeMap<NodeId, Alarm>,
+    shortages: Vec<Shortage>,
+    /// The alarms that nodes logged during a shortage.
+    excused: BTreeMap<NodeId, Alarm>,
     version: Option<String>,
 }
 
@@ -34,18 +38,49 @@ impl Alarms {
     pub(crate) fn of(manifest: &Manifest) -> Option<Self> {
         let watched = !manifest.alarms.is_empty();
         let asked = watched || manifest.version.is_some();
-        asked.then_some(Self { watched, events: 0, alarms: BTreeMap::new(), version: None })
+        asked.then_some(Self {
+            watched,
+            events: 0,
+            alarms: BTreeMap::new(),
+            shortages: Vec::new(),
+            excused: BTreeMap::new(),
+            version: None,
+        })
+    }
+}
+
+impl Alarm {
+    /// The line, and how many there were.
+    fn describe(&self) -> String {
+        let text = plain(&self.text);
+        if self.count == 1 { text } else { format!("{text} ({} such lines)", self.count) }
     }
 }
 
 impl Examiner for Alarms {
+    fn allow_aborts(&mut self, shortages: &[Shortage]) {
+        self.shortages = shortages.to_vec();
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        let warning = |(node, alarm): (&NodeId, &Alarm)| {
+            let when = "under a fault of its disk, memory or file descriptors";
+            format!("{node} logged an alarm {when}, which does not count: {}", alarm.describe())
+        };
+        self.excused.iter().map(warning).collect()
+    }
+
     fn read(&mut self, node: NodeId, line: &str) {
         // A line is incomplete if its writer was killed.
         let Ok(line) = serde_json::from_str::<EventLine<Event>>(line) else { return };
         self.events += u64::from(self.watched);
         match line.event {
             Event::Alarm(text) => {
-                self.alarms.entry(node).or_insert(Alarm { text, first_ns: line.t, count: 0 }).count += 1;
+                let time = Duration::from_nanos(line.t);
+                let excuses = |shortage: &Shortage| shortage.node == node && shortage.during.contains(&time);
+                let alarms =
+                    if self.shortages.iter().any(excuses) { &mut self.excused } else { &mut self.alarms };
+                alarms.entry(node).or_insert(Alarm { text, first_ns: line.t, count: 0 }).count += 1;
             }
             Event::Version(text) => self.version = Some(text),
             Event::Started
@@ -59,9 +94,7 @@ impl Examiner for Alarms {
 
     fn examine(&mut self, hindsight: &RunFacts<'_>) -> Examination {
         let anomaly = |(node, alarm): (&NodeId, &Alarm)| {
-            let more =
-                if alarm.count == 1 { String::new() } else { format!(" ({} such lines)", alarm.count) };
-            let sentence = format!("{node} logged an alarm: {}{more}", plain(&alarm.text));
+            let sentence = format!("{node} logged an alarm: {}", alarm.describe());
             let at_ns = alarm.first_ns.checked_sub(hindsight.began_ns);
             Anomaly { kind: AnomalyKind::Alarm, key: None, ops: Vec::new(), sentence, at_ns }
         };
@@ -90,6 +123,23 @@ mod tests {
             quiet: None,
             traffic: None,
         }))
+    }
+
+    #[test]
+    fn an_alarm_is_excused_only_on_the_node_of_a_shortage_and_while_that_lasts() {
+        let manifest = Manifest::parse("x.toml", "run = 'a'\nclient = 'b'\nalarms = ['.']").unwrap();
+        let mut alarms = Alarms::of(&manifest).unwrap();
+        let during = Duration::from_nanos(10)..Duration::from_nanos(20);
+        alarms.allow_aborts(&[Shortage { node: NodeId::replica(1), during }]);
+        for (node, t, text) in [(1, 15, "no space"), (1, 25, "later"), (2, 15, "elsewhere")] {
+            let node = NodeId::replica(node);
+            let line = format!(
+                r#"{{"t":{t},"wall":1,"node":"{node}","incarnation":1,"event":{{"alarm":"{text}"}}}}"#
+            );
+            alarms.read(node, &line);
+        }
+        assert_eq!(alarms.alarms.values().map(Alarm::describe).collect::<Vec<_>>(), ["later", "elsewhere"]);
+        assert!(matches!(&alarms.warnings()[..], [warning] if warning.ends_with("does not count: no space")));
     }
 
     #[test]

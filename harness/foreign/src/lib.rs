@@ -21,6 +21,7 @@ pub mod package;
 mod shell;
 pub mod shipped;
 pub mod starter;
+mod state_file;
 pub mod system;
 mod template;
 pub mod witness;

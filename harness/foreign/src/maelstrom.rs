@@ -11,9 +11,13 @@
 pub(crate) mod carrier;
 mod client;
 mod connection;
+pub(crate) mod console;
+pub(crate) mod counter;
 mod hub;
 mod inbox;
 pub mod message;
+mod names;
+mod net_log;
 mod sender;
 mod services;
 mod settings;
@@ -23,5 +27,6 @@ mod vocabulary;
 
 pub(crate) use client::MaelstromClients;
 pub(crate) use hub::Hub;
+pub use names::check_names;
 pub use settings::{Distribution, Settings};
 pub use topology::Topology;

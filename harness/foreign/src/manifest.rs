@@ -14,8 +14,9 @@ use nemesis::{Mistake, UnknownName};
 use regex_lite::Regex;
 use serde::de::Error;
 use serde::{Deserialize, Deserializer};
+use systems::NodeId;
 
-use crate::maelstrom::Settings;
+use crate::maelstrom::{Settings, check_names};
 use crate::template;
 
 /// Describes the keys to editors, as a JSON schema.
@@ -218,6 +219,7 @@ impl Manifest {
     /// The first value that is not allowed: its key, and a sentence that says why.
     fn first_invalid_value(&self) -> Option<(&'static str, String)> {
         let Self { format, nodes, .. } = *self;
+        let names: Vec<&str> = self.maelstrom.names.iter().map(NodeId::as_str).collect();
         Some(if format != FORMAT {
             let known = format!("this version of tribunal, which reads format {FORMAT}");
             ("format", format!("format {format} is not known to {known}"))
@@ -235,6 +237,10 @@ impl Manifest {
             ("client", "the command that runs a client is empty".to_owned())
         } else if let Some(share) = self.availability.filter(|share| !(0.0..=1.0).contains(share)) {
             ("availability", format!("{share} is no share from 0 to 1, such as 0.99"))
+        } else if let Err(reason) = check_names(&names) {
+            ("names", reason)
+        } else if !names.is_empty() && names.len() < nodes {
+            ("names", format!("{nodes} nodes need {nodes} names"))
         } else {
             return self.time_out_of_bounds().or_else(|| self.relative_folder());
         })
@@ -398,10 +404,24 @@ mod tests {
             ("primary = 3", "write a command"),
             ("private = ['var']", "\"var\" is not a folder of the machine"),
             ("protocol = 'http'", "unknown variant `http`"),
+            ("availability = nan", "NaN is no share from 0 to 1"),
+            ("nodes = -1", ""),
+            ("starts-within = '1e300s'", ""),
             ("availability = 99", "99 is no share from 0 to 1"),
         ] {
             check(&format!("run = 'a'\nclient = 'b'\n{line}"), &format!("x.toml, line 3: {expected}"));
         }
+    }
+
+    #[test]
+    fn nodes_of_maelstrom_need_distinct_names_that_no_client_has() {
+        let check = |names: &str, expected: &str| {
+            let told = refusal(&format!("run = 'a'\nprotocol = 'maelstrom'\n[maelstrom]\nnames = {names}"));
+            assert_eq!(told, format!("x.toml, line 4: {expected}"));
+        };
+        check("['a', 'b']", "3 nodes need 3 names");
+        check("['a', 'b', 'a']", "two nodes are called \"a\"");
+        check("['a', 'b', 'c1']", "the name \"c1\" is reserved");
     }
 
     #[test]

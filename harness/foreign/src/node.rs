@@ -4,10 +4,11 @@
 //! background still belongs to the node, which ends with its last process.
 #![expect(clippy::disallowed_methods, reason = "it watches real processes, with a clock")]
 
+pub(crate) mod output;
 mod probe;
 
 use std::fs;
-use std::io;
+use std::io::{self, Write};
 use std::os::unix::fs::{chown, symlink};
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::path::{Path, PathBuf};
@@ -17,16 +18,16 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use contract::Place;
-use contract::event_log::EventLog as Tail;
 use nemesis::lab::entrusted_folder;
 use nix::unistd::User;
 use signal_hook::consts::SIGTERM;
 use systems::NodeId;
 
+use self::output::{Output, catch_up, shortened};
 use self::probe::{Pace, Probe};
 use crate::event::{Event, EventLog};
 use crate::maelstrom::carrier::Carrier;
-use crate::manifest::{Primary, Protocol};
+use crate::manifest::Protocol;
 use crate::package::room_for;
 use crate::template::Template;
 use crate::{Manifest, Package};
@@ -43,18 +44,14 @@ const PRIMARY: Pace = Pace { every: Duration::from_millis(300), limit: PROBE_TIM
 /// Time between two attempts of `setup`.
 const SETUP_EVERY: Duration = Duration::from_millis(250);
 
-/// Of the lines that a server logs at once, so many are written to the event log, each up to this length.
-const SAID_LINES_MAX: usize = 5;
-const SAID_CHARS_MAX: usize = 300;
-
 /// The file in a node's home that says that `setup` has succeeded.
 const SETUP_DONE: &str = "setup.done";
 
 /// The file in a node's home with the output of the manifest's version command.
 const VERSION: &str = "version.log";
 
-/// The longest line of a server that is kept, in bytes.
-const LINE_BYTES_MAX: usize = 64 << 10;
+/// The exit code of a node whose program has broken its protocol: `EX_PROTOCOL` of `sysexits.h`.
+const PROTOCOL_ERROR: u8 = 76;
 
 /// Runs `node` until its last process ends. Returns the exit code of its command. The parent of its data folder is its home, with its logs.
 ///
@@ -81,14 +78,17 @@ pub fn run(manifest: &Path, node: NodeId, place: &Place) -> io::Result<u8> {
     }
     let is_stopping = Arc::<AtomicBool>::default();
     signal_hook::flag::register(SIGTERM, Arc::clone(&is_stopping))?;
-    let mut log = EventLog::open(&records.join(place.events.file_name().unwrap_or_default()), node)?;
+    let events = records.join(place.events.file_name().unwrap_or_default());
+    catch_up(manifest, node, &events)?;
+    let mut log = EventLog::open(&events, node)?;
+    let output = Output::open(manifest, home, &records, &log)?;
     log.write(Event::Started)?;
     let without_shell =
         |error: io::Error| io::Error::new(error.kind(), format!("failed to start a shell: {error}"));
     let mut server = server.spawn().map_err(without_shell)?;
     let carrier = manifest
         .protocol
-        .map(|Protocol::Maelstrom| Carrier::start(&mut server, node, place, manifest.maelstrom));
+        .map(|Protocol::Maelstrom| Carrier::start(&mut server, node, place, &manifest.maelstrom, &records));
     let probe = |text: Option<&String>, name: &str, pace| {
         text.map(|text| Probe::new(command(text, manifest, &template, data), &records.join(name), pace))
     };
@@ -102,11 +102,8 @@ pub fn run(manifest: &Path, node: NodeId, place: &Place) -> io::Result<u8> {
         primary: probe(manifest.primary_command(), "primary.log", PRIMARY),
         version: probe(manifest.version.as_ref().filter(|_| is_first), VERSION, READY),
         records: &records,
-        // Earlier lines belong to an earlier incarnation.
-        tails: ["stdout.log", "stderr.log"].map(|name| Tail::at_end(home.join(name), LINE_BYTES_MAX)),
-        manifest,
+        output,
         is_stopping,
-        role: Event::LostPrimary,
         log,
     };
     watch.until_end(server)
@@ -183,12 +180,9 @@ struct Watch<'a> {
     primary: Option<Probe>,
     /// Runs once.
     version: Option<Probe>,
-    tails: [Tail; 2],
-    manifest: &'a Manifest,
+    output: Output<'a>,
     /// Whether the node was asked to end (SIGTERM), like every process in it. This one waits for the others.
     is_stopping: Arc<AtomicBool>,
-    /// The last event about its role.
-    role: Event,
     log: EventLog,
 }
 
@@ -196,14 +190,28 @@ impl Watch<'_> {
     fn until_end(mut self, mut server: Child) -> io::Result<u8> {
         let mut is_silent = self.setup.is_none() && self.ready.is_none();
         loop {
-            self.read_logs()?;
-            let is_greeted = self.carrier.as_deref().map_or(Ok(true), Carrier::is_ready)?;
-            if is_silent && is_greeted {
+            self.output.read(&mut self.log)?;
+            let ended = server.try_wait()?.filter(|status| self.has_ended(*status));
+            if let Some(carrier) = &self.carrier {
+                if ended.is_some() {
+                    carrier.await_end_of_output();
+                }
+                if let Some(mistake) = carrier.mistake() {
+                    // First the kill, so that the mistake is the last line of the log.
+                    server.kill()?;
+                    server.wait()?;
+                    self.output.drain(&mut self.log)?;
+                    writeln!(io::stderr(), "\n{mistake}")?;
+                    return Ok(PROTOCOL_ERROR);
+                }
+            }
+            if let Some(status) = ended {
+                self.output.drain(&mut self.log)?;
+                return Ok(code(status));
+            }
+            if is_silent && self.carrier.as_deref().is_none_or(Carrier::is_ready) {
                 self.log.write(Event::Ready)?;
                 is_silent = false;
-            }
-            if let Some(status) = server.try_wait()?.filter(|status| self.has_ended(*status)) {
-                return Ok(code(status));
             }
             self.probe()?;
             self.note_version()?;
@@ -234,7 +242,7 @@ impl Watch<'_> {
         } else if let Some(primary) = &mut self.primary
             && let Some(is_primary) = primary.poll()?
         {
-            self.note_role(if is_primary { Event::BecamePrimary } else { Event::LostPrimary })?;
+            self.log.write_change(if is_primary { Event::BecamePrimary } else { Event::LostPrimary })?;
         }
         Ok(())
     }
@@ -250,35 +258,6 @@ impl Watch<'_> {
         let line = printed.lines().map(str::trim).find(|line| !line.is_empty());
         line.map_or(Ok(()), |line| self.log.write(Event::Version(shortened(line))))
     }
-
-    fn note_role(&mut self, role: Event) -> io::Result<()> {
-        let before = std::mem::replace(&mut self.role, role.clone());
-        if before == role { Ok(()) } else { self.log.write(role) }
-    }
-
-    fn read_logs(&mut self) -> io::Result<()> {
-        let lines: Vec<String> =
-            self.tails.iter_mut().flat_map(|tail| tail.fresh_lines().unwrap_or_default()).collect();
-        for (place, line) in lines.into_iter().enumerate() {
-            if let Some(Primary::Log(roles)) = &self.manifest.primary {
-                if roles.gained.0.is_match(&line) {
-                    self.note_role(Event::BecamePrimary)?;
-                } else if roles.lost.0.is_match(&line) {
-                    self.note_role(Event::LostPrimary)?;
-                }
-            }
-            if self.manifest.alarms.iter().any(|alarm| alarm.0.is_match(&line)) {
-                self.log.write(Event::Alarm(line))?;
-            } else if place < SAID_LINES_MAX && !line.trim().is_empty() {
-                self.log.write(Event::Said(shortened(&line)))?;
-            }
-        }
-        Ok(())
-    }
-}
-
-fn shortened(line: &str) -> String {
-    line.trim_end().chars().take(SAID_CHARS_MAX).collect()
 }
 
 /// Whether the server has left background processes: those that process 1 of the node has adopted.

@@ -7,8 +7,10 @@ use std::time::Duration;
 use std::{fs, io};
 
 use contract::examination::Examiner;
+use contract::system::EVENT_LOG;
 use contract::{
-    Addresses, Clients, ClientsConfig, Delivery, FlawNote, Framed, LogWitness, NodeProgram, Place, System,
+    Addresses, Clients, ClientsConfig, Delivery, FlawNote, Framed, LogWitness, MessageTotals, NodeProgram,
+    Place, System,
 };
 use histories::Function;
 use nemesis::Roster;
@@ -17,10 +19,11 @@ use systems::NodeId;
 use systems::claims::{Claims, FaultKind, Promise, Spares, Survival};
 
 use crate::Package;
-use crate::client::{ForeignClients, Pool};
+use crate::client::{CLIENT_LOGS, ForeignClients, Pool};
 use crate::examiner::Alarms;
-use crate::maelstrom::{Hub, MaelstromClients, message};
+use crate::maelstrom::{Hub, MaelstromClients, console, counter, message};
 use crate::manifest::Protocol;
+use crate::node::output::catch_up;
 use crate::witness::{Durability, ForeignWitness, Leadership};
 
 /// Faults that every replicated system is expected to survive. A user who expects less leaves them out of `--nemesis`.
@@ -149,10 +152,12 @@ impl System for Foreign {
     }
 
     fn roster(&self, nodes: usize) -> Roster {
-        // Maelstrom counts from n0, and programs rely on that.
-        let first = self.package.manifest.protocol.map_or(1, |Protocol::Maelstrom| 0);
+        let replicas = match self.package.manifest.protocol {
+            Some(Protocol::Maelstrom) => self.package.manifest.maelstrom.names_of(nodes),
+            None => (1..=nodes).map(NodeId::replica).collect(),
+        };
         Roster {
-            replicas: (first..first + nodes).map(NodeId::replica).collect(),
+            replicas,
             reserve: Vec::new(),
             services: Vec::new(),
             clients: "clients".parse().expect("the clients' name is a node's name"),
@@ -190,7 +195,9 @@ impl System for Foreign {
         let hosts = folder.join("hosts");
         fs::write(&hosts, format!("127.0.0.1 localhost\n{}", nodes.collect::<String>()))?;
         if let Some(Protocol::Maelstrom) = self.package.manifest.protocol {
-            self.hub.get_or_init(|| Hub::open(addresses, self.package.manifest.maelstrom.topology));
+            let settings = &self.package.manifest.maelstrom;
+            self.hub.get_or_init(|| Hub::open(addresses, settings.topology));
+            console::follow(settings, addresses, folder);
         }
         name_hosts(&hosts)
     }
@@ -215,11 +222,32 @@ impl System for Foreign {
         let manifest = &self.package.manifest;
         let leadership = if manifest.primary.is_some() { Leadership::Known } else { Leadership::Unknown };
         let durability = if manifest.durable { Durability::Durable } else { Durability::Volatile };
-        Box::new(ForeignWitness::new(roster, leadership, durability))
+        let has_probe = manifest.ready.is_some() || manifest.setup.is_some();
+        let protocol = if has_probe { None } else { manifest.protocol };
+        Box::new(ForeignWitness::new(roster, leadership, durability).speaking(protocol))
     }
 
     fn framed(&self, bytes: &[u8]) -> Option<Framed> {
         self.package.manifest.protocol.and_then(|Protocol::Maelstrom| message::framed(bytes))
+    }
+
+    fn message_body(&self, bytes: &[u8]) -> Option<String> {
+        self.package.manifest.protocol.and_then(|Protocol::Maelstrom| message::shown_body(bytes))
+    }
+
+    fn message_totals(&self, roster: &Roster, folder: &Path) -> Option<MessageTotals> {
+        self.package.manifest.protocol.map(|Protocol::Maelstrom| counter::totals(&roster.replicas, folder))
+    }
+
+    fn flush_logs(&self, roster: &Roster, folder: &Path) -> io::Result<()> {
+        for node in &roster.replicas {
+            catch_up(&self.package.manifest, *node, &folder.join(node.as_str()).join(EVENT_LOG))?;
+        }
+        Ok(())
+    }
+
+    fn client_logs(&self) -> Option<PathBuf> {
+        Some(self.package.folder.as_ref()?.join(CLIENT_LOGS))
     }
 
     fn examiner(&self, _: &Roster) -> Option<Box<dyn Examiner>> {

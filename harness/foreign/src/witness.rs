@@ -7,6 +7,7 @@ use nemesis::{Roster, Standing};
 use systems::NodeId;
 
 use crate::event::Event;
+use crate::manifest::Protocol;
 
 /// Whether the primary of the system can be found.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,6 +35,8 @@ pub struct ForeignWitness {
     spares: usize,
     leadership: Leadership,
     durability: Durability,
+    /// The protocol whose first message makes a node ready.
+    protocol: Option<Protocol>,
     ready: BTreeSet<NodeId>,
     primaries: BTreeSet<NodeId>,
 }
@@ -47,9 +50,15 @@ impl ForeignWitness {
             spares: roster.spares,
             leadership,
             durability,
+            protocol: None,
             ready: BTreeSet::new(),
             primaries: BTreeSet::new(),
         }
+    }
+
+    /// The same for nodes that are ready when they have answered the first message of `protocol`.
+    pub(crate) fn speaking(self, protocol: Option<Protocol>) -> Self {
+        Self { protocol, ..self }
     }
 
     /// Whether the system can continue with this many `nodes`.
@@ -89,6 +98,11 @@ impl Witness for ForeignWitness {
         match waiting[..] {
             _ if self.formed() || self.leadership == Leadership::Announced => None,
             [] => Some("no node is the primary; see `primary` in the manifest".to_owned()),
+            [first, ..] if self.protocol == Some(Protocol::Maelstrom) => Some(format!(
+                "{} did not answer `init` with `init_ok`; a program has to end each message with a newline and flush its \
+                 output; see {first}/stderr.log",
+                waiting.join(", ")
+            )),
             [first, ..] => Some(format!(
                 "not ready: {}; see {first}/ready.log and {first}/stderr.log",
                 waiting.join(", ")

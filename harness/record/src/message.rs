@@ -16,6 +16,9 @@ pub struct Message {
     /// Its length, where it is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bytes: Option<usize>,
+    /// The beginning of its body, if the system's messages are text.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub body: Option<String>,
     /// When it arrived; `None` if a fault lost or held it.
     pub arrives: Option<i64>,
 }

@@ -18,6 +18,8 @@ use crate::counted;
 use crate::cycle::Cycle;
 use crate::fault::FaultRecord;
 use crate::latency::Latency;
+use crate::net::Net;
+use crate::stable_latency::StableLatencies;
 use crate::{Story, files};
 
 pub use counts::{DeliveryCounts, OkCount, OpCounts, OutcomeCounts, Refused};
@@ -77,6 +79,12 @@ pub struct Results {
     /// Latency and throughput by function.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub latency: BTreeMap<String, Latency>,
+    /// The number of messages of a program written for Maelstrom.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub net: Option<Net>,
+    /// How long such a program took to spread the elements of a set.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stable_latencies: Option<StableLatencies>,
     /// The faults as they happened.
     pub faults: Vec<FaultRecord>,
     /// Time from the end of each fault to the first success of an operation that was sent after it, in the order of `faults`.

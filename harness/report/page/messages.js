@@ -3,10 +3,11 @@
 const ARROWS_MAX = 60;
 const ROW_HEIGHT = 13;
 
-const messages = run.messages.map(({ t, from, to, kind, bytes, arrives }) => ({
+const messages = run.messages.map(({ t, from, to, kind, bytes, body, arrives }) => ({
   from,
   to,
   kind,
+  body,
   size: bytes === undefined ? "" : `, ${bytes} bytes`,
   sent: t / 1000,
   arrives: arrives === null ? null : arrives / 1000,
@@ -46,7 +47,7 @@ function arrow(message, x, yOf, number) {
   const side = Math.sign(to - from);
   const group = svg("g", { class: isLost ? "lost" : "arrow" });
   group.append(
-    svg("title", {}, `${message.kind} from ${message.from} to ${message.to}${message.size}, sent ${seconds(message.sent, 6)}, ${isLost ? "lost or held" : `arrived ${seconds(message.arrives, 6)}`}`),
+    svg("title", {}, `${message.kind} from ${message.from} to ${message.to}${message.size}, sent ${seconds(message.sent, 6)}, ${isLost ? "lost or held" : `arrived ${seconds(message.arrives, 6)}`}${message.body ? `\n${message.body}` : ""}`),
     svg("line", { x1: from, y1: y, x2: end[0], y2: end[1] }),
     isLost
       ? svg("path", { d: `M${end[0] - 4} ${end[1] - 4}l8 8m0 -8l-8 8` })
@@ -54,6 +55,17 @@ function arrow(message, x, yOf, number) {
     svg("text", { x: from + 6 * side, y: y - 2, "text-anchor": side > 0 ? "start" : "end" }, message.kind.startsWith("port") ? message.kind + message.size : message.kind),
   );
   return group;
+}
+
+// The bodies of the messages that the diagram shows, if the system's messages are text.
+function listBodies(shown) {
+  const row = (cell, texts) => element("tr", {}, ...texts.map((text) => element(cell, {}, text)));
+  const rows = shown
+    .filter(({ body }) => body !== undefined)
+    .map(({ sent, from, to, arrives, body }) => row("td", [seconds(sent, 6), from, arrives === null ? `${to} (lost)` : to, body]));
+  const table = document.getElementById("bodies");
+  table.hidden = rows.length === 0;
+  table.replaceChildren(row("th", ["Sent", "From", "To", "Body"]), ...rows);
 }
 
 function drawSequence() {
@@ -89,6 +101,7 @@ function drawSequence() {
     svg("text", { class: "moment", x: width, y: y - 3, "text-anchor": "end" }, seconds(moment)),
   );
   document.getElementById("sequence").replaceChildren(drawing);
+  listBodies(shown);
 }
 
 function drawMessages() {

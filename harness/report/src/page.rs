@@ -92,6 +92,8 @@ fn facts(results: &Results, again: &str) -> String {
     let facts = definitions(&[
         ("Operations", Some(format!("{invoked}: {ok} ok, {fail} failed, {info} with unknown outcome"))),
         ("Faults", Some(faults(results))),
+        ("Messages", results.net.map(|net| net.to_string())),
+        ("Stable latencies", results.stable_latencies.map(|latencies| latencies.to_string())),
         ("Skipped", skipped(results)),
         ("Checked", (!checked.is_empty()).then(|| checked.join(", "))),
         ("Allowed by its claims", results.excuse.clone()),

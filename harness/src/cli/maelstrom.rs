@@ -1,26 +1,34 @@
 //! `tribunal maelstrom test`: runs a program that was written for Maelstrom, with the options of Maelstrom's own `test`.
 
+mod models;
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
+use foreign::maelstrom::check_names;
+use histories::plain;
 use nemesis::profile::SPLITS;
+use record::exit_code::{VALID, worse};
 use record::quantity::Count;
-use record::quoting::shell;
 use report::gauge::ProgressMode;
 use toml::{Table, toml};
+use trials::consistency::Consistency;
 use trials::own::SHIPPED;
-use trials::test::NODES_MAX;
+use trials::test::{KEYS_MAX, NODES_MAX, OPS_PER_KEY_MAX, TXN_LENGTH_MAX};
 
 use super::{Cli, Refusal};
 
-/// Where the files of the system and of its workload are, in the store.
-const FOLDER: &str = "maelstrom";
-
-/// Operations per second. Maelstrom's own 5 show little within a short run.
-const RATE: f64 = 100.0;
+/// Where the files of the system and of its workload are, in the store. They lie deeper than runs, so that none is taken for one.
+const FOLDER: &str = "maelstrom/inputs";
 
 /// Maelstrom's number of nodes.
-const NODES: u64 = 5;
+const NODES: usize = 5;
+
+/// Seconds in which a program must answer `init`: as many as in Maelstrom, and more for each node, because all start at once.
+const INIT_S: usize = 10;
+const INIT_S_PER_NODE: usize = 3;
 
 /// The longest latency. An operation may take ten times as long.
 const LATENCY_MS_MAX: u64 = 5_000;
@@ -66,14 +74,17 @@ struct TestArgs {
     /// Number of nodes, which are called n0, n1, .. [default: 5]
     #[arg(long)]
     node_count: Option<Count<NODES_MAX>>,
-    /// The same as a list, of which only the length counts
-    #[arg(long, value_delimiter = ',')]
+    /// The names of the nodes, separated by commas; --node-count overrides them
+    #[arg(long, short = 'n', visible_alias = "node", value_delimiter = ',')]
     nodes: Vec<String>,
+    /// A file with further names of nodes, one on each line
+    #[arg(long)]
+    nodes_file: Option<PathBuf>,
     /// Number of clients at a time, or a multiple of the nodes such as 2n
     #[arg(long, default_value = "1n")]
     concurrency: String,
-    /// Operations per second, of all clients together
-    #[arg(long, default_value_t = RATE)]
+    /// Operations per second, of all clients together; with 0 the nodes run without load
+    #[arg(long, default_value = "5")]
     rate: f64,
     /// How long clients send operations, in seconds
     #[arg(long, default_value = "20")]
@@ -84,9 +95,10 @@ struct TestArgs {
     /// Mean time between the beginnings of two faults, in seconds
     #[arg(long, default_value = "10")]
     nemesis_interval: f64,
-    /// What lin-kv and the transactions have to keep, such as read-committed [default: linearizable, or strict-serializable]
-    #[arg(long)]
-    consistency_models: Option<String>,
+    /// What lin-kv and the transactions have to keep, separated by commas, such as read-committed [default: linearizable, or
+    /// strict-serializable]
+    #[arg(long, value_delimiter = ',')]
+    consistency_models: Vec<String>,
     /// The share of all operations that must be served: total, or a number from 0 to 1
     #[arg(long, default_value = "0", value_parser = parse_share)]
     availability: f64,
@@ -101,28 +113,78 @@ struct TestArgs {
     topology: String,
     /// Number of keys in use at a time, for lin-kv and the transactions
     #[arg(long)]
-    key_count: Option<u64>,
+    key_count: Option<Count<KEYS_MAX>>,
     /// Operations on a key before a fresh one replaces it, for lin-kv and the transactions
     #[arg(long)]
-    max_writes_per_key: Option<u64>,
+    max_writes_per_key: Option<Count<OPS_PER_KEY_MAX>>,
+    /// The most reads and writes in one transaction [default: 4]
+    #[arg(long)]
+    max_txn_length: Option<Count<TXN_LENGTH_MAX>>,
     /// Random seed [default: random, and printed]
     #[arg(long)]
     seed: Option<u64>,
     /// Number of runs, each with the next seed
     #[arg(long, default_value = "1")]
     test_count: u64,
-    /// Accepted, because runs always keep what the nodes log and send
-    #[arg(long, hide = true, aliases = ["log-net-send", "log-net-recv"], action = clap::ArgAction::Count)]
-    log_stderr: u8,
+    /// Print what the nodes write to standard error
+    #[arg(long, overrides_with = "log_stderr")]
+    log_stderr: bool,
+    /// Print each message that a node sends
+    #[arg(long, overrides_with = "log_net_send")]
+    log_net_send: bool,
+    /// Print each message that a node receives
+    #[arg(long, overrides_with = "log_net_recv")]
+    log_net_recv: bool,
+    #[command(flatten)]
+    jepsen: JepsenArgs,
     /// Folder in which runs are kept
     #[arg(long, default_value = "store")]
     store: PathBuf,
     /// How to show the progress
     #[arg(long, value_enum, default_value = "auto")]
     progress: ProgressMode,
-    /// Arguments of the program
-    #[arg(last = true)]
+    /// Arguments of the program; those that begin with a dash follow after --
     arguments: Vec<String>,
+}
+
+/// Options that Maelstrom inherits from Jepsen. They are parsed only to say why they do not apply.
+#[derive(Debug, Args)]
+struct JepsenArgs {
+    #[arg(long, hide = true)]
+    username: Option<String>,
+    #[arg(long, hide = true)]
+    password: Option<String>,
+    #[arg(long, hide = true)]
+    ssh_private_key: Option<String>,
+    #[arg(long, hide = true)]
+    strict_host_key_checking: bool,
+    /// Always true.
+    #[arg(long, hide = true)]
+    no_ssh: bool,
+    #[arg(long, hide = true)]
+    leave_db_running: bool,
+    #[arg(long, hide = true)]
+    logging_json: bool,
+}
+
+impl JepsenArgs {
+    fn refuse(&self) -> Result<(), Refusal> {
+        let no_ssh = "the nodes run on this machine, without SSH";
+        let options = [
+            ("username", self.username.is_some(), no_ssh),
+            ("password", self.password.is_some(), no_ssh),
+            ("ssh-private-key", self.ssh_private_key.is_some(), no_ssh),
+            ("strict-host-key-checking", self.strict_host_key_checking, no_ssh),
+            ("leave-db-running", self.leave_db_running, "the nodes and their network end with the run"),
+            ("logging-json", self.logging_json, "every run has its journal.jsonl and results.json"),
+        ];
+        match options.into_iter().find(|(_, is_given, _)| *is_given) {
+            Some((name, _, reason)) => {
+                Err(Refusal::arguments(format!("--{name} is not supported: {reason}")))
+            }
+            None => Ok(()),
+        }
+    }
 }
 
 fn parse_share(text: &str) -> Result<f64, &'static str> {
@@ -137,35 +199,91 @@ impl MaelstromArgs {
     /// When there is no such program, the store cannot be written, or the arguments contradict each other.
     pub fn execute(self) -> Result<u8, Refusal> {
         let Command::Test(test) = self.command;
-        let command = test.run()?;
-        // It takes the arguments of `tribunal run`, which checks them.
-        Cli::try_parse_from(command).map_err(|error| Refusal::arguments(error.to_string())).map(Cli::execute)
+        test.jepsen.refuse()?;
+        let files = test.write_files()?;
+        test.warn_of_unused_options();
+        let mut code = VALID;
+        for consistency in test.consistencies()? {
+            // It takes the arguments of `tribunal run`, which checks them.
+            let refusal = |error| Refusal::of_value(&error).unwrap_or_else(|| Refusal::of_first_line(&error));
+            let run = Cli::try_parse_from(test.command(&files, consistency)).map_err(refusal)?;
+            code = worse(code, run.execute());
+        }
+        Ok(code)
     }
 }
 
+/// What `tribunal run` gets as `--system` and `--workload`.
+struct Files {
+    system: String,
+    workload: String,
+}
+
 impl TestArgs {
-    /// The command that runs the test. Writes the files that it names.
-    fn run(&self) -> Result<Vec<String>, Refusal> {
-        let folder = self.store.join(FOLDER);
+    fn has_transactions(&self) -> bool {
+        self.workload.starts_with("txn-")
+    }
+
+    fn has_keys(&self) -> bool {
+        self.has_transactions() || self.workload == "lin-kv"
+    }
+
+    /// Maelstrom accepts these options with every workload, so scripts pass them.
+    fn warn_of_unused_options(&self) {
+        let options = [
+            ("consistency-models", !self.consistency_models.is_empty() && !self.has_keys()),
+            ("key-count", self.key_count.is_some() && !self.has_keys()),
+            ("max-writes-per-key", self.max_writes_per_key.is_some() && !self.has_keys()),
+            ("max-txn-length", self.max_txn_length.is_some() && !self.has_transactions()),
+            ("topology", self.topology != "grid" && self.workload != "broadcast"),
+        ];
+        for (name, is_unused) in options {
+            if is_unused {
+                warn(&format!("--{name} has no effect on the workload {}", self.workload));
+            }
+        }
+    }
+
+    /// The promises to test, each in a run of its own.
+    fn consistencies(&self) -> Result<Vec<Consistency>, Refusal> {
+        let refuse = |reason| Refusal::arguments(format!("--consistency-models: {reason}"));
+        let wanted = models::parse(&self.consistency_models).map_err(refuse)?;
+        if wanted.is_empty() || !self.has_keys() {
+            return Ok(vec![Consistency::default()]);
+        }
+        if self.has_transactions() {
+            return models::for_transactions(&wanted).map_err(refuse);
+        }
+        let consistency = models::for_registers(&wanted).unwrap_or_else(|| {
+            warn("--consistency-models names only models of transactions; lin-kv has to be linearizable");
+            Consistency::Linearizable
+        });
+        Ok(vec![consistency])
+    }
+
+    /// The command that runs the test.
+    fn command(&self, files: &Files, consistency: Consistency) -> Vec<String> {
+        let is_idle = self.rate == 0.0;
         let progress = self.progress.to_possible_value().expect("no mode is skipped");
         let options = [
-            ("system", Some(self.write_manifest(&folder)?)),
-            ("workload", Some(workload(&self.workload, &folder)?)),
+            ("system", Some(files.system.clone())),
+            ("workload", Some(files.workload.clone())),
             ("concurrency", Some(self.concurrency.clone())),
-            ("rate", Some(self.rate.to_string())),
+            if is_idle { ("load", Some("idle".to_owned())) } else { ("rate", Some(self.rate.to_string())) },
             ("time-limit", Some(format!("{}s", self.time_limit))),
             ("nemesis", Some(self.nemeses())),
             ("nemesis-interval", Some(format!("{}s", self.nemesis_interval))),
             ("test-count", Some(self.test_count.to_string())),
             ("progress", Some(progress.get_name().to_owned())),
             ("store", Some(self.store.display().to_string())),
-            ("consistency", self.consistency_models.clone()),
+            ("consistency", Some(consistency.to_string())),
             ("keys", self.key_count.map(|keys| keys.to_string())),
             ("ops-per-key", self.max_writes_per_key.map(|writes| writes.to_string())),
+            ("max-txn-length", self.max_txn_length.map(|length| length.to_string())),
             ("seed", self.seed.map(|seed| seed.to_string())),
         ];
         let given = options.into_iter().filter_map(|(name, value)| Some(format!("--{name}={}", value?)));
-        Ok(["tribunal", "run"].map(str::to_owned).into_iter().chain(given).collect())
+        ["tribunal", "run"].map(str::to_owned).into_iter().chain(given).collect()
     }
 
     /// Maelstrom's `partition` never cuts clients off, and always cuts both directions.
@@ -174,28 +292,69 @@ impl TestArgs {
         names.map(|name| if name == "partition" { SPLITS } else { name }).collect::<Vec<&str>>().join(",")
     }
 
-    /// Returns the path of the manifest.
-    fn write_manifest(&self, folder: &Path) -> Result<String, Refusal> {
+    /// Writes the manifest and the workload. `replay` reads them again, so other tests must never change them.
+    fn write_files(&self) -> Result<Files, Refusal> {
         let unusable = |error| Refusal::arguments(format!("--bin {}: {error}", self.bin.display()));
         let program = executable(&self.bin).map_err(unusable)?;
-        let mut manifest = self.manifest(&program)?;
-        manifest.insert("availability".to_owned(), self.availability.into());
-        manifest.insert("maelstrom".to_owned(), self.network().into());
-        let name = program.file_stem().unwrap_or_default().to_string_lossy();
-        write(folder, &format!("{name}.toml"), &manifest.to_string())
+        let manifest = self.manifest(&program)?.to_string();
+        let name = format!("{}.toml", program.file_stem().unwrap_or_default().to_string_lossy());
+        let folder = self.store.join(FOLDER);
+        Ok(Files {
+            system: write(&folder, &[(&name, &manifest)])?,
+            workload: workload(&self.workload, &folder)?,
+        })
+    }
+
+    /// The names that the options give the nodes. Empty if they are numbered from `n0`.
+    fn names(&self) -> Result<Vec<String>, Refusal> {
+        if self.node_count.is_some() {
+            return Ok(Vec::new());
+        }
+        let mut names: Vec<String> = self.nodes.iter().map(|name| name.trim().to_owned()).collect();
+        if let Some(path) = &self.nodes_file {
+            let refuse =
+                |reason: String| Refusal::arguments(format!("--nodes-file {}: {reason}", path.display()));
+            let text = nemesis::mistake::read(path).map_err(|error| refuse(error.to_string()))?;
+            names.extend(text.trim_start_matches('\u{feff}').split_whitespace().map(str::to_owned));
+            if names.is_empty() {
+                return Err(refuse("it names no node".to_owned()));
+            }
+        }
+        if NODES_MAX < names.len() as u64 {
+            return Err(Refusal::arguments(format!(
+                "--nodes: {} nodes are too many: the most is {NODES_MAX}",
+                names.len()
+            )));
+        }
+        if let Err(reason) = check_names(&names) {
+            warn(&format!("--nodes: {reason}; the nodes are numbered from n0 instead"));
+            return Ok((0..names.len()).map(|number| format!("n{number}")).collect());
+        }
+        Ok(names)
     }
 
     /// Such programs keep everything in memory, and need not survive the death of a node.
     fn manifest(&self, program: &Path) -> Result<Table, Refusal> {
         let here = std::env::current_dir()?;
         let arguments = self.arguments.iter().map(|word| argument(word, &here));
-        let run =
-            ["exec".to_owned(), shell(program)].into_iter().chain(arguments).collect::<Vec<_>>().join(" ");
+        let run = ["exec".to_owned(), quote(&program.to_string_lossy())]
+            .into_iter()
+            .chain(arguments)
+            .collect::<Vec<_>>()
+            .join(" ");
         let readable =
             [&*here, program.parent().unwrap_or(&here)].map(|it| it.display().to_string()).to_vec();
-        let listed = Some(self.nodes.len() as u64).filter(|nodes| 0 < *nodes);
-        let nodes = self.node_count.map(Count::get).or(listed).unwrap_or(NODES).cast_signed();
+        let names = self.names()?;
+        let nodes = match self.node_count {
+            Some(count) => count.size(),
+            None if names.is_empty() => NODES,
+            None => names.len(),
+        };
+        let starts_within = format!("{}s", INIT_S + INIT_S_PER_NODE * nodes);
+        let nodes = i64::try_from(nodes).expect("there are at most NODES_MAX");
         let timeout = format!("{}ms", self.timeout_ms());
+        let availability = self.availability;
+        let network = self.network(names);
         Ok(toml! {
             protocol = "maelstrom"
             nodes = nodes
@@ -204,6 +363,9 @@ impl TestArgs {
             run = run
             readable = readable
             timeout = timeout
+            starts-within = starts_within
+            availability = availability
+            maelstrom = network
         })
     }
 
@@ -213,11 +375,33 @@ impl TestArgs {
         least.max(10 * self.latency)
     }
 
-    fn network(&self) -> Table {
-        let latency = (0 < self.latency).then(|| ("latency", format!("{}ms", self.latency)));
-        let named = [("topology", self.topology.clone()), ("latency-dist", self.latency_dist.clone())];
-        named.into_iter().chain(latency).map(|(key, value)| (key.to_owned(), value.into())).collect()
+    fn network(&self, names: Vec<String>) -> Table {
+        let mut table = Table::new();
+        table.insert("topology".to_owned(), self.topology.as_str().into());
+        table.insert("latency-dist".to_owned(), self.latency_dist.as_str().into());
+        if 0 < self.latency {
+            table.insert("latency".to_owned(), format!("{}ms", self.latency).into());
+        }
+        if !names.is_empty() {
+            table.insert("names".to_owned(), names.into());
+        }
+        let logs = [
+            ("log-stderr", self.log_stderr),
+            ("log-net-send", self.log_net_send),
+            ("log-net-recv", self.log_net_recv),
+        ];
+        for (key, is_wanted) in logs {
+            if is_wanted {
+                table.insert(key.to_owned(), true.into());
+            }
+        }
+        table
     }
+}
+
+fn warn(sentence: &str) {
+    // If standard error is closed, the test still runs.
+    drop(writeln!(io::stderr(), "warning: {}", plain(sentence)));
 }
 
 /// The whole path of a program that can be started.
@@ -230,7 +414,12 @@ fn executable(path: &Path) -> Result<PathBuf, String> {
 /// `word` for a shell. A node works in its own folder, so a file of the folder `here` gets its whole path.
 fn argument(word: &str, here: &Path) -> String {
     let file = here.join(word);
-    if file.is_file() { shell(&file) } else { shell(word) }
+    if file.is_file() { quote(&file.to_string_lossy()) } else { quote(word) }
+}
+
+/// `word` for `sh`. The quotes are interrupted behind each opening brace, because a manifest replaces words such as `{name}`.
+fn quote(word: &str) -> String {
+    format!("'{}'", word.replace('\'', r"'\''").replace('{', "{''"))
 }
 
 /// What `--workload` is for one of Maelstrom's workloads. One that is a file is written to `folder`.
@@ -239,15 +428,17 @@ fn workload(wanted: &str, folder: &Path) -> Result<String, Refusal> {
     let Some(shipped) = SHIPPED.iter().find(|shipped| shipped.name == name) else {
         return Ok(name.to_owned());
     };
-    let folder = folder.join("workloads");
-    let paths = shipped.files.iter().map(|(file, text)| write(&folder, file, text));
-    Ok(paths.collect::<Result<Vec<String>, Refusal>>()?.swap_remove(0))
+    write(folder, shipped.files)
 }
 
-/// Returns the path of the file.
-fn write(folder: &Path, name: &str, text: &str) -> Result<String, Refusal> {
-    let path = folder.join(name);
-    fs_err::create_dir_all(folder)?;
-    record::files::write(&path, text)?;
-    Ok(path.display().to_string())
+/// Writes `files` to a directory in `folder` that is named after their names and texts. Returns the path of the first.
+fn write(folder: &Path, files: &[(&str, &str)]) -> Result<String, Refusal> {
+    let mut hasher = DefaultHasher::new();
+    files.hash(&mut hasher);
+    let directory = folder.join(format!("{:016x}", hasher.finish()));
+    fs_err::create_dir_all(&directory)?;
+    for (name, text) in files {
+        record::files::write(&directory.join(name), text)?;
+    }
+    Ok(directory.join(files[0].0).display().to_string())
 }

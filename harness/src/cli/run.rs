@@ -19,7 +19,8 @@ use trials::own::Chosen;
 use trials::swarm::{self, Choice, Free};
 use trials::template::CaseTemplate;
 use trials::test::{
-    CLIENTS_MAX, KEYS_MAX, NODES_MAX, OPS_PER_KEY_MAX, RESERVE, SystemOnTrial, WorldKind, families,
+    CLIENTS_MAX, KEYS_MAX, NODES_MAX, OPS_PER_KEY_MAX, RESERVE, SystemOnTrial, TXN_LENGTH_MAX, WorldKind,
+    families,
 };
 use trials::{RunOptions, Test};
 
@@ -78,6 +79,9 @@ pub struct RunArgs {
     /// Operations on a key before a new one replaces it [default: 200]
     #[arg(long)]
     ops_per_key: Option<Count<OPS_PER_KEY_MAX>>,
+    /// Workloads of transactions: the most reads and writes in a transaction that does not stay open [default: 4]
+    #[arg(long)]
+    max_txn_length: Option<Count<TXN_LENGTH_MAX>>,
     /// Workload lock: time after which clients take over a lock from a client that still has it [default: never]
     #[arg(long, value_parser = duration::parse)]
     lease: Option<Duration>,
@@ -246,6 +250,7 @@ impl RunArgs {
             recovery: self.recovery.unwrap_or(defaults.recovery),
             keys: self.keys.unwrap_or(defaults.keys),
             ops_per_key: self.ops_per_key.unwrap_or(defaults.ops_per_key),
+            max_txn_length: self.max_txn_length,
             lease: self.lease,
             hold: self.hold,
             locks: if self.keep_locks { Locks::Kept } else { Locks::Returned },

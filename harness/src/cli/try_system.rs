@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use contract::{Copies, NodeOptions, Object, Setting, World};
+use contract::{BrokenProgram, Copies, NodeOptions, Object, Setting, World};
 use nemesis::lab::{self, EngineCommand};
 use record::quantity::Count;
 use record::quoting::shell;
@@ -99,8 +99,14 @@ impl TryInsideArgs {
         let folder = self.folder.clone();
         let config = RealConfig { setting, seed: 1, folder, disks, clocks, tcp_rto_max: None };
         let begin = machine_time();
-        let refuse =
-            |error: io::Error| Refusal::harness(format!("{error}; logs are in {}", self.folder.display()));
+        let refuse = |error: io::Error| {
+            let sentence = format!("{error}; logs are in {}", self.folder.display());
+            if BrokenProgram::caused(&error) {
+                Refusal::arguments(sentence)
+            } else {
+                Refusal::harness(sentence)
+            }
+        };
         let mut world = RealWorld::open_unrehearsed(&**system, &config).map_err(refuse)?;
         let took = machine_time().saturating_sub(begin);
         let mut text =

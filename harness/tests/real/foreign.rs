@@ -196,7 +196,7 @@ fn stopped() {
 fn wrong_client() {
     let place = init("");
     place.write("client.py", "import nothing_of_the_kind\n");
-    place.call("try kv.toml").exits(255).says(&["No module named 'nothing_of_the_kind'"]);
+    place.call("try kv.toml").exits(254).says(&["No module named 'nothing_of_the_kind'"]);
 }
 
 /// Tries the system that `manifest` describes.
@@ -210,7 +210,7 @@ fn ended() {
     let manifest = "nodes = 1\nrun = 'sleep 1; echo the disk is full; exit 3'\n\
          client = '''while read -r line; do echo '{\"info\": \"nobody answers\"}'; done'''\n";
     let expected = ["n1 ended while the cluster started", "exit status: 3", "the disk is full"];
-    try_out(manifest).exits(255).says(&expected);
+    try_out(manifest).exits(254).says(&expected);
 }
 
 fn incomplete() {

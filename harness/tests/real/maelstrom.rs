@@ -14,14 +14,14 @@ pub(crate) const TESTS: &[Test] = &[
     }),
     ("a_program_for_maelstrom_knows_its_neighbours_before_the_first_broadcast", || {
         let ended = test("-w broadcast --topology line --latency 50 --availability total", "no-retry");
-        ended.exits(0).says(&["latency   broadcast: "]);
+        ended.exits(0).says(&["latency   broadcast: ", "stable    latencies: min "]);
     }),
     ("a_program_for_maelstrom_that_needs_n0_is_not_totally_available", || {
         let ended = test("-w unique-ids --nemesis partition --availability total", "ask-n0");
         ended.exits(1).says(&["(error 11: n0 is silent)"]);
     }),
     ("a_program_for_maelstrom_that_prints_something_else_is_told_so", || {
-        test("-w echo", "chatty").says(&["the program printed \"hello\", which is no message"]);
+        test("-w echo", "chatty").exits(2).says(&["the program printed \"hello\", which is no message"]);
     }),
 ];
 
@@ -30,6 +30,6 @@ fn test(options: &str, mistake: &str) -> Ended {
     let place = Place::new();
     let program = place.write("bin/node.py", include_str!("maelstrom.py"));
     place.set_mode("bin/node.py", 0o755);
-    let short = "--node-count 3 --time-limit 4 --nemesis-interval 2 --seed 1";
+    let short = "--node-count 3 --time-limit 4 --rate 100 --nemesis-interval 2 --seed 1";
     place.start("maelstrom test", &format!("{short} {options} --bin {program:?} -- {mistake}")).end()
 }

@@ -49,7 +49,8 @@ pub(crate) fn run() -> ExitCode {
     let confined = scenario::ALL.iter().map(|(name, _)| beside_others(name, || scenario::confined(name)));
     let whole =
         [runs::TESTS, flaws::TESTS, foreign::TESTS, strangers::TESTS, maelstrom::TESTS, library::TESTS];
-    let whole = whole.into_iter().flatten().map(|(name, test)| beside_others(name, test));
+    let of_users = [crate::foreign_logs::TESTS, crate::maelstrom_protocol::TESTS];
+    let whole = whole.into_iter().chain(of_users).flatten().map(|(name, test)| beside_others(name, test));
     let everywhere = deaths::TESTS.iter().map(alone).chain(confined).chain(whole);
     let has_other_users = arguments.list || runs::has_other_users();
     let (name, test) = runs::UNPRIVILEGED;

@@ -30,7 +30,8 @@ pub(crate) fn conclude(
     remains: &mut impl Remains,
     interrupted: &AtomicBool,
 ) -> Judgement {
-    let results = judge(&case.test, &record.history, testimony, remains, interrupted);
+    let mut results = judge(&case.test, &record.history, testimony, remains, interrupted);
+    remains.add_measurements(&record.history, &mut results);
     let mut judgement = Judgement::new(case, record, results);
     if let Some(traces) = remains.traces() {
         judgement.explain(traces, |times| remains.messages(times));

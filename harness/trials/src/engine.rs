@@ -1,18 +1,21 @@
 //! A real run, inside the lab: `tribunal engine` runs and judges the case in a folder.
 
+use std::cell::OnceCell;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::time::Duration;
 use std::{io, mem};
 
 use clap::Args;
-use contract::World;
-use contract::examination::{Examination, RunFacts};
+use contract::examination::{Examination, RunFacts, Shortage};
+use contract::{MessageTotals, World};
 use histories::History;
 use histories::checker::progress::Window;
 use histories::journal::Journal;
 use record::duration::{milliseconds, nanos};
+use record::net::Net;
 use record::results::Results;
+use record::stable_latency::StableLatencies;
 use record::store::RunFolder;
 use record::{Message, Traces, files};
 use worlds::real::{Clocks, Disks, NetworkLog, RealConfig, RealWorld, machine_time};
@@ -42,6 +45,10 @@ struct Closed<'a> {
     began_ns: u64,
     traces: Traces,
     network: NetworkLog,
+    shortages: Vec<Shortage>,
+    totals: Option<MessageTotals>,
+    /// What the examiner of the event logs has to say besides its findings.
+    warnings: OnceCell<Vec<String>>,
 }
 
 impl Engine {
@@ -76,10 +83,15 @@ impl Engine {
         let mut progress = ProgressLine::new(self.options.progress, test.time_limit);
         let testimony = play(case, Stage { world: &mut world, recorder }, &mut progress)?;
 
+        test.system.flush_logs(&test.roster(), folder.path())?;
+        let totals = test.system.message_totals(&test.roster(), folder.path());
+        let shortages = world.shortages();
         let ended = machine_time();
         let (network, teardown) = (world.close(), since(ended));
         let record = Record::read(fs_err::read(folder.journal())?)?;
-        let mut closed = Closed { test, began_ns, traces: Traces::read(folder.path())?, network };
+        let traces = Traces::read(folder.path())?;
+        let mut closed =
+            Closed { test, began_ns, traces, network, shortages, totals, warnings: OnceCell::new() };
         let mut judgement = conclude(case, &testimony, record, &mut closed, &interrupted);
         let durations = &mut judgement.results.durations_ms;
         (durations.setup, durations.teardown) = (setup, teardown);
@@ -114,13 +126,24 @@ impl Remains for Closed<'_> {
     fn examine(&self, history: &History, quiet: Option<Window>) -> Option<Examination> {
         let roster = self.test.roster();
         let mut examiner = self.test.system.examiner(&roster)?;
+        examiner.allow_aborts(&self.shortages);
         for node in roster.all_nodes() {
             // A node without a log has logged nothing; the oracles report what is missing.
             let log = self.traces.logs.get(node.as_str()).map(|log| String::from_utf8_lossy(log));
             log.unwrap_or_default().lines().for_each(|line| examiner.read(node, line));
         }
+        self.warnings.get_or_init(|| examiner.warnings());
         let (began_ns, clients) = (self.began_ns, self.test.setting().clients.lifetime());
         Some(examiner.examine(&RunFacts { history, began_ns, clients, quiet, traffic: None }))
+    }
+
+    fn add_measurements(&self, history: &History, results: &mut Results) {
+        results.notes.extend(self.warnings.get().into_iter().flatten().cloned());
+        if let Some(totals) = &self.totals {
+            results.notes.extend_from_slice(&totals.warnings);
+            results.net = Some(Net::new(totals.servers, totals.clients, results.ops.invoked));
+            results.stable_latencies = StableLatencies::of(history);
+        }
     }
 
     fn traces(&mut self) -> Option<Traces> {

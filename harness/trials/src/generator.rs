@@ -71,8 +71,20 @@ impl<F: FnMut(Process) -> Op> Generator for F {
     }
 }
 
+/// Never draws an operation.
+struct Idle;
+
+impl Generator for Idle {
+    fn next(&mut self, _: Duration, _: Process) -> Next {
+        Next::Pending(Duration::MAX)
+    }
+}
+
 /// The operations of the workload of `test`, at its rate, until its time limit.
 pub(crate) fn of(test: &Test) -> Until {
+    if test.load == Load::Idle {
+        return Until::new(Box::new(Idle), test.time_limit);
+    }
     let operations = (test.workload.definition().generator)(test, stream(test.seed, Purpose::Operations));
     let phases = (test.load == Load::Varied).then(|| Phases::new(stream(test.seed, Purpose::Phases)));
     let pace = Pace::new(operations, test.rate, phases, stream(test.seed, Purpose::Pace));

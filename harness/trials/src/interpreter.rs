@@ -17,7 +17,7 @@ use record::results::OpCounts;
 use serde_json::Value;
 
 use crate::faults::{Faults, Stage};
-use crate::generator::{Generator, Next, Op};
+use crate::generator::{Generator, Load, Next, Op};
 use crate::last_reads::Reads;
 use crate::own::File;
 use crate::primary_watch::PrimaryWatch;
@@ -94,7 +94,7 @@ impl<'run> Interpreter<'run> {
     pub fn run(mut self, load: &mut dyn Generator) -> io::Result<Testimony> {
         self.load(load)?;
         self.testimony.load = self.now();
-        if !self.testimony.interrupted {
+        if !self.testimony.interrupted && self.test.load != Load::Idle {
             self.testimony.aftermath = self.aftermath()?;
             self.faults.heal_all(&mut self.stage)?;
         }

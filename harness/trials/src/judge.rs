@@ -72,6 +72,7 @@ pub(crate) fn judge(
     let mut results = test.results(testimony);
     // First, because an interruption also stops the checkers: the interruption is the reason, not their result.
     let mut checks = Vec::from_iter(evidence::interruption(testimony));
+    checks.extend(evidence::no_load(test));
     checks.extend(answers::check(facts, interrupted, &mut results));
     checks.extend(answers::run_oracles(facts, &budget, remains, &mut results));
     checks.push(evidence::progress(facts, &mut results));

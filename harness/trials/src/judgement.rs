@@ -4,8 +4,8 @@ use std::io;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use contract::Message;
 use contract::testimony::Testimony;
+use contract::{BrokenProgram, Message};
 use histories::History;
 use histories::format::{certificate, edn};
 use record::latency::Latency;
@@ -18,6 +18,10 @@ use serde_json::Value;
 
 use crate::case::Case;
 use crate::transactions;
+
+/// If nothing went wrong, the page of a program written for Maelstrom shows the first messages of this time.
+const FIRST_MESSAGES_NS: RangeInclusive<i64> = i64::MIN..=3_000_000_000;
+const FIRST_MESSAGES_MAX: usize = 2_000;
 
 /// What was recorded of a run.
 #[derive(Debug, Clone)]
@@ -69,6 +73,7 @@ impl Judgement {
     pub(crate) fn failed(case: &Case, error: &io::Error, record: Record) -> Self {
         let (cause, reason) = match error.kind() {
             io::ErrorKind::Interrupted => (Cause::Interrupted, "the run was interrupted".to_owned()),
+            _ if BrokenProgram::caused(error) => (Cause::BrokenProgram, error.to_string()),
             _ => (Cause::Harness, error.to_string()),
         };
         // It lasted at least until the last call.
@@ -106,9 +111,15 @@ impl Judgement {
             self.results.cycles = transactions::cycles_in(&self.record.history, level);
         }
         let mut run = self.for_reports(traces);
+        let mut times = Vec::new();
         if self.results.verdict != Decision::Valid {
-            let story = self.results.story.insert(run.story());
-            run.messages = messages(&run.times_to_explain(story));
+            times = run.times_to_explain(self.results.story.insert(run.story()));
+        }
+        if times.is_empty() && self.results.net.is_some() {
+            run.messages = messages(&[FIRST_MESSAGES_NS]);
+            run.messages.truncate(FIRST_MESSAGES_MAX);
+        } else if self.results.verdict != Decision::Valid {
+            run.messages = messages(&times);
         }
         self.run = Some(run);
     }

@@ -55,6 +55,9 @@ pub const KEYS_MAX: u64 = 100_000;
 /// The most operations on one key.
 pub const OPS_PER_KEY_MAX: u64 = 1_000_000_000;
 
+/// The most reads and writes in one transaction.
+pub const TXN_LENGTH_MAX: u64 = 1_000;
+
 /// By default a system may take as long to recover as it claims, and at least this.
 pub const RECOVERY_MIN: Duration = Duration::from_secs(10);
 
@@ -113,6 +116,9 @@ pub struct Test {
     pub keys: Count<KEYS_MAX>,
     /// Operations on a key before a fresh one replaces it.
     pub ops_per_key: Count<OPS_PER_KEY_MAX>,
+    /// The most reads and writes in one transaction. By default 4.
+    #[serde(skip_serializing_if = "Option::is_none", default)]
+    pub max_txn_length: Option<Count<TXN_LENGTH_MAX>>,
     /// Time after which clients take over a lock from a client that still has it. By default never.
     #[serde(rename = "lease-s", with = "optional_seconds", skip_serializing_if = "Option::is_none", default)]
     pub lease: Option<Duration>,
@@ -207,6 +213,7 @@ impl Test {
             recovery,
             keys: Count::new(5),
             ops_per_key: Count::new(200),
+            max_txn_length: None,
             lease: None,
             hold: None,
             locks: Locks::default(),

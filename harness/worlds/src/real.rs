@@ -7,10 +7,12 @@
 mod admin;
 pub mod clients;
 mod cluster;
+mod log_limit;
 mod network_log;
 mod packets;
 mod pcap;
 mod runtime_thread;
+mod shortages;
 mod starvation;
 
 use std::collections::BTreeMap;
@@ -20,6 +22,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use contract::examination::Shortage;
 use contract::testimony::{Departure, Starvation};
 use contract::{Addresses, Copies, Pause, Setting, System, World};
 use histories::{Completion, Invocation, Key, Process};
@@ -40,9 +43,6 @@ pub use self::network_log::NetworkLog;
 /// Time between two reads of the nodes' logs while the cluster starts, or while a fault waits for an event; and between two
 /// checks for the result of an order to the clients.
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
-
-/// Time between two measurements of the nodes' logs.
-const LOOKS_AT_LOGS_EVERY: Duration = Duration::from_millis(500);
 
 /// Longest time until a client's program has stopped.
 const STOPS_WITHIN: Duration = Duration::from_secs(1);
@@ -85,8 +85,7 @@ pub struct RealWorld {
     clients: ClientThread,
     cluster: RealCluster,
     processors: ProcessorWatch,
-    /// When the logs were measured last, and what was noticed since [`World::notes`].
-    looked: Instant,
+    /// What was noticed since [`World::notes`].
     notes: Vec<String>,
     interrupted: Arc<AtomicBool>,
 }
@@ -107,12 +106,16 @@ impl RealWorld {
     /// [`io::ErrorKind::Interrupted`] when the user ends the run.
     pub fn open(system: &dyn System, config: &RealConfig) -> io::Result<Self> {
         let world = Self::open_unrehearsed(system, config)?;
-        world.clients.rehearse(|| world.check_running())?;
+        if let Err(reason) = world.clients.rehearse(|| world.check_running())? {
+            // A client may fail because its node has just ended.
+            world.check_running()?;
+            return Err(world.cluster.failed_start(reason));
+        }
         // How the nodes are installed is not on trial.
         world.cluster.lab.sync_disks();
         let processors = ProcessorWatch::start(&world.cluster);
         let start = Instant::now();
-        Ok(Self { start, looked: start, processors, ..world })
+        Ok(Self { start, processors, ..world })
     }
 
     /// The same, but the clients have not tried their operations.
@@ -132,7 +135,7 @@ impl RealWorld {
         cluster.start_administrator(system)?;
         let processors = ProcessorWatch::start(&cluster);
         let (start, notes) = (Instant::now(), cluster.replaced().into_iter().collect());
-        Ok(Self { start, clients, cluster, processors, looked: start, notes, interrupted })
+        Ok(Self { start, clients, cluster, processors, notes, interrupted })
     }
 
     /// Whether the user lets the run go on, and all nodes run that were started. Only before the load.
@@ -142,6 +145,12 @@ impl RealWorld {
     pub fn check_running(&self) -> io::Result<()> {
         go_on_unless(&self.interrupted)?;
         self.cluster.check_running()
+    }
+
+    /// When faults denied nodes their disk, memory or file descriptors.
+    #[must_use]
+    pub fn shortages(&self) -> Vec<Shortage> {
+        self.cluster.shortages()
     }
 
     /// Ends the clients, the nodes and the network. Returns what went over the network.
@@ -171,10 +180,7 @@ impl World for RealWorld {
 
     fn wait(&mut self, until: Duration) -> Vec<Completion> {
         self.processors.look(self.start.elapsed(), &self.cluster);
-        if LOOKS_AT_LOGS_EVERY < self.looked.elapsed() {
-            self.looked = Instant::now();
-            self.notes.extend(self.cluster.shorten_logs());
-        }
+        self.cluster.limit_logs();
         loop {
             let left = until.saturating_sub(self.now());
             if !self.cluster.demands.watch.is_active() {
@@ -220,6 +226,7 @@ impl World for RealWorld {
     }
 
     fn notes(&mut self) -> Vec<String> {
+        self.notes.extend(self.cluster.emptied_logs());
         std::mem::take(&mut self.notes)
     }
 

@@ -254,7 +254,7 @@ impl<P: OwnSystem> SimWorld<P> {
         });
         if self.config.recording == Recording::Events {
             let t = self.now.0.cast_signed();
-            self.messages.push(Message { t, from, to, kind: kind.into(), bytes: None, arrives });
+            self.messages.push(Message { t, from, to, kind: kind.into(), bytes: None, body: None, arrives });
         }
     }
 }

@@ -30,10 +30,10 @@ impl Logs {
     }
 
     /// Empties every log that is longer than `bytes_max`, and returns their paths.
-    pub(super) fn shorten(&mut self, bytes_max: u64) -> Vec<PathBuf> {
+    pub(super) fn shorten(&self, bytes_max: u64) -> Vec<PathBuf> {
         let is_long = |file: &File| file.metadata().is_ok_and(|file| bytes_max < file.len());
-        let long = self.0.iter_mut().filter(|(_, file)| is_long(file));
-        let emptied = long.filter_map(|(path, file)| {
+        let long = self.0.iter().filter(|(_, file)| is_long(file));
+        let emptied = long.filter_map(|(path, mut file)| {
             file.set_len(0).ok()?;
             // The node goes on to print, so a line that is lost here is no loss.
             let _ =

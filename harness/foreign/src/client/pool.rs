@@ -12,6 +12,7 @@ use std::time::Duration;
 use contract::Addresses;
 use systems::NodeId;
 
+use super::CLIENT_LOGS;
 use super::pauses::Pauses;
 use super::program::Program;
 use crate::template::Template;
@@ -74,7 +75,7 @@ impl Pool {
 
     fn start(&self, node: NodeId, started: &mut u64) -> io::Result<Program> {
         let command = Template::new(&self.manifest, node, &self.addresses).fill(&self.manifest.client);
-        let logs = self.directory.join("clients");
+        let logs = self.directory.join(CLIENT_LOGS);
         fs::create_dir_all(&logs)?;
         *started += 1;
         Program::start(node, &command, &self.directory, logs.join(format!("{node}-{started}.log")))

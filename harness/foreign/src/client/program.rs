@@ -43,6 +43,8 @@ pub(super) struct Program {
     line: Vec<u8>,
     /// Whether it has read a question. Until then it may still be loading its libraries.
     has_read: bool,
+    /// How many bytes of the next question it has got already.
+    sent_ahead: usize,
     errors: PathBuf,
     /// Length of the error file when the program was started.
     errors_begin: u64,
@@ -68,19 +70,34 @@ impl Program {
             answers,
             line: Vec::new(),
             has_read: false,
+            sent_ahead: 0,
             errors,
             errors_begin,
         })
     }
 
+    /// Waits until the program reads its input, without asking it anything: it gets only the brace with which every question begins.
+    pub(super) async fn await_start(&mut self) -> Result<(), String> {
+        if !self.has_read {
+            self.ask(b"{").await?;
+            self.sent_ahead = 1;
+        }
+        Ok(())
+    }
+
+    pub(super) fn has_ended(&mut self) -> bool {
+        matches!(self.child.try_wait(), Ok(Some(_)))
+    }
+
     /// Sends a question, and returns when the program has read it: until then the operation has not begun.
     pub(super) async fn ask(&mut self, line: &[u8]) -> Result<(), String> {
-        if self.questions.write_all(line).await.is_err() {
+        let rest = &line[std::mem::take(&mut self.sent_ahead)..];
+        if self.questions.write_all(rest).await.is_err() {
             return Err(self.last_words().await);
         }
         let give_up = Instant::now() + START_TIME_MAX;
         while !self.has_read && ioctl_fionread(&self.questions).is_ok_and(|waiting| 0 < waiting) {
-            if matches!(self.child.try_wait(), Ok(Some(_))) {
+            if self.has_ended() {
                 return Err(self.last_words().await);
             }
             if give_up < Instant::now() {

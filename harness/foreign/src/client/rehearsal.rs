@@ -1,10 +1,12 @@
 //! Tries every client before the load begins, so that mistakes in a client are reported at once, and operations do not include a program's
 //! start-up time.
 
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use contract::Object;
 use histories::{Function, Invocation, Outcome, Process, plain};
+use regex_lite::Regex;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
@@ -16,26 +18,40 @@ const KEY: &str = "rehearsal";
 /// Time between two attempts.
 const TRY_AGAIN: Duration = Duration::from_millis(250);
 
-/// Parts of error messages that show a mistake in the client.
-const MISTAKES: [&str; 12] = [
-    "AttributeError",
+/// How long a program gets to stumble over the first byte of a question.
+const STUMBLES_WITHIN: Duration = Duration::from_millis(100);
+
+/// Parts of error messages that only a mistake in a client's code causes.
+const MISTAKES: [&str; 8] = [
     "ImportError",
     "IndentationError",
     "ModuleNotFoundError",
     "NameError",
     "SyntaxError",
-    "TypeError",
     "ReferenceError",
     "Cannot find module",
-    "not found",
-    "No such file",
     "instead of ok, fail or info",
 ];
+
+/// These errors show a mistake too, unless they are about something that a cluster may not have yet, such as a leader or a connection.
+const TYPE_ERRORS: [&str; 2] = ["AttributeError", "TypeError"];
+const NOT_YET: [&str; 4] = ["NoneType", "undefined", "null", "fetch failed"];
+
+/// How shells and interpreters say that a program does not exist or cannot be executed.
+static NOT_STARTED: LazyLock<Regex> = LazyLock::new(|| {
+    let ways = r"\S+: (line )?\d+: .*(: not found|command not found|: Permission denied)$|\S*(sh|env): .*No such file|.*can't open file";
+    Regex::new(&format!("^the client died: ({ways})")).expect("it is a regular expression")
+});
 
 /// Whether an error shows a mistake in the client, so that waiting does not help.
 #[must_use]
 pub fn is_mistake(error: &str) -> bool {
-    MISTAKES.iter().any(|mistake| error.contains(mistake))
+    let has = |parts: &[&str]| parts.iter().any(|part| error.contains(part));
+    // JavaScript reports a response that is no JSON, such as the error page of a starting server, as a SyntaxError.
+    let is_bad_response = error.contains("SyntaxError") && error.contains("JSON");
+    (has(&MISTAKES) && !is_bad_response)
+        || (has(&TYPE_ERRORS) && !has(&NOT_YET))
+        || NOT_STARTED.is_match(error)
 }
 
 /// Lets every client read once, all at the same time, and lets the first one try every operation.
@@ -61,7 +77,7 @@ pub(super) async fn rehearse(
             &[(Function::Txn, json!([["append", KEY, 1], ["r", KEY, null]]))],
         ),
         // Only the workload knows its operations.
-        Object::Own => return Ok(()),
+        Object::Own => return await_starts(clients, within).await,
     };
     let give_up = Instant::now() + within;
     let reading = |mut client: ForeignClient| {
@@ -77,6 +93,42 @@ pub(super) async fn rehearse(
             attempt(client, operation, give_up).await?;
         }
     }
+    Ok(())
+}
+
+/// Waits until the programs of all `clients` read their input.
+async fn await_starts(clients: Vec<ForeignClient>, within: Duration) -> Result<(), String> {
+    let give_up = Instant::now() + within;
+    let start = |mut client: ForeignClient| {
+        tokio::task::spawn_local(async move {
+            while let Err(error) = await_start(&mut client).await {
+                if give_up < Instant::now() || is_mistake(&error) {
+                    return Err(format!("the client of {} did not start: {}", client.node, plain(&error)));
+                }
+                sleep(TRY_AGAIN).await;
+            }
+            Ok(client)
+        })
+    };
+    // Each keeps its program until all have one.
+    let mut ready = Vec::new();
+    for client in clients.into_iter().map(start).collect::<Vec<_>>() {
+        ready.push(client.await.map_err(|error| format!("rehearsal: {error}"))??);
+    }
+    Ok(())
+}
+
+async fn await_start(client: &mut ForeignClient) -> Result<(), String> {
+    let begin = Instant::now();
+    let mut program = client.ready_program()?;
+    program.await_start().await?;
+    sleep(STUMBLES_WITHIN).await;
+    if program.has_said_more() || program.has_ended() {
+        // It takes whatever one read returns for a whole question. Its successor gets as much time to start.
+        program = client.ready_program()?;
+        sleep(begin.elapsed()).await;
+    }
+    client.program = Some(program);
     Ok(())
 }
 
@@ -104,5 +156,41 @@ async fn attempt(
             return Err(format!("rehearsal: {f} through {} failed: {}", client.node, plain(&error)));
         }
         sleep(TRY_AGAIN).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_client_that_cannot_run_is_a_mistake() {
+        for error in [
+            "the client died: sh: 1: pyhton3: not found",
+            "the client died: sh: 1: exec: ./client: Permission denied",
+            "the client died: ./client.sh: line 3: jq: command not found",
+            "the client died: /usr/bin/env: 'ruby': No such file or directory",
+            "the client died: python3: can't open file '/x/client.py': [Errno 2] No such file or directory",
+            "the client died: ModuleNotFoundError: No module named 'redis'",
+            "NameError(\"name 'kye' is not defined\")",
+            "AttributeError: 'Redis' object has no attribute 'gett'",
+        ] {
+            assert!(is_mistake(error), "{error}");
+        }
+    }
+
+    #[test]
+    fn a_cluster_that_does_not_serve_yet_is_no_mistake() {
+        for error in [
+            "leader not found",
+            "HTTP 404: not found",
+            "the client died: RuntimeError: leader not found",
+            "the client died: FileNotFoundError: [Errno 2] No such file or directory",
+            "TypeError: fetch failed",
+            "TypeError: 'NoneType' object is not subscriptable",
+            "SyntaxError: Unexpected end of JSON input",
+        ] {
+            assert!(!is_mistake(error), "{error}");
+        }
     }
 }

@@ -1,23 +1,29 @@
 //! Runs on each node: carries messages between the node's program and the network.
 
 use std::collections::BTreeMap;
-use std::io::{self, BufRead, BufReader, Read};
+use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
-use std::process::Child;
+use std::path::Path;
+use std::process::{Child, ChildStdin, ChildStdout};
 use std::sync::mpsc::{Sender, channel};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::thread;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use contract::{Addresses, Place};
+use contract::Place;
+use histories::plain;
 use serde_json::json;
 use systems::NodeId;
 
-use super::connection;
-use super::inbox::Inbox;
-use super::message::{BYTES_MAX, Message, body, receive};
+use super::connection::{self, TRY_AGAIN};
+use super::counter::Counter;
+use super::inbox::{Inbox, Inward};
+use super::message::{BYTES_MAX, Message, receive};
+use super::names::{SERVICES, is_client};
+use super::net_log::NetLog;
 use super::sender::{Outward, to_clients, to_node};
 use super::settings::Settings;
+use crate::lock;
 
 /// The name of the clients' host as the sender of the first message of its connection.
 pub(super) const CLIENTS: &str = "clients";
@@ -28,86 +34,153 @@ const GREETER: &str = "c0";
 /// The longest part of a wrong line that is shown, in characters.
 const SHOWN_MAX: usize = 200;
 
+/// Programs that ask each other before they answer `init` would wait for ever. So a program that has sent a peer something gets the
+/// requests of its peers after this time at the latest.
+const HOLD_TIME_MAX: Duration = Duration::from_secs(3);
+
+/// The longest wait for the rest of the output of a program that has ended. A child of it may keep the pipe open.
+const OUTPUT_ENDS_WITHIN: Duration = Duration::from_secs(1);
+
 /// Carries the messages of one program.
 #[derive(Debug)]
 pub(crate) struct Carrier {
     node: NodeId,
     /// The way to the program itself.
-    own: Sender<Message>,
+    inbox: Sender<Inward>,
     peers: BTreeMap<String, Sender<(Instant, Message)>>,
     clients: Sender<Outward>,
+    counter: Mutex<Counter>,
+    log: NetLog,
     /// Set when the program has answered its first message.
     greeted: OnceLock<()>,
-    /// How it broke the protocol.
-    mistake: OnceLock<String>,
+    /// Set when the program has closed its output, or has broken the protocol; then it says how.
+    end: OnceLock<Result<(), String>>,
 }
 
 impl Carrier {
-    /// Begins to carry the messages of `program`, whose input and output are pipes. Fails if the node cannot listen at its address.
+    /// Begins to carry the messages of `program`, whose input and output are pipes. Fails if the node cannot listen at its address, or cannot
+    /// write to its `home`.
     pub(crate) fn start(
         program: &mut Child,
         node: NodeId,
         place: &Place,
-        settings: Settings,
+        settings: &Settings,
+        home: &Path,
     ) -> io::Result<Arc<Self>> {
-        let Place { ref addresses, seed, .. } = *place;
         let (input, output) = program.stdin.take().zip(program.stdout.take()).expect("both are pipes");
-        let (own, arrivals) = channel();
-        let peers = addresses.0.iter().filter(|(peer, _)| **peer != node);
-        let peers = peers.map(|(peer, address)| (peer.to_string(), to_node(*address))).collect();
-        own.send(greeting(node, addresses)).expect("the inbox exists");
-        let listener = TcpListener::bind(addresses.0[&node])?;
-        let (greeted, mistake) = Default::default();
-        let carrier = Arc::new(Self { node, own, peers, clients: to_clients(), greeted, mistake });
-        let (inward, outward) = (Arc::clone(&carrier), Arc::clone(&carrier));
-        thread::spawn(move || Inbox::new(settings, seed).deliver(&arrivals, input));
-        thread::spawn(move || inward.accept(&listener));
-        thread::spawn(move || {
-            let mut output = BufReader::new(output);
-            if let Err(said) = outward.carry(&mut output) {
-                outward.mistake.get_or_init(|| said);
-                // The program's complaint about a closed pipe would hide its mistake.
-                let _ = io::copy(&mut output, &mut io::sink());
-            }
+        let (inbox, arrivals) = channel();
+        let listener = TcpListener::bind(place.addresses.0[&node])?;
+        let peers = place.addresses.0.iter().filter(|(peer, _)| **peer != node);
+        let carrier = Arc::new(Self {
+            node,
+            inbox,
+            peers: peers.map(|(peer, address)| (peer.to_string(), to_node(*address))).collect(),
+            clients: to_clients(),
+            counter: Mutex::new(Counter::open(home)?),
+            log: NetLog::open(settings, home)?,
+            greeted: OnceLock::new(),
+            end: OnceLock::new(),
         });
+        carrier.greet(place);
+        let inbox = Inbox::new(settings.clone(), place.seed);
+        let [writer, acceptor, reader] = [(); 3].map(|()| Arc::clone(&carrier));
+        thread::spawn(move || inbox.run(&arrivals, |line| writer.deliver(line, &input)));
+        thread::spawn(move || acceptor.accept(&listener));
+        thread::spawn(move || reader.read_output(output));
         Ok(carrier)
     }
 
-    /// Whether the program is ready. Fails if it has said something that is no message.
-    pub(crate) fn is_ready(&self) -> io::Result<bool> {
-        match self.mistake.get() {
-            Some(mistake) => Err(io::Error::other(mistake.clone())),
-            None => Ok(self.greeted.get().is_some()),
+    /// Whether the program has answered `init`.
+    pub(crate) fn is_ready(&self) -> bool {
+        self.greeted.get().is_some()
+    }
+
+    /// How the program has broken the protocol.
+    pub(crate) fn mistake(&self) -> Option<&str> {
+        self.end.get()?.as_ref().err().map(String::as_str)
+    }
+
+    /// Waits until the last lines of a program that has ended have been read.
+    pub(crate) fn await_end_of_output(&self) {
+        let give_up = Instant::now() + OUTPUT_ENDS_WITHIN;
+        while self.end.get().is_none() && Instant::now() < give_up {
+            thread::sleep(TRY_AGAIN);
         }
     }
 
-    /// Carries everything that the program says. The error is a line that is no message.
+    fn greet(&self, place: &Place) {
+        let nodes: Vec<&str> = place.addresses.0.keys().map(NodeId::as_str).collect();
+        let init = json!({"type": "init", "msg_id": 1, "node_id": self.node, "node_ids": nodes});
+        let init = Message::new(GREETER, self.node.as_str(), &init);
+        lock(&self.counter).count(&init);
+        self.inbox.send(Inward::Own(init)).expect("the inbox exists");
+    }
+
+    fn deliver(&self, line: &str, mut program: &ChildStdin) {
+        self.log.received(line.as_bytes());
+        // This fails if the program has ended, and then the node ends, too.
+        let _ = program.write_all(line.as_bytes());
+    }
+
+    fn read_output(&self, output: ChildStdout) {
+        let mut output = BufReader::new(output);
+        let end = self.carry(&mut output);
+        self.end.get_or_init(|| end);
+        // The program's complaint about a closed pipe would hide its mistake.
+        let _ = io::copy(&mut output, &mut io::sink());
+    }
+
+    /// Carries everything that the program says. The error describes a line that breaks the protocol.
     fn carry(&self, output: &mut impl BufRead) -> Result<(), String> {
         let mut line = Vec::new();
-        while let Ok(1..) = output.take(BYTES_MAX as u64).read_until(b'\n', &mut line) {
+        while let Ok(1..) = output.take(BYTES_MAX as u64 + 1).read_until(b'\n', &mut line) {
             if !line.trim_ascii().is_empty() {
-                self.send(serde_json::from_slice(&line).map_err(|_| no_message(&line))?)?;
+                self.log.sent(&line);
+                let message = self
+                    .check(&line)
+                    .map_err(|defect| format!("the program printed {}, {defect}", shown(&line)))?;
+                self.send(message);
             }
             line.clear();
         }
         Ok(())
     }
 
-    fn send(&self, message: Message) -> Result<(), String> {
+    /// The message in `line`, or its defect.
+    fn check(&self, line: &[u8]) -> Result<Message, String> {
+        if BYTES_MAX < line.len() {
+            return Err(format!("which is longer than {} MiB", BYTES_MAX >> 20));
+        }
+        let message = Message::parse(line)?;
+        // The sender need not be this node: a program may forward the message of another.
+        for (field, name) in [("src", message.src.as_str()), ("dest", message.dest.as_str())] {
+            let is_node = name == self.node.as_str() || self.peers.contains_key(name);
+            if !(is_node || is_client(name) || SERVICES.contains(&name)) {
+                return Err(format!("whose `{field}` is no node, client or service"));
+            }
+        }
+        if message.dest == GREETER && message.kind != "init_ok" && !self.is_ready() {
+            return Err("but the reply to `init` must have the type `init_ok`".to_owned());
+        }
+        Ok(message)
+    }
+
+    fn send(&self, message: Message) {
+        lock(&self.counter).count(&message);
         // A channel is closed only if its thread has ended, and then this process ends, too.
         if message.dest == GREETER {
-            if message.kind() != "init_ok" {
-                return Err(format!("the program answered `init` with {}", json!(message.body)));
-            }
             self.greeted.get_or_init(|| ());
+            let _ = self.inbox.send(Inward::OpenAt(Instant::now()));
         } else if message.dest == self.node.as_str() {
-            let _ = self.own.send(message);
+            let _ = self.inbox.send(Inward::Own(message));
         } else if let Some(peer) = self.peers.get(&message.dest) {
+            if !self.is_ready() {
+                let _ = self.inbox.send(Inward::OpenAt(Instant::now() + HOLD_TIME_MAX));
+            }
             let _ = peer.send((Instant::now(), message));
         } else {
             let _ = self.clients.send(Outward::Message(message));
         }
-        Ok(())
     }
 
     /// Hands everything that arrives to the program.
@@ -121,27 +194,25 @@ impl Carrier {
 
     fn read(&self, mut stream: TcpStream) -> io::Result<()> {
         connection::prepare(&stream)?;
+        let mut is_from_hub = false;
         loop {
             let message = receive(&mut stream)?;
             if message.src == CLIENTS {
+                is_from_hub = true;
                 self.clients.send(Outward::Connection(stream.try_clone()?)).map_err(io::Error::other)?;
-            } else {
-                self.own.send(message).map_err(io::Error::other)?;
+                continue;
             }
+            // A peer has counted its message when it sent it.
+            if is_from_hub {
+                lock(&self.counter).count(&message);
+            }
+            self.inbox.send(Inward::Arrived(message)).map_err(io::Error::other)?;
         }
     }
 }
 
-fn greeting(node: NodeId, addresses: &Addresses) -> Message {
-    let nodes: Vec<&str> = addresses.0.keys().map(NodeId::as_str).collect();
-    let init = json!({"type": "init", "msg_id": 1, "node_id": node.as_str(), "node_ids": nodes});
-    Message { src: GREETER.to_owned(), dest: node.to_string(), body: body(init) }
-}
-
-fn no_message(line: &[u8]) -> String {
-    let shown: String = String::from_utf8_lossy(line).trim().chars().take(SHOWN_MAX).collect();
-    format!(
-        "the program printed {shown:?}, which is no message such as {{\"src\":..,\"dest\":..,\"body\":{{\"type\":..}}}}; \
-         it has to log to standard error"
-    )
+/// The beginning of `line`: as it is if it looks like a JSON object, otherwise in quotes.
+fn shown(line: &[u8]) -> String {
+    let text: String = String::from_utf8_lossy(line).trim().chars().take(SHOWN_MAX).collect();
+    if text.starts_with('{') { plain(&text) } else { format!("{text:?}") }
 }

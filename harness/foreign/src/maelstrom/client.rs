@@ -11,8 +11,10 @@ use tokio::time::Instant;
 
 use super::connection::LOST_AFTER;
 use super::hub::Hub;
+use super::message::body;
 use super::vocabulary::{outcome, request};
 use crate::client::{REFUSED, node_of};
+use crate::json;
 
 /// The operation before which the nodes learn their neighbours.
 const BROADCAST: &str = "broadcast";
@@ -64,7 +66,10 @@ impl MaelstromClient {
             return Outcome::Fail { error: REFUSED.to_owned(), saw: None };
         };
         match question.answer(Instant::now() + timeout).await {
-            Some(answer) => outcome(object, invocation, &answer),
+            Some(reply) => match json::parse(reply.body.get().as_bytes()) {
+                Ok(answer) => outcome(object, invocation, &body(answer)),
+                Err(error) => Outcome::Info { error: format!("the reply cannot be read: {error}") },
+            },
             None => Outcome::Info { error: "timeout".to_owned() },
         }
     }

@@ -17,6 +17,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::carrier::CLIENTS;
 use super::connection::{self, TRY_AGAIN};
 use super::message::{Body, Message, body, receive, send};
+use super::names::is_client;
 use super::services::Services;
 use super::topology::Topology;
 use crate::lock;
@@ -31,7 +32,7 @@ pub(crate) struct Hub {
     services: Mutex<Services>,
     /// The last number of a request.
     asked: AtomicU64,
-    waiting: Mutex<BTreeMap<u64, oneshot::Sender<Body>>>,
+    waiting: Mutex<BTreeMap<u64, oneshot::Sender<Message>>>,
     topology: Topology,
     /// Set when all nodes have confirmed their neighbours, or had the time.
     surveyed: OnceCell<()>,
@@ -72,7 +73,7 @@ impl Hub {
         lock(&self.waiting).insert(number, sender);
         let question = Question { hub: self, number, answer };
         body.insert("msg_id".to_owned(), json!(number));
-        self.send(node, &Message { src: client.to_owned(), dest: node.to_string(), body })?;
+        self.send(node, &Message::new(client, node.as_str(), &body))?;
         Ok(question)
     }
 
@@ -112,8 +113,7 @@ impl Hub {
     /// Hears `node` until the connection ends.
     fn converse(&self, node: NodeId, address: SocketAddr) -> io::Result<()> {
         let mut stream = connection::open(address)?;
-        let hello = body(json!({"type": "hello"}));
-        send(&mut stream, &Message { src: CLIENTS.to_owned(), dest: node.to_string(), body: hello })?;
+        send(&mut stream, &Message::new(CLIENTS, node.as_str(), &json!({"type": "hello"})))?;
         *lock(&self.connections[&node]) = Some(stream.try_clone()?);
         if self.surveyed.initialized() {
             // It may have started again.
@@ -129,12 +129,12 @@ impl Hub {
 
     /// Passes a message on. Returns what a service answers.
     fn hear(&self, message: Message) -> Option<Message> {
-        if let Some(body) = lock(&self.services).answer(&message) {
-            return message.answered(body);
+        if !is_client(&message.dest) {
+            return lock(&self.services).answer(&message);
         }
-        let asked = message.in_reply_to()?;
+        let asked = message.in_reply_to?;
         // Whoever asked may have given up.
-        let _ = lock(&self.waiting).remove(&asked)?.send(message.body);
+        let _ = lock(&self.waiting).remove(&asked)?.send(message);
         None
     }
 }
@@ -143,12 +143,12 @@ impl Hub {
 pub(super) struct Question<'a> {
     hub: &'a Hub,
     number: u64,
-    answer: oneshot::Receiver<Body>,
+    answer: oneshot::Receiver<Message>,
 }
 
 impl Question<'_> {
     /// The answer, if it comes `by` then.
-    pub(super) async fn answer(mut self, by: Instant) -> Option<Body> {
+    pub(super) async fn answer(mut self, by: Instant) -> Option<Message> {
         timeout_at(by, &mut self.answer).await.ok()?.ok()
     }
 }

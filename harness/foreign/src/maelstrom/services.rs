@@ -5,10 +5,11 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use serde_json::{Value, json};
+use serde::Serialize;
+use serde_json::value::RawValue;
 
-use super::message::{Body, Message, body};
-use super::store::{Store, carry_out, key};
+use super::message::Message;
+use super::store::{Reply, Store, carry_out, key};
 
 /// How many states of `seq-kv` can still be read.
 const STATES_MAX: usize = 100;
@@ -25,26 +26,36 @@ pub(super) struct Services {
     timestamp: u64,
 }
 
+/// The body of a reply.
+#[derive(Serialize)]
+struct Addressed<'a> {
+    #[serde(flatten)]
+    reply: Reply,
+    in_reply_to: &'a RawValue,
+}
+
 impl Services {
-    /// The answer to a message. `None` if it is for somebody else.
-    pub(super) fn answer(&mut self, message: &Message) -> Option<Body> {
-        let key = key(&message.body);
-        Some(match (message.dest.as_str(), key) {
+    /// Carries out a `request`, and returns the reply. `None` if it is not for a service, or has no `msg_id`.
+    pub(super) fn answer(&mut self, request: &Message) -> Option<Message> {
+        let fields = request.fields();
+        let reply = match (request.dest.as_str(), key(&fields)) {
             ("lin-tso", _) => {
                 self.timestamp += 1;
-                body(json!({"type": "ts_ok", "ts": self.timestamp}))
+                Reply::TsOk { ts: self.timestamp }
             }
             ("lin-kv" | "seq-kv" | "lww-kv", Err(refused)) => refused,
-            ("lin-kv", Ok(key)) => apply(&mut self.linearizable, key, &message.body),
-            ("seq-kv", Ok(key)) => self.sequential.answer(key, message),
-            ("lww-kv", Ok(key)) => self.last_write_wins.answer(key, message),
+            ("lin-kv", Ok(key)) => apply(&mut self.linearizable, key, request),
+            ("seq-kv", Ok(key)) => self.sequential.answer(key, request),
+            ("lww-kv", Ok(key)) => self.last_write_wins.answer(key, request),
             _ => return None,
-        })
+        };
+        let body = Addressed { reply, in_reply_to: fields.get("msg_id")? };
+        Some(Message::new(&request.dest, &request.src, &body))
     }
 }
 
-fn apply(store: &mut Store, key: String, request: &Body) -> Body {
-    let (change, answer) = carry_out(request, store.get(&key));
+fn apply(store: &mut Store, key: String, request: &Message) -> Reply {
+    let (change, answer) = carry_out(&request.fields(), store.get(&key).map(Box::as_ref));
     if let Some(value) = change {
         store.insert(key, value);
     }
@@ -54,7 +65,7 @@ fn apply(store: &mut Store, key: String, request: &Body) -> Body {
 /// A number that follows from `message`.
 fn chance(message: &Message) -> usize {
     let mut hasher = DefaultHasher::new();
-    (&message.src, json!(message.body).to_string()).hash(&mut hasher);
+    (&message.src, message.body.get()).hash(&mut hasher);
     usize::try_from(hasher.finish() >> 33).expect("it has 31 bits")
 }
 
@@ -62,7 +73,7 @@ fn chance(message: &Message) -> usize {
 #[derive(Debug, Default)]
 struct Sequential {
     /// The values of each key, each with the number of the state that it came with.
-    values: BTreeMap<String, VecDeque<(usize, Value)>>,
+    values: BTreeMap<String, VecDeque<(usize, Box<RawValue>)>>,
     /// Number of the newest state.
     newest: usize,
     /// The newest state that each program has seen.
@@ -70,23 +81,23 @@ struct Sequential {
 }
 
 impl Sequential {
-    fn answer(&mut self, key: String, message: &Message) -> Body {
+    fn answer(&mut self, key: String, message: &Message) -> Reply {
         let oldest = self.newest.saturating_sub(STATES_MAX);
         let seen = self.seen.get(&message.src).copied().unwrap_or(0).max(oldest);
-        let is_read = message.kind() == "read";
+        let is_read = message.kind == "read";
         let state = if is_read { seen + chance(message) % (self.newest + 1 - seen) } else { self.newest };
-        let (change, answer) = carry_out(&message.body, self.value(&key, state));
+        let (change, answer) = carry_out(&message.fields(), self.value(&key, state));
         let state = change.map_or(state, |value| self.add(key, value));
         self.seen.insert(message.src.clone(), state);
         answer
     }
 
-    fn value(&self, key: &str, state: usize) -> Option<&Value> {
+    fn value(&self, key: &str, state: usize) -> Option<&RawValue> {
         let values = self.values.get(key)?;
-        values.iter().rev().find(|(since, _)| *since <= state).map(|(_, value)| value)
+        values.iter().rev().find(|(since, _)| *since <= state).map(|(_, value)| &**value)
     }
 
-    fn add(&mut self, key: String, value: Value) -> usize {
+    fn add(&mut self, key: String, value: Box<RawValue>) -> usize {
         self.newest += 1;
         let values = self.values.entry(key).or_default();
         values.push_back((self.newest, value));
@@ -101,16 +112,17 @@ impl Sequential {
 #[derive(Debug, Default)]
 struct LastWriteWins {
     /// Values by key, each with the time of its write.
-    copies: [BTreeMap<String, (u64, Value)>; COPIES],
+    copies: [BTreeMap<String, (u64, Box<RawValue>)>; COPIES],
     time: u64,
 }
 
 impl LastWriteWins {
-    fn answer(&mut self, key: String, message: &Message) -> Body {
+    fn answer(&mut self, key: String, message: &Message) -> Reply {
         let chance = chance(message);
         let (copy, other) = (chance % COPIES, chance / COPIES % COPIES);
         self.time += 1;
-        let (change, answer) = carry_out(&message.body, self.copies[copy].get(&key).map(|(_, value)| value));
+        let (change, answer) =
+            carry_out(&message.fields(), self.copies[copy].get(&key).map(|(_, value)| &**value));
         if let Some(value) = change {
             self.copies[copy].insert(key.clone(), (self.time, value));
         }
@@ -126,12 +138,14 @@ impl LastWriteWins {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::{Value, json};
+
     use super::*;
 
     /// Asks `service` as `program`.
     fn ask(services: &mut Services, service: &str, program: &str, request: Value) -> Value {
-        let message = Message { src: program.into(), dest: service.into(), body: body(request) };
-        services.answer(&message).map_or(Value::Null, |answer| json!(answer))
+        let reply = services.answer(&Message::new(program, service, &request));
+        reply.map_or(Value::Null, |reply| serde_json::from_str(reply.body.get()).unwrap())
     }
 
     fn write(services: &mut Services, service: &str, value: i64) {
@@ -151,9 +165,26 @@ mod tests {
             write(services, "lin-kv", value);
             assert_eq!(read(services, "lin-kv", "n2", value), value);
         }
-        assert_eq!(ask(services, "lin-tso", "n1", json!({"type": "ts"}))["ts"], 1);
+        assert_eq!(ask(services, "lin-tso", "n1", json!({"type": "ts", "msg_id": 1}))["ts"], 1);
         assert_eq!(ask(services, "n2", "n1", json!({"type": "read", "key": "x"})), Value::Null);
-        assert_eq!(ask(services, "lin-kv", "n1", json!({"type": "read"}))["code"], 12);
+        assert_eq!(ask(services, "lin-kv", "n1", json!({"type": "read", "msg_id": 1}))["code"], 12);
+    }
+
+    #[test]
+    fn every_store_returns_a_value_and_a_msg_id_byte_for_byte() {
+        let value = r#"{"z": 1180591620717411303425, "a": 1.10}"#;
+        for service in ["lin-kv", "seq-kv", "lww-kv"] {
+            let mut services = Services::default();
+            let mut ask = |body: String| {
+                let line = format!(r#"{{"src": "n1", "dest": "{service}", "body": {body}}}"#);
+                services.answer(&Message::parse(line.as_bytes()).unwrap()).unwrap().body.to_string()
+            };
+            let written = ask(format!(r#"{{"type": "write", "key": 1, "value": {value}, "msg_id": 1e30}}"#));
+            assert_eq!(written, r#"{"type":"write_ok","in_reply_to":1e30}"#);
+            let mut reads =
+                (0..100).map(|id| ask(format!(r#"{{"type": "read", "key": 1, "msg_id": {id}}}"#)));
+            assert!(reads.any(|reply| reply.contains(value)), "{service}");
+        }
     }
 
     #[test]

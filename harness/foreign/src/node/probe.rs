@@ -1,13 +1,16 @@
 //! A command of the manifest that is run repeatedly for its exit code.
 
-use std::fs::File;
-use std::io;
+use std::fs::{File, OpenOptions};
+use std::io::{self, Write};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::time::{Duration, Instant};
 
 use crate::shell::end;
+
+/// Longer output of one run is discarded.
+const OUTPUT_BYTES_MAX: u64 = 16 << 20;
 
 /// A command that is run repeatedly.
 #[derive(Debug)]
@@ -31,7 +34,7 @@ pub(super) struct Pace {
 #[derive(Debug)]
 enum State {
     Waiting { until: Instant },
-    Running { child: Child, since: Instant },
+    Running { child: Child, since: Instant, output: File },
 }
 
 impl Probe {
@@ -44,13 +47,19 @@ impl Probe {
         match &mut self.state {
             State::Waiting { until } if Instant::now() < *until => Ok(None),
             State::Waiting { .. } => {
-                let output = File::create(&self.output)?;
-                self.command.stdout(output.try_clone()?).stderr(output);
+                let output = OpenOptions::new().create(true).append(true).open(&self.output)?;
+                output.set_len(0)?;
+                self.command.stdout(output.try_clone()?).stderr(output.try_clone()?);
                 let child = self.command.process_group(0).spawn()?;
-                self.state = State::Running { child, since: Instant::now() };
+                self.state = State::Running { child, since: Instant::now(), output };
                 Ok(None)
             }
-            State::Running { child, since } => {
+            State::Running { child, since, output } => {
+                if OUTPUT_BYTES_MAX < output.metadata()?.len() {
+                    output.set_len(0)?;
+                    let mib = OUTPUT_BYTES_MAX >> 20;
+                    writeln!(output, "tribunal: this log was longer than {mib} MiB and was emptied")?;
+                }
                 let overdue = self.pace.limit < since.elapsed();
                 if overdue {
                     end(child);

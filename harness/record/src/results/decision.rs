@@ -43,6 +43,8 @@ pub enum Cause {
     Unavailable,
     /// The run was interrupted.
     Interrupted,
+    /// A user's program prevented the run: it exited at its start, did not become ready, or did not follow the protocol.
+    BrokenProgram,
     /// The run shows nothing: no operation succeeded under a fault.
     Vacuous,
     /// A fault did not take effect.

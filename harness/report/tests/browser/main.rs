@@ -20,6 +20,8 @@ document.querySelector("button.show").click();
 seen.operation = text("operation");
 seen.explained = text("explained");
 seen.messages = text("sequence");
+seen.bodies = text("bodies");
+seen.images = document.querySelectorAll("#messages img").length;
 seen.lost = document.querySelectorAll("#sequence .lost").length;
 const outcome = document.getElementById("filter").elements.outcome;
 outcome.value = "2";
@@ -124,6 +126,8 @@ fn answers_clicks(seen: &Value, operations: usize) -> Result<(), Failed> {
     has(seen, "operation", &format!("line {} of journal.jsonl", 2 * operations))?;
     has(seen, "explained", "no order explains this answer")?;
     has(seen, "messages", "prepare from n1 to n2, 77 bytes")?;
+    has(seen, "bodies", r#"n2 (lost){"type": "commit", "note": "</script><img src=x>"}"#)?;
+    has(seen, "images", "0")?;
     has(seen, "lost", "1")?;
     has(seen, "unknown", &format!("1 of {operations} operations"))
 }

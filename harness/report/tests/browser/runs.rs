@@ -47,6 +47,7 @@ fn traces(at: i64, nodes: usize) -> Traces {
         to: "n2".parse().expect("it is a name"),
         kind: kind.to_owned().into(),
         bytes: Some(77),
+        body: Some(format!(r#"{{"type": "{kind}", "note": "</script><img src=x>"}}"#)),
         arrives,
     };
     Traces {

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
-use contract::{ClientsConfig, Locks, Object, System, World};
+use contract::{BrokenProgram, ClientsConfig, Locks, Object, System, World};
 use foreign::client::{NOT_OFFERED, REFUSED, is_mistake};
 use histories::{Function, Invocation, Key, Outcome, Process};
 use serde_json::{Value, json};
@@ -163,7 +163,7 @@ impl<'a> Stage<'a> {
                 None => "no answer".to_owned(),
             };
             if is_mistake(&error) || give_up < machine_time() {
-                return Err(io::Error::other(format!("{} failed: {error}", op.key)));
+                return Err(BrokenProgram::error(format!("{} failed: {error}", op.key)));
             }
             self.clients.wait(TRY_AGAIN);
         }
@@ -187,7 +187,7 @@ impl<'a> Stage<'a> {
                 };
                 if is_mistake(error) || limit < now.saturating_sub(begin) {
                     self.world.check_running()?;
-                    return Err(io::Error::other(format!("{f} failed: {error}")));
+                    return Err(BrokenProgram::error(format!("{f} failed: {error}")));
                 }
                 due.insert(completion.process, now + TRY_AGAIN);
             }

@@ -18,6 +18,8 @@ pub enum Load {
     Steady,
     /// Phases of silence, of the usual rate, and of bursts.
     Varied,
+    /// No operations at all: the nodes only run, under the faults.
+    Idle,
 }
 
 impl Load {
@@ -31,6 +33,7 @@ impl Load {
     #[must_use]
     pub fn factor_max(self) -> f64 {
         match self {
+            Self::Idle => 0.0,
             Self::Steady => 1.0,
             Self::Varied => FACTORS.into_iter().fold(1.0, f64::max),
         }

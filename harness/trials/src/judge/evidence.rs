@@ -11,6 +11,8 @@ use record::results::{Cause, OkCount, Results};
 use systems::NodeId;
 
 use super::{Check, Facts};
+use crate::Test;
+use crate::generator::Load;
 
 /// Counts what succeeded while faults were active, and says whether that shows anything.
 ///
@@ -58,6 +60,11 @@ pub(super) fn faults_without_effect(testimony: &Testimony) -> Option<Check> {
     };
     let sentences: Vec<String> = missed.map(sentence).collect();
     (!sentences.is_empty()).then(|| Check::unknown(Cause::UnverifiedFault, sentences.join("; ")))
+}
+
+pub(super) fn no_load(test: &Test) -> Option<Check> {
+    let reason = "the nodes ran without load, so the workload was not tested";
+    (test.load == Load::Idle).then(|| Check::unknown(Cause::Vacuous, reason))
 }
 
 pub(super) fn interruption(testimony: &Testimony) -> Option<Check> {

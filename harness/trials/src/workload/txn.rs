@@ -12,6 +12,7 @@ use histories::{Completion, Function, Invocation, Key, ModelName, Outcome, Proce
 use isolation::{Start, WAIT};
 use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
+use record::quantity::Count;
 use serde_json::{Value, json};
 
 use super::definition::{Attempt, Defaults, Definition, Recovered};
@@ -52,8 +53,8 @@ pub(super) const TXN_REGISTER: Definition = Definition {
     ..TXN
 };
 
-/// Number of accesses of a transaction.
-const ACCESSES: std::ops::RangeInclusive<usize> = 1..=4;
+/// The most accesses of a transaction, unless the test says otherwise.
+const ACCESSES_MAX: usize = 4;
 
 /// One process in so many keeps its transactions open.
 const PATIENT_ONE_IN: u64 = 5;
@@ -79,6 +80,7 @@ enum Length {
 struct TxnLoad {
     keys: Keys,
     length: Length,
+    accesses_max: usize,
     /// The access by which transactions change an object.
     change: &'static str,
     rng: ChaCha12Rng,
@@ -101,6 +103,7 @@ fn load(test: &Test, length: Length, change: &'static str, rng: ChaCha12Rng) -> 
     Box::new(TxnLoad {
         keys: Keys::of(test),
         length,
+        accesses_max: test.max_txn_length.map_or(ACCESSES_MAX, Count::size),
         change,
         rng,
         last: 0,
@@ -132,7 +135,7 @@ impl TxnLoad {
 
     fn usual(&mut self, process: Process) -> Vec<Value> {
         let mut accesses = Vec::new();
-        for _ in 0..self.rng.random_range(ACCESSES) {
+        for _ in 0..self.rng.random_range(1..=self.accesses_max) {
             let key = self.keys.draw_skewed(&mut self.rng);
             let is_read = only_reads(process) || self.rng.random_range(0..2) == 0;
             accesses.push(if is_read { Self::read(&key) } else { self.change(&key) });

@@ -65,10 +65,9 @@ impl ClientThread {
         std::iter::once(first).chain(self.completions.try_iter()).collect()
     }
 
-    /// Lets the clients try their operations, as long as `may_go_on` has no error.
-    pub(super) fn rehearse(&self, may_go_on: impl Fn() -> io::Result<()>) -> io::Result<()> {
-        // A client may fail because its node has just ended.
-        self.ask(Order::Rehearse, &may_go_on)?.or_else(|error| may_go_on().and(Err(io::Error::other(error))))
+    /// Lets the clients try their operations, as long as `may_go_on` has no error. The inner error says how a client failed.
+    pub(super) fn rehearse(&self, may_go_on: impl Fn() -> io::Result<()>) -> io::Result<Result<(), String>> {
+        self.ask(Order::Rehearse, may_go_on)
     }
 
     /// Reads `keys` from each of `nodes` separately. `None` if the system does not allow that, or the user ends the run.

@@ -1,5 +1,6 @@
 //! The processes of a real cluster, and the network between them.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -11,9 +12,10 @@ use std::time::{Duration, Instant};
 
 use contract::chance::{Purpose, stream};
 use contract::event_log::EventLog;
+use contract::examination::Shortage;
 use contract::system::EVENT_LOG;
 use contract::testimony::{Departure, OUT_OF_MEMORY};
-use contract::{Addresses, LogWitness, NodeProgram, Place, System, Witness};
+use contract::{Addresses, BrokenProgram, LogWitness, NodeProgram, Place, System, Witness};
 use nemesis::lab::{
     Capture, Evidence, FileNotice, Impairment, Lab, LabConfig, LabError, NodeCommand, NodeExit, NodeState,
     ProbeResult, ProcessorWaits, Use, plain,
@@ -26,7 +28,9 @@ use rand::Rng;
 use systems::NodeId;
 
 use super::admin::AdminThread;
+use super::log_limit::LogLimit;
 use super::packets::impairment;
+use super::shortages::Shortages;
 use super::{Clocks, Disks, POLL_INTERVAL, RealConfig, go_on_unless, machine_time};
 use crate::active_faults::LinkState;
 use crate::cluster::{self, Demands, Machine};
@@ -37,8 +41,11 @@ const PORT: u16 = 7000;
 /// How much of a log is searched for its last line.
 const LAST_BYTES: u64 = 64 << 10;
 
-/// A node's log that is longer is emptied: a server that prints without a pause would fill the disk.
-const LOG_BYTES_MAX: u64 = 256 << 20;
+/// How much of that line is shown.
+const LAST_CHARS: usize = 1_000;
+
+/// A program may need this long to log that it could not have memory or open a file.
+const LOGS_WITHIN: Duration = Duration::from_secs(1);
 
 /// A program may need this long to end after it could not have memory or open a file.
 const ENDS_WITHIN: Duration = Duration::from_secs(5);
@@ -63,8 +70,13 @@ pub(super) struct RealCluster {
     told: Vec<FileNotice>,
     /// Nodes whose disks kept something at their last power loss that was not synced.
     kept: BTreeSet<NodeId>,
-    /// Nodes that may end by themselves now, because their disk fails.
-    without_disk: BTreeSet<NodeId>,
+    /// When disks failed. Their nodes may end by themselves meanwhile.
+    without_disk: Shortages,
+    /// When nodes had too little memory or too few file descriptors.
+    without_resources: Shortages,
+    log_limit: RefCell<LogLimit>,
+    /// Whether the nodes run a user's program.
+    is_external: bool,
     /// Nodes that may end by themselves because they have too little of something, and until when.
     limited: BTreeMap<NodeId, Duration>,
     /// Nodes that have ended by themselves, until they are reported.
@@ -97,7 +109,10 @@ impl RealCluster {
             held: Vec::new(),
             told: Vec::new(),
             kept: BTreeSet::new(),
-            without_disk: BTreeSet::new(),
+            without_disk: Shortages::default(),
+            without_resources: Shortages::default(),
+            log_limit: RefCell::new(LogLimit::new(system.client_logs())),
+            is_external: system.is_external(),
             limited: BTreeMap::new(),
             exits: Vec::new(),
             demands: Demands::default(),
@@ -111,14 +126,25 @@ impl RealCluster {
         })
     }
 
-    /// Empties logs that have become too long, and says so.
-    pub(super) fn shorten_logs(&mut self) -> Vec<String> {
-        let said = |path: &PathBuf| {
-            let inside = path.parent().and_then(Path::file_name).unwrap_or_default();
-            let name = Path::new(inside).join(path.file_name().unwrap_or_default());
-            format!("{} was longer than {} MiB and was emptied", name.display(), LOG_BYTES_MAX >> 20)
-        };
-        self.lab.shorten_logs(LOG_BYTES_MAX).iter().map(said).collect()
+    /// Empties logs that have become too long.
+    pub(super) fn limit_logs(&self) {
+        self.log_limit.borrow_mut().poll(&self.lab);
+    }
+
+    /// A warning for each log that was emptied since the last call.
+    pub(super) fn emptied_logs(&self) -> Vec<String> {
+        self.log_limit.borrow_mut().take_warnings(&self.lab)
+    }
+
+    pub(super) fn shortages(&self) -> Vec<Shortage> {
+        self.without_disk.all().chain(self.without_resources.all()).collect()
+    }
+
+    /// The error for a start that failed because of what a node or a client did.
+    pub(super) fn failed_start(&self, reason: String) -> io::Error {
+        let sentences: Vec<String> = [reason].into_iter().chain(self.emptied_logs()).collect();
+        let message = sentences.join("; ");
+        if self.is_external { BrokenProgram::error(message) } else { io::Error::other(message) }
     }
 
     /// What the machine lacks for this run, which works nevertheless.
@@ -157,21 +183,25 @@ impl RealCluster {
             go_on_unless(interrupted)?;
             if limit < begin.elapsed() {
                 let missing = self.witness.missing().map(|what| format!(": {what}")).unwrap_or_default();
-                return Err(io::Error::other(format!("the cluster did not serve within {limit:?}{missing}")));
+                return Err(self.failed_start(format!("the cluster did not serve within {limit:?}{missing}")));
             }
             std::thread::sleep(POLL_INTERVAL);
         }
         Ok(())
     }
 
-    /// Whether all nodes run that were started. The error names one that has ended by itself, with its last line.
+    /// Whether all nodes run that were started. The error names one that has ended by itself, with its last line. Every wait before
+    /// the load calls this, so it also enforces the limits of logs.
     pub(super) fn check_running(&self) -> io::Result<()> {
+        self.limit_logs();
         let Ok(NodeExit { node, status, .. }) = self.lab.exits().try_recv() else { return Ok(()) };
         let NodeCommand { stdout, stderr, .. } = &self.commands[&node];
         let last = last_line(stderr)
             .or_else(|| last_line(stdout))
             .map_or_else(String::new, |line| format!("; its last log line: {}", histories::plain(&line)));
-        Err(io::Error::other(format!("{node} ended while the cluster started: {}{last}", in_words(status))))
+        let reason = format!("{node} ended while the cluster started: {}{last}", in_words(status));
+        // Without a status, the process that watches the node was killed, which no program of the node can do.
+        Err(if status.is_some() { self.failed_start(reason) } else { io::Error::other(reason) })
     }
 
     /// Nodes whose process ended since the last call although the nemesis did not kill them. A program may end when its disk fails.
@@ -197,7 +227,7 @@ impl RealCluster {
         for exit in exits {
             match self.limited.get(&exit.node) {
                 Some(&until) if now < until => self.restart_limited(exit, until),
-                _ if self.without_disk.contains(&exit.node) => {}
+                _ if self.without_disk.lasts(exit.node) => {}
                 _ => self.exits.push(exit),
             }
         }
@@ -206,6 +236,7 @@ impl RealCluster {
     /// A node that had too little of something and ended is started again: at the end of the fault, or now if that is over.
     fn restart_limited(&mut self, exit: NodeExit, until: Duration) {
         self.note_death(exit.node);
+        self.without_resources.prolong(exit.node, machine_time());
         let wanted = self.demands.faults.node_state(exit.node);
         if until != Duration::MAX && self.set_node(exit.node, wanted).is_err() {
             self.exits.push(exit);
@@ -386,9 +417,9 @@ impl Machine for RealCluster {
 
     fn set_disk_failures(&mut self, node: NodeId, failures: Vec<Failure>) -> io::Result<()> {
         if failures.iter().any(|failure| failure.ends_programs()) {
-            self.without_disk.insert(node);
+            self.without_disk.begin(node, machine_time());
         } else {
-            self.without_disk.remove(&node);
+            self.without_disk.end(node, machine_time());
         }
         self.lab.set_disk_failures(node, failures).map_err(io::Error::other)
     }
@@ -401,8 +432,10 @@ impl Machine for RealCluster {
         self.collect_exits();
         if limits.end_programs() {
             self.limited.insert(node, Duration::MAX);
+            self.without_resources.begin(node, machine_time());
         } else if let Some(until) = self.limited.get_mut(&node).filter(|until| **until == Duration::MAX) {
             *until = machine_time() + ENDS_WITHIN;
+            self.without_resources.end(node, machine_time() + LOGS_WITHIN);
         }
         self.lab.set_limits(node, limits).map_err(io::Error::other)
     }
@@ -505,7 +538,11 @@ impl Cluster for RealCluster {
 fn last_line(path: &Path) -> Option<String> {
     let text = plain::read_end(path, LAST_BYTES).ok()?;
     let text = String::from_utf8_lossy(&text);
-    text.lines().rev().map(str::trim).find(|line| !line.is_empty()).map(str::to_owned)
+    text.lines()
+        .rev()
+        .map(str::trim)
+        .find(|line| !line.is_empty())
+        .map(|line| line.chars().take(LAST_CHARS).collect())
 }
 
 /// Whether a process was ended by SIGKILL, or reports that its child was.

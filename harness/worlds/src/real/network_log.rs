@@ -39,8 +39,23 @@ struct Stream {
 struct Reader<'a> {
     /// The message that some bytes begin with, if the protocol is known.
     framed: &'a dyn Fn(&[u8]) -> Option<Framed>,
+    /// The beginning of its body, if that is text.
+    body: &'a dyn Fn(&[u8]) -> Option<String>,
     clients: NodeId,
     last: BTreeMap<Stream, LastMessage>,
+}
+
+/// A message that begins in a packet.
+struct Found {
+    kind: Cow<'static, str>,
+    bytes: usize,
+    body: Option<String>,
+}
+
+impl Found {
+    const fn opaque(kind: Cow<'static, str>, bytes: usize) -> Self {
+        Self { kind, bytes, body: None }
+    }
 }
 
 /// The last message that was found in a stream.
@@ -64,14 +79,24 @@ impl NetworkLog {
     #[must_use]
     pub fn messages(&self, system: &dyn System, times: &[RangeInclusive<i64>]) -> Vec<Message> {
         let framed = |bytes: &[u8]| system.framed(bytes);
-        let mut reader = Reader { framed: &framed, clients: self.clients, last: BTreeMap::new() };
+        let body = |bytes: &[u8]| system.message_body(bytes);
+        let mut reader =
+            Reader { framed: &framed, body: &body, clients: self.clients, last: BTreeMap::new() };
         let mut messages = Vec::new();
         for packet in self.capture.packets() {
             let t = self.since_begin(packet.sent);
             if times.iter().any(|time| time.contains(&t)) {
                 let Link { from, to } = packet.link;
                 let arrives = packet.arrived.map(|at| self.since_begin(at));
-                let message = |(kind, bytes)| Message { t, from, to, kind, bytes: Some(bytes), arrives };
+                let message = |Found { kind, bytes, body }| Message {
+                    t,
+                    from,
+                    to,
+                    kind,
+                    bytes: Some(bytes),
+                    body,
+                    arrives,
+                };
                 messages.extend(reader.read(&packet).into_iter().map(message));
             }
         }
@@ -89,19 +114,22 @@ impl NetworkLog {
 }
 
 impl Reader<'_> {
-    /// Kinds and lengths of the messages that begin in a packet.
-    fn read(&mut self, packet: &Packet<'_>) -> Vec<(Cow<'static, str>, usize)> {
+    /// The messages that begin in a packet.
+    fn read(&mut self, packet: &Packet<'_>) -> Vec<Found> {
         let sliced = LaxSlicedPacket::from_ip(packet.bytes).ok().and_then(|sliced| sliced.transport);
         let missing = packet.length - packet.bytes.len();
         match sliced {
             Some(TransportSlice::Tcp(tcp)) if tcp.payload().is_empty() => {
-                control(&tcp).map(|kind| (kind.into(), packet.length)).into_iter().collect()
+                control(&tcp).map(|kind| Found::opaque(kind.into(), packet.length)).into_iter().collect()
             }
             Some(TransportSlice::Tcp(tcp)) => self.read_stream(packet.link, &tcp, missing),
             // The lab's own tests of its links.
             Some(TransportSlice::Udp(udp)) if udp.destination_port() == PROBE_PORT => Vec::new(),
             Some(TransportSlice::Udp(udp)) => {
-                vec![(by_port([udp.source_port(), udp.destination_port()]), udp.payload().len() + missing)]
+                vec![Found::opaque(
+                    by_port([udp.source_port(), udp.destination_port()]),
+                    udp.payload().len() + missing,
+                )]
             }
             Some(TransportSlice::Icmpv4(_) | TransportSlice::Icmpv6(_) | TransportSlice::Igmp(_)) | None => {
                 Vec::new()
@@ -110,12 +138,7 @@ impl Reader<'_> {
     }
 
     /// `missing` is the number of bytes that were not recorded.
-    fn read_stream(
-        &mut self,
-        link: Link,
-        tcp: &TcpSlice<'_>,
-        missing: usize,
-    ) -> Vec<(Cow<'static, str>, usize)> {
+    fn read_stream(&mut self, link: Link, tcp: &TcpSlice<'_>, missing: usize) -> Vec<Found> {
         let (ports, begin) = ([tcp.source_port(), tcp.destination_port()], tcp.sequence_number());
         let (stream, length) = (Stream { link, ports }, tcp.payload().len() + missing);
         let mut at = self.last.get(&stream).map_or(0, |last| last.left_at(begin));
@@ -126,13 +149,17 @@ impl Reader<'_> {
         let mut found = Vec::new();
         while let Some(framed) = tcp.payload().get(at..).and_then(|rest| (self.framed)(rest)) {
             let bytes = framed.bytes;
-            found.push((self.kind(link, framed), bytes));
+            found.push(Found {
+                kind: self.kind(link, framed),
+                bytes,
+                body: (self.body)(&tcp.payload()[at..]),
+            });
             let last = LastMessage { begin: begin.wrapping_add(at as u32), bytes: bytes as u32 };
             self.last.insert(stream, last);
             at += bytes;
         }
         if found.is_empty() {
-            return vec![(by_port(ports), length)];
+            return vec![Found::opaque(by_port(ports), length)];
         }
         found
     }
@@ -181,7 +208,7 @@ mod tests {
     /// Packets from n1 to `to` with these sequence numbers and contents have messages of these kinds and lengths.
     fn check(to: &str, packets: &[(u32, &[u8])], expected: &[(&str, usize)]) {
         let [from, to, clients] = ["n1", to, "clients"].map(|name| name.parse().unwrap());
-        let mut reader = Reader { framed: &framed, clients, last: BTreeMap::new() };
+        let mut reader = Reader { framed: &framed, body: &|_| None, clients, last: BTreeMap::new() };
         let read = |(sequence, content): &(u32, &[u8])| {
             let mut bytes = Vec::new();
             let packet = PacketBuilder::ipv4([10, 0, 0, 1], [10, 0, 0, 2], 64);
@@ -190,7 +217,7 @@ mod tests {
             reader.read(&Packet { link, sent: Instant::now(), arrived: None, length, bytes: &bytes })
         };
         let found: Vec<_> = packets.iter().flat_map(read).collect();
-        assert_eq!(found.iter().map(|(kind, bytes)| (&**kind, *bytes)).collect::<Vec<_>>(), expected);
+        assert_eq!(found.iter().map(|found| (&*found.kind, found.bytes)).collect::<Vec<_>>(), expected);
     }
 
     #[test]

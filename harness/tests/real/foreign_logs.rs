@@ -1,0 +1,68 @@
+//! What a run makes of the logs and the start of a user's programs.
+
+use crate::program::{Ended, Place};
+use crate::results::results;
+use crate::runner::Test;
+
+pub(crate) const TESTS: &[Test] = &[
+    ("an_alarm_counts_as_the_first_line_and_without_a_newline", || {
+        for server in ["echo PANIC; echo up", "echo up; printf PANIC >&2"] {
+            let manifest = format!("run = '{server}; exec sleep 1000'\nalarms = ['PANIC']\n{READY}");
+            run(&Place::new(), &manifest, "", "").exits(1).says(&["n1 logged an alarm: PANIC"]);
+        }
+    }),
+    ("an_alarm_of_a_node_that_aborts_under_a_disk_fault_does_not_count", || {
+        let place = Place::new();
+        place.write(
+            "full.toml",
+            "format = 2\n[[fault]]\nfrom = '200ms'\nuntil = '1800ms'\nfault = 'disk-full'\ntarget = ['n1']",
+        );
+        let server = "echo up; while echo x >> wal; do sleep 0.05; done; echo PANIC cannot write; exit 1";
+        let manifest = format!("run = '{server}'\nalarms = ['PANIC']\n{READY}");
+        run(&place, &manifest, "", "--schedule full.toml")
+            .exits(0)
+            .says(&["does not count: PANIC cannot write"]);
+    }),
+    ("logs_are_limited_during_the_start_and_for_clients", || {
+        let place = Place::new();
+        // Holes make the logs long without filling the disk. The server is ready only when its log has been emptied.
+        let server = "python3 -c \"import os; os.ftruncate(1, 300 << 20)\"; exec sleep 1000";
+        let manifest = format!("run = '{server}'\nready = 'head -c 100 ../stdout.log | grep -aq emptied'");
+        let client = "python3 -c 'import os; os.ftruncate(2, 300 << 20)'";
+        let warnings = ["n1/stdout.log was longer than 256 MiB", "clients/n1-1.log was emptied"];
+        run(&place, &manifest, &format!("{client};"), "").says(&warnings);
+        assert!(place.read("store/latest/system/clients/n1-1.log").len() < 1_000);
+    }),
+    ("a_client_that_starts_slowly_does_not_use_up_the_time_limit", || {
+        let place = Place::new();
+        let ended = run(&place, "run = 'exec sleep 1000'", "sleep 2.5;", "").exits(0);
+        assert!(Some(5) < results(&place.latest())["ops"]["ok"].as_u64(), "{}", ended.said);
+    }),
+    ("a_client_that_reads_chunks_instead_of_lines_gets_whole_questions", || {
+        let place = Place::new();
+        let script = "import json, os\nwhile chunk := os.read(0, 4096): print(json.dumps({'ok': json.loads(chunk)['value']}), flush=True)";
+        place.write("chunks.py", script);
+        let ended = run(&place, "run = 'exec sleep 1000'", "exec python3 chunks.py;", "").exits(0);
+        assert_eq!(results(&place.latest())["ops"]["info"], 0, "{}", ended.said);
+    }),
+    ("a_server_or_a_client_that_cannot_start_is_no_failure_of_the_harness", || {
+        let server = "run = 'echo no licence; exit 3'\nready = 'false'";
+        run(&Place::new(), server, "", "").exits(2).says(&["no licence"]);
+        let place = Place::new();
+        run(&place, "run = 'exec sleep 1000'", "exec no-such-client;", "")
+            .exits(2)
+            .says(&["no-such-client: not found"]);
+        assert_eq!(results(&place.latest())["cause"], "broken-program");
+    }),
+];
+
+const READY: &str = "ready = 'grep -q up {log}'";
+
+/// Runs one node of `manifest` with a workload file. The client executes `prelude`, and then answers everything correctly.
+fn run(place: &Place, manifest: &str, prelude: &str, options: &str) -> Ended {
+    let client = format!(r#"{prelude} while read -r line; do echo '{{"ok": 1}}'; done"#);
+    place.write("one.toml", format!("nodes = 1\n{manifest}\nclient = '''{client}'''"));
+    place.write("echo.toml", "operations.echo.value = 1\nrules = [{ echoes = 'echo' }]");
+    place
+        .run(&format!("--system one.toml --workload echo.toml --time-limit 2s -c 1 -r 20 --seed 1 {options}"))
+}
