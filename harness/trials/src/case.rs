@@ -1,9 +1,10 @@
 //! A case: a test and its schedule of faults. It is everything needed to run a trial again.
 
-use std::io;
+use std::io::{self, Write};
 use std::ops::Range;
 use std::path::Path;
 
+use histories::plain;
 use jiff::Timestamp;
 use nemesis::Schedule;
 use nemesis::schedule::kills_expendable;
@@ -110,8 +111,8 @@ fn parse_test(path: &Path, text: &str) -> io::Result<Test> {
     Ok(test)
 }
 
-/// The `text` of a test without the fields that only the build knows that wrote it. Fields that this build does not know are mistakes of people
-/// if it wrote the rest.
+/// The `text` of a test without the fields that only the build knows that wrote it, each of which gets a warning. An unknown field stays, and
+/// is reported as a mistake, if this build wrote the rest or if it looks like a misspelt one.
 fn written_here(path: &Path, text: &str) -> io::Result<String> {
     #[derive(Default, Deserialize)]
     #[serde(default)]
@@ -128,8 +129,22 @@ fn written_here(path: &Path, text: &str) -> io::Result<String> {
         )));
     }
     let mut text = text.to_owned();
-    while let Some(line) = unknown_field(&text).filter(|_| writer.commit != COMMIT) {
-        text.replace_range(line, "");
+    if writer.commit == COMMIT {
+        return Ok(text);
+    }
+    while let Some(field) = UnknownField::first_in(&text) {
+        if field.is_misspelt {
+            break;
+        }
+        let number = text[..field.line.start].matches('\n').count() + 1;
+        let ignored = format!("{}, line {number}: {}", path.display(), text[field.line.clone()].trim());
+        // If standard error is closed, the case still runs.
+        drop(writeln!(
+            io::stderr(),
+            "warning: {}: ignored, because this build has no such setting",
+            plain(&ignored)
+        ));
+        text.replace_range(field.line, "");
     }
     Ok(text)
 }
@@ -139,13 +154,33 @@ fn version(text: &str) -> Vec<u64> {
     text.split('.').map_while(|part| part.parse().ok()).collect()
 }
 
-/// The line with a field that [`Test`] does not have.
-fn unknown_field(text: &str) -> Option<Range<usize>> {
-    let error = toml::from_str::<Test>(text).err()?;
-    let at = error.span().filter(|_| error.message().starts_with("unknown field"))?.start;
-    let from = text[..at].rfind('\n').map_or(0, |end| end + 1);
-    Some(from..text[at..].find('\n').map_or(text.len(), |end| at + end))
+/// A field that [`Test`] does not have.
+struct UnknownField {
+    line: Range<usize>,
+    /// Whether its name is close to that of a known field.
+    is_misspelt: bool,
 }
+
+impl UnknownField {
+    fn first_in(text: &str) -> Option<Self> {
+        let error = toml::from_str::<Test>(text).err()?;
+        // The message is "unknown field `a`, expected one of `b`, `c`".
+        let mut names = error.message().strip_prefix("unknown field ")?.split('`').skip(1).step_by(2);
+        let name = names.next()?.to_lowercase().replace('_', "-");
+        let is_close = |known: &str| {
+            let typos_max = if known.len() < LONG_NAME { 1 } else { 2 };
+            strsim::damerau_levenshtein(&name, known) <= typos_max
+        };
+        let is_misspelt = names.any(is_close);
+        let at = error.span()?.start;
+        let from = text[..at].rfind('\n').map_or(0, |end| end + 1);
+        let to = text[at..].find('\n').map_or(text.len(), |end| at + end);
+        Some(Self { line: from..to, is_misspelt })
+    }
+}
+
+/// A name of this length may have two typos, a shorter one only one.
+const LONG_NAME: usize = 6;
 
 fn invalid(error: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, error)
@@ -170,6 +205,14 @@ mod tests {
         assert!(read("weather = \"rain\"").is_ok());
         let typed = read(&format!("commit = \"{COMMIT}\"\nweather = \"rain\"")).unwrap_err();
         assert!(typed.contains("line 2: weather = \"rain\": unknown field"), "{typed}");
+    }
+
+    #[test]
+    fn a_misspelt_field_is_refused_whichever_build_wrote_the_rest() {
+        for line in ["flaws = \"x\"", "Flaw = \"x\"", "lease = 3", "consistancy = \"eventual\""] {
+            let error = read(line).unwrap_err();
+            assert!(error.contains(&format!("line 1: {line}: unknown field")), "{error}");
+        }
     }
 
     #[test]

@@ -65,9 +65,9 @@ fn results(case: &Case, folder: &RunFolder, code: u8) -> io::Result<Results> {
         let judgement = Judgement::failed(case, &io::ErrorKind::Interrupted.into(), Record::default());
         return judgement.write(folder).map(|()| judgement.results);
     }
-    let (journal, model) = (shell(folder.journal()), case.test.model());
+    let journal = shell(folder.journal());
     Err(io::Error::other(format!(
-        "the run ended with exit code {code} and left no results; to judge what was recorded: tribunal check {journal} --model {model}"
+        "the run ended with exit code {code} and left no results; to judge what was recorded: tribunal check {journal}"
     )))
 }
 

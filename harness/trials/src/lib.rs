@@ -6,6 +6,7 @@
 pub mod case;
 pub mod consistency;
 mod course;
+pub mod criteria;
 pub mod detection;
 mod engine;
 pub mod entry;

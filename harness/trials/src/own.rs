@@ -80,6 +80,25 @@ impl OwnWorkload {
         Ok(Self(Arc::new(Source { path, text, file, needed })))
     }
 
+    /// The workload whose file at `path` had this `text`, without the files beside it.
+    pub(crate) fn of_text(path: &Path, text: String) -> Result<Self, ManifestError> {
+        let file = File::parse(&path.display().to_string(), &text)?;
+        Ok(Self(Arc::new(Source { path: path.to_owned(), text, file, needed: Vec::new() })))
+    }
+
+    /// The text of the file.
+    pub(crate) fn text(&self) -> &str {
+        &self.0.text
+    }
+
+    /// The shell commands that its rules run to judge a history.
+    pub fn judging_programs(&self) -> impl Iterator<Item = &str> {
+        self.0.file.rules.iter().filter_map(|rule| match rule {
+            file::Rule::Program(command) => Some(command.as_str()),
+            _ => None,
+        })
+    }
+
     /// Its name: that of the file, without the ending.
     #[must_use]
     pub fn name(&self) -> String {

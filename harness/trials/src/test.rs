@@ -23,6 +23,7 @@ use strum::IntoStaticStr;
 use systems::reads::UnknownReads;
 
 use crate::consistency::Consistency;
+use crate::criteria::Criteria;
 use crate::generator::Load;
 use crate::own::OwnWorkload;
 use crate::workload::Workload;
@@ -313,7 +314,9 @@ impl Test {
     /// The first line of the journal of a run whose load began when the clock of the event logs showed `began_ns`.
     #[must_use]
     pub fn header(&self, began_ns: u64) -> Header {
-        Header { seed: Some(self.seed), began_ns: Some(began_ns), test: json!(self) }
+        let mut test = json!(self);
+        Criteria::of(self).record_in(&mut test);
+        Header { seed: Some(self.seed), began_ns: Some(began_ns), test }
     }
 
     /// The results of a run before anything was checked.

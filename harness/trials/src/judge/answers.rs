@@ -8,12 +8,12 @@ use histories::Verdict;
 use histories::checker::progress::Window;
 use histories::checker::{Checker, Limits};
 use histories::history::Time;
-use histories::verify::verify;
 use record::duration::nanos;
 use record::results::{Cause, CheckerResult, Decision, ORACLES, Results};
 
 use super::budget::Budget;
 use super::{Check, Facts, busy, doubtful};
+use crate::criteria::{Checked, Criteria};
 use crate::remains::Remains;
 
 /// Runs the checkers of the workload. Verifies their certificates and adds them to `results`.
@@ -22,12 +22,12 @@ pub(super) fn check(
     interrupted: &AtomicBool,
     results: &mut Results,
 ) -> Vec<Check> {
+    let criteria = Criteria::of(test);
     let mut run = |checker: Box<dyn Checker>| {
         let budget = Budget::of(test.world, interrupted);
         let may_go_on = || budget.lasts();
-        let mut report = checker.check(history, &Limits { may_go_on: &may_go_on, ..Limits::default() });
-        let is_certified = report.verdict == Verdict::Valid && !report.certificates.is_empty();
-        let verified = is_certified.then(|| verify(history, test.model(), &report.certificates));
+        let limits = Limits { may_go_on: &may_go_on, ..Limits::default() };
+        let Checked { mut report, verified } = criteria.check(&*checker, history, &limits);
         let certificate = verified == Some(Ok(()));
         let (verdict, cause) = match (verified, report.verdict) {
             (Some(Err(doubt)), _) => (Verdict::Unknown(doubtful(&doubt)), Cause::Harness),
@@ -46,7 +46,7 @@ pub(super) fn check(
         });
         Check { verdict, cause }
     };
-    (test.workload.definition().checkers)(test).into_iter().map(&mut run).collect()
+    criteria.checkers().into_iter().map(&mut run).collect()
 }
 
 /// Runs the oracles over the nodes' event logs.

@@ -1,0 +1,177 @@
+//! What the history of a run is judged by. `run` takes it from its test and `check` from the header of the journal, so both use the same
+//! checkers. Reading it neither looks up the system on trial nor executes a command.
+
+use std::path::{Path, PathBuf};
+
+use contract::Delivery;
+use histories::format::read_text;
+use histories::journal::Header;
+use histories::verify::{Doubt, verify};
+use histories::{Checker, Function, History, Limits, ModelName, Report, Verdict};
+use isolation::Level;
+use record::store::RunFolder;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::consistency::Consistency;
+use crate::own::OwnWorkload;
+use crate::test::{SystemOnTrial, Test, WorldKind};
+use crate::workload::Workload;
+
+/// The settings of a run that decide the verdict on its history.
+#[derive(Debug, Clone)]
+pub struct Criteria {
+    pub workload: Workload,
+    /// The file of a workload that a user wrote.
+    pub own: Option<OwnWorkload>,
+    pub consistency: Consistency,
+    pub delivery: Delivery,
+    /// Whether the system offers compare-and-set.
+    pub offers_cas: bool,
+}
+
+/// The result of one checker.
+#[derive(Debug, Clone)]
+pub struct Checked {
+    pub report: Report,
+    /// The result of verifying its certificates. `None` unless the history is valid and the checker has some.
+    pub verified: Option<Result<(), Doubt>>,
+}
+
+/// Why a recorded run cannot be judged as it was when it ran.
+#[derive(Debug, thiserror::Error)]
+pub enum CriteriaError {
+    #[error("its header has a setting that this version does not know: {0}")]
+    Header(#[from] serde_json::Error),
+    #[error("its header says that a {workload} history is judged for {consistency}, which is impossible")]
+    Consistency { workload: Workload, consistency: Consistency },
+    #[error("the rules of its workload are unavailable: {0}")]
+    Rules(String),
+    #[error(
+        "its workload is judged by the program `{0}`, which runs only in the directory of the run; check that directory, and unpack it first if it is in an archive"
+    )]
+    Program(String),
+}
+
+/// The fields of a journal's header that matter here.
+#[derive(Deserialize)]
+#[serde(rename_all = "kebab-case")]
+struct Recorded {
+    workload: Workload,
+    workload_file: Option<PathBuf>,
+    workload_text: Option<String>,
+    #[serde(default)]
+    consistency: Consistency,
+    #[serde(default)]
+    delivery: Delivery,
+    offers_cas: Option<bool>,
+}
+
+impl Criteria {
+    /// The criteria of `test`.
+    #[must_use]
+    pub fn of(test: &Test) -> Self {
+        Self {
+            workload: test.workload,
+            own: test.own.clone(),
+            consistency: test.consistency,
+            delivery: test.delivery,
+            offers_cas: test.system.offers(Function::Cas),
+        }
+    }
+
+    /// The criteria of the run that recorded `history` under `header`. The journal is in `directory`, which may lead into an archive. `None`
+    /// if the header names no workload, as in converted histories.
+    ///
+    /// # Errors
+    /// If the header names something unknown, or the rules of the workload are unavailable.
+    pub fn recorded(
+        header: &Header,
+        history: &History,
+        directory: &Path,
+    ) -> Result<Option<Self>, CriteriaError> {
+        if header.test["workload"].is_null() {
+            return Ok(None);
+        }
+        let recorded = Recorded::deserialize(&header.test)?;
+        let Recorded { workload, consistency, delivery, .. } = recorded;
+        if !(workload.definition().can_show)(consistency) {
+            return Err(CriteriaError::Consistency { workload, consistency });
+        }
+        let own = if workload == Workload::Own { Some(recorded.own_workload(directory)?) } else { None };
+        let uses_cas = || history.operations().iter().any(|operation| operation.f == Function::Cas);
+        let offers_cas = recorded.offers_cas.unwrap_or_else(uses_cas);
+        Ok(Some(Self { workload, own, consistency, delivery, offers_cas }))
+    }
+
+    /// Adds to the `settings` in a journal's header what [`Self::recorded`] needs beside them.
+    pub(crate) fn record_in(&self, settings: &mut Value) {
+        settings["offers-cas"] = json!(self.offers_cas);
+        if let Some(own) = &self.own {
+            settings["workload-text"] = json!(own.text());
+        }
+    }
+
+    /// Every checker that judges the history. The first one decides the consistency itself.
+    #[must_use]
+    pub fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        (self.workload.definition().checkers)(&self.test())
+    }
+
+    /// Runs one of the [checkers](Self::checkers), and verifies its certificates.
+    #[must_use]
+    pub fn check(&self, checker: &dyn Checker, history: &History, limits: &Limits<'_>) -> Checked {
+        let report = checker.check(history, limits);
+        let is_certified = report.verdict == Verdict::Valid && !report.certificates.is_empty();
+        let verified = is_certified.then(|| verify(history, self.model(), &report.certificates));
+        Checked { report, verified }
+    }
+
+    /// The kind of the objects in the history.
+    #[must_use]
+    pub fn model(&self) -> ModelName {
+        self.test().model()
+    }
+
+    /// The isolation level that the transactions must keep, if the workload has any.
+    #[must_use]
+    pub fn level(&self) -> Option<Level> {
+        self.test().level()
+    }
+
+    /// A test with these criteria, for the definition of the workload. No checker depends on the other settings, so any system will do.
+    fn test(&self) -> Test {
+        let system = SystemOnTrial::all().swap_remove(0);
+        Test {
+            own: self.own.clone(),
+            consistency: self.consistency,
+            delivery: self.delivery,
+            ..Test::new(system, self.workload, WorldKind::Real)
+        }
+    }
+}
+
+impl Recorded {
+    /// The copy of the workload in the directory of the run, or else the text in the header.
+    fn own_workload(&self, directory: &Path) -> Result<OwnWorkload, CriteriaError> {
+        let Some(name) = self.workload_file.as_deref().and_then(Path::file_name) else {
+            return Err(CriteriaError::Rules("the header names no workload-file".to_owned()));
+        };
+        let copy = RunFolder::open(directory).workload().join(name);
+        if copy.is_file() {
+            return OwnWorkload::load(&copy).map_err(|error| CriteriaError::Rules(error.to_string()));
+        }
+        let text = match (read_text(&copy, |text| std::io::read_to_string(text)), &self.workload_text) {
+            (Ok(archived), _) => archived,
+            (Err(_), Some(recorded)) => recorded.clone(),
+            (Err(error), None) => return Err(CriteriaError::Rules(error.to_string())),
+        };
+        let own =
+            OwnWorkload::of_text(&copy, text).map_err(|error| CriteriaError::Rules(error.to_string()))?;
+        let program = own.judging_programs().next().map(str::to_owned);
+        match program {
+            Some(command) => Err(CriteriaError::Program(command)),
+            None => Ok(own),
+        }
+    }
+}
