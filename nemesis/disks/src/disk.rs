@@ -12,7 +12,6 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, SystemTime};
 
-use fuser::{INodeNo, Notifier};
 use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
@@ -23,7 +22,7 @@ use crate::attributes::{Attributes, Owner};
 use crate::contents::PAGE_BYTES;
 use crate::failure::Failure;
 use crate::folder::{load, save};
-use crate::mount::{bind, detach, serve};
+use crate::mount::{Cache, bind, detach, serve};
 use crate::notice::{Filter, Notice};
 use crate::state::Shared;
 use crate::volume::{FileId, Place, ROOT, Volume};
@@ -67,8 +66,7 @@ pub struct Disk {
     folders: Vec<Covered>,
     /// The topmost folder, which is itself covered.
     root: Option<File>,
-    /// Tells the kernel to forget its copies.
-    kernel: Option<Notifier>,
+    cache: Option<Cache>,
 }
 
 #[derive(Debug)]
@@ -92,7 +90,7 @@ impl Disk {
         };
         let folders = folders.iter().enumerate().map(cover).collect::<io::Result<_>>()?;
         volume.sync_all();
-        let mut disk = Self { shared: Shared::new(volume), folders, root: None, kernel: None };
+        let mut disk = Self { shared: Shared::new(volume), folders, root: None, cache: None };
         disk.attach()?;
         Ok(disk)
     }
@@ -117,13 +115,17 @@ impl Disk {
 
     /// Replaces everything that the disk does wrong.
     pub fn set_failures(&self, failures: Vec<Failure>) {
-        self.shared.lock().failures = failures;
-        let Some(kernel) = &self.kernel else { return };
-        // The kernel has copies of what it read before. This may write to the disk, so nobody may hold its lock.
-        let files = self.shared.lock().volume.all_files();
-        for FileId(file) in files {
-            // This fails if the kernel has no copy.
-            let _ = kernel.inval_inode(INodeNo(file), 0, 0);
+        let flips = |failures: &[Failure]| -> Vec<Failure> {
+            failures.iter().copied().filter(|it| matches!(it, Failure::FlippedBits { .. })).collect()
+        };
+        let mut state = self.shared.lock();
+        let reads_differ = flips(&state.failures) != flips(&failures);
+        state.failures = failures;
+        if reads_differ && let Some(cache) = &self.cache {
+            let files = state.volume.all_files();
+            // The kernel may write its copies to the disk before it drops them.
+            drop(state);
+            cache.invalidate(files);
         }
     }
 
@@ -224,7 +226,7 @@ impl Disk {
     /// Mounts the disk over the first folder, and shows its parts where they belong. The first comes last, because it covers the others.
     fn attach(&mut self) -> io::Result<()> {
         let Some(first) = self.folders.first().map(|covered| covered.path.clone()) else { return Ok(()) };
-        self.kernel = Some(serve(Adapter::new(&self.shared), &first)?);
+        self.cache = Some(serve(Adapter::new(&self.shared), &first)?);
         self.root = Some(File::open(&first)?);
         for (number, covered) in self.folders.iter().enumerate().rev() {
             bind(&first.join(inner_name(number)), &covered.path)?;
@@ -233,7 +235,7 @@ impl Disk {
     }
 
     fn detach(&mut self) {
-        (self.root, self.kernel) = (None, None);
+        (self.root, self.cache) = (None, None);
         self.folders.iter().for_each(|covered| detach(&covered.path));
         self.folders.first().into_iter().for_each(|first| detach(&first.path));
     }

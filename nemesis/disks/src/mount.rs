@@ -1,24 +1,92 @@
 //! Mounts a FUSE file system with mount(2), which needs no helper program, only a user namespace.
+//!
+//! A thread that waits for an answer of the file system cannot be killed. Only closing the device ends its wait, and a killed process closes
+//! its files when the last thread that shares them has ended. So the threads that serve the file system have a table of file descriptors of
+//! their own, and no other thread of the process has the device open. When the process is killed, they end, and that frees all others.
 
-use std::fs::{File, OpenOptions};
-use std::io;
-use std::os::fd::{AsRawFd, OwnedFd};
+use std::fs::{self, File, OpenOptions};
+use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use std::path::Path;
+use std::sync::mpsc::{self, Receiver, Sender};
+use std::{io, thread};
 
-use fuser::{Config, Filesystem, Notifier, Session, SessionACL};
+use fuser::{Config, Filesystem, INodeNo, Notifier, Session, SessionACL};
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
+use nix::sched::{CloneFlags, unshare};
 use nix::unistd::{getegid, geteuid};
+
+use crate::volume::FileId;
 
 /// The device through which the kernel passes requests.
 const DEVICE: &str = "/dev/fuse";
 
+/// The kernel's copies of the files of a mounted file system.
+#[derive(Debug)]
+pub(crate) struct Cache(Sender<Invalidation>);
+
+/// A request to the thread that has the device.
+#[derive(Debug)]
+struct Invalidation {
+    files: Vec<FileId>,
+    done: Sender<()>,
+}
+
+impl Cache {
+    /// Makes the kernel read `files` again. This may write to the file system.
+    pub(crate) fn invalidate(&self, files: Vec<FileId>) {
+        let (done, wait) = mpsc::channel();
+        // Both fail only if the thread has ended, and the file system with it.
+        let _ = self.0.send(Invalidation { files, done });
+        let _ = wait.recv();
+    }
+}
+
 /// Mounts `filesystem` at `path`, and serves it in a thread until it is unmounted everywhere.
-pub(crate) fn serve(filesystem: impl Filesystem, path: &Path) -> io::Result<Notifier> {
+pub(crate) fn serve(filesystem: impl Filesystem, path: &Path) -> io::Result<Cache> {
+    let (report, mounted) = mpsc::channel();
+    let (requests, invalidations) = mpsc::channel();
+    let path = path.to_owned();
+    thread::Builder::new().spawn(move || match start(filesystem, &path) {
+        Ok(kernel) => {
+            drop(report.send(Ok(())));
+            invalidate(&kernel, &invalidations);
+        }
+        Err(error) => drop(report.send(Err(error))),
+    })?;
+    mounted.recv().map_err(io::Error::other)??;
+    Ok(Cache(requests))
+}
+
+fn start(filesystem: impl Filesystem, path: &Path) -> io::Result<Notifier> {
+    leave_descriptor_table()?;
     let device = OpenOptions::new().read(true).write(true).open(DEVICE)?;
     attach(&device, path)?;
     let session = Session::from_fd(filesystem, OwnedFd::from(device), SessionACL::All, Config::default());
     // The thread ends when the kernel has no more use of the file system.
     session.and_then(Session::spawn).map(|session| session.notifier()).inspect_err(|_| detach(path))
+}
+
+/// Gives this thread, and those that it starts, a table of file descriptors with nothing but the standard streams.
+fn leave_descriptor_table() -> io::Result<()> {
+    unshare(CloneFlags::CLONE_FILES)?;
+    let entries = fs::read_dir("/proc/thread-self/fd")?.collect::<io::Result<Vec<_>>>()?;
+    let copies: Vec<RawFd> =
+        entries.into_iter().filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect();
+    for copy in copies.into_iter().filter(|copy| libc::STDERR_FILENO < *copy) {
+        // SAFETY: the owners of these numbers are in other threads, whose table is not affected. That of the listing is closed already.
+        unsafe { libc::close(copy) };
+    }
+    Ok(())
+}
+
+fn invalidate(kernel: &Notifier, invalidations: &Receiver<Invalidation>) {
+    for Invalidation { files, done } in invalidations {
+        for FileId(file) in files {
+            // This fails if the kernel has no copy.
+            let _ = kernel.inval_inode(INodeNo(file), 0, 0);
+        }
+        let _ = done.send(());
+    }
 }
 
 fn attach(device: &File, path: &Path) -> io::Result<()> {
