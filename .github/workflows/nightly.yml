@@ -24,6 +24,8 @@ jobs:
       - if: always()
         run: target/release/tribunal campaign --flaws --starts 5
       - if: always()
+        run: target/release/tribunal campaign .ci/kills.toml
+      - if: always()
         name: Install from packages
         run: .ci/package packages && cargo install --locked --no-track --path packages/tribunal --root installed
       - uses: actions/upload-artifact@v4
@@ -47,3 +49,31 @@ jobs:
       - uses: actions/checkout@v4
       - run: cargo test --release --locked
         working-directory: harness/embedding/raft
+  slow-tests:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v4
+      - run: sudo apt-get update && sudo apt-get install -y musl-tools
+      # .ci/run runs the one that needs Porcupine's histories, where these are.
+      - run: cargo test --release --workspace --locked --lib --test it -- --ignored --skip porcupines_files
+  fuzzers:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v4
+      - run: bash .ci/fuzz 300
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: fuzz
+          path: "*/fuzz/artifacts"
+  advisories:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+      - uses: taiki-e/install-action@v2
+        with:
+          tool: cargo-deny
+      - run: cargo deny --workspace --locked check

@@ -19,6 +19,8 @@ use crate::wait::await_some;
 pub(crate) struct Installed {
     pub(crate) name: &'static str,
     pub(crate) test: fn(),
+    /// What is missing if it is not possible.
+    pub(crate) needs: &'static str,
     pub(crate) is_possible: fn() -> bool,
 }
 

@@ -12,6 +12,7 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 use crate::clients::Client;
+use crate::scenario::INCONCLUSIVE;
 use crate::trial::{ClusterConfig, LIMIT, Trial};
 use crate::wait::{await_that, sleep};
 
@@ -66,7 +67,7 @@ fn crash_repeatedly(shape: &Impairment, appends: Appends, seed: u64) {
     if let (true, Some(reason)) = (ended.iter().any(was_unanswered), trial.lost()) {
         // A lost packet can make the view service declare a server dead at the moment of a kill. The cluster may then be unavailable, and
         // the scenario shows nothing.
-        return eprintln!("\nNOT SHOWN, the cluster need not answer any more: {reason}\n");
+        panic!("{INCONCLUSIVE}: the cluster need not answer any more: {reason}");
     }
     let rounds: Vec<u64> = ended.into_iter().map(|rounds| rounds.expect("a client was content")).collect();
     assert!(rounds.iter().all(|rounds| ROUNDS_MIN <= *rounds), "{rounds:?} rounds were done");

@@ -127,7 +127,8 @@ pub(crate) fn has_other_users() -> bool {
     let missing =
         if is_root() { missing_for_others() } else { Some("only root can switch to one".to_owned()) };
     if let Some(missing) = &missing {
-        eprintln!("The run by an unprivileged user is ignored: {missing}");
+        let need = if is_root() { "unprivileged-lab" } else { "root" };
+        skipped::because(need, format!("the run by an unprivileged user: {missing}"));
     }
     missing.is_none()
 }

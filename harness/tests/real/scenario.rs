@@ -12,6 +12,12 @@ use crate::{ENGINE, OUTER, crashes, failover, partitions};
 /// The environment variable with the folder where a scenario may write.
 const SCRATCH: &str = "TRIBUNAL_TEST_SCRATCH";
 
+/// What a scenario panics with if its faults exceeded what the system claims to survive. It has shown nothing then, and is repeated.
+pub(crate) const INCONCLUSIVE: &str = "the scenario is inconclusive";
+
+/// How often a scenario is tried until it is conclusive.
+const ATTEMPTS_MAX: usize = 5;
+
 /// All scenarios by name. A name states what must hold.
 #[rustfmt::skip]
 pub(crate) const ALL: &[Test] = &[
@@ -28,8 +34,14 @@ pub(crate) const ALL: &[Test] = &[
 
 /// Runs a scenario in its own outer process.
 pub(crate) fn confined(name: &str) {
-    let place = Place::new();
-    place.spawn(this_binary().args([OUTER, name]).env(SCRATCH, place.path(""))).end().exits(0);
+    for attempt in 1..=ATTEMPTS_MAX {
+        let place = Place::new();
+        let ended = place.spawn(this_binary().args([OUTER, name]).env(SCRATCH, place.path(""))).end();
+        if attempt == ATTEMPTS_MAX || !ended.said.contains(INCONCLUSIVE) {
+            ended.exits(0);
+            return;
+        }
+    }
 }
 
 /// The outer process of a scenario.

@@ -62,8 +62,9 @@ pub(crate) const SCENARIOS: &[(&str, fn())] = &[
 ];
 
 /// The file that this scenario needs, if the machine may lack it.
-pub(crate) fn needs(scenario: &str) -> Option<&'static Path> {
-    (scenario == "the_retransmission_timeout_is_as_requested").then(|| Path::new(machine::TCP_RTO_MAX))
+pub(crate) fn needs(scenario: &str) -> Option<(&'static str, &'static Path)> {
+    (scenario == "the_retransmission_timeout_is_as_requested")
+        .then(|| ("tcp-rto-max", Path::new(machine::TCP_RTO_MAX)))
 }
 
 /// Runs an engine process.

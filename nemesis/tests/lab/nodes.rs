@@ -118,7 +118,7 @@ pub(crate) fn power_loss() {
     let disk = scratch().join("disk");
     fs::create_dir_all(&disk).unwrap();
     match lab.add_disk(n1(), std::slice::from_ref(&disk)) {
-        Err(LabError::Missing(missing)) => return println!("skipped: {missing}"),
+        Err(LabError::Missing(missing)) => return skipped::because("fuse", missing),
         added => added.unwrap(),
     }
     let view = Files::Isolated(vec![Folder { path: scratch(), source: scratch(), access: Access::Writable }]);

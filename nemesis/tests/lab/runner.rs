@@ -42,6 +42,8 @@ pub(crate) fn run() -> ExitCode {
     let mut trials = trials(User::Caller);
     if geteuid().is_root() {
         trials.extend(self::trials(User::Unprivileged));
+    } else {
+        skipped::because("root", "the lab's tests run only as this user");
     }
     libtest_mimic::run(&arguments, trials).exit_code()
 }
@@ -49,10 +51,12 @@ pub(crate) fn run() -> ExitCode {
 fn trials(user: User) -> Vec<Trial> {
     let missing = missing(user);
     if let Some(missing) = &missing {
-        eprintln!("{}the lab's tests are ignored: {missing}", user.prefix());
+        let need = if user == User::Caller { "lab" } else { "unprivileged-lab" };
+        skipped::because(need, format!("the lab's tests: {missing}"));
     }
     let scenarios = engine::SCENARIOS.iter().map(|(name, _)| {
-        let is_ignored = missing.is_some() || engine::needs(name).is_some_and(|file| !file.exists());
+        let is_ignored = missing.is_some()
+            || engine::needs(name).is_some_and(|(need, file)| skipped::unless(file.exists(), need, name));
         let test = move || confined(user, name);
         Trial::test(format!("{}{name}", user.prefix()), test).with_ignored_flag(is_ignored)
     });
@@ -105,6 +109,7 @@ fn confined(user: User, scenario: &str) -> Result<(), Failed> {
     command.args([OUTER, scenario]).env(SCRATCH, &scratch.0).stdin(Stdio::null());
     let output = command.output()?;
     if output.status.success() {
+        skipped::repeat(&String::from_utf8_lossy(&output.stderr));
         Ok(())
     } else {
         Err(format!("{}\n{}", output.status, String::from_utf8_lossy(&output.stderr)).into())

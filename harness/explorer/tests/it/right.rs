@@ -54,10 +54,10 @@ fn rsm_is_right_in_every_order() {
     check_all::<rsm::Node<KeyValue>>();
 }
 
-/// A replica that fetches entries of its view must not take a late copy of the message that started the view for news. Before it was corrected,
-/// the shortest path to a lost entry had 18 steps: `systems/testdata/vr/late_start_view.txt`.
+/// A replica that fetches entries of its view must not take a late copy of the message that started the view for news. If it does, the
+/// shortest path to a lost entry has 18 steps: `systems/testdata/vr/late_start_view.txt`.
 #[test]
-#[ignore = "it examines three million states"]
+#[ignore = "it examines three million states, so it runs at night"]
 fn a_late_start_of_a_view_shortens_no_log() {
     let bounds = Bounds { timeouts: 1, states: 10_000_000, ..CALM.bounds };
     let (past, late) = (Past::Succeeded, Some("start-view"));

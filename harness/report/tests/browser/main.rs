@@ -68,7 +68,7 @@ seen.campaigns = text("campaigns");
 fn main() -> ExitCode {
     let arguments = Arguments::from_args();
     let browser = Browser::find();
-    let is_ignored = browser.is_none();
+    let is_ignored = skipped::unless(browser.is_some(), "chromium", "the tests of pages in a browser");
     // All pages are opened at once, unless the tests are only listed.
     let seen = match browser {
         Some(browser) if !arguments.list => visits().and_then(|visits| browser.open(&visits)),

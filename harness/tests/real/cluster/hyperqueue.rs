@@ -9,6 +9,7 @@ use super::{Installed, Site, kill};
 pub(super) const TEST: Installed = Installed {
     name: "a_campaign_on_hyperqueue_comes_to_the_same_although_a_worker_dies",
     test: campaign,
+    needs: "hyperqueue",
     is_possible,
 };
 

@@ -9,6 +9,7 @@ use crate::wait::await_that;
 pub(super) const TEST: Installed = Installed {
     name: "a_campaign_over_an_s3_store_comes_to_the_same",
     test: campaign,
+    needs: "s3",
     is_possible: || has("moto_server") && has("rclone"),
 };
 

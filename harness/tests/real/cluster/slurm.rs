@@ -10,6 +10,7 @@ use crate::wait::await_that;
 pub(super) const TEST: Installed = Installed {
     name: "a_campaign_on_slurm_comes_to_the_same_although_a_node_dies",
     test: campaign,
+    needs: "slurm",
     is_possible,
 };
 

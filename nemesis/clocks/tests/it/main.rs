@@ -75,7 +75,7 @@ fn trials() -> Vec<Trial> {
         for language in Language::ALL {
             let missing = language.missing();
             if let (Some(compiler), User::Caller) = (missing, user) {
-                eprintln!("the test with {language} is ignored: there is no {compiler}");
+                skipped::because(compiler, format!("the test with {language}"));
             }
             let name = format!("{language}_reads_its_own_clock");
             add(name, missing.is_some(), Box::new(move || readings::check(user, language)));

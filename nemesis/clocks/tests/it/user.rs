@@ -24,7 +24,11 @@ pub(crate) enum User {
 impl User {
     /// Only root can become somebody else.
     pub(crate) fn all() -> Vec<Self> {
-        if geteuid().is_root() { vec![Self::Caller, Self::Unprivileged] } else { vec![Self::Caller] }
+        if geteuid().is_root() {
+            return vec![Self::Caller, Self::Unprivileged];
+        }
+        skipped::because("root", "the tests of clocks run only as this user");
+        vec![Self::Caller]
     }
 
     pub(crate) fn prefix(self) -> &'static str {

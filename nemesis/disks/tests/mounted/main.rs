@@ -36,7 +36,10 @@ fn main() -> ExitCode {
         return written;
     }
     if let Err(error) = namespace::enter().and_then(|()| disks::can_mount()) {
-        println!("skipped: no disk can be mounted here as user {}: {error}", nix::unistd::geteuid());
+        skipped::because(
+            "fuse",
+            format!("no disk can be mounted as user {}: {error}", nix::unistd::geteuid()),
+        );
         return ExitCode::SUCCESS;
     }
     let tests: &[(&str, fn())] = &[
@@ -68,6 +71,10 @@ fn main() -> ExitCode {
             "a_program_is_held_at_the_moment_for_which_its_owner_waits",
             a_program_is_held_at_the_moment_for_which_its_owner_waits,
         ),
+        (
+            "only_the_threads_that_serve_a_disk_have_its_device",
+            only_the_threads_that_serve_a_disk_have_its_device,
+        ),
         ("an_earlier_state_comes_back", an_earlier_state_comes_back),
         ("what_the_disk_has_is_in_the_folder_afterwards", what_the_disk_has_is_in_the_folder_afterwards),
         ("sqlite_keeps_what_its_mode_promises", databases::sqlite_keeps_what_its_mode_promises),
@@ -92,6 +99,9 @@ fn main() -> ExitCode {
 /// Runs the tests again as a user without privileges, if this one is root.
 fn as_nobody() -> io::Result<bool> {
     if !nix::unistd::geteuid().is_root() {
+        if nix::unistd::geteuid().as_raw() != NOBODY {
+            skipped::because("root", "the tests of mounted disks run only as this user");
+        }
         return Ok(true);
     }
     let folder = tempfile::tempdir()?;
@@ -344,6 +354,16 @@ fn each_failure_is_seen_when_it_is_there() {
         let is_slow = matches!(failure, Failure::SlowSync { .. });
         assert!(is_slow || machine.disk.test(failure) == Evidence::Missing, "{failure}");
     }
+}
+
+/// Otherwise a thread that waits for the disk would keep the device open after a kill, and so wait for ever.
+fn only_the_threads_that_serve_a_disk_have_its_device() {
+    let mut machine = Machine::new();
+    machine.lose_power();
+    fs::write(machine.path("file"), "it is served").unwrap();
+    let open = fs::read_dir("/proc/thread-self/fd").unwrap().flatten();
+    let open: Vec<_> = open.filter_map(|entry| fs::read_link(entry.path()).ok()).collect();
+    assert!(!open.iter().any(|path| path.ends_with("fuse")), "{open:?}");
 }
 
 fn a_slow_sync_can_be_given_up() {
