@@ -30,6 +30,12 @@ pub fn add(system: fn() -> Box<dyn OwnNode>) {
     added().push(Added(system));
 }
 
+/// Whether the system called `name` is one that the program has added.
+#[must_use]
+pub fn is_added(name: &str) -> bool {
+    added().iter().any(|Added(system)| system().name() == name)
+}
+
 fn added() -> MutexGuard<'static, Vec<Added>> {
     ADDED.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -58,6 +58,7 @@ impl<S: OwnSystem> System for Own<S> {
             source: flaw.source,
             anomaly: flaw.anomaly,
             trial,
+            variant_of: S::variant_of(flaw.name),
         };
         S::flaws().into_iter().map(note).collect()
     }

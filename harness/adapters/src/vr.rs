@@ -54,6 +54,12 @@ impl OwnSystem for Vr {
         Flaw::ALL.into_iter().map(|flaw| (flaw.description(), trial(flaw))).collect()
     }
 
+    /// Every bug of recovery needs replicas without a disk, and the missing disk is what runs find first.
+    fn variant_of(flaw: &str) -> Option<&'static str> {
+        let (flaw, diskless) = (flaw.parse::<Flaw>().ok()?, Flaw::RecoveryForgetsView);
+        (flaw.is_diskless() && flaw != diskless).then_some(diskless.description().name)
+    }
+
     fn config(roster: &Roster) -> Config {
         Config { reserve: roster.reserve.clone(), ..Config::new(roster.replicas.clone()) }
     }

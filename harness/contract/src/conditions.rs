@@ -13,6 +13,9 @@ const FETCH_MAX: Duration = Duration::from_secs(2);
 /// Size of the state that a node may have to fetch before the cluster can answer.
 const STATE_BYTES: u32 = 64 << 10;
 
+/// More words of a random stream than the settings of a run take.
+const ASIDE_WORDS: u128 = 1 << 16;
+
 /// The environment of a simulated run. `test.toml` records it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
@@ -38,6 +41,10 @@ pub struct Conditions {
     pub kept_percent: u32,
     /// Percentage of kills that happen between two effects of one step.
     pub mid_step_percent: u32,
+    /// Percentage of kills that happen after a node has stored something, and before it has logged or sent anything about it. A real server
+    /// handles all waiting inputs, syncs once, and only then writes its event log and its messages.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub unlogged_percent: u32,
     /// Whether nodes with a known bug ask a quorum before they replace a leader. A case that does not say so was recorded with nodes that did
     /// not ask, and may need such nodes to show its bug. Nodes without a bug always ask.
     #[serde(default)]
@@ -59,6 +66,7 @@ impl Default for Conditions {
             drift_ppm_max: 100,
             kept_percent: 50,
             mid_step_percent: 50,
+            unlogged_percent: 0,
             pre_vote: true,
         }
     }
@@ -79,6 +87,7 @@ impl Conditions {
             drift_ppm_max: one_of(&[0, 100, 1_000, 50_000], rng),
             kept_percent: one_of(&[0, 50, 50, 100], rng),
             mid_step_percent: rng.random_range(0..=100),
+            unlogged_percent: one_of(&[0, 50, 100], &mut aside(rng)),
             pre_vote: true,
         }
     }
@@ -129,6 +138,18 @@ impl Conditions {
     pub fn patience(&self, span: Duration) -> Duration {
         span * self.patience_percent / 100
     }
+}
+
+/// A distant part of the stream of `rng`. What is drawn from it does not change the other settings of a seed.
+fn aside(rng: &ChaCha12Rng) -> ChaCha12Rng {
+    let mut aside = rng.clone();
+    aside.set_word_pos(rng.get_word_pos() + ASIDE_WORDS);
+    aside
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]
+const fn is_zero(number: &u32) -> bool {
+    *number == 0
 }
 
 fn one_of<T: Copy>(values: &[T], rng: &mut ChaCha12Rng) -> T {

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use histories::checker::progress::Window;
 use histories::{Anomaly, History};
+pub use record::story::FINDINGS_PER_KIND_MAX;
 use systems::NodeId;
 
 use crate::Lifetime;

@@ -238,4 +238,7 @@ pub struct FlawNote {
     pub anomaly: &'static str,
     /// Options of `tribunal run` with which real processes show it within a minute, if such options are known.
     pub trial: Option<&'static str>,
+    /// Another known bug that is part of this one. Runs find both for the same reason, so they count as one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub variant_of: Option<&'static str>,
 }

@@ -154,13 +154,13 @@ fn worker<'scope, T: Send + 'scope>(
     thread.spawn_scoped(scope, work).expect("the machine has room for a thread")
 }
 
-/// A node that panics counts as one that has ended, which its run tells. Thousands of them would fill the screen.
+/// A node that panics counts as one that has ended, which its run tells. Thousands of them would fill the screen. Every other panic is shown.
 fn quiet() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
         let usual = panic::take_hook();
         panic::set_hook(Box::new(move |info| {
-            if thread::current().name() != Some(WORKER) {
+            if thread::current().name() != Some(WORKER) || !worlds::sim::is_in_step() {
                 usual(info);
             }
         }));

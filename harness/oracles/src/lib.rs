@@ -5,6 +5,10 @@
 //! order of time. It believes what a node says it did, and derives everything else itself: what was committed, who was elected.
 //!
 //! Simulations pass each event to the oracle as it happens. After a run with real processes, [`FromLines`] reads the log files.
+//!
+//! A node writes its events after its records are durable, and before it sends anything that follows them. So a kill can lose any number of
+//! its last events while the disk keeps what they were about, but no other node or client has heard of them. The first event after a restart
+//! says what is on the disk, and an oracle accepts every state that such unlogged steps can have reached.
 
 mod applied_log;
 mod catch_up;
@@ -22,15 +26,13 @@ mod view_changes;
 mod votes;
 pub mod vr;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 
-use contract::examination::{Examination, Examiner, RunFacts};
+use contract::examination::{Examination, Examiner, FINDINGS_PER_KIND_MAX, RunFacts};
 use histories::{Anomaly, AnomalyKind};
 use systems::server::EventLine;
 use systems::{ClientId, NodeId, Replica};
-
-/// Maximum number of findings of one kind.
-const FINDINGS_PER_KIND_MAX: usize = 5;
 
 /// Checks the events of a system's nodes against the rules of its protocol.
 pub trait Oracle<R: Replica>: Debug {
@@ -58,6 +60,8 @@ pub struct Findings {
     now: u64,
     /// With times by the same clock.
     found: Vec<Anomaly>,
+    /// Their sentences, by kind. One that is repeated later is the same violation.
+    sentences: BTreeMap<AnomalyKind, BTreeSet<String>>,
 }
 
 impl<R: Replica, O: Oracle<R>> FromLines<R, O> {
@@ -92,8 +96,9 @@ impl Findings {
     /// Adds a violation that the current event shows. `sentence` names the nodes, what they did, and what was expected; the time is added
     /// in front of it.
     fn add(&mut self, kind: AnomalyKind, sentence: String) {
-        let known = self.found.iter().filter(|finding| finding.kind == kind).count();
-        if known < FINDINGS_PER_KIND_MAX {
+        let sentences = self.sentences.entry(kind).or_default();
+        if sentences.len() < FINDINGS_PER_KIND_MAX && !sentences.contains(&sentence) {
+            sentences.insert(sentence.clone());
             self.found.push(Anomaly { at_ns: Some(self.now), ..anomaly(kind, sentence) });
         }
     }

@@ -95,6 +95,10 @@ impl PaxosOracle {
                     Some(ballot) => self.promise(node, *ballot, "restarted in"),
                     None => self.promises.restart_without(node, &mut self.findings),
                 }
+                if self.log.highest < *committed {
+                    self.requests.execute_unlogged(t);
+                }
+                self.log.votes.count_unlogged(node, *committed, &self.voters);
                 self.log.start(instance, *committed, *digest, &mut self.findings);
             }
             Event::Rotated { round, cause, .. } => {

@@ -1,11 +1,11 @@
 //! What the nodes did with the clients' requests. An answered request had been executed before (I7), a write takes effect once (I8), and
 //! all answers to a write are equal (I19).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use contract::Lifetime;
-use contract::examination::RunFacts;
+use contract::examination::{FINDINGS_PER_KIND_MAX, RunFacts};
 use histories::history::Ending;
 use histories::{Anomaly, AnomalyKind, Function, Operation, Process, plain};
 use systems::group::CommandId;
@@ -14,7 +14,7 @@ use systems::service::kv::Answer;
 use systems::service::{Outcome, RequestNumber};
 use systems::{ClientId, NodeId};
 
-use super::{FINDINGS_PER_KIND_MAX, Findings, anomaly, time};
+use super::{Findings, anomaly, time};
 
 /// All requests that were executed, at log positions `P`.
 #[derive(Debug, Clone)]
@@ -24,6 +24,8 @@ pub(super) struct Requests<P> {
     executed: BTreeMap<CommandId, Executed<P>>,
     /// The first answer to each write. Reads are not recorded: a repeated read may return a newer value.
     answers: BTreeMap<CommandId, (NodeId, Answer)>,
+    /// When nodes restarted with the effects of requests whose execution no node had logged.
+    unlogged: Vec<u64>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -42,7 +44,7 @@ struct Execution<P> {
 
 impl<P: Copy + PartialEq + Display> Requests<P> {
     pub(super) const fn new(noun: &'static str) -> Self {
-        Self { noun, executed: BTreeMap::new(), answers: BTreeMap::new() }
+        Self { noun, executed: BTreeMap::new(), answers: BTreeMap::new(), unlogged: Vec::new() }
     }
 
     /// `line` says that its node executed request `id` at `position`.
@@ -59,6 +61,11 @@ impl<P: Copy + PartialEq + Display> Requests<P> {
         {
             *free = Some(execution);
         }
+    }
+
+    /// A node restarted at `t` with the effects of unknown requests. Any request that was under way may be among them.
+    pub(super) fn execute_unlogged(&mut self, t: u64) {
+        self.unlogged.push(t);
     }
 
     /// `node` sent `answer` to the client of request `id`.
@@ -82,7 +89,7 @@ impl<P: Copy + PartialEq + Display> Requests<P> {
         }
         let early = requests(hindsight).filter_map(|(id, op)| self.answered_early(id, &op, hindsight));
         let twice = requests(hindsight).filter_map(|(id, op)| self.applied_twice(id, &op, hindsight));
-        early.take(FINDINGS_PER_KIND_MAX).chain(twice.take(FINDINGS_PER_KIND_MAX)).collect()
+        [first_different(early), first_different(twice)].concat()
     }
 
     /// Whether a client received an answer before any node had executed its request.
@@ -91,6 +98,10 @@ impl<P: Copy + PartialEq + Display> Requests<P> {
         let answered = hindsight.began_ns + answered.0;
         let first = self.executed.get(&id).map(|executed| executed.first);
         if first.is_some_and(|first| first.t <= answered) {
+            return None;
+        }
+        let under_way = hindsight.began_ns + op.call.0..=answered;
+        if self.unlogged.iter().any(|t| under_way.contains(t)) {
             return None;
         }
         let executed = match first {
@@ -118,6 +129,15 @@ impl<P: Copy + PartialEq + Display> Requests<P> {
             evidence(AnomalyKind::AppliedTwice, op, sentence)
         })
     }
+}
+
+/// The first of `anomalies` with different sentences, up to the limit. The judge would count equal ones once, and hide that the limit was reached.
+fn first_different(anomalies: impl Iterator<Item = Anomaly>) -> Vec<Anomaly> {
+    let mut sentences = BTreeSet::new();
+    anomalies
+        .filter(|anomaly| sentences.insert(anomaly.sentence.clone()))
+        .take(FINDINGS_PER_KIND_MAX)
+        .collect()
 }
 
 /// All operations with the number that the client's session gave them. Each process counts from 1.

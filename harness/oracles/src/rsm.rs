@@ -91,7 +91,8 @@ impl RsmOracle {
     fn observe(&mut self, line: &EventLine<Event>) {
         let node = line.node;
         match &line.event {
-            Event::Started { synced, state, .. } => {
+            Event::Started { view, synced, state, .. } => {
+                self.restart_in(node, view);
                 self.synced.entry((*synced, node)).or_insert(*state);
                 self.recovered.insert(node, state.executed);
                 self.reached.insert(node, state.executed);
@@ -124,6 +125,23 @@ impl RsmOracle {
                 }
             }
             Event::Compacted { .. } | Event::Ignored { .. } | Event::Halted { .. } => {}
+        }
+    }
+
+    /// `node` restarted in `view`. It may have died before it logged its own vote, and the decision that followed from it.
+    fn restart_in(&mut self, node: NodeId, view: &View) {
+        if self.views.contains_key(&view.number) {
+            return;
+        }
+        let Some(former) = self.views.get(&ViewNumber(view.number.0.saturating_sub(1))).cloned() else {
+            // The only member of a view decides alone, so it can pass several views without a message.
+            self.views.insert(view.number, view.clone());
+            return;
+        };
+        let ballots = self.votes.values().filter(|(voted, _)| voted == view);
+        let others = ballots.map(|(_, voters)| voters.iter().filter(|voter| **voter != node).count()).max();
+        if former.has(node) && former.majority() <= others.unwrap_or(0) + 1 {
+            self.decide(&former, view);
         }
     }
 

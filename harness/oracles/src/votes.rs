@@ -99,6 +99,17 @@ impl<V: Copy + Ord + Display> Votes<V> {
         self.chosen_through = self.chosen_through.max(slot);
     }
 
+    /// `node` restarted with everything through `slot` as chosen. It may have died before it logged its own acceptance, so that counts.
+    pub(super) fn count_unlogged(&mut self, node: NodeId, slot: Slot, voters: &Members) {
+        let completes_quorum = |acceptors: &[NodeId]| {
+            has_quorum(voters, acceptors.iter().filter(|acceptor| **acceptor != node).chain([&node]))
+        };
+        let mut candidates = self.slots.get(&slot).into_iter().flat_map(|contents| &contents.candidates);
+        if completes_quorum(&[]) || candidates.any(|candidate| completes_quorum(&candidate.acceptors)) {
+            self.choose_through(slot);
+        }
+    }
+
     /// `node` used `value` (or an unknown one) as the chosen value of `slot`. `action` continues the sentence "n1 ..": `applied`.
     pub(super) fn use_chosen(
         &self,

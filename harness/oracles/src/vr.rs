@@ -34,8 +34,8 @@ use contract::examination::RunFacts;
 use histories::{Anomaly, AnomalyKind};
 use systems::group::{CommandId, Epoch, Members, Response};
 use systems::server::EventLine;
-use systems::service::Outcome;
 use systems::service::kv::{Answer, KeyValue};
+use systems::service::{Digest, Outcome};
 use systems::vr::event::Logged;
 use systems::vr::{Config, Event, Node, Nonce, Report, Role, View};
 use systems::{ClientId, NodeId, Slot};
@@ -104,8 +104,8 @@ impl VrOracle {
         let (node, instance) = (line.node, Instance::of(line));
         match &line.event {
             Event::Started { view, log_view, op, prefix, snapshot, digest, .. } => {
-                self.applied.start(instance, *snapshot, *digest, &mut self.findings);
                 self.restart(node, *view, *log_view, Entry { slot: *op, prefix: *prefix });
+                self.restore(instance, *snapshot, *digest);
             }
             Event::Recovering { nonce } => {
                 self.recovering.insert(node, *nonce);
@@ -177,6 +177,15 @@ impl VrOracle {
         self.view_change_votes.vote(node, view);
         self.logs.start(node, log_view, last, &mut self.findings);
         self.count_entries(node, log_view, Slot::ZERO);
+    }
+
+    /// An instance started with the `state` after `slot`.
+    fn restore(&mut self, instance: Instance, slot: Slot, state: Digest) {
+        if self.applied.highest < slot {
+            self.requests.execute_unlogged(self.findings.now);
+        }
+        self.count_unlogged(instance.node, slot);
+        self.applied.start(instance, slot, state, &mut self.findings);
     }
 
     /// An instance has finished its recovery with the answers to the attempt `nonce`.

@@ -10,6 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::Moment;
 
+/// A judge may stop after this many findings of one kind. From there on, their number is a lower bound.
+pub const FINDINGS_PER_KIND_MAX: usize = 1_000;
+
 /// What happened in a run, for people.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]

@@ -45,6 +45,11 @@ pub trait OwnSystem: Send + Sync + 'static {
     /// The known bugs. Each comes with options of `tribunal run` with which real processes show it within a minute, if there are any.
     fn flaws() -> Vec<(&'static Description, Option<&'static str>)>;
 
+    /// The known bug that is part of the one of this name, if runs find both for the same reason.
+    fn variant_of(_flaw: &str) -> Option<&'static str> {
+        None
+    }
+
     /// Nodes that are not replicas.
     fn services() -> Vec<NodeId> {
         Vec::new()

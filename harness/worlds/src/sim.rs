@@ -2,7 +2,8 @@
 //!
 //! Nothing here reads a clock, opens a socket or uses random numbers that do not come from the run's seed, so the same seed gives the same
 //! run, byte for byte. Time jumps from one event to the next. A step of a node takes no time; its effects are performed one by one. A
-//! record is durable only after the disk's latency, and a crash can happen between any two effects.
+//! record is durable only after the disk's latency, and a crash can happen between any two effects. A crash can also lose the
+//! last events of a node and keep the records that it wrote meanwhile.
 //!
 //! Not simulated: how long computing takes, and the bytes of files.
 
@@ -48,6 +49,7 @@ use self::clients::{Client, heard};
 use self::clock::{NodeClock, SimTime};
 use self::host::{Arrival, Host, HostId, InstanceNumber};
 use self::network::{Connection, Delivery, Envelope, Network};
+pub use self::nodes::is_in_step;
 use self::packet::Packet;
 use self::queue::{Moment, Queue};
 use self::timers::Arming;

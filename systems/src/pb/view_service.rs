@@ -175,7 +175,6 @@ impl ViewService {
 
     pub(super) fn announce(&mut self, view: View, out: &mut Outbox<Node>) {
         assert!(self.view().is_none_or(|newest| newest.number < view.number), "views are counted upwards");
-        // The event comes first, so that the event log knows every view on disk.
         out.observe(Event::ViewAnnounced { view: view.clone() });
         self.note_announced(view.clone(), out);
         self.decided = Some(Decided { view, acknowledgement: Acknowledgement::Pending });

@@ -117,3 +117,18 @@ flaws! {
         }
     }
 }
+
+impl Flaw {
+    /// Whether a replica with this bug restarts with an empty disk.
+    #[must_use]
+    pub const fn is_diskless(self) -> bool {
+        matches!(
+            self,
+            Self::RecoverySingleResponse
+                | Self::RecoveryNoNonce
+                | Self::RecoveryForgetsView
+                | Self::RecoveringParticipates
+                | Self::RecoveryStrictlyGreater
+        )
+    }
+}

@@ -79,17 +79,8 @@ pub(super) fn before_installing<S: Service>(
 }
 
 /// A restarted replica has its records. The bugs of recovery show only without them, as in the paper.
-pub(super) const fn has_disk(config: &Config) -> bool {
-    !matches!(
-        config.flaw,
-        Some(
-            Flaw::RecoverySingleResponse
-                | Flaw::RecoveryNoNonce
-                | Flaw::RecoveryForgetsView
-                | Flaw::RecoveringParticipates
-                | Flaw::RecoveryStrictlyGreater
-        )
-    )
+pub(super) fn has_disk(config: &Config) -> bool {
+    !config.flaw.is_some_and(Flaw::is_diskless)
 }
 
 /// More than half of the members must answer a recovering replica.

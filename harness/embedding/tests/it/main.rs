@@ -103,3 +103,47 @@ fn a_node_that_lets_no_time_pass_is_ended_with_the_reason() {
     let said = panicked.downcast::<String>().expect("it panics with a text");
     assert!(said.contains("a timer runs out at once again and again"), "{said}");
 }
+
+/// Panics when the simulator reads it from the disk, which is outside of a node's step.
+#[derive(Debug, serde::Serialize, serde::Deserialize)]
+struct Unreadable;
+
+impl Clone for Unreadable {
+    fn clone(&self) -> Self {
+        panic!("a record cannot be copied")
+    }
+}
+
+struct WritesOnce;
+
+impl Protocol for WritesOnce {
+    type Message = ();
+    type Record = Unreadable;
+    type Timer = ();
+
+    const NAME: &'static str = "writes-once";
+
+    fn start(_: Vec<Unreadable>, io: &mut Io<'_, Self>) -> Self {
+        io.persist(Unreadable);
+        io.lead();
+        Self
+    }
+
+    fn on_request(&mut self, _: Request, _: &mut Io<'_, Self>) {}
+
+    fn on_message(&mut self, _: NodeId, (): (), _: &mut Io<'_, Self>) {}
+
+    fn on_timeout(&mut self, (): (), _: &mut Io<'_, Self>) {}
+}
+
+#[test]
+fn a_panic_outside_of_a_node_is_shown() {
+    const INNER: &str = "PANIC_OUTSIDE_OF_A_NODE";
+    if std::env::var_os(INNER).is_some() {
+        return Trial { nemesis: "kill-all", runs: 1, ..Trial::DEFAULT }.check::<WritesOnce>();
+    }
+    let mut again = std::process::Command::new(std::env::current_exe().unwrap());
+    let output = again.args(["a_panic_outside", "--nocapture"]).env(INNER, "").output().unwrap();
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(!output.status.success() && errors.contains("a record cannot be copied"), "{errors}");
+}

@@ -40,6 +40,10 @@ impl Succession {
 
     /// The view service announced a new view.
     pub(super) fn announce(&mut self, view: &View, findings: &mut Findings) {
+        if self.entered.is_empty() && view.number == ViewNumber::FIRST {
+            // If it had logged a first view before, it died before that was durable.
+            self.announced.clear();
+        }
         if let Some(former) = self.announced.last()
             && let Err((kind, problem)) = may_follow(former, view)
         {
@@ -51,14 +55,16 @@ impl Succession {
         self.announced.push(Announced { view: view.clone(), acknowledgement: Acknowledgement::Pending });
     }
 
-    /// The view service restarted with `view` on its disk. It logs a new view before that is durable, so its last view may be missing, but
-    /// only if no server had been told of it.
+    /// The view service restarted with `view` on its disk. Its log may have one view more than its disk, or lack the last views and the
+    /// acknowledgement before them.
     pub(super) fn recover(&mut self, view: &View, acknowledgement: Acknowledgement, findings: &mut Findings) {
-        if let [.., former, last] = self.announced.as_slice()
-            && former.view == *view
-            && self.entered.values().all(|(_, entered)| *entered != last.view.number)
-        {
+        if self.contradicted_by(view).is_some_and(|last| !self.was_entered(last)) {
             self.announced.pop();
+        }
+        if let Some(last) = self.contradicted_by(view)
+            && self.was_entered(last)
+        {
+            self.acknowledge(last, findings);
         }
         if self.announced.last().is_none_or(|last| last.view != *view) {
             self.announce(view, findings);
@@ -110,6 +116,17 @@ impl Succession {
     /// The backup of a view, if it has one.
     pub(super) fn backup(&self, number: ViewNumber) -> Option<Instance> {
         self.find(number)?.view.backup.map(instance)
+    }
+
+    /// The number of the last announced view, unless `view` is that one or may follow it.
+    fn contradicted_by(&self, view: &View) -> Option<ViewNumber> {
+        let last = self.announced.last()?;
+        (last.view != *view && may_follow(last, view).is_err()).then_some(last.view.number)
+    }
+
+    /// Whether any server was told of this view.
+    fn was_entered(&self, number: ViewNumber) -> bool {
+        self.entered.values().any(|(_, entered)| number <= *entered)
     }
 
     fn find(&self, number: ViewNumber) -> Option<&Announced> {

@@ -31,6 +31,13 @@ impl VrOracle {
         }
     }
 
+    /// `node` restarted with everything through `slot` as committed. It may not have logged that it had these entries itself.
+    pub(super) fn count_unlogged(&mut self, node: NodeId, slot: Slot) {
+        if let Some(epoch) = self.epochs.values().rfind(|epoch| epoch.after.slot < slot) {
+            self.applied.votes.count_unlogged(node, slot, &epoch.members);
+        }
+    }
+
     /// `node` accepted `entry`, and so did the replicas that have an unreported entry there.
     fn accept(&mut self, node: NodeId, entry: Proposal<View>) {
         for acceptor in self.logs.unreported_holders(entry.view, entry.slot).into_iter().chain([node]) {

@@ -24,6 +24,8 @@ impl VrOracle {
         // After a restart, a replica may have entered a later view of the epoch than the one whose log it has.
         if self.views.latest(node).is_none_or(|latest| latest.epoch != epoch) {
             self.views.reach(node, view, "entered the epoch of", &mut self.findings);
+        } else if !self.epochs.contains_key(&epoch) {
+            self.count_unlogged(node, after.slot);
         }
         self.outside.remove(&node);
         self.view_change_votes.vote(node, view);

@@ -2,6 +2,7 @@
 
 mod epochs;
 mod paxos;
+mod pb;
 mod rsm;
 mod vr;
 

@@ -369,11 +369,24 @@ fn durable_slots_survive_a_restart() {
 #[test]
 fn a_node_restarts_only_with_chosen_slots() {
     let restart = |script: Script| script.restart(1, started(Some(1), 2, "ab"));
-    let proposed = || one_chosen().propose(2, "b", &[2]);
-    restart(proposed())
-        .breaks(NotReplicated, "n1 restarted with slot 2 although no quorum had accepted it in one ballot");
-    // n1 had applied the slot but died before it logged that.
-    restart(proposed().log(1, accepted(1, 2, "b"))).holds();
+    let proposed = |acceptors| one_chosen().propose(2, "b", acceptors);
+    for acceptors in [&[][..], &[1]] {
+        restart(proposed(acceptors)).breaks(
+            NotReplicated,
+            "n1 restarted with slot 2 although no quorum had accepted it in one ballot",
+        );
+    }
+    // n1 had applied the slot but died before it logged that, or even that it had accepted it.
+    restart(proposed(&[2, 1])).holds();
+    restart(proposed(&[2])).holds();
+}
+
+#[test]
+fn a_request_may_be_answered_from_a_state_whose_slots_were_never_logged() {
+    let restarted = |script: Script| script.restart(1, started(Some(1), 1, "a"));
+    restarted(led().call().propose(1, "a", &[2])).done().holds();
+    let later = restarted(led().propose(1, "a", &[2])).call().done().conclude();
+    assert!(matches!(&later[..], [anomaly] if anomaly.kind == NotReplicated), "{later:?}");
 }
 
 #[test]

@@ -162,3 +162,15 @@ fn a_write_takes_effect_once() {
     twice(2).holds();
     twice(1).breaks(AppliedTwice, "took effect twice");
 }
+
+#[test]
+fn a_proposer_may_restart_in_a_view_without_having_logged_its_vote() {
+    let third = view(3, &[1, 2, 3], 1);
+    let (node, incarnation) = (n(1), systems::Incarnation(101));
+    let started =
+        Event::Started { node, incarnation, view: third.clone(), synced: ViewNumber(2), state: state("") };
+    let proposal = || served().log(1, proposed(2, &third));
+    let restarts = |script: Script| script.restart(1, started.clone()).log(2, installed(&third));
+    restarts(proposal().log(2, accepted(2, &third))).holds();
+    restarts(proposal()).breaks(BrokenSuccession, "which no majority of the view before had accepted");
+}

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::{Finding, Seen, Story};
+use super::{FINDINGS_PER_KIND_MAX, Finding, Seen, Story};
 
 impl fmt::Display for Story {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -72,10 +72,11 @@ impl Story {
 impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.sentence)?;
+        let bound = if self.count < FINDINGS_PER_KIND_MAX { "" } else { "at least " };
         match (self.count, self.keys) {
             (1, _) => Ok(()),
-            (count, 0 | 1) => write!(f, " (first of {count} such cases)"),
-            (count, keys) => write!(f, " (first of {count} such cases on {keys} keys)"),
+            (count, 0 | 1) => write!(f, " (first of {bound}{count} such cases)"),
+            (count, keys) => write!(f, " (first of {bound}{count} such cases on {keys} keys)"),
         }
     }
 }

@@ -40,6 +40,13 @@ fn environment(conditions: &Conditions) -> Vec<String> {
         kills != usual.mid_step_percent,
         format!("{kills} % of the kills happen between two effects of a step"),
     );
+    say(
+        now.unlogged_percent != usual.unlogged_percent,
+        format!(
+            "{} % of the kills happen after a write to the disk, before it is logged",
+            now.unlogged_percent
+        ),
+    );
     say(!now.pre_vote, "nodes of paxos with a known bug begin rounds without a quorum".to_owned());
     all
 }
@@ -59,6 +66,13 @@ mod tests {
         assert_eq!(environment(&Conditions::default()), Vec::<String>::new());
         let conditions = Conditions { stalls_ppm: 2_000, stall_us_max: 1_500_000, ..Conditions::default() };
         assert_eq!(environment(&conditions), ["0.2 % of the messages stall for up to 1500 ms"]);
+    }
+
+    #[test]
+    fn kills_before_logging_are_described() {
+        let conditions = Conditions { unlogged_percent: 50, ..Conditions::default() };
+        let [kills] = &environment(&conditions)[..] else { panic!("{conditions:?}") };
+        assert!(kills.starts_with("50 % of the kills") && kills.ends_with("before it is logged"), "{kills}");
     }
 
     #[test]

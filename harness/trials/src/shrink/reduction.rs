@@ -105,6 +105,7 @@ fn default_conditions(case: &Case) -> Vec<Case> {
         Conditions { drift_ppm_max: default.drift_ppm_max, ..now },
         Conditions { kept_percent: default.kept_percent, ..now },
         Conditions { mid_step_percent: default.mid_step_percent, ..now },
+        Conditions { unlogged_percent: default.unlogged_percent, ..now },
         Conditions { pre_vote: default.pre_vote, ..now },
     ];
     let other = each.into_iter().filter(|conditions| *conditions != now);

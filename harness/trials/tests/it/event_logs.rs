@@ -85,6 +85,6 @@ fn the_logs_of_flawed_systems_have_anomalies() {
 #[test]
 fn the_logs_of_primary_backup_show_what_its_simulation_showed() {
     for flaw in ["pb-ack-before-sync", "pb-forward-unordered", "vs-volatile"] {
-        examine("pb", Some(flaw), 21);
+        assert!((21..80).any(|seed| !examine("pb", Some(flaw), seed).is_empty()), "{flaw} was not found");
     }
 }

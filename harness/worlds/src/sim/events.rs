@@ -6,7 +6,7 @@ use contract::message::RESPONSE;
 use nemesis::Event;
 use systems::Effect;
 
-use super::host::HostId;
+use super::host::{Dying, HostId};
 use super::{Due, SimWorld};
 use crate::own::OwnSystem;
 
@@ -19,8 +19,14 @@ impl<P: OwnSystem> SimWorld<P> {
 
     fn stop_at(&mut self, host_id: HostId, event: Event, detail: &str) -> bool {
         let host = &self.hosts[host_id.0];
-        let is_wanted = |_: &_| self.demands.watch.notice(event, detail, host.node);
-        let Some(instance) = host.instance.as_ref().filter(is_wanted) else { return false };
+        let Some(instance) = &host.instance else { return false };
+        if instance.dying == Some(Dying::Unlogged) {
+            return false;
+        }
+        let is_wanted = self.demands.watch.notice(event, detail, host.node);
+        if !is_wanted {
+            return false;
+        }
         self.halted = Some(host_id);
         self.queue.schedule(self.now, Due::Continues { host_id, instance: instance.number });
         true

@@ -65,8 +65,18 @@ pub(super) struct Instance<R: Replica> {
     pub(super) writing: Option<String>,
     /// Number of syncs since the last flush.
     shared_syncs: u32,
-    /// Set if it is to crash during its next steps: after this many more effects.
-    pub(super) last_effects: Option<usize>,
+    /// Set if it is to crash during its next steps.
+    pub(super) dying: Option<Dying>,
+}
+
+/// What a node still does between a kill and its crash.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Dying {
+    /// It performs this many more effects.
+    AfterEffects(usize),
+    /// It handles inputs and writes to its disk, but its events and messages are lost. So ends a real server that is killed after the sync
+    /// of a batch of inputs.
+    Unlogged,
 }
 
 #[derive(Debug)]
@@ -134,7 +144,7 @@ impl<R: Replica> Host<R> {
 
     /// Whether the node runs. A node that is about to crash counts as down.
     pub(super) fn state(&self) -> NodeState {
-        match self.instance.as_ref().filter(|instance| instance.last_effects.is_none()) {
+        match self.instance.as_ref().filter(|instance| instance.dying.is_none()) {
             Some(instance) if instance.is_paused => NodeState::Paused,
             Some(_) => NodeState::Running,
             None => NodeState::Down,
@@ -165,7 +175,7 @@ impl<R: Replica> Instance<R> {
             inbox: VecDeque::new(),
             writing: None,
             shared_syncs: 0,
-            last_effects: None,
+            dying: None,
         }
     }
 

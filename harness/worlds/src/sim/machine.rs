@@ -14,7 +14,7 @@ use nemesis::{
 use rand::RngExt;
 use systems::NodeId;
 
-use super::host::{Host, HostId};
+use super::host::{Dying, Host, HostId};
 use super::shortage::Shortage;
 use super::time_of_day::TimeOfDay;
 use super::{Due, SimWorld};
@@ -197,17 +197,32 @@ impl<P: OwnSystem> SimWorld<P> {
         if holds { Ok(()) } else { Err(format!("the simulated {node} does not do this: {fault}")) }
     }
 
-    /// Kills a node: at once, or in the middle of its next step. A node that is stopped at an event dies exactly there.
+    /// Kills a node: at once, or during its next steps. A node that is stopped at an event dies exactly there.
     fn kill(&mut self, host_id: HostId) {
-        let instance = self.hosts[host_id.0].instance.as_mut();
-        let Some(instance) = instance.filter(|instance| instance.last_effects.is_none()) else { return };
-        let is_at_event = self.halted == Some(host_id);
-        if is_at_event || self.config.conditions.mid_step_percent <= self.rng.random_range(0..100) {
-            return self.crash(host_id);
+        if self.hosts[host_id.0].state() == NodeState::Down {
+            return;
         }
-        instance.last_effects = Some(self.rng.random_range(0..=LAST_EFFECTS_MAX));
-        let (within_us, number) = (self.rng.random_range(0..=STEP_WITHIN.as_micros()), instance.number);
+        let dying = if self.halted == Some(host_id) { None } else { self.draw_dying() };
+        let (Some(dying), Some(instance)) = (dying, &mut self.hosts[host_id.0].instance) else {
+            return self.crash(host_id);
+        };
+        instance.dying = Some(dying);
+        let within_us = self.rng.random_range(0..=STEP_WITHIN.as_micros());
         let at = self.now + Duration::from_micros(u64::try_from(within_us).unwrap_or(0));
-        self.queue.schedule(at, Due::Crash { host_id, instance: number });
+        self.queue.schedule(at, Due::Crash { host_id, instance: instance.number });
+    }
+
+    /// What a node that is killed still does. `None` if it crashes at once.
+    fn draw_dying(&mut self) -> Option<Dying> {
+        let conditions = self.config.conditions;
+        // Cases without such kills draw no number for them, so that those of earlier versions replay.
+        if 0 < conditions.unlogged_percent {
+            let drawn = self.rng.random_range(0..100);
+            if drawn < conditions.unlogged_percent {
+                return Some(Dying::Unlogged);
+            }
+        }
+        let is_mid_step = self.rng.random_range(0..100) < conditions.mid_step_percent;
+        is_mid_step.then(|| Dying::AfterEffects(self.rng.random_range(0..=LAST_EFFECTS_MAX)))
     }
 }

@@ -1,5 +1,6 @@
 //! How simulated nodes run: they start, take one input at a time, have its effects performed, and crash.
 
+use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 use std::vec::Drain;
@@ -17,13 +18,23 @@ use systems::{Boot, Effect, Incarnation, Input, Outbox, Replica};
 use super::clock::{NodeClock, SimTime};
 use super::disk::Write;
 use super::events::variant;
-use super::host::{Arrival, HostId, Instance, InstanceNumber};
+use super::host::{Arrival, Dying, HostId, Instance, InstanceNumber};
 use super::packet::Packet;
 use super::{Due, SimWorld, storm};
 use crate::own::OwnSystem;
 
 /// An incarnation fits into a double, as in the real world.
 const INCARNATION_BITS: u32 = 53;
+
+thread_local! {
+    static IS_IN_STEP: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Whether this thread runs a step of a simulated node. A panic there only ends the node, and the run reports it.
+#[must_use]
+pub fn is_in_step() -> bool {
+    IS_IN_STEP.get()
+}
 
 impl<P: OwnSystem> SimWorld<P> {
     pub(super) fn start_node(&mut self, host_id: HostId) {
@@ -94,7 +105,7 @@ impl<P: OwnSystem> SimWorld<P> {
 
     /// Performs `effects` up to the first write, unless the node may stop between two of them. The others are pending.
     fn begin_effects(&mut self, host_id: HostId, mut effects: Drain<'_, Effect<P::Replica>>) {
-        let crashes = self.hosts[host_id.0].instance.as_ref().is_some_and(|it| it.last_effects.is_some());
+        let crashes = self.hosts[host_id.0].instance.as_ref().is_some_and(|it| it.dying.is_some());
         let may_stop = crashes || self.halted.is_some() || self.demands.watch.is_active();
         let is_write =
             |effect: &Effect<P::Replica>| matches!(effect, Effect::Persist(_) | Effect::Compact(_));
@@ -118,11 +129,11 @@ impl<P: OwnSystem> SimWorld<P> {
             }
             let Some(instance) = &mut self.hosts[host_id.0].instance else { return };
             let Some(effect) = instance.pending.pop_front() else { return };
-            match &mut instance.last_effects {
-                None => {}
-                Some(0) => return self.crash(host_id),
+            match &mut instance.dying {
+                None | Some(Dying::Unlogged) => {}
+                Some(Dying::AfterEffects(0)) => return self.crash(host_id),
                 // If the step has fewer effects, the crash happens in a later step.
-                Some(effects) => *effects -= 1,
+                Some(Dying::AfterEffects(effects)) => *effects -= 1,
             }
             self.perform(host_id, effect);
         }
@@ -144,6 +155,8 @@ impl<P: OwnSystem> SimWorld<P> {
         let Some(instance) = &mut host.instance else { return };
         let (node, number, incarnation) = (host.node, instance.number, instance.incarnation);
         match effect {
+            Effect::Send { .. } | Effect::Reply { .. } | Effect::Observe(_)
+                if instance.dying == Some(Dying::Unlogged) => {}
             Effect::Send { to, message } => {
                 let kind = P::kind(&message);
                 self.send(Packet::Message { from: node, to, message });
@@ -238,7 +251,9 @@ fn step<R: Replica>(
     outbox: &mut Outbox<R>,
 ) -> Result<(), String> {
     let time = instance.clock.read(now);
+    IS_IN_STEP.set(true);
     let stepped = catch_unwind(AssertUnwindSafe(|| instance.replica.step(time, input, outbox)));
+    IS_IN_STEP.set(false);
     stepped.map_err(|panic| {
         let text = panic.downcast_ref::<String>().map(String::as_str);
         text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("without words").to_owned()
