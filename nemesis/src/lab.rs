@@ -103,7 +103,7 @@ use crate::trigger::Trigger;
 pub use ::disks::Evidence;
 pub use address::HOSTS_MAX;
 pub use capture::{Capture, Packet};
-pub use confine::{EngineCommand, confine};
+pub use confine::{EngineCommand, confine, was_asked_to_end};
 pub use disk::FileNotice;
 pub use doctor::{
     Outcome, Probe, check, check_clocks, check_disks, check_namespaces, check_tcp_waits, examine,

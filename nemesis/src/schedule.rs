@@ -113,6 +113,13 @@ impl Episode {
         if Episode::UNTIL_MAX < self.until {
             return Some(Problem::TooLate { until: self.until });
         }
+        // The final kill of a run takes the id after the highest one.
+        if self.id.0 > i64::MAX.unsigned_abs() {
+            return Some(Problem::Unfit(format!("`id` must not be above {}", i64::MAX)));
+        }
+        if self.triggers.lasts.is_some_and(|lasts| Episode::UNTIL_MAX < lasts) {
+            return Some(Problem::Unfit("`lasts` must not be longer than 7 days".to_owned()));
+        }
         if self.target == Target::ThatNode && self.triggers.on.is_none() {
             return Some(Problem::Unfit("the target that-node needs an event: `on`".to_owned()));
         }

@@ -1,6 +1,7 @@
 //! The file of a campaign: what to run, for how long, and what is known already.
 
 use std::fmt::Display;
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::time::Duration;
@@ -38,6 +39,9 @@ const CLIENTS_WITHIN: u64 = 60;
 
 /// Distance between the first seeds of two searches for a known bug, so that no seed is tried twice.
 const START_STEP: u64 = 1_000_000;
+
+/// The weights of cells. Sums and quotients of them stay finite.
+const WEIGHTS: RangeInclusive<f64> = 1e-9..=1e9;
 
 /// Options of `tribunal run` that belong to the campaign as a whole.
 const NOT_OF_CELLS: [&str; 5] = ["json", "progress", "seed", "store", "test-count"];
@@ -123,7 +127,20 @@ impl CampaignFile {
         for file in named.filter(|name| is_manifest(name)) {
             *file = folder.join(&*file).display().to_string();
         }
+        for schedule in file.cells.iter_mut().filter_map(|cell| cell.options.get_mut("schedule")) {
+            // Otherwise it is looked for in the working directory.
+            if let Some(beside) =
+                schedule.as_str().map(|name| folder.join(name)).filter(|path| path.is_file())
+            {
+                *schedule = beside.display().to_string().into();
+            }
+        }
         Ok(file)
+    }
+
+    /// The options of all cells, each with whether it is written as a flag: with `true` or `false`.
+    pub fn options(&self) -> impl Iterator<Item = (&str, bool)> {
+        self.cells.iter().flat_map(|cell| &cell.options).map(|(name, value)| (name.as_str(), value.is_bool()))
     }
 
     /// What the campaign is to do. A file without cells means all of them.
@@ -132,6 +149,9 @@ impl CampaignFile {
     /// When a cell names something unknown.
     pub fn goals(self) -> Result<Goals, String> {
         let Self { budget, shrink, fail_fast, cells, canaries, known, .. } = self;
+        if fail_fast == Some(0) {
+            return Err("\"fail-fast\" must be at least 1".to_owned());
+        }
         let mut goals = Goals { budget, shrink, fail_fast, canaries, known, ..Goals::default() };
         for entry in if cells.is_empty() { vec![CellEntry::default()] } else { cells } {
             entry.add_to(&mut goals)?;
@@ -187,6 +207,14 @@ impl CellEntry {
 
     /// Adds a cell for each system with each workload.
     fn add_to(&self, goals: &mut Goals) -> Result<(), String> {
+        if !WEIGHTS.contains(&self.weight) {
+            return Err(format!("\"weight\" must be from {} to {}", WEIGHTS.start(), WEIGHTS.end()));
+        }
+        for (key, names) in [("system", &self.system), ("workload", &self.workload)] {
+            if names.0.is_empty() {
+                return Err(format!("{key:?} is an empty list, so the cell has no runs"));
+            }
+        }
         let mut cells = Vec::new();
         for system in self.system.or_all(SystemOnTrial::all)? {
             for workload in
@@ -218,22 +246,28 @@ impl CellEntry {
         {
             options.push(["--time-limit".to_owned(), format!("{}s", SIMULATED.as_secs())]);
         }
+        let mut options = options.concat();
         for (name, value) in &self.options {
-            options.push([format!("--{name}"), argument(name, value)?]);
+            options.extend(arguments(name, value)?);
         }
         let (system, workload) = (system.name().to_owned(), workload.to_string());
         let Self { weight, runs, .. } = *self;
-        Ok(Cell { system, workload, nemesis, world, weight, runs, options: options.concat() })
+        Ok(Cell { system, workload, nemesis, world, weight, runs, options })
     }
 }
 
-fn argument(name: &str, value: &Value) -> Result<String, String> {
+/// The words on the command line for an option of a cell.
+fn arguments(name: &str, value: &Value) -> Result<Vec<String>, String> {
+    let option = format!("--{name}");
     match value {
         _ if NOT_OF_CELLS.contains(&name) => Err(format!("{name:?} belongs to the campaign, not to a cell")),
-        Value::String(text) => Ok(text.clone()),
-        Value::Integer(number) => Ok(number.to_string()),
-        Value::Float(number) => Ok(number.to_string()),
-        _ => Err(format!("the option {name:?} of a cell must be a string or a number")),
+        _ if name.is_empty() || name.contains('=') => Err(format!("{name:?} is no option of `tribunal run`")),
+        Value::Boolean(true) => Ok(vec![option]),
+        Value::Boolean(false) => Ok(Vec::new()),
+        Value::String(text) => Ok(vec![option, text.clone()]),
+        Value::Integer(number) => Ok(vec![option, number.to_string()]),
+        Value::Float(number) => Ok(vec![option, number.to_string()]),
+        _ => Err(format!("the option {name:?} of a cell must be a string, a number, true or false")),
     }
 }
 

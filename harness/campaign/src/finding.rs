@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use record::shard::Finding;
+use trials::test::SystemOnTrial;
 
 use crate::canary::Canary;
 use crate::plan::Plan;
@@ -14,6 +15,8 @@ use crate::plan::Plan;
 pub(crate) struct Bug {
     pub system: String,
     pub flaw: String,
+    /// Another bug of the campaign that is found for the same reason. Only that one is counted.
+    pub counted_as: Option<&'static str>,
     pub searches: usize,
     /// The searches in which any checker found the bug.
     pub found: Runs,
@@ -34,12 +37,19 @@ impl Bug {
             let Some(finding) = findings.get(&place) else { continue };
             let known = bugs.iter().position(|bug| bug.system == *system && bug.flaw == *flaw);
             let at = known.unwrap_or_else(|| {
-                bugs.push(Self { system: system.clone(), flaw: flaw.clone(), ..Self::default() });
+                let counted_as = counted_as(system, flaw, plan);
+                bugs.push(Self { system: system.clone(), flaw: flaw.clone(), counted_as, ..Self::default() });
                 bugs.len() - 1
             });
             bugs[at].add(finding);
         }
         bugs
+    }
+
+    /// Number of different ones among `bugs`, and how many of these were caught.
+    pub(crate) fn count<'a>(bugs: impl IntoIterator<Item = &'a Self>) -> (usize, usize) {
+        let different: Vec<&Self> = bugs.into_iter().filter(|bug| bug.counted_as.is_none()).collect();
+        (different.len(), different.iter().filter(|bug| bug.is_caught()).count())
     }
 
     fn add(&mut self, finding: &Finding) {
@@ -64,6 +74,13 @@ impl Bug {
         let clients = &self.seen_by_clients;
         (clients.number(), Reverse(clients.median()), Reverse(self.found.median()))
     }
+}
+
+/// The bug in `plan` of which `flaw` is a variant.
+fn counted_as(system: &str, flaw: &str, plan: &Plan) -> Option<&'static str> {
+    let flaws = SystemOnTrial::all().into_iter().find(|known| known.name() == system)?.flaws();
+    let other = flaws.iter().find(|note| note.name == flaw)?.variant_of?;
+    plan.goals.canaries.iter().any(|canary| canary.flaw == other).then_some(other)
 }
 
 impl Runs {

@@ -125,7 +125,18 @@ impl CampaignFolder {
             let named = cells.iter_mut().filter_map(|cell| cell.value_of("--system"));
             named.filter(|option| **option == original).for_each(|option| option.clone_from(&copy));
         }
-        self.copy_workloads(cells)
+        self.copy_workloads(cells)?;
+        self.copy_schedules(cells)
+    }
+
+    fn copy_schedules(&self, cells: &mut [Cell]) -> io::Result<()> {
+        for (number, option) in cells.iter_mut().filter_map(|cell| cell.value_of("--schedule")).enumerate() {
+            let copy = Path::new(SYSTEMS).join(format!("schedule-{number}.toml"));
+            fs_err::create_dir_all(self.path.join(SYSTEMS))?;
+            files::write(&self.path.join(&copy), fs_err::read(&option)?)?;
+            *option = copy.display().to_string();
+        }
+        Ok(())
     }
 
     fn copy_workloads(&self, cells: &mut [Cell]) -> io::Result<()> {

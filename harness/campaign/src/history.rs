@@ -9,6 +9,7 @@ use record::quoting::html;
 use record::results::Decision;
 use serde::{Deserialize, Serialize};
 
+use crate::finding::Bug;
 use crate::folder::CampaignFolder;
 use crate::summary::Summary;
 
@@ -46,7 +47,7 @@ pub fn add(parent: &Path, folder: &CampaignFolder, summary: &Summary) -> io::Res
         cpu_s: total.cells.iter().map(|counts| counts.cpu_s).sum(),
         seconds: total.seconds,
         failures: failures.iter().map(|failure| (failure.signature.to_string(), failure.runs)).collect(),
-        canaries: (bugs.len(), bugs.iter().filter(|bug| bug.is_caught()).count()),
+        canaries: Bug::count(bugs),
         runs_until_found: bugs.iter().filter_map(|bug| bug.found.median()).sum(),
     };
     append(parent, &entry)
@@ -54,10 +55,13 @@ pub fn add(parent: &Path, folder: &CampaignFolder, summary: &Summary) -> io::Res
 
 fn append(parent: &Path, entry: &Entry) -> io::Result<()> {
     let path = parent.join("history.jsonl");
-    let line = serde_json::to_string(entry)? + "\n";
+    let before = files::optional(fs_err::read(&path))?.unwrap_or_default();
+    // A line that was cut off by a crash is no campaign, and must not run into the next one.
+    let separator = if before.last().is_some_and(|last| *last != b'\n') { "\n" } else { "" };
+    let line = format!("{separator}{}\n", serde_json::to_string(entry)?);
     OpenOptions::new().create(true).append(true).open(&path)?.write_all(line.as_bytes())?;
-    // A line that was cut off by a crash is no campaign.
-    let text = fs_err::read_to_string(&path)?;
+    let bytes = fs_err::read(&path)?;
+    let text = String::from_utf8_lossy(&bytes);
     let entries = text.lines().rev().filter_map(|line| serde_json::from_str(line).ok());
     let rows: String = entries.map(row).collect();
     files::write(&parent.join("index.html"), format!("{HEAD}{rows}</table>\n</html>\n"))
@@ -101,7 +105,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_page_has_all_campaigns_and_the_latest_first() {
+    fn the_page_has_all_campaigns_and_the_latest_first_also_after_a_torn_line() {
         let parent = tempfile::tempdir().unwrap();
         let entry = |folder: &str| Entry {
             folder: folder.into(),
@@ -115,9 +119,13 @@ mod tests {
             runs_until_found: 17,
         };
         append(parent.path(), &entry("first")).unwrap();
+        // A crash has cut the next line off, within a character.
+        let mut history = OpenOptions::new().append(true).open(parent.path().join("history.jsonl")).unwrap();
+        history.write_all(b"{\"folder\":\"\xc3").unwrap();
         append(parent.path(), &entry("second")).unwrap();
         let page = std::fs::read_to_string(parent.path().join("index.html")).unwrap();
-        assert!(page.find("second/summary.md") < page.find("first/summary.md"), "{page}");
+        let place = |name: &str| page.find(&format!("{name}/summary.md")).expect(&page);
+        assert!(place("second") < place("first"), "{page}");
         assert!(page.contains("&lt;kv&gt;/stale-read (4)"), "{page}");
         assert!(page.contains("2 of 3<td class=\"number\">17"), "{page}");
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use record::duration;
 use record::outcome::Outcome;
 use record::shard::{Finding, Shrunk};
+use record::signature::Signature;
 use record::store::RunFolder;
 use serde::{Deserialize, Serialize};
 use trials::Case;
@@ -18,6 +19,8 @@ use crate::plan::Candidates;
 pub(crate) struct Setup {
     /// The options of `tribunal run` for each cell.
     pub cells: Vec<Vec<String>>,
+    /// The signatures that do not count as failures.
+    pub known: Vec<Signature>,
     /// Folder in which runs are kept.
     pub store: PathBuf,
 }
@@ -106,7 +109,7 @@ mod tests {
     #[test]
     fn a_long_run_is_planned_to_take_long() {
         let options = ["--system", "kv.toml", "--time-limit", "40m"].map(str::to_owned).to_vec();
-        let setup = Setup { cells: vec![options], store: PathBuf::new() };
+        let setup = Setup { cells: vec![options], known: Vec::new(), store: PathBuf::new() };
         let run = Job::Run { cell: 0, seeds: Candidates { first: 1, count: 1 } };
         assert_eq!(run.planned(&setup), Duration::from_mins(120));
         let folder = tempfile::tempdir().expect("there is room for temporary files");

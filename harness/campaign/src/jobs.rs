@@ -10,6 +10,7 @@ use record::results::{Cause, Results};
 use record::shard::{Finding, Shrunk};
 use record::signature::Signature;
 use record::store::{RunFolder, Store};
+use record::tidy::remove_run;
 use rustix::process::{Signal, set_parent_process_death_signal};
 use rustix::time::{ClockId, clock_gettime};
 use trials::detection::{Search, templates};
@@ -23,6 +24,7 @@ use trials::{Case, Kept, RunOptions};
 
 use crate::canary::Canary;
 use crate::job::{Answer, Job, Setup};
+use crate::known::beyond;
 use crate::plan::Candidates;
 
 /// The most smaller cases that are tried for a failure.
@@ -39,9 +41,15 @@ const CANARY_TIME_LIMIT: Duration = Duration::from_secs(10);
 
 /// What a worker needs for its jobs.
 struct Worker {
-    /// What the cases of each cell are made from.
-    cells: Vec<CaseTemplate>,
+    cells: Vec<Cell>,
+    known: Vec<Signature>,
     store: Store,
+}
+
+/// What the cases of a cell are made from, and how they are run.
+struct Cell {
+    template: CaseTemplate,
+    options: RunOptions,
 }
 
 /// Answers all jobs. `template` reads the options of a cell.
@@ -52,9 +60,14 @@ pub fn serve<E: From<io::Error>>(template: fn(&[String]) -> Result<CaseTemplate,
     // A campaign that is killed leaves no process behind.
     set_parent_process_death_signal(Some(Signal::KILL)).map_err(io::Error::from)?;
     let Some(setup) = io::stdin().lines().next() else { return Ok(()) };
-    let Setup { cells, store } = serde_json::from_str(&setup?).map_err(io::Error::from)?;
-    let cells = cells.iter().map(|options| template(options)).collect::<Result<_, _>>()?;
-    let worker = Worker { cells, store: Store::at(store) };
+    let Setup { cells, known, store } = serde_json::from_str(&setup?).map_err(io::Error::from)?;
+    let cell = |options: &Vec<String>| {
+        let pcap = options.iter().any(|option| option == "--pcap");
+        template(options)
+            .map(|template| Cell { template, options: RunOptions { pcap, ..RunOptions::SILENT } })
+    };
+    let cells = cells.iter().map(cell).collect::<Result<_, _>>()?;
+    let worker = Worker { cells, known, store: Store::at(store) };
     Ok(io::stdin().lines().try_for_each(|line| {
         let answer = worker.answer(&serde_json::from_str(&line?)?);
         let answer = answer.unwrap_or_else(|error| Answer::Failed(error.to_string()));
@@ -66,35 +79,39 @@ impl Worker {
     fn answer(&self, job: &Job) -> io::Result<Answer> {
         match job {
             Job::Run { cell, seeds } => self.run(&self.cells[*cell], *seeds).map(Answer::Ran),
-            Job::Keep { cell, seed, digest } => self.keep(&self.cells[*cell], *seed, *digest),
+            Job::Keep { cell, seed, digest } => self.keep(&self.cells[*cell].template, *seed, *digest),
             Job::Shrink { run, within_s } => {
                 self.shrink(&RunFolder::open(run), Duration::from_secs_f64(*within_s)).map(Answer::Shrunk)
             }
-            Job::Replay { case } => self.run_case(&Case::read(&RunFolder::open(case))?).map(Answer::Ran),
+            Job::Replay { case } => {
+                self.run_case(&Case::read(&RunFolder::open(case))?, RunOptions::SILENT).map(Answer::Ran)
+            }
             Job::Find(canary) => find(canary).map(Answer::Searched),
         }
     }
 
-    fn run(&self, template: &CaseTemplate, seeds: Candidates) -> io::Result<Outcome> {
+    fn run(&self, cell: &Cell, seeds: Candidates) -> io::Result<Outcome> {
+        let template = &cell.template;
         let others = (1..seeds.count).map(|number| seeds.first.wrapping_add(number));
         let seed = template.most_promising(seeds.first, others)?;
         if template.test.world == WorldKind::Real {
-            return self.run_in_lab_with_faults(template, seed);
+            return self.run_in_lab_with_faults(cell, seed);
         }
         let before = cpu_s();
         let run = template.run(seed, &TrialOptions::recording(Recording::Nothing), &mut NoProgress)?;
         let judgement = &run.trial.judgement;
-        let outcome = Outcome::of(&judgement.results, Some(&judgement.record.history));
+        let outcome = Outcome::of(&beyond(&self.known, &judgement.results), Some(&judgement.record.history));
         Ok(Outcome { redrawn: run.redrawn, cpu_s: cpu_s() - before, ..outcome })
     }
 
     /// Runs the case of `seed` with real processes. If nothing succeeded under a fault, the run shows nothing, and the next seed is tried.
-    fn run_in_lab_with_faults(&self, template: &CaseTemplate, seed: u64) -> io::Result<Outcome> {
+    fn run_in_lab_with_faults(&self, cell: &Cell, seed: u64) -> io::Result<Outcome> {
         let mut redrawn = 0;
         loop {
-            let outcome = self.run_case(&template.case(seed.wrapping_add(u64::from(redrawn)), 0)?)?;
+            let outcome =
+                self.run_case(&cell.template.case(seed.wrapping_add(u64::from(redrawn)), 0)?, cell.options)?;
             match outcome.red.as_ref().filter(|red| red.cause == Cause::Vacuous && redrawn < REDRAWN_MAX) {
-                Some(red) => red.record.iter().try_for_each(fs_err::remove_dir_all)?,
+                Some(red) => red.record.iter().for_each(|folder| _ = remove_run(&RunFolder::open(folder))),
                 None => return Ok(Outcome { redrawn, ..outcome }),
             }
             redrawn += 1;
@@ -102,14 +119,14 @@ impl Worker {
     }
 
     /// Runs a case. The folder stays only if the run is not valid.
-    fn run_case(&self, case: &Case) -> io::Result<Outcome> {
+    fn run_case(&self, case: &Case, options: RunOptions) -> io::Result<Outcome> {
         let before = children_cpu_s()?;
-        let Kept { folder, results } = trials::run(case, &self.store, RunOptions::SILENT)?;
-        let mut outcome = Outcome::of(&results, None);
+        let Kept { folder, results } = trials::run(case, &self.store, options)?;
+        let mut outcome = Outcome::of(&beyond(&self.known, &results), None);
         outcome.cpu_s = children_cpu_s()? - before;
         match &mut outcome.red {
             Some(red) => red.record = Some(folder.path().to_owned()),
-            None => fs_err::remove_dir_all(folder.path())?,
+            None => _ = remove_run(&folder),
         }
         Ok(outcome)
     }
@@ -127,9 +144,11 @@ impl Worker {
     /// The smallest case that fails like the run in `folder`, with the same signature.
     fn shrink(&self, folder: &RunFolder, within: Duration) -> io::Result<Shrunk> {
         let results = Results::read(&folder.results())?;
-        let failure = Failure::of(&results).ok_or_else(|| io::Error::other("the run is valid"))?;
-        let mut tries =
-            Tries { signature: Signature::of(&results), ..Tries::new(self.store.clone(), Some(within)) };
+        let new = beyond(&self.known, &results);
+        let failure = Failure::of(&new).ok_or_else(|| io::Error::other("the run is valid"))?;
+        // Beside a known anomaly, a smaller case only has to show the new one.
+        let signature = Signature::of(&results).filter(|signature| !self.known.contains(signature));
+        let mut tries = Tries { signature, ..Tries::new(self.store.clone(), Some(within)) };
         let shrinker = Shrinker::new(&mut tries, failure, SHRINK_TRIES_MAX);
         let shrunk = shrinker.shrink_failing(Case::read(folder)?, results, |_, _| {})?;
         let Kept { folder: smaller, results } = tries.keep(&shrunk, &self.store)?;

@@ -49,6 +49,10 @@ impl Series {
         let cases: Vec<Case> = cases.collect::<Result<_, _>>()?;
         lab::check(&cases, self.options)?;
         for case in &cases {
+            if interrupt::came_during_a_real_run() {
+                totals.interrupt();
+                break;
+            }
             match trials::run(case, &self.store, self.options) {
                 Ok(Kept { folder, results }) => {
                     let (test, kept) = (&case.test, Some(&folder));

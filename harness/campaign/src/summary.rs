@@ -203,7 +203,7 @@ impl Summary {
         let (Counts { runs, valid, unknown, invalid, cpu_s, .. }, seconds) =
             (self.total.sum(), self.total.seconds);
         if self.total.cells.is_empty() {
-            return format!("{} in {seconds:.0} s", counted(self.canaries.len() as u64, "known bug"));
+            return format!("{} in {seconds:.0} s", counted(Bug::count(&self.bugs).0 as u64, "known bug"));
         }
         let (rate, runs) = (runs as f64 / seconds.max(1e-9), counted(runs, "run"));
         format!(
@@ -261,6 +261,15 @@ impl Failure {
         if !self.also.is_empty() {
             let also: Vec<String> = self.also.iter().map(ToString::to_string).collect();
             facts.push(("also as", also.join(", ")));
+        }
+        let ever = self.groups.iter().flat_map(|group| &group.ever);
+        let others: BTreeSet<&str> = ever
+            .filter(|other| **other != self.signature && !self.also.contains(other))
+            .map(Signature::failure)
+            .collect();
+        // Nobody looks at the runs of a failure that does not count.
+        if matches!(self.status, Status::Old | Status::Known { .. }) && !others.is_empty() {
+            facts.push(("shows too", Vec::from_iter(others).join(", ")));
         }
         if let Some(Compared { runs, failed }) = self.base {
             facts.push(("base", format!("{failed} of {} failed on the base", counted(runs, "run"))));

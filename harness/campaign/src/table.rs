@@ -33,15 +33,17 @@ impl Table {
     /// One table for each system: how many searches found each of its known bugs, and after how many runs. The bugs that are hardest to see
     /// for clients come first.
     pub(crate) fn of_bugs(bugs: &[Bug]) -> Vec<Self> {
-        let row = |Bug { flaw, searches, found, seen_by_clients: clients, .. }: &Bug| {
+        let row = |Bug { flaw, counted_as, searches, found, seen_by_clients: clients, .. }: &Bug| {
             let of = |runs: &Runs| format!("{} of {searches}", runs.number());
-            vec![flaw.clone(), of(found), found.to_string(), of(clients), clients.to_string()]
+            let name =
+                counted_as.map_or_else(|| flaw.clone(), |other| format!("{flaw} (counted as {other})"));
+            vec![name, of(found), found.to_string(), of(clients), clients.to_string()]
         };
         let table = |system: String| {
             let mut bugs: Vec<&Bug> = bugs.iter().filter(|bug| bug.system == system).collect();
             bugs.sort_by_key(|bug| bug.ease());
-            let caught = bugs.iter().filter(|bug| bug.is_caught()).count();
-            let name = format!("{system}: {caught} of {} known bugs caught", bugs.len());
+            let (all, caught) = Bug::count(bugs.iter().copied());
+            let name = format!("{system}: {caught} of {all} known bugs caught");
             let head = [&name, "found", "runs", "seen by clients", "runs"].map(str::to_owned).to_vec();
             Self(once(head).chain(bugs.into_iter().map(row)).collect())
         };

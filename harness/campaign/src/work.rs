@@ -13,6 +13,8 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use record::shard::{Group, Shard};
+use record::store::RunFolder;
+use record::tidy::remove_run;
 use trials::interrupt;
 use trials::test::WorldKind::{Real, Sim};
 use worlds::real::machine_time;
@@ -82,7 +84,9 @@ impl Work<'_> {
     /// Whether all phases came to their end.
     fn all_phases(&mut self, workers: usize, interrupted: &AtomicBool) -> io::Result<bool> {
         let cells = self.plan.goals.cells.iter().map(|cell| cell.options.clone()).collect();
-        let setup = &Setup { cells, store: self.folder.runs(self.number) };
+        let known = self.plan.goals.known.iter().filter(|known| !known.is_over());
+        let known = known.map(|known| known.signature.clone()).collect();
+        let setup = &Setup { cells, known, store: self.folder.runs(self.number) };
         let real = workers * REAL_RUNS_PER_PROCESSOR;
         Ok(pool::run(workers, setup, interrupted, &mut Checks::new(self))? == End::Done
             && pool::run(workers, setup, interrupted, &mut Cells::new(Sim, workers, self))? == End::Done
@@ -112,8 +116,9 @@ impl Work<'_> {
     fn write(&mut self) -> io::Result<()> {
         self.shard.seconds = self.spent().as_secs_f64();
         self.folder.write_shard(self.number, &self.shard)?;
-        // A folder that cannot be deleted only takes up room.
-        self.unneeded.drain(..).for_each(|folder| drop(fs_err::remove_dir_all(folder)));
+        for folder in self.unneeded.drain(..) {
+            remove_run(&RunFolder::open(folder));
+        }
         self.written = machine_time();
         Ok(())
     }

@@ -50,8 +50,12 @@ fn replace(path: &Path, fill: impl FnOnce(&File) -> io::Result<()>) -> io::Resul
 /// Makes `link` point to `target`. An existing link is replaced in one step.
 ///
 /// # Errors
-/// When it cannot be written.
+/// When it cannot be written, or something other than a link has its name.
 pub fn point(link: &Path, target: &Path) -> io::Result<()> {
+    if link.symlink_metadata().is_ok_and(|found| !found.is_symlink()) {
+        let sentence = format!("{} is in the way of a link of this name; move it", link.display());
+        return Err(io::Error::new(io::ErrorKind::AlreadyExists, sentence));
+    }
     let fresh = link.with_extension(format!("new-{}", std::process::id()));
     fs_err::os::unix::fs::symlink(target, &fresh)?;
     fs_err::rename(&fresh, link)

@@ -11,6 +11,7 @@ pub mod failure;
 pub mod fault;
 pub mod files;
 pub mod latency;
+pub mod layout;
 pub mod message;
 pub mod moment;
 mod naming;
@@ -26,6 +27,7 @@ pub mod store;
 pub mod story;
 pub mod tidy;
 pub mod traces;
+pub mod written;
 
 pub use counted::counted;
 pub use message::Message;

@@ -74,6 +74,9 @@ pub struct Group {
     pub red: Red,
     /// The signatures of the anomalies that all of them show.
     pub always: BTreeSet<Signature>,
+    /// Those that any of them shows.
+    #[serde(default)]
+    pub ever: BTreeSet<Signature>,
     /// The smallest case that fails in the same way, and its size in words.
     pub shrunk: Option<Shrunk>,
 }
@@ -189,7 +192,7 @@ impl Group {
     fn of(found: Found, verdict: Decision, red: Red) -> Self {
         let (runs, seeds) = (BTreeMap::from([(found.cell, 1)]), BTreeSet::from([found]));
         let always = red.shows.clone();
-        Self { runs, seeds, verdict, red, always, shrunk: None }
+        Self { runs, seeds, verdict, red, ever: always.clone(), always, shrunk: None }
     }
 
     /// Number of runs of all cells.
@@ -221,6 +224,7 @@ impl Group {
         for (cell, runs) in rest.runs {
             *told.runs.entry(cell).or_default() += runs;
         }
+        told.ever.extend(rest.ever);
         if told.verdict == rest.verdict {
             told.seeds = told.seeds.union(&rest.seeds).copied().take(SEEDS_MAX).collect();
             told.always.retain(|signature| rest.always.contains(signature));

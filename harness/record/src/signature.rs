@@ -29,7 +29,19 @@ impl Signature {
     #[must_use]
     pub fn all_of(results: &Results) -> BTreeSet<Self> {
         let kinds = results.anomalies.iter().map(|anomaly| anomaly.kind);
-        kinds.map(|kind| Self::new(&results.system, symptom(kind))).collect()
+        kinds.map(|kind| Self::of_kind(&results.system, kind)).collect()
+    }
+
+    /// The signature of a run of `system` with only this kind of anomaly.
+    #[must_use]
+    pub fn of_kind(system: &str, kind: AnomalyKind) -> Self {
+        Self::new(system, symptom(kind))
+    }
+
+    /// How the run failed, without the system: `stale-read`.
+    #[must_use]
+    pub fn failure(&self) -> &str {
+        self.0.rsplit('/').next().unwrap_or_default()
     }
 
     /// What this signature is called now. Campaign files may still have its former name.

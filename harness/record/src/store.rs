@@ -17,6 +17,9 @@ pub const SHRUNK: &str = "shrunk";
 /// In the folder of that run: a link back.
 pub const ORIGINAL: &str = "original";
 
+/// The format of the time with which the name of a run begins.
+pub(crate) const NAME_TIME: &str = "%Y%m%dT%H%M%S%.3fZ";
+
 /// The folder of all runs.
 #[derive(Debug, Clone)]
 pub struct Store {
@@ -46,7 +49,7 @@ impl Store {
     /// # Errors
     /// When the folder cannot be created.
     pub fn create(&self, kind: &str, seed: u64, started: Timestamp) -> io::Result<RunFolder> {
-        let name = format!("{}-{seed}", started.strftime("%Y%m%dT%H%M%S%.3fZ"));
+        let name = format!("{}-{seed}", started.strftime(NAME_TIME));
         self.add(&Path::new(kind).join(name), |path| fs_err::create_dir(path))
     }
 

@@ -1,40 +1,20 @@
-//! Makes room in a store. Only files that runs wrote are removed, and no run that failed.
+//! Makes room in a store. Only what a run has listed as [`written`](crate::written) is removed, and no run that failed.
 //!
 //! First go the data folders of databases, which are by far the largest, then valid runs; the oldest first. The latest run of each kind stays.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::io;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use crate::files::optional;
+use crate::layout::{Role, written};
 use crate::results::{Decision, Results};
-use crate::store::RunFolder;
+use crate::store::{RunFolder, Store};
+use crate::written::bytes_of;
 
 /// The most that the data folders of databases take up in a store, in bytes. Those of older runs are removed.
 pub const DATA_BYTES_MAX: u64 = 10 << 30;
-
-/// The unit in which a file system counts, in bytes.
-const BLOCK_BYTES: u64 = 512;
-
-/// Files and folders of a run, beside those of its nodes.
-const OF_RUNS: [&str; 14] = [
-    "test.toml",
-    "schedule.toml",
-    "journal.jsonl",
-    "results.json",
-    "report.html",
-    "messages.jsonl",
-    "packets.pcapng",
-    "certificate.jsonl",
-    "history.edn",
-    "system",
-    "workload",
-    "clients",
-    "shrunk",
-    "original",
-];
 
 /// What may be removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -64,21 +44,22 @@ pub struct Tidied {
 pub fn tidy(root: &Path, bytes_max: u64, extent: Extent) -> io::Result<Tidied> {
     let runs = finished_runs(root)?;
     let size = |run: &RunFolder| match extent {
-        Extent::Data => data_of(run).iter().map(|data| bytes_of(data)).sum(),
+        Extent::Data => data_of(run).iter().map(|data| bytes_of(&run.path().join(data))).sum(),
         Extent::ValidRuns => bytes_of(run.path()),
     };
     let mut tidied = Tidied { bytes_before: runs.iter().map(size).sum(), ..Tidied::default() };
     for run in &runs {
-        if bytes_max < tidied.bytes_left() && !data_of(run).is_empty() {
-            tidied.bytes_removed += drop_data(run);
-            tidied.data += 1;
+        if bytes_max < tidied.bytes_left() {
+            let bytes = drop_data(run);
+            tidied.bytes_removed += bytes;
+            tidied.data += usize::from(0 < bytes);
         }
     }
     let latest = latest(root)?;
     for run in runs.iter().filter(|run| extent == Extent::ValidRuns && !latest.contains(&run.name())) {
         if bytes_max < tidied.bytes_left() && is_valid(run) {
-            tidied.bytes_removed += remove_run(run)?;
-            tidied.runs += 1;
+            tidied.bytes_removed += remove_run(run);
+            tidied.runs += usize::from(!run.results().exists());
         }
     }
     Ok(tidied)
@@ -86,7 +67,44 @@ pub fn tidy(root: &Path, bytes_max: u64, extent: Extent) -> io::Result<Tidied> {
 
 /// Removes the data folders of the nodes of `run`, and returns how many bytes that made free.
 pub fn drop_data(run: &RunFolder) -> u64 {
-    data_of(run).iter().map(|data| remove(data)).sum()
+    let data = data_of(run);
+    if data.is_empty() {
+        return 0;
+    }
+    written(run).map_or(0, |written| data.iter().map(|data| written.remove(run.path(), data)).sum())
+}
+
+/// Removes what `run` wrote, and returns how many bytes that made free. Its folder stays if it has anything else. Everything stays if its
+/// list cannot be read.
+pub fn remove_run(run: &RunFolder) -> u64 {
+    if !is_folder(run.path()) {
+        return 0;
+    }
+    let bytes = written(run).map_or(0, |written| written.remove_all(run.path()));
+    let folder_bytes = bytes_of(run.path());
+    if std::fs::remove_dir(run.path()).is_ok() { bytes + folder_bytes } else { bytes }
+}
+
+/// Removes a `store` that a command has made for itself: all runs in it, their links, and the directories that are empty then.
+///
+/// # Errors
+/// When a folder cannot be read.
+pub fn remove_store(store: &Store) -> io::Result<()> {
+    let kinds = folders(store.root())?;
+    for kind in &kinds {
+        for run in folders(kind)? {
+            remove_run(&RunFolder::open(run));
+        }
+    }
+    for directory in kinds.iter().map(PathBuf::as_path).chain([store.root()]) {
+        let latest = directory.join("latest");
+        if latest.is_symlink() {
+            fs_err::remove_file(latest)?;
+        }
+        // It stays if it has anything else.
+        drop(std::fs::remove_dir(directory));
+    }
+    Ok(())
 }
 
 impl Tidied {
@@ -129,44 +147,16 @@ fn latest(root: &Path) -> io::Result<BTreeSet<PathBuf>> {
     Ok(latest.collect())
 }
 
-/// The folders of its nodes. Each has a log.
-fn nodes_of(run: &RunFolder) -> Vec<PathBuf> {
-    let is_node = |path: &PathBuf| ["stdout.log", "events.jsonl"].iter().any(|log| path.join(log).is_file());
-    folders(run.path()).unwrap_or_default().into_iter().filter(is_node).collect()
-}
-
+/// The data folders of its nodes, as paths within its folder.
 fn data_of(run: &RunFolder) -> Vec<PathBuf> {
-    nodes_of(run).into_iter().map(|node| node.join("data")).filter(|data| is_folder(data)).collect()
+    let folders = folders(run.path()).unwrap_or_default();
+    let names = folders.iter().filter_map(|folder| folder.file_name()).map(Path::new);
+    let nodes = names.filter(|name| Role::of(name) == Some(Role::Node));
+    nodes.map(|node| node.join("data")).filter(|data| is_folder(&run.path().join(data))).collect()
 }
 
 fn is_valid(run: &RunFolder) -> bool {
     Results::read(&run.results()).is_ok_and(|results| results.verdict == Decision::Valid)
-}
-
-/// What `path` and everything in it take up. No link is followed.
-fn bytes_of(path: &Path) -> u64 {
-    let Ok(found) = path.symlink_metadata() else { return 0 };
-    let inside = if found.is_dir() { std::fs::read_dir(path).ok() } else { None };
-    let inside = inside.into_iter().flatten().flatten();
-    found.blocks() * BLOCK_BYTES + inside.map(|entry| bytes_of(&entry.path())).sum::<u64>()
-}
-
-/// Removes `path`, and returns how many bytes that made free.
-fn remove(path: &Path) -> u64 {
-    let before = bytes_of(path);
-    // What cannot be removed stays.
-    drop(if is_folder(path) { fs_err::remove_dir_all(path) } else { fs_err::remove_file(path) });
-    before - bytes_of(path).min(before)
-}
-
-/// Removes what the run wrote. Its folder stays if it has anything else.
-fn remove_run(run: &RunFolder) -> io::Result<u64> {
-    let written = OF_RUNS.iter().map(|name| run.path().join(name)).chain(nodes_of(run));
-    let bytes = written.map(|path| remove(&path)).sum();
-    match fs_err::remove_dir(run.path()) {
-        Err(error) if error.kind() != io::ErrorKind::DirectoryNotEmpty => Err(error),
-        Ok(()) | Err(_) => Ok(bytes),
-    }
 }
 
 #[cfg(test)]
@@ -176,21 +166,90 @@ mod tests {
     use jiff::Timestamp;
 
     use super::*;
-    use crate::store::Store;
+    use crate::layout::list;
+    use crate::written::Written;
 
     const DATA_BYTES: usize = 1 << 20;
 
-    /// A run that ended `second` seconds after 1970, with a node's data.
-    fn run(root: &Path, second: i64, verdict: &str) -> RunFolder {
-        let run =
-            Store::at(root).create("pb-append-none", 0, Timestamp::from_second(second).unwrap()).unwrap();
-        let write = |name: &str, text: &str| fs::write(run.path().join(name), text).unwrap();
-        fs::create_dir_all(run.path().join("n1/data")).unwrap();
-        write("test.toml", "");
-        write("results.json", &format!(r#"{{"verdict":"{verdict}"}}"#));
-        write("n1/stdout.log", "");
-        write("n1/data/wal", &"1".repeat(DATA_BYTES));
+    /// Where users put files of their own, also beside files of the run and under their names.
+    const ADDED: [&str; 7] = [
+        "notes.txt",
+        "analysis/stdout.log",
+        "analysis/data/plot.py",
+        "n1/notes.txt",
+        "n1/data/dump",
+        "system/patch",
+        "test.toml",
+    ];
+
+    fn write(run: &RunFolder, name: &str, text: &str) {
+        let path = run.path().join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+    }
+
+    /// A run with a node's data, as versions without a list left it.
+    fn unlisted(root: &Path, started: Timestamp, verdict: &str) -> RunFolder {
+        let run = Store::at(root).create("pb-append-none", 0, started).unwrap();
+        for name in ["test.toml", "hosts", "system/kv.toml", "n1/stdout.log"] {
+            write(&run, name, "");
+        }
+        write(&run, "n1/data/wal", &"1".repeat(DATA_BYTES));
+        write(&run, "results.json", &format!(r#"{{"verdict":"{verdict}"}}"#));
         run
+    }
+
+    /// A run that started `second` seconds after 1970.
+    fn run(root: &Path, second: i64, verdict: &str) -> RunFolder {
+        let run = unlisted(root, Timestamp::from_second(second).unwrap(), verdict);
+        list(run.path()).unwrap();
+        run
+    }
+
+    /// Adds files of the user, removes the run, and checks that only these files and `others` are left.
+    fn check_removal(run: &RunFolder, others: &[&str]) {
+        let changed = |name: &str| fs::metadata(run.path().join(name)).unwrap().modified().unwrap();
+        // The clock of the file system advances in steps.
+        while changed("test.toml") <= changed("results.json") {
+            write(run, "test.toml", "mine");
+        }
+        ADDED.iter().for_each(|name| write(run, name, "mine"));
+        remove_run(run);
+        let kept: Vec<&Path> = ADDED.iter().chain(others).map(Path::new).collect();
+        assert!(kept.iter().all(|path| run.path().join(path).is_file()), "{kept:?}");
+        let expected = Written::of(run.path(), |path, _| kept.iter().any(|kept| kept.starts_with(path)));
+        assert_eq!(Written::of(run.path(), |_, _| true), expected);
+    }
+
+    #[test]
+    fn files_of_the_user_stay_wherever_they_are() {
+        let root = tempfile::tempdir().unwrap();
+        check_removal(&run(root.path(), 1, "valid"), &[]);
+    }
+
+    #[test]
+    fn a_run_without_a_list_loses_only_what_is_older_than_its_end() {
+        let root = tempfile::tempdir().unwrap();
+        let run = unlisted(root.path(), Timestamp::now(), "valid");
+        if fs::metadata(run.path()).unwrap().created().is_err() {
+            return skipped::because(
+                "birth-times",
+                "the file system does not record when a file was created",
+            );
+        }
+        check_removal(&run, &[]);
+    }
+
+    #[test]
+    fn a_copy_of_a_run_without_a_list_keeps_every_file_that_may_be_the_users() {
+        let root = tempfile::tempdir().unwrap();
+        let copy = unlisted(root.path(), Timestamp::UNIX_EPOCH, "valid");
+        remove_run(&copy);
+        let exists = |name: &str| copy.path().join(name).exists();
+        assert_eq!(
+            ["n1/data/wal", "system/kv.toml", "results.json", "hosts"].map(exists),
+            [true, true, false, false]
+        );
     }
 
     #[test]

@@ -8,7 +8,7 @@ use campaign::event::{Event, Reporter};
 use campaign::series::Totals;
 use campaign::{Plan, progress};
 use record::outcome::Red;
-use record::results::Cause;
+use record::results::Decision;
 use record::shard::Shard;
 use report::gauge::Gauge;
 use report::terminal::{print, print_json};
@@ -71,8 +71,8 @@ impl Reporter for Console {
                 screen::verdict(test, results, folder, Some(&next::after(results, folder)))?
             }
             (Event::Ran { results, .. }, Form::JsonOfRun) => print_json(results)?,
-            (Event::Failed { seed, red, record }, Form::Text) => {
-                self.gauge.beside(|| print(&failure(seed, red, record)))?
+            (Event::Failed { seed, verdict, red, record }, Form::Text) => {
+                self.gauge.beside(|| print(&failure(seed, verdict, red, record)))?
             }
             (Event::Ran { .. } | Event::Failed { .. }, _) => {}
             (Event::Trouble(sentence), _) => drop(Refusal::harness(sentence).report()),
@@ -83,9 +83,24 @@ impl Reporter for Console {
     }
 }
 
-fn failure(seed: u64, Red { cause, reason, .. }: &Red, record: Option<&Path>) -> String {
-    let verdict = if matches!(cause, Cause::Violation | Cause::Unavailable) { "INVALID" } else { "UNKNOWN" };
+fn failure(seed: u64, verdict: Decision, Red { cause, reason, .. }: &Red, record: Option<&Path>) -> String {
+    let verdict = verdict.name().to_uppercase();
     let replay = record.map_or_else(String::new, |path| format!("\n  replay     {}", next::replay(path)));
     let again = next::same_with_seed(seed);
     format!("{verdict} ({cause}) with seed {seed}, commit {COMMIT}: {reason}{replay}\n  run again  {again}\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use record::outcome::Outcome;
+    use record::results::Cause;
+
+    use super::*;
+
+    #[test]
+    fn a_silence_on_a_busy_machine_is_not_called_invalid() {
+        let red = Red { cause: Cause::Unavailable, ..Outcome::failed("pb", 1, String::new()).red.unwrap() };
+        assert!(failure(1, Decision::Unknown, &red, None).starts_with("UNKNOWN (unavailable)"));
+        assert!(failure(1, Decision::Invalid, &red, None).starts_with("INVALID (unavailable)"));
+    }
 }

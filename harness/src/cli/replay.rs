@@ -10,17 +10,18 @@ use clap::Args;
 use contract::Recording;
 use histories::AnomalyKind;
 use record::counted;
-use record::exit_code::{HARNESS_FAILURE, worse};
+use record::exit_code::{HARNESS_FAILURE, UNKNOWN, worse};
 use record::failure::Failure;
 use record::quantity::Count;
 use record::quoting::shell;
-use record::results::Results;
+use record::results::{Cause, Results};
 use record::store::{RunFolder, Store};
+use record::written::Written;
 use report::terminal;
 use trials::progress::NoProgress;
 use trials::test::{COMMIT, SystemOnTrial, WorldKind};
 use trials::trial::{Trial, TrialOptions};
-use trials::{Case, RunOptions};
+use trials::{Case, RunOptions, interrupt};
 
 use super::Refusal;
 use crate::screen;
@@ -102,22 +103,21 @@ impl ReplayArgs {
             difference = difference.or(trial.first_difference(folder)?);
             last = Some(trial.judgement.results);
         }
-        let is_recorded = folder.journal().exists();
-        if let Some(file) = difference.as_ref().filter(|_| is_recorded && case.test.commit == COMMIT) {
+        let change = change(folder, case);
+        if let (Some(file), None) = (&difference, &change) {
             return unstable(file);
         }
         let results = last.expect("it was replayed at least once");
         let next = results.cause.map(|_| format!("tribunal shrink {}", shell(folder.path())));
         screen::verdict(&case.test, &results, Some(folder), next.as_deref())?;
-        match difference {
+        match difference.and(change) {
             None => {
                 let times = counted(self.times.get(), "time");
                 terminal::print(&format!("  replayed  {times}, each time the same, byte for byte\n\n"))?;
             }
-            Some(_) => {
-                let recorded = &case.test.commit;
-                terminal::print(&format!("  recorded    by commit {recorded}; this is commit {COMMIT}\n"))?;
-                endings.print(self.times)?;
+            Some(change) => {
+                terminal::print(&format!("  recorded    {change}\n"))?;
+                endings.print()?;
             }
         }
         Ok(endings.code)
@@ -130,9 +130,13 @@ impl ReplayArgs {
             let results = trials::run(case, &Store::at(&self.store), self.engine)?.results;
             endings.count(&results);
             terminal::print(&format!("{}\n", ending(&results)))?;
+            if results.cause == Some(Cause::Interrupted) || interrupt::came_during_a_real_run() {
+                endings.code = worse(endings.code, UNKNOWN);
+                break;
+            }
         }
         terminal::print("\n")?;
-        endings.print(self.times)?;
+        endings.print()?;
         Ok(endings.code)
     }
 }
@@ -140,6 +144,8 @@ impl ReplayArgs {
 /// How the repetitions ended, compared with the recorded run.
 struct Endings<'a> {
     before: Option<&'a Results>,
+    /// Number of repetitions so far.
+    times: u64,
     /// How many ended in the same way.
     alike: u64,
     /// The worst exit code.
@@ -148,7 +154,7 @@ struct Endings<'a> {
 
 impl<'a> Endings<'a> {
     const fn new(before: Option<&'a Results>) -> Self {
-        Self { before, alike: 0, code: 0 }
+        Self { before, times: 0, alike: 0, code: 0 }
     }
 
     fn count(&mut self, results: &Results) {
@@ -157,17 +163,38 @@ impl<'a> Endings<'a> {
             Some(failure) => failure.is_that_of(results),
             None => results.cause.is_none(),
         });
+        self.times += 1;
         self.alike += u64::from(is_alike);
     }
 
-    fn print(&self, times: Count<TIMES_MAX>) -> io::Result<()> {
+    fn print(&self) -> io::Result<()> {
         let Some(before) = self.before else { return terminal::print("\n") };
-        let (alike, percent) = (self.alike, self.alike * 100 / times.get());
+        let Self { alike, times, .. } = *self;
+        let percent = alike * 100 / times;
         terminal::print(&format!(
             "  before      {}\n  reproduced  {alike} of {times} times ({percent} %)\n\n",
             ending(before)
         ))
     }
+}
+
+/// Why a simulated run may differ from the one in `folder`. `None` if it must be the same.
+fn change(folder: &RunFolder, case: &Case) -> Option<String> {
+    let recorded = &case.test.commit;
+    if *recorded != COMMIT || !folder.journal().exists() {
+        return Some(format!("by commit {recorded}; this is commit {COMMIT}"));
+    }
+    let Ok(Some(written)) = Written::read(folder.path()) else {
+        return Some("with settings that may have been edited since".to_owned());
+    };
+    let is_edited = |name: &&str| !written.is_unchanged(folder.path(), Path::new(name));
+    if let Some(name) = ["test.toml", "schedule.toml"].into_iter().find(is_edited) {
+        return Some(format!("before {name} was edited"));
+    }
+    // The commit is that of tribunal, and says nothing about the code of a user's protocol.
+    let system = case.test.system.name();
+    adapters::is_added(system)
+        .then(|| format!("with another version of {system}, or it is not deterministic"))
 }
 
 /// How the recorded run failed. Earlier versions called an answer from an old state `two-primaries`, too.

@@ -187,12 +187,6 @@ impl RunArgs {
     /// # Errors
     /// When the arguments contradict each other, or the machine cannot run trials. No run has started then.
     pub fn execute(self) -> Result<u8, Refusal> {
-        if self.world == WorldKind::Sim {
-            check_for_simulation(self.engine)?;
-            if self.tcp_rto_max.is_some() {
-                return Err(Refusal::arguments("--tcp-rto-max: a simulated run has no TCP"));
-            }
-        }
         let template = self.template()?;
         // A mistake in the settings is reported once, not by each run.
         template.case(template.test.seed, 0)?;
@@ -218,6 +212,12 @@ impl RunArgs {
 
     /// The settings that all runs share.
     fn template(&self) -> Result<CaseTemplate, Refusal> {
+        if self.world == WorldKind::Sim {
+            check_for_simulation(self.engine)?;
+            if self.tcp_rto_max.is_some() {
+                return Err(Refusal::arguments("--tcp-rto-max: a simulated run has no TCP"));
+            }
+        }
         let nemeses = self.nemeses()?;
         let mut test = self.test(&nemeses)?;
         test.check()?;

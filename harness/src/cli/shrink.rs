@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use clap::Args;
 use conditions::unusual;
+use jiff::Timestamp;
 use record::counted;
 use record::exit_code::{INVALID, UNKNOWN};
 use record::failure::Failure;
@@ -18,6 +19,7 @@ use record::quantity::Count;
 use record::quoting::path;
 use record::results::{Durations, Results};
 use record::store::{RunFolder, Store};
+use record::tidy::remove_store;
 use report::terminal;
 use trials::judgement::rewrite_page;
 use trials::shrink::{End, Reproducer, Shrinker, Shrunk, Tries};
@@ -68,23 +70,28 @@ impl ShrinkArgs {
             .ok_or_else(|| Refusal::arguments("the run is valid: there is nothing to shrink"))?;
         terminal::print(&format!("{}; {failure}\n", faults(&case)))?;
         let (mut tries, tries_max) = self.tries(case.test.world, &results)?;
-        let scratch = tries.store.root().to_owned();
-        let code = match Self::search(&case, failure.clone(), &mut tries, self.tries.unwrap_or(tries_max))? {
-            Some(shrunk) => conclude(&folder, &shrunk, &self.keep(&shrunk, tries, &failure)?)?,
-            None => UNKNOWN,
-        };
+        let scratch = tries.store.clone();
+        let code = Self::search(&case, failure.clone(), &mut tries, self.tries.unwrap_or(tries_max))
+            .and_then(|shrunk| match shrunk {
+                Some(shrunk) => conclude(&folder, &shrunk, &self.keep(&shrunk, tries, &failure)?),
+                None => Ok(UNKNOWN),
+            });
         if case.test.world == WorldKind::Real {
-            fs_err::remove_dir_all(scratch)?;
+            remove_store(&scratch)?;
         }
-        Ok(code)
+        Ok(code?)
     }
 
     /// How cases of this world are tried, and how many by default.
     fn tries(&self, world: WorldKind, results: &Results) -> io::Result<(Tries, u64)> {
-        let store = Store::at(self.store.join("shrink"));
+        let name = format!("shrink-{}-{}", Timestamp::now().as_millisecond(), std::process::id());
+        let store = Store::at(self.store.join(name));
         if world == WorldKind::Sim {
             return Ok((Tries { interrupted: interrupt::flag()?, ..Tries::new(store, self.within) }, 4_000));
         }
+        fs_err::create_dir_all(&self.store)?;
+        // This fails if it exists, so everything in it is from this command.
+        fs_err::create_dir(store.root())?;
         let within = self.within.unwrap_or(WITHIN_REAL);
         let (each, all) = (length_s(results), within.as_secs_f64() / 60.0);
         terminal::print(&format!(
@@ -132,8 +139,10 @@ impl ShrinkArgs {
     /// Repeats the smallest case to see how often it fails. Keeps the last run that did.
     fn repeat(&self, shrunk: &Shrunk, tries: Tries, failure: &Failure) -> io::Result<(Kept, String)> {
         let (store, times) = (Store::at(&self.store), self.repetitions.get());
-        let runs = (0..times).map(|_| trials::run(&shrunk.case, &store, RunOptions::SILENT));
+        let turns = (0..times).take_while(|_| !interrupt::came_during_a_real_run());
+        let runs = turns.map(|_| trials::run(&shrunk.case, &store, RunOptions::SILENT));
         let mut failed: Vec<Kept> = runs.collect::<io::Result<_>>()?;
+        let times = failed.len() as u64;
         failed.retain(|run| failure.is_that_of(&run.results));
         let confidence = format!("tried {} more, it failed {} of them", counted(times, "time"), failed.len());
         Ok((failed.pop().map_or_else(|| tries.keep(shrunk, &store), Ok)?, confidence))

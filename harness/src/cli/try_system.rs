@@ -1,6 +1,7 @@
 //! `tribunal try`: starts a system once, does every operation once, and reports how its answers were understood. It injects no faults and
 //! gives no verdict.
 
+mod folder;
 mod tryout;
 
 use std::io;
@@ -10,6 +11,7 @@ use std::time::Duration;
 use clap::Args;
 use contract::{BrokenProgram, Copies, NodeOptions, Object, Setting, World};
 use nemesis::lab::{self, EngineCommand};
+use record::layout;
 use record::quantity::Count;
 use record::quoting::shell;
 use report::terminal::print;
@@ -23,9 +25,6 @@ use super::Refusal;
 
 /// How long the replicas may take to agree.
 const AGREE_WITHIN: Duration = Duration::from_secs(5);
-
-/// A file that shows that a folder is from `tribunal try`.
-const MARK: &str = "tribunal-try.txt";
 
 /// The system to try.
 #[derive(Debug, Args)]
@@ -66,12 +65,15 @@ impl TryArgs {
     /// # Errors
     /// When the system cannot be used or started.
     pub fn execute(self) -> Result<u8, Refusal> {
-        let system = &self.system;
         lab::check().map_err(Refusal::harness)?;
-        clear(&self.folder)?;
-        std::fs::create_dir_all(&self.folder)?;
-        std::fs::write(self.folder.join(MARK), "The next `tribunal try` empties this folder.\n")?;
-        let folder = self.folder.canonicalize()?;
+        let folder = folder::prepare(&self.folder)?;
+        let code = self.start(&folder);
+        layout::list(&folder)?;
+        code
+    }
+
+    fn start(&self, folder: &Path) -> Result<u8, Refusal> {
+        let system = &self.system;
         let manifest = system.save(&folder.join("system"))?;
         let name = manifest.map_or_else(|| system.name().into(), PathBuf::into_os_string);
         let nodes = self.nodes.map_or(system.claims().servers_default, Count::size).to_string();
@@ -142,30 +144,6 @@ impl TryInsideArgs {
         let system = shell(&self.called);
         format!("next: tribunal run --system {system} --workload {workload} --nemesis partition,pause,kill\n")
     }
-}
-
-/// Removes what an earlier try has left.
-///
-/// # Errors
-/// When the folder has anything else.
-fn clear(folder: &Path) -> Result<(), Refusal> {
-    if !folder.exists() {
-        return Ok(());
-    }
-    let entries: Vec<PathBuf> =
-        std::fs::read_dir(folder)?.map(|entry| entry.map(|entry| entry.path())).collect::<io::Result<_>>()?;
-    let is_node = |path: &&PathBuf| path.join("stdout.log").is_file();
-    let is_known = |path: &PathBuf| is_node(&path) || path.ends_with("system") || path.ends_with("hosts");
-    // Earlier versions left no mark.
-    let is_ours = folder.join(MARK).is_file()
-        || entries.iter().all(is_known) && (entries.is_empty() || entries.iter().any(|path| is_node(&path)));
-    if is_ours {
-        return Ok(std::fs::remove_dir_all(folder)?);
-    }
-    Err(Refusal::arguments(format!(
-        "{} has files that are not from `tribunal try`; choose another --folder",
-        folder.display()
-    )))
 }
 
 fn row(name: &str, said: &str) -> String {

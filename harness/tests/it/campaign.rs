@@ -6,6 +6,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 use campaign::CampaignFolder;
+use record::outcome::Outcome;
+use record::results::Cause;
 use record::shard::{Counts, Finding, Found, Shard};
 
 use crate::home::{Ended, Home, contains, items, text};
@@ -225,4 +227,38 @@ fn a_shard_that_is_continued_makes_the_rest_of_its_own_searches() {
     home.run("campaign work parts --shard 0").prints(0, &[]);
     let shard: Shard = serde_json::from_str(&home.read("parts/shard-0/shard.json")).unwrap();
     assert_eq!(shard.canaries.into_keys().collect::<Vec<_>>(), [0, 2]);
+}
+
+#[test]
+fn junit_has_an_error_exactly_if_the_campaign_fails() {
+    let home = Home::with(&[("ci.toml", "cells = [{ system = 'rsm', workload = 'lock' }]")]);
+    home.run("campaign plan ci.toml --shards 2 --folder parts");
+    let merge = |valid: u64, unknown: u64, second_is_finished: bool| {
+        let mut shard = Shard { finished: true, ..Shard::new(1) };
+        let mut outcome = Outcome::failed("rsm", 1, "nothing succeeded".to_owned());
+        outcome.red.as_mut().unwrap().cause = Cause::Vacuous;
+        (0..unknown).for_each(|_| drop(shard.add(0, outcome.clone())));
+        shard.cells[0].runs += valid;
+        home.write("parts/shard-0/shard.json", &serde_json::to_string(&shard).unwrap());
+        let second = Shard { finished: second_is_finished, ..Shard::new(1) };
+        home.write("parts/shard-1/shard.json", &serde_json::to_string(&second).unwrap());
+        let code = home.run("campaign merge parts").code;
+        (code, !home.read("parts/junit.xml").contains("<error"))
+    };
+    assert_eq!(merge(97, 3, true), (0, true));
+    assert_eq!(merge(70, 30, true), (2, false));
+    assert_eq!(merge(100, 0, false), (2, false));
+    contains(&home.read("parts/junit.xml"), &["shard 1"]);
+}
+
+#[test]
+fn known_bugs_that_are_found_for_the_same_reason_count_as_one() {
+    let canary = |flaw: &str| format!("[[canaries]]\nsystem = 'vr'\nflaw = '{flaw}'\n");
+    let canaries = ["vr-recovery-forgets-view", "vr-recovery-no-nonce"].map(canary).concat();
+    let home = Home::with(&[(
+        "ci.toml",
+        &format!("cells = [{{ system = 'vr', workload = 'append', runs = 1 }}]\n{canaries}"),
+    )]);
+    let rows = ["vr: 1 of 1 known bugs caught", "vr-recovery-no-nonce (counted as vr-recovery-forgets-view)"];
+    home.run("campaign ci.toml --seed 1").prints(0, &rows);
 }

@@ -192,7 +192,12 @@ fn every_list_has_the_same_names_as_text_and_as_json() {
 
 #[test]
 fn every_command_has_help_with_an_example() {
-    for command in ["run", "check", "verify", "list", "doctor"] {
+    let program = <tribunal::cli::Cli as clap::CommandFactory>::command();
+    let commands: Vec<_> = program.get_subcommands().filter(|command| !command.is_hide_set()).collect();
+    assert!(18 <= commands.len());
+    for command in commands.into_iter().map(clap::Command::get_name) {
+        // It has no options but those of its only command.
+        let command = if command == "maelstrom" { "maelstrom test" } else { command };
         let Ended { code, out, err } = without_trace(&format!("{command} --help"));
         assert_eq!((code, err.as_str()), (0, ""), "{command}");
         assert!(out.contains("Example") || out.contains("\n  tribunal "), "there is no example in\n{out}");

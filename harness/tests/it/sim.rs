@@ -10,7 +10,7 @@ use histories::Anomaly;
 use nemesis::{Schedule, Selection};
 use record::Moment;
 use record::quantity::{Count, Rate};
-use record::results::{Decision, Results};
+use record::results::{Cause, Decision, Results};
 use trials::progress::NoProgress;
 use trials::swarm::Free;
 use trials::template::CaseTemplate;
@@ -151,11 +151,15 @@ fn every_drawn_cluster_can_lose_a_server() {
 #[test]
 fn correct_systems_are_never_invalid() {
     for system in SystemOnTrial::all() {
-        for seed in 100..130 {
-            for workload in Workload::WITH_READS.into_iter().chain([Workload::Lock]) {
-                let Results { verdict, reason, .. } = judged(&drawn_of(&system, workload, seed));
-                assert_ne!(verdict, Decision::Invalid, "{system} {workload} seed {seed}: {reason:?}");
+        for workload in Workload::WITH_READS.into_iter().chain([Workload::Lock]) {
+            let mut valid = 0;
+            for seed in 100..130 {
+                let Results { verdict, cause, reason, .. } = judged(&drawn_of(&system, workload, seed));
+                let is_wrong = verdict == Decision::Invalid || cause == Some(Cause::Harness);
+                assert!(!is_wrong, "{system} {workload} seed {seed}: {reason:?}");
+                valid += usize::from(verdict == Decision::Valid);
             }
+            assert!(20 <= valid, "{system} {workload}: only {valid} of 30 runs are valid");
         }
     }
 }
@@ -221,20 +225,31 @@ fn a_group_whose_members_change_is_valid_and_its_changes_are_verified() {
 /// For each event of a step, a node is killed right there. The systems survive each of these kills.
 #[test]
 fn a_node_can_be_killed_at_every_kind_of_event() {
-    for name in ["pb", "vr", "paxos"] {
+    for name in ["pb", "vr", "paxos", "rsm"] {
         let system = system(name);
         for event in
             ["before-send", "after-send random", "before-write", "after-write", "view-change", "new-primary"]
         {
             let test = test(&system, Workload::Append, 7);
+            // The primary of pb has the only copy at these events, and is spared.
+            let (event, target) = match (name, event) {
+                ("pb", "after-send random") => ("after-send at vs", "that-node"),
+                ("pb", "new-primary") => (event, "services"),
+                _ => (event, "that-node"),
+            };
             let kill = format!(
-                "[[fault]]\nfrom = \"1s\"\nuntil = \"8s\"\non = \"2 {event}\"\nlasts = \"1s\"\nfault = \"kill\"\ntarget = \"that-node\"\n"
+                "[[fault]]\nfrom = \"1s\"\nuntil = \"8s\"\non = \"{event}\"\nlasts = \"1s\"\nfault = \"kill\"\ntarget = \"{target}\"\n"
             );
             // Makes the view change.
             let cut = "[[fault]]\nfrom = \"1s\"\nuntil = \"4s\"\nfault = \"primaries\"\n";
             let schedule = test.parse_schedule("faults", &format!("{cut}{kill}")).expect("it is a schedule");
             let results = judged(&Case { test, schedule });
             assert_eq!(results.verdict, Decision::Valid, "{name}, {event}: {:?}", results.reason);
+            let kill = results.faults.iter().find(|fault| fault.target == target);
+            assert!(
+                kill.is_some_and(|kill| kill.verified && kill.nodes.len() == 1),
+                "{name}, {event}: {kill:?}"
+            );
         }
     }
 }
@@ -358,6 +373,23 @@ fn a_run_replays_byte_for_byte_from_its_folder_and_a_changed_record_is_reported(
     assert!(same.code <= 2 && same.out.contains("replayed  2 times"), "{same:?}");
     home.write("latest/journal.jsonl", &home.read("latest/journal.jsonl").replacen("\"t1\"", "\"t0\"", 1));
     replay().prints(255, &["not the same"]);
+}
+
+#[test]
+fn a_case_that_was_edited_is_replayed_as_it_is_now() {
+    for (file, from, to) in
+        [("test.toml", "seed = 11", "seed = 12"), ("schedule.toml", "seed = ", "seed = 1")]
+    {
+        let home = Home::new();
+        run_program(&home, &[], 11);
+        let path = format!("latest/{file}");
+        home.write(&path, &home.read(&path).replace(from, to));
+        let replayed = home.run("replay latest");
+        assert!(
+            replayed.code <= 2 && replayed.out.contains(&format!("before {file} was edited")),
+            "{replayed:?}"
+        );
+    }
 }
 
 /// Maximum number of seeds in the search for a flaw.

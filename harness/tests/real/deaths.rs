@@ -18,6 +18,8 @@ use crate::wait::{await_some, await_that, sleep};
 pub(crate) const TESTS: &[Test] = &[
     ("a_killed_outer_process_leaves_nothing_but_a_readable_journal", || kill_at_all_moments(Victim::Outer)),
     ("a_killed_engine_leaves_nothing_but_a_readable_journal", || kill_at_all_moments(Victim::Engine)),
+    ("a_kill_while_the_disks_are_slow_leaves_no_process", kill_during_slow_syncs),
+    ("a_signal_after_the_verdict_also_ends_a_series", interrupt_at_the_end),
     ("a_signal_ends_a_series_of_runs_and_the_results_report_it", interrupt),
     ("a_signal_while_the_cluster_starts_also_ends_a_series", interrupt_setup),
     ("a_verdict_that_cannot_be_written_is_printed", results_unwritable),
@@ -148,6 +150,29 @@ fn kill_engine(mut run: Running) -> Result<Hit, String> {
     }
 }
 
+/// The engine syncs a file itself to verify this fault, and waits for its own file system when it is killed.
+fn kill_during_slow_syncs() {
+    let schedule = "[[fault]]\nfrom = '100ms'\nuntil = '20s'\nevery = '300ms'\nlasts = '250ms'\nfault = 'slow-sync'\ntarget = 'all'\n";
+    for signals in [&[Signal::KILL][..], &[Signal::INT, Signal::TERM]] {
+        let place = Place::new();
+        place.write("slow.toml", schedule);
+        let mut run =
+            place.start("run", "--system vr --workload append --schedule slow.toml --time-limit 30s");
+        let journal = || newest(&place).and_then(|run| fs::read_to_string(run.join("journal.jsonl")).ok());
+        let is_slow =
+            || journal().is_some_and(|text| text.lines().skip(1).any(|line| line.contains("slow-sync")));
+        assert!(await_that(LIMIT, || is_slow() || run.is_over()), "the fault did not begin: {:?}", run.end());
+        if run.is_over() {
+            let ended = run.end().says(&["nemesis power and disk: "]);
+            return skipped::because("fuse", ended.said);
+        }
+        let leftovers = Leftovers::of(&run, &place);
+        signals.iter().for_each(|signal| run.signal(*signal));
+        run.end();
+        assert_eq!(leftovers.expect_gone(), Ok(()), "{signals:?}");
+    }
+}
+
 /// Everything of a run that must not outlive it.
 struct Leftovers {
     mark: Mark,
@@ -232,6 +257,20 @@ fn interrupt_setup() {
     let place = Place::new();
     let ended = interrupt_series(&place, "", Signal::INT, |run| run.mark.process("node").is_some());
     assert_ne!(ended.code, Some(0), "{}", ended.said);
+}
+
+/// The signal is pending when the engine ends, so the run is valid and says nothing of it.
+fn interrupt_at_the_end() {
+    let place = Place::new();
+    let run = place.start("run", "--system pb --workload register --time-limit 1s --test-count 3");
+    assert!(await_that(LIMIT, || last_time_ns(&place).is_some()), "the load did not begin: {:?}", run.end());
+    run.signal(Signal::STOP);
+    let has_ended = await_that(LIMIT, || run.mark.process("engine").is_none());
+    run.signal(Signal::TERM);
+    run.signal(Signal::CONT);
+    assert!(has_ended);
+    run.end().exits(UNKNOWN);
+    assert_eq!(place.runs().len(), 1);
 }
 
 /// As on a full disk. A folder has the name of the results, so that this works as root, too.

@@ -10,6 +10,7 @@ mod crashes;
 mod deaths;
 mod failover;
 mod flaws;
+mod folders;
 mod foreign;
 mod foreign_logs;
 mod library;

@@ -7,7 +7,9 @@ use libtest_mimic::{Arguments, Trial};
 use nemesis::lab;
 use rustix::process::{geteuid, getpid, set_child_subreaper};
 
-use crate::{DOCTOR, cluster, deaths, flaws, foreign, library, maelstrom, runs, scenario, strangers};
+use crate::{
+    DOCTOR, cluster, deaths, flaws, folders, foreign, library, maelstrom, runs, scenario, strangers,
+};
 
 /// A test: the claim that is its name, and the function that panics unless it holds.
 pub(crate) type Test = (&'static str, fn());
@@ -49,14 +51,16 @@ pub(crate) fn run() -> ExitCode {
     let confined = scenario::ALL.iter().map(|(name, _)| beside_others(name, || scenario::confined(name)));
     let whole =
         [runs::TESTS, flaws::TESTS, foreign::TESTS, strangers::TESTS, maelstrom::TESTS, library::TESTS];
-    let of_users = [crate::foreign_logs::TESTS, crate::maelstrom_protocol::TESTS];
+    let of_users = [crate::foreign_logs::TESTS, crate::maelstrom_protocol::TESTS, folders::TESTS];
     let whole = whole.into_iter().chain(of_users).flatten().map(|(name, test)| beside_others(name, test));
     let everywhere = deaths::TESTS.iter().map(alone).chain(confined).chain(whole);
     let has_other_users = arguments.list || runs::has_other_users();
     let (name, test) = runs::UNPRIVILEGED;
     let unprivileged = beside_others(name, test).with_ignored_flag(!possible || !has_other_users);
-    let on_cluster =
-        cluster::TESTS.map(|it| beside_others(it.name, it.test).with_ignored_flag(!(it.is_possible)()));
+    let on_cluster = cluster::TESTS.map(|it| {
+        beside_others(it.name, it.test)
+            .with_ignored_flag(!arguments.list && skipped::unless((it.is_possible)(), it.needs, it.name))
+    });
     let trials = everywhere.map(|trial| trial.with_ignored_flag(!possible)).chain([unprivileged]);
     libtest_mimic::run(&arguments, trials.chain(on_cluster).collect()).exit_code()
 }
@@ -72,10 +76,7 @@ pub(crate) fn doctor() -> ExitCode {
 fn is_possible() -> bool {
     let output = this_binary().arg(DOCTOR).output().expect("this binary can start itself");
     let missing = String::from_utf8_lossy(&output.stderr);
-    if !missing.is_empty() {
-        eprintln!("\nThe tests with real processes are ignored: {missing}\n");
-    }
-    missing.is_empty()
+    !skipped::unless(missing.is_empty(), "lab", format!("the tests with real processes: {}", missing.trim()))
 }
 
 /// This executable again.

@@ -100,11 +100,12 @@ impl Search<'_> {
     fn case(&self, start: u64, number: u64) -> Result<Case, TemplateError> {
         let template = &self.templates[(number % self.templates.len() as u64) as usize];
         let Some(name) = ORDERED[number as usize % ORDERED.len()].filter(|_| ORDERED_FROM <= number) else {
-            return template.case(start + number, 0);
+            return template.case(start.wrapping_add(number), 0);
         };
         let nemeses = name.parse().expect("it is the name of a nemesis");
         let free = template.free.map(|free| Free { nemeses: Choice::Given, ..free });
-        CaseTemplate { test: template.test.clone(), nemeses, free, schedule: None }.case(start + number, 0)
+        CaseTemplate { test: template.test.clone(), nemeses, free, schedule: None }
+            .case(start.wrapping_add(number), 0)
     }
 }
 

@@ -20,3 +20,9 @@ pub fn flag() -> io::Result<Arc<AtomicBool>> {
     }
     Ok(interrupted)
 }
+
+/// Whether one of these signals arrived during a real run of this process. The lab takes them, so no flag is set then.
+#[must_use]
+pub fn came_during_a_real_run() -> bool {
+    nemesis::lab::was_asked_to_end()
+}

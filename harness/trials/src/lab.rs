@@ -6,7 +6,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::ValueEnum;
-use nemesis::lab::{self, EngineCommand};
+use nemesis::lab::{self, EngineCommand, LabError};
+use record::layout;
 use record::quoting::shell;
 use record::results::{Decision, Results};
 use record::store::{RunFolder, Store};
@@ -44,7 +45,10 @@ pub(crate) fn run(case: &Case, store: &Store, options: RunOptions) -> io::Result
     let folder = case.create_in(store)?;
     // The processes of the lab have working folders of their own.
     let engine = command(fs_err::canonicalize(folder.path())?, started, options);
-    let results = results(case, &folder, lab::confine(&engine).map_err(io::Error::other)?)?;
+    let results = results(case, &folder, lab::confine(&engine));
+    // The verdict counts, also if the list cannot be written. The run is then treated like one of an earlier version.
+    drop(layout::list(folder.path()));
+    let results = results?;
     if case.test.system.is_external() {
         // Databases leave a hundred megabytes a run, and after a valid one nobody looks at them.
         if results.verdict == Decision::Valid {
@@ -56,15 +60,16 @@ pub(crate) fn run(case: &Case, store: &Store, options: RunOptions) -> io::Result
     Ok(Kept { folder, results })
 }
 
-/// What an engine has left that ended with `code`.
-fn results(case: &Case, folder: &RunFolder, code: u8) -> io::Result<Results> {
+/// What an engine has left that `ended` with an exit code, or could not be started.
+fn results(case: &Case, folder: &RunFolder, ended: Result<u8, LabError>) -> io::Result<Results> {
     if folder.results().is_file() {
         return Results::read(&folder.results());
     }
-    if ENDED_BY_SIGNAL.contains(&code) {
+    if lab::was_asked_to_end() || ended.as_ref().is_ok_and(|code| ENDED_BY_SIGNAL.contains(code)) {
         let judgement = Judgement::failed(case, &io::ErrorKind::Interrupted.into(), Record::default());
         return judgement.write(folder).map(|()| judgement.results);
     }
+    let code = ended.map_err(io::Error::other)?;
     let journal = shell(folder.journal());
     Err(io::Error::other(format!(
         "the run ended with exit code {code} and left no results; to judge what was recorded: tribunal check {journal}"

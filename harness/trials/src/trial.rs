@@ -13,7 +13,7 @@ use histories::checker::progress::Window;
 use histories::journal::Journal;
 use histories::{History, Recorder};
 use record::store::{RunFolder, Store};
-use record::{Traces, files};
+use record::{Traces, files, layout};
 use systems::NodeId;
 
 use crate::case::Case;
@@ -98,7 +98,9 @@ impl Trial {
     /// When a file cannot be written.
     pub fn keep(&self, store: &Store) -> io::Result<RunFolder> {
         let folder = self.judgement.case.create_in(store)?;
-        self.write(&folder).map(|()| folder)
+        self.write(&folder)?;
+        layout::list(folder.path())?;
+        Ok(folder)
     }
 
     /// Writes the record, the judgement and the event logs to `folder`, which has the case already.

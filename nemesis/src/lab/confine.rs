@@ -18,6 +18,7 @@ use std::io;
 use std::os::fd::AsFd;
 use std::os::unix::process::CommandExt;
 use std::process::{self, Child, ExitStatus};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use nix::errno::Errno;
@@ -40,6 +41,9 @@ const END_LIMIT: Duration = Duration::from_secs(2);
 
 /// The signals that end a run. After the first the engine still writes its results; the second kills it.
 const ENDINGS: [Signal; 3] = [Signal::SIGINT, Signal::SIGTERM, Signal::SIGHUP];
+
+/// Whether one of them has arrived. Signals are for the whole process.
+static ASKED_TO_END: AtomicBool = AtomicBool::new(false);
 
 /// What runs inside: the calling executable again, with other arguments.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -66,7 +70,14 @@ pub fn confine(engine: &EngineCommand) -> Result<u8, LabError> {
     }
 }
 
-/// The same, but only in namespaces.
+/// Whether this process got SIGINT, SIGTERM or SIGHUP while it waited for a lab. [`confine`] takes these signals, and an engine that is just
+/// starting or ending does not report them. So a caller that enters one lab after another has to ask.
+#[must_use]
+pub fn was_asked_to_end() -> bool {
+    ASKED_TO_END.load(Ordering::Relaxed)
+}
+
+/// Runs the engine like [`confine`], but only in namespaces.
 pub(super) fn confine_to_namespaces(engine: &EngineCommand) -> Result<u8, LabError> {
     enter(Role::Gate, process::id().to_string(), engine)
 }
@@ -165,6 +176,7 @@ impl Outer {
     }
 
     fn end(&mut self, signal: Signal) {
+        ASKED_TO_END.store(true, Ordering::Relaxed);
         let first = self.asked_to_end.replace(signal).is_none();
         // The engine handles SIGTERM; a closed terminal means the same.
         let signal = if signal == Signal::SIGHUP { Signal::SIGTERM } else { signal };

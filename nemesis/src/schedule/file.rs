@@ -201,6 +201,9 @@ fn episodes(
         let repeated = repeated.map_err(|problem| at.error(Some(start), Some(id), problem.to_string()))?;
         all.0.extend(repeated.iter().map(|_| start));
         all.1.extend(repeated);
+        if Episode::COUNT_MAX < all.1.len() {
+            break;
+        }
     }
     Ok(all)
 }

@@ -1,5 +1,5 @@
 //! A campaign as JUnit's XML, which every CI service reads: one test case for each cell, signature, recorded case and canary, none for a
-//! seed.
+//! seed. A test case fails only if it makes the campaign fail.
 
 use std::time::Duration;
 
@@ -15,9 +15,14 @@ pub(super) fn junit(summary: &Summary) -> String {
     let mut cells = TestSuite::new("cells");
     for (cell, counts) in summary.plan.goals.cells.iter().zip(&summary.total.cells) {
         let Counts { runs, valid, unknown, invalid, cpu_s, .. } = *counts;
-        let never = || with(NonSuccessKind::Error, "it was never run", "");
-        let mut case =
-            TestCase::new(xml(&cell.name()), if runs == 0 { never() } else { TestCaseStatus::success() });
+        let status = if runs == 0 {
+            with(NonSuccessKind::Error, "it was never run", "")
+        } else if counts.is_undecided() {
+            with(NonSuccessKind::Error, &format!("{unknown} of {runs} runs are undecided"), "")
+        } else {
+            TestCaseStatus::success()
+        };
+        let mut case = TestCase::new(xml(&cell.name()), status);
         case.set_time(Duration::try_from_secs_f64(cpu_s).unwrap_or_default());
         case.set_system_out(format!("{runs} runs, {valid} valid, {unknown} unknown, {invalid} invalid"));
         cells.add_test_case(case);
@@ -26,6 +31,9 @@ pub(super) fn junit(summary: &Summary) -> String {
     failures.add_test_cases(summary.failures.iter().map(of_failure));
     let mut checks = TestSuite::new("checks");
     checks.add_test_cases(summary.regressions.iter().chain(&summary.canaries).map(of_check));
+    checks.add_test_cases(summary.unfinished.iter().map(|number| {
+        TestCase::new(format!("shard {number}"), with(NonSuccessKind::Error, "it is not finished", ""))
+    }));
     let mut report = Report::new("tribunal");
     report.set_time(Duration::try_from_secs_f64(summary.total.seconds).unwrap_or_default());
     report.add_test_suites([cells, failures, checks]);
@@ -36,8 +44,8 @@ fn of_failure(failure: &Failure) -> TestCase {
     let (headline, how) = (xml(&failure.headline()), format!("{}\n{}", failure.reason, failure.command));
     let status = match failure.status {
         Status::New => with(NonSuccessKind::Failure, &headline, &how),
-        Status::Undecided | Status::Harness => with(NonSuccessKind::Error, &headline, &how),
-        Status::Old | Status::Known { .. } => {
+        Status::Harness => with(NonSuccessKind::Error, &headline, &how),
+        Status::Undecided | Status::Old | Status::Known { .. } => {
             let mut status = TestCaseStatus::skipped();
             status.set_message(headline);
             status

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::io;
 
 use record::outcome::{Outcome, Red};
+use record::results::Decision;
 use trials::interrupt;
 
 use super::{Series, Totals};
@@ -24,11 +25,12 @@ struct Sweep<'a> {
     finished: InOrder<Result<Outcome, String>>,
     to_keep: VecDeque<Job>,
     /// The failing runs that are kept, by seed.
-    red: BTreeMap<u64, Red>,
+    red: BTreeMap<u64, (Decision, Red)>,
 }
 
 pub(super) fn run(series: &Series, totals: &mut Totals, reporter: &mut dyn Reporter) -> io::Result<()> {
-    let setup = Setup { cells: vec![series.cell.clone()], store: series.store.root().to_owned() };
+    let setup =
+        Setup { cells: vec![series.cell.clone()], known: Vec::new(), store: series.store.root().to_owned() };
     let (finished, to_keep, red) = (InOrder::starting_at(0), VecDeque::new(), BTreeMap::new());
     let mut sweep = Sweep { totals, reporter, begun: 0, finished, to_keep, red };
     if pool::run(processors(), &setup, &*interrupt::flag()?, &mut sweep)? == End::Interrupted {
@@ -52,13 +54,13 @@ impl Sweep<'_> {
     /// Has the run kept if it is the last one, or one of the first that fail in this way.
     fn add(&mut self, outcome: Outcome) {
         self.totals.add(&outcome);
-        let Outcome { seed, red, .. } = outcome;
-        let alike = |red: &Red| self.red.values().filter(|kept| kept.failure == red.failure).count();
+        let Outcome { seed, verdict, red, .. } = outcome;
+        let alike = |red: &Red| self.red.values().filter(|(_, kept)| kept.failure == red.failure).count();
         let is_last = seed == self.totals.seed(self.totals.asked - 1);
         if is_last || red.as_ref().is_some_and(|red| alike(red) < KEPT_PER_FAILURE) {
             let digest = red.as_ref().and_then(|red| red.digest);
             self.to_keep.push_back(Job::Keep { cell: 0, seed, digest });
-            self.red.extend(red.map(|red| (seed, red)));
+            self.red.extend(red.map(|red| (seed, (verdict, red))));
         }
     }
 
@@ -69,7 +71,8 @@ impl Sweep<'_> {
             answer => unreachable!("a worker kept a run, and answered {answer:?}"),
         }
         let record = self.totals.kept.get(&seed).map(AsRef::as_ref);
-        self.red.get(&seed).map_or(Ok(()), |red| self.reporter.report(Event::Failed { seed, red, record }))
+        let Some((verdict, red)) = self.red.get(&seed) else { return Ok(()) };
+        self.reporter.report(Event::Failed { seed, verdict: *verdict, red, record })
     }
 }
 

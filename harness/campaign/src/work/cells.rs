@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::time::Duration;
 
 use record::outcome::Outcome;
 use record::shard::Counts;
 use trials::test::WorldKind;
+use worlds::real::machine_time;
 
 use super::Work;
 use super::capacity::Capacity;
@@ -16,6 +18,9 @@ use crate::pool::Scheduler;
 
 /// The assumed cost of a run before the first one has ended.
 const COST_S: f64 = 0.01;
+
+/// The least that a run counts for. The processor time of a short run may be measured as zero.
+const COST_S_MIN: f64 = 0.001;
 
 /// The runs of all cells of one world.
 pub(super) struct Cells<'a, 'b> {
@@ -36,12 +41,15 @@ struct Queue {
     begun: u64,
     begun_max: u64,
     finished: InOrder<Outcome>,
+    /// How long the runs took that failed without a measurement.
+    lost: Duration,
 }
 
 /// A run by its cell, and its place among the runs of that cell in this shard.
 pub(super) struct Run {
     cell: usize,
     index: u64,
+    began: Duration,
 }
 
 impl<'a, 'b> Cells<'a, 'b> {
@@ -50,7 +58,7 @@ impl<'a, 'b> Cells<'a, 'b> {
         let queue = |(place, cell): (usize, &Cell)| {
             let begun = work.shard.cells[place].runs;
             let begun_max = work.plan.runs(cell, work.number).unwrap_or(u64::MAX);
-            (place, Queue { begun, begun_max, finished: InOrder::starting_at(begun) })
+            (place, Queue { begun, begun_max, finished: InOrder::starting_at(begun), lost: Duration::ZERO })
         };
         let cells = &work.plan.goals.cells;
         let queues: BTreeMap<_, _> =
@@ -80,8 +88,7 @@ impl<'a, 'b> Cells<'a, 'b> {
 
     /// The time spent on the cell before this run, divided by its weight.
     fn served(&self, run: &Run) -> f64 {
-        let Counts { runs, cpu_s, .. } = self.work.shard.cells[run.cell];
-        let cost_s = if runs == 0 { COST_S } else { cpu_s / runs as f64 };
+        let cost_s = cost_s(&self.work.shard.cells[run.cell], self.queues[&run.cell].lost);
         run.index as f64 * cost_s / self.work.plan.goals.cells[run.cell].weight
     }
 }
@@ -98,7 +105,8 @@ impl Scheduler for Cells<'_, '_> {
             .queues
             .iter()
             .filter(|(cell, queue)| queue.begun < queue.begun_max && self.is_in_time(**cell));
-        let open = open.map(|(&cell, queue)| Run { cell, index: queue.begun });
+        let began = machine_time();
+        let open = open.map(|(&cell, queue)| Run { cell, index: queue.begun, began });
         let run = open.min_by(|one, other| self.served(one).total_cmp(&self.served(other)))?;
         self.queues.get_mut(&run.cell)?.begun += 1;
         self.under_way += 1;
@@ -106,10 +114,13 @@ impl Scheduler for Cells<'_, '_> {
         Some((run, job))
     }
 
-    fn done(&mut self, Run { cell, index }: Run, answer: Answer) -> io::Result<()> {
+    fn done(&mut self, Run { cell, index, began }: Run, answer: Answer) -> io::Result<()> {
         let Work { plan, number, shard, unneeded, .. } = &mut *self.work;
         let (system, seed) = (&plan.goals.cells[cell].system, plan.candidates(*number, index).first);
-        let finished = &mut self.queues.get_mut(&cell).expect("the run is of these cells").finished;
+        let Queue { finished, lost, .. } = self.queues.get_mut(&cell).expect("the run is of these cells");
+        if matches!(answer, Answer::Failed(_)) {
+            *lost += machine_time().saturating_sub(began);
+        }
         finished.add(index, answer.outcome().unwrap_or_else(|reason| Outcome::failed(system, seed, reason)));
         while let Some(outcome) = finished.take() {
             unneeded.extend(shard.add(cell, outcome));
@@ -123,5 +134,26 @@ impl Scheduler for Cells<'_, '_> {
             capacity.decide(self.under_way);
         }
         self.work.tick()
+    }
+}
+
+/// What a run of a cell costs on average, in seconds.
+fn cost_s(counts: &Counts, lost: Duration) -> f64 {
+    if counts.runs == 0 {
+        return COST_S;
+    }
+    COST_S_MIN.max((counts.cpu_s + lost.as_secs_f64()) / counts.runs as f64)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn runs_that_fail_in_the_worker_are_not_free() {
+        let mut counts = Counts::default();
+        (0..4).for_each(|seed| counts.add(&Outcome::failed("kv", seed, "it cannot start".to_owned())));
+        assert!(0.0 < cost_s(&counts, Duration::ZERO));
+        assert!((cost_s(&counts, Duration::from_secs(8)) - 2.0).abs() < 1e-9);
     }
 }

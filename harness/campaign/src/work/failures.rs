@@ -70,8 +70,8 @@ impl Scheduler for Failures<'_, '_> {
             Answer::Kept(record) => {
                 // The cause is known now that the nodes' event logs were recorded.
                 let results = Results::read(&RunFolder::open(&record).results())?;
-                if let Some(known) = Outcome::of(&results, None).red {
-                    group.red.reason = known.reason;
+                if let Some(red) = Outcome::of(&results, None).red.filter(|red| red.signature == signature) {
+                    group.red.reason = red.reason;
                 }
                 group.red.record = Some(record);
                 self.to_do.push_back(signature);

@@ -15,7 +15,7 @@ use record::quoting::path;
 use record::results::Results;
 use record::shard::Group;
 use record::signature::Signature;
-use record::store::Store;
+use record::store::RunFolder;
 use report::terminal;
 use trials::test::{SystemOnTrial, WorldKind};
 
@@ -128,7 +128,9 @@ impl Base {
             Self::Program(program) => run(program, cell, group.first().seed, &store),
             Self::System(system) => replay(group.red.record.as_ref()?, system, &store),
         };
-        let shows = |results: Results| Signature::all_of(&results).contains(&group.red.signature);
+        // The manifest of the base may have another name, which is part of its signatures.
+        let is_same = |shown: &Signature| shown.failure() == group.red.signature.failure();
+        let shows = |results: Results| Signature::all_of(&results).iter().any(is_same);
         match (1..=self.repetitions()).find(|_| repeat().is_some_and(shows)) {
             Some(runs) => Compared { runs, failed: 1 },
             None => Compared { runs: self.repetitions(), failed: 0 },
@@ -146,10 +148,14 @@ fn run(program: &Path, cell: &Cell, seed: u64, store: &Path) -> Option<Results> 
 
 /// The results of the run in the folder `record` when it is repeated with `system`.
 fn replay(record: &Path, system: &SystemOnTrial, store: &Path) -> Option<Results> {
+    let latest = || std::fs::read_link(store.join("latest")).ok();
+    let before = latest();
     let mut command = Command::new("/proc/self/exe");
     command.arg("replay").arg(record).args(["--system", &String::from(system.clone())]);
     command.arg("--store").arg(store).output().ok()?;
-    Results::read(&Store::at(store).find("latest")?.results()).ok()
+    // A replay that could not start leaves the link at the run before.
+    let run = latest().filter(|run| Some(run) != before.as_ref())?;
+    Results::read(&RunFolder::open(store.join(run)).results()).ok()
 }
 
 /// Adds to a summary that other steps of a job may have begun.

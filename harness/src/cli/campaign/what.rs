@@ -79,7 +79,8 @@ impl What {
         let mut goals = if self.flaws {
             Goals { canaries: self.canaries()?, ..Goals::default() }
         } else {
-            self.file()?.goals().map_err(|sentence| self.refused(&sentence))?
+            let file = self.file()?;
+            check_flags(&file).and_then(|()| file.goals()).map_err(|sentence| self.refused(&sentence))?
         };
         goals.budget = self.budget.or(goals.budget);
         if goals.cells.iter().any(|cell| cell.runs.is_none()) {
@@ -163,4 +164,19 @@ impl What {
         folder.write_plan(&plan)?;
         Ok(plan)
     }
+}
+
+/// Checks that the flags of `tribunal run`, and only they, are `true` or `false` in the cells of `file`.
+fn check_flags(file: &CampaignFile) -> Result<(), String> {
+    let command = run::RunArgs::augment_args(clap::Command::new("run"));
+    for (name, is_boolean) in file.options() {
+        let option = command.get_arguments().find(|option| option.get_long() == Some(name));
+        match (option.map(|option| !option.get_action().takes_values()), is_boolean) {
+            (Some(true), false) => return Err(format!("{name:?} must be true or false")),
+            (Some(false), true) => return Err(format!("{name:?} needs a value other than true or false")),
+            (None, true) => return Err(format!("{name:?} is no option of `tribunal run`")),
+            _ => {}
+        }
+    }
+    Ok(())
 }

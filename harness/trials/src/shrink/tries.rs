@@ -13,13 +13,14 @@ use record::failure::Failure;
 use record::results::{Cause, Results};
 use record::signature::Signature;
 use record::store::{RunFolder, Store};
+use record::tidy::remove_run;
 use worlds::real::machine_time;
 
 use super::{End, Reproducer, Shrunk};
 use crate::progress::NoProgress;
 use crate::test::WorldKind;
 use crate::trial::{Trial, TrialOptions};
-use crate::{Case, Kept, RunOptions, run};
+use crate::{Case, Kept, RunOptions, interrupt, run};
 
 /// How smaller cases are tried.
 #[derive(Debug)]
@@ -84,12 +85,17 @@ impl Tries {
             }
             let Kept { folder, results } = run(case, &self.store, RunOptions::SILENT)?;
             // The engine received the signal.
-            self.interrupted.fetch_or(results.cause == Some(Cause::Interrupted), Ordering::Relaxed);
+            if results.cause == Some(Cause::Interrupted) || interrupt::came_during_a_real_run() {
+                self.interrupted.store(true, Ordering::Relaxed);
+            }
             if self.accepts(failure, &results) {
-                self.failed.replace(folder).map_or(Ok(()), |larger| fs_err::remove_dir_all(larger.path()))?;
+                let larger = self.failed.replace(folder);
+                if let Some(larger) = larger {
+                    remove_run(&larger);
+                }
                 return Ok(Some((case.clone(), results)));
             }
-            fs_err::remove_dir_all(folder.path())?;
+            remove_run(&folder);
         }
         Ok(None)
     }

@@ -1,0 +1,103 @@
+//! Commands that remove files remove only what they wrote. A known failure, or one of the base, is told from a new one.
+
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::path::PathBuf;
+
+use crate::program::Place;
+use crate::runner::Test;
+
+pub(crate) const TESTS: &[Test] = &[
+    ("a_try_removes_only_what_the_try_before_wrote", tried),
+    ("tidy_removes_a_whole_run_of_a_manifest_but_no_added_file", tidied),
+    ("shrink_leaves_the_store_as_it_was_but_for_the_smallest_run", shrunk),
+    ("a_known_anomaly_hides_no_alarm_and_the_base_may_have_any_name", known),
+];
+
+/// A server that writes a file and raises an alarm on demand.
+const SERVER: &str = "nodes = 1\nalarms = ['PANIC']\nrun = 'mkdir -p {data}/wal; echo 1 >{data}/wal/1; sleep 0.5; echo ALARM; exec sleep 1000'\n";
+
+/// A client that answers 1 to everything.
+const CLIENT: &str = r#"client = """while read -r line; do echo '{"ok": 1}'; done""""#;
+
+const SHORT: &str = "--concurrency 1 --rate 50 --time-limit 1s";
+
+/// A place with that system, which logs `alarm`, and a workload that expects `echo` as every answer.
+fn place(alarm: &str, echo: u64) -> Place {
+    let place = Place::new();
+    place.write("one.toml", format!("{}{CLIENT}\n", SERVER.replace("ALARM", alarm)));
+    place.write("echo.toml", format!("operations.echo.value = {echo}\nrules = [{{ echoes = \"echo\" }}]\n"));
+    place
+}
+
+fn names(folder: PathBuf) -> Vec<String> {
+    let entries = fs::read_dir(folder).expect("it is a folder").flatten();
+    let mut names: Vec<String> =
+        entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
+    names.sort();
+    names
+}
+
+fn tried() {
+    let place = place("calm", 1);
+    let try_in = |folder: &str| place.call(&format!("try one.toml --workload echo.toml --folder {folder}"));
+    place.write("jobs/n1/stdout.log", "mine");
+    try_in("jobs").exits(254).says(&["not from `tribunal try`"]);
+
+    try_in("tries").exits(0);
+    place.write("tries/notes.txt", "mine");
+    symlink(place.path("jobs"), place.path("tries/link")).expect("the folder is ours");
+    try_in("tries").exits(0);
+    place.write("tries/n1/data/dump", "mine");
+    try_in("tries").exits(254).says(&["(n1)"]);
+    for file in ["jobs/n1/stdout.log", "tries/notes.txt", "tries/n1/data/dump"] {
+        assert_eq!(place.read(file), "mine");
+    }
+
+    // Without a list, as after a try of an earlier version.
+    fs::remove_file(place.path("tries/written.json")).expect("the refused try has left an empty list");
+    try_in("tries").exits(0).says(&["the files of an earlier try are now in "]);
+    let aside = names(place.path("tries")).into_iter().find(|name| name.starts_with("earlier-"));
+    assert_eq!(place.read(&format!("tries/{}/n1/data/dump", aside.expect("it was moved"))), "mine");
+}
+
+fn tidied() {
+    let place = place("calm", 1);
+    place.run(&format!("--system one.toml --workload echo.toml {SHORT} --test-count 3")).exits(0);
+    let [whole, noted, latest] = &place.runs()[..] else { panic!("{:?}", place.runs()) };
+    fs::write(noted.join("n1/notes.txt"), "mine").expect("the folder is ours");
+    place.call("tidy --to 1B").exits(0).says(&["2 valid runs"]);
+    assert!(!whole.exists(), "{:?}", names(whole.clone()));
+    assert_eq!(
+        (names(noted.clone()), names(noted.join("n1"))),
+        (vec!["n1".to_owned()], vec!["notes.txt".to_owned()])
+    );
+    assert!(latest.join("results.json").exists());
+}
+
+fn shrunk() {
+    let place = place("calm", 2);
+    place.write("store/shrink/notes.txt", "mine");
+    place.run(&format!("--system one.toml --workload echo.toml {SHORT}")).exits(1);
+    let before = names(place.path("store"));
+    place.call("shrink latest --tries 2 --repetitions 1").exits(1);
+    assert_eq!(place.read("store/shrink/notes.txt"), "mine");
+    assert_eq!(names(place.path("store")), before);
+}
+
+fn known() {
+    let place = place("PANIC", 2);
+    let cell = "shrink = '1ms'\n[[cells]]\nsystem = 'one.toml'\nworkload = 'echo.toml'\nnemesis = 'none'\nruns = 1\n\
+                concurrency = 1\nrate = 50\ntime-limit = '2s'\npcap = true\n";
+    place.write("ci.toml", cell);
+    place.write("main.toml", place.read("one.toml"));
+    place.call("campaign ci.toml --base main.toml").exits(0).says(&["(old)", "shows too "]);
+    let failure = &place.json("store/campaigns/latest/summary.json")["failures"][0];
+    assert!(place.path(failure["record"].as_str().expect("it is kept")).join("packets.pcapng").exists());
+
+    place.write(
+        "ci.toml",
+        format!("{cell}[[known]]\nsignature = {}\nuntil = '2999-12-31'\n", failure["signature"]),
+    );
+    place.call("campaign ci.toml").exits(1).says(&["1 new signature", "besides a known failure: "]);
+}
