@@ -1,4 +1,5 @@
-//! Which entries of its folder a run writes. From that comes the list of what may be removed later.
+//! Which entries of its folder a run writes. From that comes the list of what may be removed later. A file that is not named here is
+//! never removed, so a run that writes a new kind of file needs its name here.
 
 use std::fs::Metadata;
 use std::io;
@@ -33,7 +34,19 @@ const FILES: [&str; 10] = [
 const TREES: [&str; 3] = ["system", "workload", "clients"];
 
 /// The files in the directory of a node.
-const NODE_FILES: [&str; 3] = ["stdout.log", "stderr.log", "events.jsonl"];
+const NODE_FILES: [&str; 11] = [
+    "stdout.log",
+    "stderr.log",
+    "events.jsonl",
+    "setup.log",
+    "setup.done",
+    "ready.log",
+    "primary.log",
+    "version.log",
+    "net.log",
+    "cursor.json",
+    "message-counts.json",
+];
 
 /// The directories in that of a node into which its programs write.
 const NODE_TREES: [&str; 2] = ["data", "private"];

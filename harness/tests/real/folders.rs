@@ -15,7 +15,7 @@ pub(crate) const TESTS: &[Test] = &[
 ];
 
 /// A server that writes a file and raises an alarm on demand.
-const SERVER: &str = "nodes = 1\nalarms = ['PANIC']\nrun = 'mkdir -p {data}/wal; echo 1 >{data}/wal/1; sleep 0.5; echo ALARM; exec sleep 1000'\n";
+const SERVER: &str = "nodes = 1\nready = 'true'\nalarms = ['PANIC']\nrun = 'mkdir -p {data}/wal; echo 1 >{data}/wal/1; sleep 0.5; echo ALARM; exec sleep 1000'\n";
 
 /// A client that answers 1 to everything.
 const CLIENT: &str = r#"client = """while read -r line; do echo '{"ok": 1}'; done""""#;
