@@ -139,7 +139,9 @@ impl System for Foreign {
                 if is_command { format!("`{needed}` fails") } else { format!("{needed} is not installed") };
             format!("{problem}; {install}")
         });
-        let problems: Vec<String> = problems.collect();
+        let absent = self.package.manifest.readable.iter().filter(|path| !path.exists());
+        let absent = absent.map(|path| format!("{} is in `readable`, but does not exist", path.display()));
+        let problems: Vec<String> = problems.chain(absent).collect();
         (!problems.is_empty()).then(|| format!("{} cannot run: {}", self.name(), problems.join("; ")))
     }
 
@@ -267,6 +269,18 @@ fn is_here(needed: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_readable_directory_must_exist_before_the_start() {
+        let manifest = "run = 'a'\nclient = 'b'\nreadable = ['/no/such/directory']";
+        let system =
+            Foreign::new(Package::shipped(&crate::package::Shipped { name: "kv", manifest, files: &[] }));
+        let missing = system.missing_program().expect("it cannot run");
+        assert!(
+            can_isolate().is_err() || missing.contains("/no/such/directory is in `readable`"),
+            "{missing}"
+        );
+    }
 
     #[test]
     fn a_need_is_a_program_or_a_command_that_succeeds() {

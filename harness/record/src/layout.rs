@@ -9,6 +9,8 @@ use std::time::{Duration, SystemTime};
 
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
+use nemesis::lab::plain;
+use systems::NodeId;
 
 use crate::store::{NAME_TIME, ORIGINAL, RunFolder, SHRUNK};
 use crate::written::Written;
@@ -51,6 +53,9 @@ const NODE_FILES: [&str; 11] = [
 /// The directories in that of a node into which its programs write.
 const NODE_TREES: [&str; 2] = ["data", "private"];
 
+/// More than the `hosts` file of the largest cluster has.
+const HOSTS_BYTES_MAX: u64 = 16 << 10;
+
 /// The longest time between naming the folder of a run and creating it.
 const CREATED_WITHIN: Duration = Duration::from_secs(1);
 
@@ -71,6 +76,12 @@ impl Role {
     /// The role of `path`, which is relative to the folder. `None` if no run writes it.
     #[must_use]
     pub fn of(path: &Path) -> Option<Self> {
+        Self::with_nodes(path, &[])
+    }
+
+    /// The same for a run that also has `nodes` whose names the user has chosen.
+    pub(crate) fn with_nodes(path: &Path, nodes: &[NodeId]) -> Option<Self> {
+        let is_node = |name: &str| is_node(name) || nodes.iter().any(|node| node.as_str() == name);
         let mut names = path.iter().map(|name| name.to_str().unwrap_or_default());
         match (names.next()?, names.next(), names.next()) {
             (top, None, _) if SETTINGS.contains(&top) => Some(Self::Settings),
@@ -90,7 +101,15 @@ impl Role {
 /// # Errors
 /// When the list cannot be written.
 pub fn list(folder: &Path) -> io::Result<()> {
-    Written::of(folder, |path, _| Role::of(path).is_some()).write(folder)
+    let nodes = named_nodes(folder);
+    Written::of(folder, |path, _| Role::with_nodes(path, &nodes).is_some()).write(folder)
+}
+
+/// The nodes in the `hosts` file of the run in `folder`. Only the run of a system with a manifest has that.
+pub(crate) fn named_nodes(folder: &Path) -> Vec<NodeId> {
+    let hosts = plain::read_begin(&folder.join("hosts"), HOSTS_BYTES_MAX).unwrap_or_default();
+    let hosts = String::from_utf8_lossy(&hosts);
+    hosts.lines().filter_map(|line| line.split_whitespace().nth(1)?.parse().ok()).collect()
 }
 
 /// What `run` has written.

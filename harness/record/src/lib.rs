@@ -3,6 +3,7 @@
 //! A [`store`] has a folder for each run. [`results`] is its judgement, and a [`shard`] counts the runs of a campaign. The judge fills these
 //! types and the reports read them, in memory or from the files of any earlier version.
 
+pub mod copies;
 mod counted;
 pub mod cycle;
 pub mod duration;

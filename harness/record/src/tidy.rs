@@ -7,19 +7,20 @@ use std::ffi::OsStr;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use crate::copies::large_files;
 use crate::files::optional;
-use crate::layout::{Role, written};
+use crate::layout::{Role, named_nodes, written};
 use crate::results::{Decision, Results};
 use crate::store::{RunFolder, Store};
 use crate::written::bytes_of;
 
-/// The most that the data folders of databases take up in a store, in bytes. Those of older runs are removed.
+/// The most that the data folders of databases and the large files in the systems of valid runs take up in a store, in bytes. Those of older runs are removed.
 pub const DATA_BYTES_MAX: u64 = 10 << 30;
 
 /// What may be removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Extent {
-    /// The data folders of databases.
+    /// The data folders of databases, and then the large files in the systems of valid runs.
     Data,
     /// These, and valid runs.
     ValidRuns,
@@ -44,7 +45,9 @@ pub struct Tidied {
 pub fn tidy(root: &Path, bytes_max: u64, extent: Extent) -> io::Result<Tidied> {
     let runs = finished_runs(root)?;
     let size = |run: &RunFolder| match extent {
-        Extent::Data => data_of(run).iter().map(|data| bytes_of(&run.path().join(data))).sum(),
+        Extent::Data => {
+            data_of(run).iter().chain(&copies_of(run)).map(|path| bytes_of(&run.path().join(path))).sum()
+        }
         Extent::ValidRuns => bytes_of(run.path()),
     };
     let mut tidied = Tidied { bytes_before: runs.iter().map(size).sum(), ..Tidied::default() };
@@ -56,10 +59,17 @@ pub fn tidy(root: &Path, bytes_max: u64, extent: Extent) -> io::Result<Tidied> {
         }
     }
     let latest = latest(root)?;
-    for run in runs.iter().filter(|run| extent == Extent::ValidRuns && !latest.contains(&run.name())) {
-        if bytes_max < tidied.bytes_left() && is_valid(run) {
-            tidied.bytes_removed += remove_run(run);
-            tidied.runs += usize::from(!run.results().exists());
+    for run in runs.iter().filter(|run| !latest.contains(&run.name())) {
+        if tidied.bytes_left() <= bytes_max {
+            break;
+        }
+        match extent {
+            Extent::Data => tidied.bytes_removed += drop_listed(run, &copies_of(run)),
+            Extent::ValidRuns if is_valid(run) => {
+                tidied.bytes_removed += remove_run(run);
+                tidied.runs += usize::from(!run.results().exists());
+            }
+            Extent::ValidRuns => {}
         }
     }
     Ok(tidied)
@@ -67,11 +77,15 @@ pub fn tidy(root: &Path, bytes_max: u64, extent: Extent) -> io::Result<Tidied> {
 
 /// Removes the data folders of the nodes of `run`, and returns how many bytes that made free.
 pub fn drop_data(run: &RunFolder) -> u64 {
-    let data = data_of(run);
-    if data.is_empty() {
+    drop_listed(run, &data_of(run))
+}
+
+/// Removes what `run` wrote at `paths` within its folder, and returns how many bytes that made free.
+fn drop_listed(run: &RunFolder, paths: &[PathBuf]) -> u64 {
+    if paths.is_empty() {
         return 0;
     }
-    written(run).map_or(0, |written| data.iter().map(|data| written.remove(run.path(), data)).sum())
+    written(run).map_or(0, |written| paths.iter().map(|path| written.remove(run.path(), path)).sum())
 }
 
 /// Removes what `run` wrote, and returns how many bytes that made free. Its folder stays if it has anything else. Everything stays if its
@@ -151,8 +165,15 @@ fn latest(root: &Path) -> io::Result<BTreeSet<PathBuf>> {
 fn data_of(run: &RunFolder) -> Vec<PathBuf> {
     let folders = folders(run.path()).unwrap_or_default();
     let names = folders.iter().filter_map(|folder| folder.file_name()).map(Path::new);
-    let nodes = names.filter(|name| Role::of(name) == Some(Role::Node));
+    let named = named_nodes(run.path());
+    let nodes = names.filter(|name| Role::with_nodes(name, &named) == Some(Role::Node));
     nodes.map(|node| node.join("data")).filter(|data| is_folder(&run.path().join(data))).collect()
+}
+
+/// The large files in its copy of the system, if it is valid. A run that failed needs them to be replayed.
+fn copies_of(run: &RunFolder) -> Vec<PathBuf> {
+    let files = large_files(run);
+    if files.is_empty() || is_valid(run) { files } else { Vec::new() }
 }
 
 fn is_valid(run: &RunFolder) -> bool {

@@ -96,7 +96,8 @@ impl Written {
         } else {
             fs::remove_file(&whole)
         };
-        if removed.is_ok() { bytes + found.blocks() * BLOCK_BYTES } else { bytes }
+        let is_shared = found.is_file() && 1 < found.nlink();
+        if removed.is_ok() && !is_shared { bytes + found.blocks() * BLOCK_BYTES } else { bytes }
     }
 
     /// The same for the whole `folder`, which itself stays. The list is removed last.
@@ -140,11 +141,12 @@ impl Entry {
     }
 }
 
-/// What `path` and everything in it take up, in bytes. No link is followed.
+/// What `path` and everything in it take up, in bytes. No symbolic link is followed, and hard links share the size of their file.
 pub(crate) fn bytes_of(path: &Path) -> u64 {
     let Ok(found) = path.symlink_metadata() else { return 0 };
     let inside = if found.is_dir() { entries(path, Path::new("")) } else { Vec::new() };
-    found.blocks() * BLOCK_BYTES + inside.iter().map(|name| bytes_of(&path.join(name))).sum::<u64>()
+    let sharers = if found.is_file() { found.nlink().max(1) } else { 1 };
+    found.blocks() * BLOCK_BYTES / sharers + inside.iter().map(|name| bytes_of(&path.join(name))).sum::<u64>()
 }
 
 /// The paths within `folder` of the entries of its `directory`. None if that cannot be read.

@@ -22,11 +22,13 @@ function fillKinds() {
   for (const { kind } of messages) counts.set(kind, (counts.get(kind) ?? 0) + 1);
   // Of an unknown protocol all packets count.
   const isKnown = [...counts.keys()].some((kind) => !kind.startsWith("port") && !CONNECTIONS.includes(kind));
+  // The messages of a program that the user wrote are never routine.
+  const hasBodies = messages.some(({ body }) => body !== undefined);
   let shown = 0;
   const rank = ([kind, count]) => count + (CONNECTIONS.includes(kind) ? messages.length : 0);
   for (const [kind, count] of [...counts].sort((a, b) => rank(a) - rank(b))) {
     const box = element("input", { type: "checkbox", name: kind });
-    box.checked = !isKnown || shown === 0 || shown + count <= ARROWS_MAX * 2;
+    box.checked = hasBodies ? !CONNECTIONS.includes(kind) : !isKnown || shown === 0 || shown + count <= ARROWS_MAX * 2;
     if (box.checked) shown += count;
     document.getElementById("kinds").append(element("label", {}, box, ` ${kind} (${count}) `));
   }

@@ -6,6 +6,9 @@ use trials::Test;
 /// Share of the wanted rate from which on it counts as reached.
 const REACHED: f64 = 0.9;
 
+/// Operations are drawn at random times, so a run may have this many standard deviations fewer by chance.
+const DEVIATIONS_MAX: f64 = 3.0;
+
 /// Share of refused operations from which on a run shows little.
 const REFUSED_MAX: f64 = 0.5;
 
@@ -23,6 +26,10 @@ pub(super) fn refusals(results: &Results) -> Option<String> {
 /// run.
 pub(super) fn shortfall(test: &Test, results: &Results) -> Option<String> {
     let (called, wanted) = (results.called_per_s, test.rate.get());
+    let load_s = results.durations_ms.load / 1_000.0;
+    if (wanted - called) * load_s < DEVIATIONS_MAX * (wanted * load_s).sqrt() {
+        return None;
+    }
     let share =
         Some(called / wanted).filter(|share| 0.0 < *share && *share < REACHED && test.load.is_steady())?;
     let (percent, reason) = (100.0 * share, reason(test, results, 1.0 - share));

@@ -19,9 +19,11 @@ pub(crate) const TESTS: &[Test] = &[
         );
         let server = "echo up; while echo x >> wal; do sleep 0.05; done; echo PANIC cannot write; exit 1";
         let manifest = format!("run = '{server}'\nalarms = ['PANIC']\n{READY}");
-        run(&place, &manifest, "", "--schedule full.toml")
-            .exits(0)
-            .says(&["does not count: PANIC cannot write"]);
+        let ended = run(&place, &manifest, "", "--schedule full.toml");
+        if ended.said.contains("nemesis power and disk: ") {
+            return skipped::because("fuse", ended.said);
+        }
+        ended.exits(0).says(&["does not count: PANIC cannot write"]);
     }),
     ("logs_are_limited_during_the_start_and_for_clients", || {
         let place = Place::new();

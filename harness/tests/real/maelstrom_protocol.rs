@@ -51,6 +51,9 @@ pub(crate) const TESTS: &[Test] = &[
             "a: send {",
             "--max-txn-length has no effect on the workload echo",
         ]);
+        let written = place.read("store/latest/written.json");
+        assert!(written.contains("a/net.log") && written.contains("a/message-counts.json"), "{written}");
+        assert!(!place.latest().join("a/data").exists(), "nobody needs the data of a valid run");
     }),
     ("a_test_without_load_tests_no_workload", || {
         let place = Place::new();

@@ -4,6 +4,7 @@ use std::io;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use contract::message::HELLO;
 use contract::testimony::Testimony;
 use contract::{BrokenProgram, Message};
 use histories::History;
@@ -117,6 +118,7 @@ impl Judgement {
         }
         if times.is_empty() && self.results.net.is_some() {
             run.messages = messages(&[FIRST_MESSAGES_NS]);
+            run.messages.retain(|message| message.body.is_some() && message.kind != HELLO);
             run.messages.truncate(FIRST_MESSAGES_MAX);
         } else if self.results.verdict != Decision::Valid {
             run.messages = messages(&times);

@@ -55,6 +55,7 @@ pub(crate) fn run(case: &Case, store: &Store, options: RunOptions) -> io::Result
             drop_data(&folder);
         }
         // The verdict counts, also if the store cannot be tidied.
+        drop(record::copies::share(&folder));
         drop(tidy(store.root(), DATA_BYTES_MAX, Extent::Data));
     }
     Ok(Kept { folder, results })
