@@ -22,7 +22,8 @@ impl VrOracle {
     pub(super) fn enter_epoch(&mut self, node: NodeId, view: View, members: &[NodeId], after: Entry) {
         let epoch = view.epoch;
         // After a restart, a replica may have entered a later view of the epoch than the one whose log it has.
-        if self.views.latest(node).is_none_or(|latest| latest.epoch != epoch) {
+        let is_restarted = self.views.latest(node).is_some_and(|latest| latest.epoch == epoch);
+        if !is_restarted {
             self.views.reach(node, view, "entered the epoch of", &mut self.findings);
         } else if !self.epochs.contains_key(&epoch) {
             self.count_unlogged(node, after.slot);
@@ -30,6 +31,15 @@ impl VrOracle {
         self.outside.remove(&node);
         self.view_change_votes.vote(node, view);
         self.logs.enter_epoch(node, View::first_of(epoch), after);
+        self.compare_epoch(node, epoch, members, after);
+        // If the members were unknown when it restarted, its entries of this epoch have not been counted.
+        if is_restarted && let Some(end) = self.logs.end(node).filter(|end| end.view.epoch == epoch) {
+            self.count_entries(node, end.view, after.slot);
+        }
+    }
+
+    /// `node` says that `epoch` started with these `members` after the log entry `after`.
+    fn compare_epoch(&mut self, node: NodeId, epoch: Epoch, members: &[NodeId], after: Entry) {
         let entered = Members::of(members.iter().copied()).map(|members| Started { members, after });
         let problem = match (entered, self.epochs.get(&epoch)) {
             (None, _) => "without members".to_owned(),

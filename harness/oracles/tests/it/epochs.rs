@@ -116,3 +116,15 @@ fn a_replica_may_restart_after_it_left_the_view_of_its_log() {
         .log(2, epoch_started(&[2, 3, 4], "a!"))
         .holds();
 }
+
+#[test]
+fn a_replica_may_restart_with_entries_of_an_epoch_that_it_has_not_logged() {
+    change_committed()
+        .restart(2, started(SECOND, SECOND, "a!b"))
+        .log(2, epoch_started(&[2, 3, 4], "a!"))
+        .log(4, epoch_started(&[2, 3, 4], "a!"))
+        .log(4, installed(SECOND, Backup, "a!"))
+        .log(4, appended(SECOND, "a!b"))
+        .log(2, committed(SECOND, 3))
+        .holds();
+}
