@@ -6,7 +6,7 @@ use std::io;
 use record::counted;
 use record::fault::FINAL_KILL;
 use record::quoting::path;
-use record::results::{Decision, DeliveryCounts, OpCounts, Results};
+use record::results::{Decision, DeliveryCounts, Gap, OpCounts, Results};
 use record::store::RunFolder;
 use report::terminal::{self, banner, coloured, print};
 use trials::Test;
@@ -54,6 +54,9 @@ fn what_was_done(test: &Test, results: &Results) -> String {
     text.extend(
         warnings.map(|warning| format!("  {}   {warning}\n", coloured(Decision::Unknown, "warning"))),
     );
+    if let Some(gaps) = Gap::list(results.gaps()) {
+        text += &format!("  {}: {gaps}\n", coloured(Decision::Unknown, "not exercised"));
+    }
     text += &row("nemesis", faults(results));
     let counts: Vec<String> = results.applied.iter().map(|(node, count)| format!("{node} {count}")).collect();
     text.extend(

@@ -93,8 +93,14 @@ impl Group {
         count: u64,
         object: Object,
     ) -> impl Iterator<Item = (Process, Box<dyn Client>)> {
-        let config =
-            ClientsConfig { concurrency: count, object, flaw: None, isolation: None, locks: Locks::Returned };
+        let config = ClientsConfig {
+            concurrency: count,
+            object,
+            flaw: None,
+            isolation: None,
+            locks: Locks::Returned,
+            maelstrom_schema: None,
+        };
         let clients = self.system.clients(&self.roster, &self.addresses, config);
         (0..count).map(Process).map(move |process| (process, clients.open(process)))
     }

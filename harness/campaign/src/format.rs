@@ -43,7 +43,9 @@ fn for_terminals(summary: &Summary) -> String {
         text += &format!("  {}: {}\n", plain(&check.name), plain(&check.result));
     }
     text.extend(summary.tables().iter().map(|table| format!("\n{}", table.text())));
-    format!("{text}\n  {}\n", summary.runs())
+    text += &format!("\n  {}\n", summary.runs());
+    text.extend(summary.total.sum().gaps().map(|gaps| format!("  not exercised: {gaps}\n")));
+    text
 }
 
 fn in_markdown(summary: &Summary) -> String {
@@ -60,5 +62,6 @@ fn in_markdown(summary: &Summary) -> String {
         text += &format!("* {}: {}\n", markdown(&check.name), markdown(&check.result));
     }
     text.extend(summary.tables().iter().map(|table| format!("\n{}", table.markdown())));
+    text.extend(summary.total.sum().gaps().map(|gaps| format!("\nNot exercised: {}.\n", markdown(&gaps))));
     format!("{text}\n{}; commit {}.\n", summary.runs(), markdown(&summary.plan.commit_on_trial()))
 }

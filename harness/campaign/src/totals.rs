@@ -58,6 +58,7 @@ impl Totals {
                 0 < *redrawn,
                 format!("  redrawn     {redrawn} settings, because nothing succeeded under a fault\n"),
             ),
+            self.counts.gaps().map_or_else(String::new, |gaps| format!("  not exercised: {gaps}\n")),
             format!("  done        {operations} operations, {faults} faults\n"),
             format!("  time        {took_s:.1} s: {:.1} runs per second", runs as f64 / took_s),
             // A real run takes longer than its load.
@@ -82,6 +83,7 @@ impl Totals {
             "not_judged": self.not_judged, "interrupted": self.interrupted,
             "first_seed": self.first_seed, "last_seed": self.last_seed(),
             "operations": operations, "faults": faults, "redrawn": self.redrawn, "duration_s": length_s,
+            "not_exercised": self.counts.not_exercised,
             "not_valid": not_valid.collect::<Value>(), "results": results.collect::<io::Result<Vec<_>>>()?,
         }))
     }

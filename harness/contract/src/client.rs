@@ -9,6 +9,9 @@ use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 use systems::NodeId;
 
+/// How the error of an operation begins whose reply does not fit its request. The rest continues the sentence "the reply ..".
+pub const MALFORMED_REPLY: &str = "malformed-reply: ";
+
 /// What all clients of a run have in common.
 #[derive(Debug, Clone, Copy)]
 pub struct ClientsConfig {
@@ -20,6 +23,8 @@ pub struct ClientsConfig {
     /// The isolation level that transactions are to have.
     pub isolation: Option<&'static str>,
     pub locks: Locks,
+    /// The workload of Maelstrom whose schema replies must follow.
+    pub maelstrom_schema: Option<&'static str>,
 }
 
 impl ClientsConfig {

@@ -23,7 +23,7 @@ pub mod witness;
 pub mod world;
 
 pub use broken::BrokenProgram;
-pub use client::{Client, Clients, ClientsConfig, Lifetime, Locks, Object, Pause};
+pub use client::{Client, Clients, ClientsConfig, Lifetime, Locks, MALFORMED_REPLY, Object, Pause};
 pub use conditions::Conditions;
 pub use copies::Copies;
 pub use delivery::Delivery;

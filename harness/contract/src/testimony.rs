@@ -67,6 +67,14 @@ pub struct LastWrite {
     pub accepted: bool,
 }
 
+/// The nodes that did not answer the last operations of a user's workload.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SilentNodes {
+    pub nodes: Vec<NodeId>,
+    /// Whether operations still failed in the last attempt. Otherwise no client reached these nodes, or others answered for them.
+    pub were_asked: bool,
+}
+
 /// What was done after the load.
 #[derive(Debug, Clone, Default)]
 pub struct Aftermath {
@@ -74,6 +82,9 @@ pub struct Aftermath {
     pub written: Option<LastWrite>,
     /// The reads after the last fault had ended.
     pub healed: LastReads,
+    /// The replicas of a system with a manifest, if none of them is known as its primary. Each is expected to answer clients.
+    pub equal_nodes: Vec<NodeId>,
+    pub silent_nodes: Option<SilentNodes>,
     pub primary_killed: PrimaryKill,
     /// How much of its log each node applied, if the workload waits for all nodes to catch up.
     pub level: Option<Level>,
@@ -115,6 +126,12 @@ pub struct Testimony {
     pub notes: Vec<String>,
     /// Whether the run was ended early.
     pub interrupted: bool,
+    /// Whether the run was ended early because a reply did not fit its request.
+    pub has_malformed_reply: bool,
+    /// Why the workload could not draw any more operations.
+    pub generator_failure: Option<String>,
+    /// How long the workload let clients rest during the load, all clients together.
+    pub rested: Duration,
     /// Length of the load.
     pub load: Duration,
     /// Length of everything after the load.

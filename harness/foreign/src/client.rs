@@ -8,7 +8,7 @@
 //! Programs are reused, because starting one may take a second: `pool` holds them, `program` talks to one.
 #![expect(clippy::disallowed_methods, reason = "clients are real processes, with time-outs")]
 
-mod answer;
+pub mod answer;
 mod pauses;
 mod pool;
 mod program;
@@ -27,6 +27,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use self::answer::Reply;
 use self::program::Program;
 
+pub use self::answer::is_conditional;
 pub(crate) use self::pool::Pool;
 pub use self::rehearsal::is_mistake;
 

@@ -2,6 +2,7 @@
 //! What they write to standard error reaches the user.
 #![expect(clippy::disallowed_methods, reason = "they are real processes, with limits in time")]
 
+use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{self, Read, Seek, Write};
 use std::os::fd::AsFd;
@@ -11,13 +12,23 @@ use std::time::{Duration, Instant};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{MemfdFlags, memfd_create};
+use rustix::io::ioctl_fionbio;
 use rustix::process::{Pid, PidfdFlags, pidfd_open};
 use serde_json::Value;
 
 use crate::shell::{end, shell};
 
-/// How long a program may take for an answer, its start included.
+/// How long a program may take for an answer.
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(10);
+
+/// How long it may take for its start and its first answer.
+const FIRST_ANSWER_TIME_MAX: Duration = Duration::from_secs(30);
+
+/// A program that has left this many bytes of questions unread gets no further ones.
+const UNSENT_BYTES_MAX: usize = 64 << 20;
+
+/// Time between two attempts to write to a full pipe.
+const SEND_AGAIN: Duration = Duration::from_millis(1);
 
 /// How long a program may take to judge a history.
 const JUDGE_TIME_MAX: Duration = Duration::from_secs(60);
@@ -25,17 +36,21 @@ const JUDGE_TIME_MAX: Duration = Duration::from_secs(60);
 /// The longest answer, in bytes.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
 
-/// Time between two checks whether a program that judges has printed too much.
+/// Time between two checks whether to stop waiting for a program.
 const LOOK_AGAIN: Duration = Duration::from_millis(50);
 
 /// A program that answers each line with a line.
 #[derive(Debug)]
 pub struct Dialogue {
     child: Child,
-    questions: ChildStdin,
+    /// `None` once it is clear that the program does not read them. It may still print answers.
+    questions: Option<ChildStdin>,
+    /// The questions for which the pipe had no room.
+    unsent: VecDeque<u8>,
     answers: ChildStdout,
     /// What it has said beyond its last answer.
     said: Vec<u8>,
+    has_answered: bool,
 }
 
 impl Dialogue {
@@ -47,7 +62,9 @@ impl Dialogue {
         let mut child = shell(command, folder).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
         let questions = child.stdin.take().expect("its standard input is a pipe");
         let answers = child.stdout.take().expect("its standard output is a pipe");
-        Ok(Self { child, questions, answers, said: Vec::new() })
+        ioctl_fionbio(&questions, true)?;
+        let questions = Some(questions);
+        Ok(Self { child, questions, unsent: VecDeque::new(), answers, said: Vec::new(), has_answered: false })
     }
 
     /// The answer to `question`, one line.
@@ -55,26 +72,66 @@ impl Dialogue {
     /// # Errors
     /// A sentence, when the program has ended, or says nothing.
     pub fn ask(&mut self, question: &Value) -> Result<String, String> {
+        self.ask_while(question, &|| true)
+    }
+
+    /// The same, but it stops waiting when `should_continue` returns false.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn ask_while(
+        &mut self,
+        question: &Value,
+        should_continue: &dyn Fn() -> bool,
+    ) -> Result<String, String> {
         let failed = |how: &str| format!("the program that draws operations {how}");
-        writeln!(self.questions, "{question}").map_err(|_| failed("has ended"))?;
-        let give_up = Instant::now() + ANSWER_TIME_MAX;
+        self.unsent.extend(format!("{question}\n").as_bytes());
+        let limit = if self.has_answered { ANSWER_TIME_MAX } else { FIRST_ANSWER_TIME_MAX };
+        let deadline = Instant::now() + limit;
         loop {
+            self.send();
             if let Some(end) = self.said.iter().position(|byte| *byte == b'\n') {
                 let line: Vec<u8> = self.said.drain(..=end).collect();
+                self.has_answered = true;
                 return Ok(String::from_utf8_lossy(&line).trim().to_owned());
             }
-            let left = give_up.saturating_duration_since(Instant::now());
-            if left.is_zero() || ANSWER_BYTES_MAX < self.said.len() {
-                return Err(failed(&format!("gave no answer within {ANSWER_TIME_MAX:?}")));
+            if ANSWER_BYTES_MAX < self.said.len() {
+                return Err(failed(&format!("printed a line of more than {ANSWER_BYTES_MAX} bytes")));
             }
-            if await_readable(&self.answers, left).unwrap_or(false) {
+            if deadline <= Instant::now() {
+                return Err(failed(&format!("gave no answer within {limit:?}; does it flush its output?")));
+            }
+            if !should_continue() {
+                return Err(failed("was interrupted"));
+            }
+            let wait = if self.unsent.is_empty() { LOOK_AGAIN } else { SEND_AGAIN };
+            if await_readable(&self.answers, wait).unwrap_or(false) {
                 let mut part = [0; 4096];
-                match self.answers.read(&mut part).map_err(|error| error.to_string())? {
+                match self.answers.read(&mut part).map_err(|error| failed(&error.to_string()))? {
                     0 => return Err(failed("has ended")),
                     length => self.said.extend(&part[..length]),
                 }
             }
         }
+    }
+
+    /// Writes as much as the pipe takes. It never blocks, because a program may print operations without reading anything.
+    fn send(&mut self) {
+        while let Some(questions) = &mut self.questions
+            && !self.unsent.is_empty()
+        {
+            match questions.write(self.unsent.as_slices().0) {
+                Ok(length) => drop(self.unsent.drain(..length)),
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                Err(error)
+                    if error.kind() == io::ErrorKind::WouldBlock && self.unsent.len() < UNSENT_BYTES_MAX =>
+                {
+                    return;
+                }
+                Err(_) => self.questions = None,
+            }
+        }
+        self.unsent.clear();
     }
 }
 
@@ -89,6 +146,19 @@ impl Drop for Dialogue {
 /// # Errors
 /// A sentence, when it fails, takes too long, or prints too much.
 pub fn print_of(command: &str, folder: &Path, input: &[u8]) -> Result<String, String> {
+    print_of_while(command, folder, input, &|| true)
+}
+
+/// The same, but the program is ended when `should_continue` returns false.
+///
+/// # Errors
+/// The same.
+pub fn print_of_while(
+    command: &str,
+    folder: &Path,
+    input: &[u8],
+    should_continue: &dyn Fn() -> bool,
+) -> Result<String, String> {
     let failed = |error: io::Error| format!("`{command}` cannot be run: {error}");
     // Files, because two pipes could wait for each other.
     let mut given = file().map_err(failed)?;
@@ -104,6 +174,10 @@ pub fn print_of(command: &str, folder: &Path, input: &[u8]) -> Result<String, St
         if give_up < Instant::now() || has_too_much(&printed) {
             end(&mut child);
             return Err(format!("`{command}` did not end within {JUDGE_TIME_MAX:?}, or printed too much"));
+        }
+        if !should_continue() {
+            end(&mut child);
+            return Err(format!("`{command}` was ended before it had judged the history"));
         }
         let process = pidfd_open(Pid::from_child(&child), PidfdFlags::empty()).map_err(io::Error::from);
         process.and_then(|process| await_readable(process, LOOK_AGAIN)).map_err(failed)?;
@@ -121,7 +195,10 @@ pub fn print_of(command: &str, folder: &Path, input: &[u8]) -> Result<String, St
 /// Waits at most for `limit` until a pipe has something to read, or a process has ended. Returns whether that is so.
 fn await_readable(source: impl AsFd, limit: Duration) -> io::Result<bool> {
     let limit = Timespec::try_from(limit).expect("it is a few seconds");
-    Ok(0 < poll(&mut [PollFd::new(&source, PollFlags::IN)], Some(&limit))?)
+    match poll(&mut [PollFd::new(&source, PollFlags::IN)], Some(&limit)) {
+        Err(rustix::io::Errno::INTR) => Ok(false),
+        ready => Ok(0 < ready?),
+    }
 }
 
 /// An empty file in memory.
@@ -147,6 +224,33 @@ mod tests {
         }
         let mut gone = Dialogue::start("exit 1", Path::new("/")).expect("there is a shell");
         assert!(gone.ask(&json!(1)).is_err_and(|error| error.contains("has ended")));
+    }
+
+    #[test]
+    fn a_program_that_does_not_read_its_questions_blocks_nobody() {
+        // The questions are far more than a pipe holds.
+        let question = json!("x".repeat(10_000));
+        for command in ["yes 7", "exec <&-; yes 7"] {
+            let mut program = Dialogue::start(command, Path::new("/")).expect("there is a shell");
+            for _ in 0..100 {
+                assert_eq!(program.ask(&question), Ok("7".to_owned()));
+            }
+        }
+    }
+
+    #[test]
+    fn a_long_question_arrives_whole() {
+        let question = json!("x".repeat(300_000));
+        let mut cat = Dialogue::start("cat", Path::new("/")).expect("there is a shell");
+        assert_eq!(cat.ask(&question), Ok(question.to_string()));
+    }
+
+    #[test]
+    fn an_interruption_ends_the_wait_for_a_program() {
+        let mut silent = Dialogue::start("sleep 1000", Path::new("/")).expect("there is a shell");
+        assert!(silent.ask_while(&json!(1), &|| false).is_err_and(|error| error.contains("interrupted")));
+        let judged = print_of_while("sleep 1000", Path::new("/"), b"", &|| false);
+        assert!(judged.is_err_and(|error| error.contains("was ended")));
     }
 
     #[test]

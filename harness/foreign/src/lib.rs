@@ -18,6 +18,7 @@ pub mod maelstrom;
 pub mod manifest;
 pub mod node;
 pub mod package;
+mod reply;
 mod shell;
 pub mod shipped;
 pub mod starter;

@@ -18,12 +18,13 @@ mod inbox;
 pub mod message;
 mod names;
 mod net_log;
+pub mod schema;
 mod sender;
 mod services;
 mod settings;
 mod store;
 mod topology;
-mod vocabulary;
+pub mod vocabulary;
 
 pub(crate) use client::MaelstromClients;
 pub(crate) use hub::Hub;

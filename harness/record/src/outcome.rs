@@ -28,6 +28,9 @@ pub struct Outcome {
     pub cpu_s: f64,
     /// Why it is not valid.
     pub red: Option<Red>,
+    /// The situations that it did not reach. None are listed for an invalid run.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub not_exercised: BTreeSet<String>,
 }
 
 /// Why a run is not valid.
@@ -68,6 +71,7 @@ impl Outcome {
             length_s: results.duration().as_secs_f64(),
             cpu_s: 0.0,
             red,
+            not_exercised: results.gaps().iter().map(|gap| gap.situation.clone()).collect(),
         }
     }
 
@@ -84,7 +88,18 @@ impl Outcome {
             record: None,
         };
         let (verdict, red) = (Decision::Unknown, Some(red));
-        Self { seed, verdict, operations: 0, faults: 0, redrawn: 0, length_s: 0.0, cpu_s: 0.0, red }
+        let not_exercised = BTreeSet::new();
+        Self {
+            seed,
+            verdict,
+            operations: 0,
+            faults: 0,
+            redrawn: 0,
+            length_s: 0.0,
+            cpu_s: 0.0,
+            red,
+            not_exercised,
+        }
     }
 
     /// The exit code that says how the run ended.

@@ -2,6 +2,7 @@
 
 mod counts;
 mod decision;
+mod gap;
 mod unjudged;
 
 use std::collections::BTreeMap;
@@ -24,6 +25,7 @@ use crate::{Story, files};
 
 pub use counts::{DeliveryCounts, OkCount, OpCounts, OutcomeCounts, Refused};
 pub use decision::{Cause, Decision};
+pub use gap::Gap;
 
 /// Version of the format.
 pub const FORMAT: u32 = 1;
@@ -63,6 +65,8 @@ pub struct Results {
     pub cause: Option<Cause>,
     /// The cause in one sentence.
     pub reason: Option<String>,
+    /// What the workload needs to test its promise, and the run did not reach.
+    pub not_exercised: Vec<Gap>,
     pub ops: OpCounts,
     /// Operations that the system refused, but not because of their condition, and the most frequent reason.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -174,6 +178,12 @@ impl Results {
     /// The injected faults, and the kill at the end.
     pub fn applied_faults(&self) -> impl Iterator<Item = &FaultRecord> {
         self.faults.iter().filter(|fault| fault.skipped.is_none())
+    }
+
+    /// The gaps that are worth showing. What an invalid run did not reach is beside the point.
+    #[must_use]
+    pub fn gaps(&self) -> &[Gap] {
+        if self.verdict == Decision::Invalid { &[] } else { &self.not_exercised }
     }
 
     /// Length of the run, without setup and judging.

@@ -6,8 +6,10 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use histories::plain;
 use serde::{Deserialize, Serialize};
 
+use crate::counted;
 use crate::outcome::{Outcome, Red};
 use crate::results::Decision;
 use crate::signature::Signature;
@@ -59,6 +61,9 @@ pub struct Counts {
     pub length_s: f64,
     /// Processor time of all runs together.
     pub cpu_s: f64,
+    /// For each situation, the number of runs that did not reach it.
+    #[serde(default)]
+    pub not_exercised: BTreeMap<String, u64>,
 }
 
 /// The runs with one signature.
@@ -165,6 +170,20 @@ impl Counts {
         self.faults += outcome.faults;
         self.length_s += outcome.length_s;
         self.cpu_s += outcome.cpu_s;
+        for situation in &outcome.not_exercised {
+            *self.not_exercised.entry(situation.clone()).or_default() += 1;
+        }
+    }
+
+    /// ``a successful `cas` in 3 of 200 runs``, for each situation that some runs did not reach, the most frequent first.
+    #[must_use]
+    pub fn gaps(&self) -> Option<String> {
+        let mut gaps: Vec<(&String, &u64)> = self.not_exercised.iter().collect();
+        gaps.sort_by_key(|(_, runs)| Reverse(**runs));
+        let all = counted(self.runs, "run");
+        let gaps: Vec<String> =
+            gaps.iter().map(|(situation, runs)| format!("{} in {runs} of {all}", plain(situation))).collect();
+        (!gaps.is_empty()).then(|| gaps.join("; "))
     }
 
     /// Whether too many runs are unknown to call the cell valid. In a few of thousands of simulated runs nothing can be decided, because no
@@ -184,6 +203,9 @@ impl Counts {
         self.faults += other.faults;
         self.length_s += other.length_s;
         self.cpu_s += other.cpu_s;
+        for (situation, runs) in &other.not_exercised {
+            *self.not_exercised.entry(situation.clone()).or_default() += runs;
+        }
     }
 }
 

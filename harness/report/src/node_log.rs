@@ -98,6 +98,11 @@ impl NodeLog {
         self.position(moment).is_some_and(|position| position.leads())
     }
 
+    /// Whether the node took itself for primary at any time.
+    pub(crate) fn has_led(&self) -> bool {
+        self.notable().any(|event| event.position(&self.name).is_some_and(|position| position.leads()))
+    }
+
     /// When the node last started before `moment`, if it has logged little since then.
     pub(crate) fn started(&self, moment: Moment) -> Option<Moment> {
         let mut events =

@@ -96,6 +96,7 @@ fn facts(results: &Results, again: &str) -> String {
         ("Stable latencies", results.stable_latencies.map(|latencies| latencies.to_string())),
         ("Skipped", skipped(results)),
         ("Checked", (!checked.is_empty()).then(|| checked.join(", "))),
+        ("Not exercised", record::results::Gap::list(results.gaps())),
         ("Allowed by its claims", results.excuse.clone()),
         ("Program", (!commit.is_empty()).then_some(program)),
     ]);

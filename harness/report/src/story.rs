@@ -18,6 +18,7 @@ use record::fault::{CLIENTS, FaultRecord};
 use record::results::Decision;
 use record::story::{Finding, Seen, Story};
 
+use crate::node_log::NodeLog;
 use crate::run::Run;
 
 pub(crate) use nodes::states;
@@ -131,7 +132,11 @@ fn rivals(run: &Run, finding: &Finding) -> Option<String> {
 
 /// Where to look when nobody answered: at the node that took itself for primary, or at those that should have taken over.
 fn idle_primary(run: &Run, finding: &Finding) -> Option<String> {
-    let at = finding.at.filter(|_| finding.seen == Seen::Silence && !run.logs.is_empty())?;
+    // A system without a primary, or whose manifest does not say how to find it, never logs one.
+    if finding.seen != Seen::Silence || !run.logs.iter().any(NodeLog::has_led) {
+        return None;
+    }
+    let at = finding.at?;
     Some(match &nodes::primaries(run, at)[..] {
         [] => format!(
             "At {at}, no node took itself for primary. Find out what kept the others from taking over."

@@ -6,6 +6,7 @@
 
 mod clients;
 mod cluster;
+mod coverage;
 mod crashes;
 mod deaths;
 mod failover;

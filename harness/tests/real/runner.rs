@@ -8,7 +8,7 @@ use nemesis::lab;
 use rustix::process::{geteuid, getpid, set_child_subreaper};
 
 use crate::{
-    DOCTOR, cluster, deaths, flaws, folders, foreign, library, maelstrom, runs, scenario, strangers,
+    DOCTOR, cluster, coverage, deaths, flaws, folders, foreign, library, maelstrom, runs, scenario, strangers,
 };
 
 /// A test: the claim that is its name, and the function that panics unless it holds.
@@ -51,7 +51,8 @@ pub(crate) fn run() -> ExitCode {
     let confined = scenario::ALL.iter().map(|(name, _)| beside_others(name, || scenario::confined(name)));
     let whole =
         [runs::TESTS, flaws::TESTS, foreign::TESTS, strangers::TESTS, maelstrom::TESTS, library::TESTS];
-    let of_users = [crate::foreign_logs::TESTS, crate::maelstrom_protocol::TESTS, folders::TESTS];
+    let of_users =
+        [crate::foreign_logs::TESTS, crate::maelstrom_protocol::TESTS, folders::TESTS, coverage::TESTS];
     let whole = whole.into_iter().chain(of_users).flatten().map(|(name, test)| beside_others(name, test));
     let everywhere = deaths::TESTS.iter().map(alone).chain(confined).chain(whole);
     let has_other_users = arguments.list || runs::has_other_users();

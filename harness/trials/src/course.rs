@@ -6,20 +6,22 @@ use std::sync::atomic::AtomicBool;
 use contract::testimony::Testimony;
 
 use crate::faults::Stage;
+use crate::generator::Generator;
 use crate::interpreter::Interpreter;
 use crate::judge::judge;
 use crate::judgement::Record;
 use crate::progress::Progress;
 use crate::remains::Remains;
-use crate::{Case, Judgement, generator};
+use crate::{Case, Judgement};
 
 /// Lets clients work while the faults happen, heals everything, and reads every object.
 pub(crate) fn play<'a>(
     case: &'a Case,
+    load: &mut dyn Generator,
     stage: Stage<'a>,
     progress: &'a mut dyn Progress,
 ) -> io::Result<Testimony> {
-    Interpreter::new(case, stage, progress).run(&mut generator::of(&case.test))
+    Interpreter::new(case, stage, progress).run(load)
 }
 
 /// Judges the run, and explains what went wrong.

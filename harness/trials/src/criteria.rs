@@ -9,11 +9,14 @@ use histories::journal::Header;
 use histories::verify::{Doubt, verify};
 use histories::{Checker, Function, History, Limits, ModelName, Report, Verdict};
 use isolation::Level;
+use record::results::Gap;
 use record::store::RunFolder;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::consistency::Consistency;
+use crate::coverage::{self, Coverage};
+use crate::generator::GeneratorVersion;
 use crate::own::OwnWorkload;
 use crate::test::{SystemOnTrial, Test, WorldKind};
 use crate::workload::Workload;
@@ -28,6 +31,8 @@ pub struct Criteria {
     pub delivery: Delivery,
     /// Whether the system offers compare-and-set.
     pub offers_cas: bool,
+    /// See [`Test::needs_coverage`].
+    pub needs_coverage: bool,
 }
 
 /// The result of one checker.
@@ -65,6 +70,10 @@ struct Recorded {
     #[serde(default)]
     delivery: Delivery,
     offers_cas: Option<bool>,
+    #[serde(default = "GeneratorVersion::first")]
+    generator: GeneratorVersion,
+    #[serde(default)]
+    shrunk: bool,
 }
 
 impl Criteria {
@@ -77,6 +86,7 @@ impl Criteria {
             consistency: test.consistency,
             delivery: test.delivery,
             offers_cas: test.system.offers(Function::Cas),
+            needs_coverage: test.needs_coverage(),
         }
     }
 
@@ -101,7 +111,8 @@ impl Criteria {
         let own = if workload == Workload::Own { Some(recorded.own_workload(directory)?) } else { None };
         let uses_cas = || history.operations().iter().any(|operation| operation.f == Function::Cas);
         let offers_cas = recorded.offers_cas.unwrap_or_else(uses_cas);
-        Ok(Some(Self { workload, own, consistency, delivery, offers_cas }))
+        let needs_coverage = !recorded.shrunk && recorded.generator.seeks_coverage();
+        Ok(Some(Self { workload, own, consistency, delivery, offers_cas, needs_coverage }))
     }
 
     /// Adds to the `settings` in a journal's header what [`Self::recorded`] needs beside them.
@@ -115,7 +126,20 @@ impl Criteria {
     /// Every checker that judges the history. The first one decides the consistency itself.
     #[must_use]
     pub fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        let mut checkers = self.workload_checkers();
+        checkers.push(Box::new(Coverage(self.clone())));
+        checkers
+    }
+
+    /// The same without [`Coverage`], for a run, which knows more than its history about what it has exercised.
+    pub(crate) fn workload_checkers(&self) -> Vec<Box<dyn Checker>> {
         (self.workload.definition().checkers)(&self.test())
+    }
+
+    /// What `history` did not exercise of the workload.
+    #[must_use]
+    pub fn gaps(&self, history: &History) -> Vec<Gap> {
+        coverage::gaps(self.workload, self.own.as_ref(), history)
     }
 
     /// Runs one of the [checkers](Self::checkers), and verifies its certificates.

@@ -3,6 +3,7 @@
 use std::cell::OnceCell;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use std::{io, mem};
 
@@ -22,10 +23,11 @@ use worlds::real::{Clocks, Disks, NetworkLog, RealConfig, RealWorld, machine_tim
 
 use crate::course::{conclude, play};
 use crate::faults::Stage;
+use crate::generator::Generator;
 use crate::judgement::Record;
 use crate::progress::ProgressLine;
 use crate::remains::Remains;
-use crate::{Case, Judgement, RunOptions, Test, interrupt};
+use crate::{Case, Judgement, RunOptions, Test, generator, interrupt};
 
 /// The arguments of `tribunal engine`.
 #[derive(Debug, Args)]
@@ -76,16 +78,23 @@ impl Engine {
 
     fn attempt(&self, case: &Case, folder: &RunFolder) -> io::Result<(Judgement, NetworkLog)> {
         let (test, interrupted, journal) = (&case.test, interrupt::flag()?, folder.create_journal()?);
+        // Before the world's clock runs, because a program that draws operations may be slow to start.
+        let mut load = generator::of(test);
+        load.prepare(&interrupted);
+        if interrupted.load(Ordering::Relaxed) {
+            return Err(io::ErrorKind::Interrupted.into());
+        }
         let mut world = RealWorld::open(&*test.system, &config(case, folder))?;
         let setup = since(Duration::from_nanos(self.started_ns));
         let began_ns = nanos(machine_time().saturating_sub(world.now()));
         let recorder = &mut Journal::create(journal, &test.header(began_ns))?;
         let mut progress = ProgressLine::new(self.options.progress, test.time_limit);
-        let testimony = play(case, Stage { world: &mut world, recorder }, &mut progress)?;
+        let testimony = play(case, &mut load, Stage { world: &mut world, recorder }, &mut progress)?;
 
         test.system.flush_logs(&test.roster(), folder.path())?;
         let totals = test.system.message_totals(&test.roster(), folder.path());
         let shortages = world.shortages();
+        drop(load);
         let ended = machine_time();
         let (network, teardown) = (world.close(), since(ended));
         let record = Record::read(fs_err::read(folder.journal())?)?;

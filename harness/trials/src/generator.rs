@@ -3,7 +3,10 @@
 mod pace;
 mod phases;
 mod until;
+mod version;
 
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use contract::chance::{Purpose, stream};
@@ -14,6 +17,7 @@ use self::pace::Pace;
 pub use self::phases::Load;
 use self::phases::Phases;
 pub use self::until::Until;
+pub use self::version::{GeneratorVersion, UnknownVersion};
 use crate::Test;
 
 /// An operation for a free process.
@@ -39,6 +43,9 @@ pub enum Next {
 
 /// A source of operations.
 pub trait Generator {
+    /// Does what must not count as load, such as waiting for a program to start. `interrupted` ends this wait and all later ones.
+    fn prepare(&mut self, _interrupted: &Arc<AtomicBool>) {}
+
     /// The next operation for `process`, `now` after the start of the load.
     fn next(&mut self, now: Duration, process: Process) -> Next;
 
@@ -88,5 +95,5 @@ pub(crate) fn of(test: &Test) -> Until {
     let operations = (test.workload.definition().generator)(test, stream(test.seed, Purpose::Operations));
     let phases = (test.load == Load::Varied).then(|| Phases::new(stream(test.seed, Purpose::Phases)));
     let pace = Pace::new(operations, test.rate, phases, stream(test.seed, Purpose::Pace));
-    Until::new(Box::new(pace), test.time_limit)
+    Until::new(Box::new(pace), test.time_limit).with_grace(test.recovery)
 }

@@ -8,15 +8,17 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use contract::Copies;
 use contract::copies::COPIES;
-use contract::testimony::{Aftermath, LastReads, LastWrite, Level, PrimaryKill, Testimony};
+use contract::testimony::{Aftermath, LastReads, LastWrite, Level, PrimaryKill, SilentNodes, Testimony};
+use contract::{Copies, MALFORMED_REPLY};
 use histories::{Completion, Function, Invocation, Key, Outcome, Process};
 use record::duration::nanos;
 use record::results::OpCounts;
 use serde_json::Value;
+use systems::NodeId;
 
 use crate::faults::{Faults, Stage};
+use crate::final_answers::FinalAnswers;
 use crate::generator::{Generator, Load, Next, Op};
 use crate::last_reads::Reads;
 use crate::own::File;
@@ -40,6 +42,9 @@ const OPERATION_TIME_MAX: Duration = Duration::from_secs(120);
 /// A system that has lost its data for good is asked for this share of the time in which others must recover.
 const HOPELESS_SHARE: u32 = 3;
 
+/// The longest pause before a node that has not answered the last operations is asked again.
+const RETRY_PAUSE_MAX: Duration = Duration::from_secs(2);
+
 /// The object that is written after the last fault.
 pub const LAST_KEY: &str = "after-faults";
 
@@ -61,6 +66,8 @@ pub struct Interpreter<'run> {
     testimony: Testimony,
     /// Outcomes that clients have not received, because they are paused.
     unnoticed: Vec<Completion>,
+    /// `Some` while the last operations of a user's workload are under way.
+    final_answers: Option<FinalAnswers>,
 }
 
 impl<'run> Interpreter<'run> {
@@ -83,6 +90,7 @@ impl<'run> Interpreter<'run> {
             primaries: reads.then(PrimaryWatch::default),
             testimony: Testimony::default(),
             unnoticed: Vec::new(),
+            final_answers: None,
         }
     }
 
@@ -94,7 +102,9 @@ impl<'run> Interpreter<'run> {
     pub fn run(mut self, load: &mut dyn Generator) -> io::Result<Testimony> {
         self.load(load)?;
         self.testimony.load = self.now();
-        if !self.testimony.interrupted && self.test.load != Load::Idle {
+        let never_began = self.testimony.generator_failure.is_some() && self.tally.invoked == 0;
+        let was_stopped = self.testimony.interrupted || self.testimony.has_malformed_reply;
+        if !was_stopped && !never_began && self.test.load != Load::Idle {
             self.testimony.aftermath = self.aftermath()?;
             self.faults.heal_all(&mut self.stage)?;
         }
@@ -121,7 +131,7 @@ impl<'run> Interpreter<'run> {
             if let Some(primaries) = &mut self.primaries {
                 primaries.look(self.stage.world, self.processes.size());
             }
-            let draw = if self.is_interrupted() { Draw::Done } else { self.draw(load)? };
+            let draw = if self.must_stop() { Draw::Done } else { self.draw(load)? };
             let learn = |invocation: &_, completion: &_| load.learn(invocation, completion);
             match draw {
                 Draw::Drawn => self.take(self.now(), learn)?,
@@ -130,9 +140,7 @@ impl<'run> Interpreter<'run> {
                 Draw::Done => self.wait(self.now() + TICK, learn)?,
             }
         }
-        if let Some(failure) = load.failure() {
-            return Err(io::Error::other(failure));
-        }
+        self.testimony.generator_failure = load.failure();
         self.faults.skip_remaining(self.now());
         self.faults.heal_all(&mut self.stage)
     }
@@ -157,6 +165,11 @@ impl<'run> Interpreter<'run> {
         self.testimony.interrupted
     }
 
+    /// Whether to begin no further operation. After a malformed reply the verdict is certain, and the user wants to hear it at once.
+    fn must_stop(&mut self) -> bool {
+        self.is_interrupted() || self.testimony.has_malformed_reply
+    }
+
     /// Whether operations are in progress and will be waited for. Those of an interrupted run stay open.
     fn awaits_clients(&mut self) -> bool {
         0 < self.processes.busy() && !self.is_interrupted()
@@ -175,7 +188,10 @@ impl<'run> Interpreter<'run> {
         } else {
             match load.next(now, process) {
                 Next::Op(op) => self.invoke(op.by(process))?,
-                Next::Rest(until) => self.processes.rest(process, until),
+                Next::Rest(until) => {
+                    self.testimony.rested += until.saturating_sub(now);
+                    self.processes.rest(process, until);
+                }
                 Next::Pending(until) => return Ok(Draw::Later(until)),
                 Next::Done => return Ok(Draw::Done),
             }
@@ -224,10 +240,16 @@ impl<'run> Interpreter<'run> {
     fn complete(&mut self, invocation: &Invocation, completion: &Completion) -> io::Result<()> {
         self.stage.recorder.complete(nanos(self.now()), invocation, completion)?;
         self.tally.count(&completion.outcome);
-        match completion.outcome {
+        if let Some(answers) = &mut self.final_answers {
+            answers.note(invocation, completion);
+        }
+        match &completion.outcome {
             Outcome::Ok(_) => self.faults.acknowledged(),
             Outcome::Fail { .. } => {}
-            Outcome::Info { .. } => self.stage.world.retire(completion.process),
+            Outcome::Info { error } => {
+                self.testimony.has_malformed_reply |= error.starts_with(MALFORMED_REPLY);
+                self.stage.world.retire(completion.process);
+            }
         }
         Ok(())
     }
@@ -254,10 +276,69 @@ impl<'run> Interpreter<'run> {
             Recovered::Settled => self.settled(crate::own::of(self.test).file()),
         };
         let healed = self.read_all(reads.clone())?;
+        let equal_nodes = self.equal_nodes();
+        let silent_nodes =
+            if healed.unread.is_empty() { self.reach_all(&equal_nodes, &reads)? } else { None };
+        self.final_answers = None;
         let level = (definition.recovered == Recovered::Level).then(|| self.await_level());
         let copies = if reads.show_whole_objects() { self.copies(&keys)? } else { None };
         let primary_killed = self.kill_primary(reads)?;
-        Ok(Aftermath { written, healed, primary_killed, level, copies, excuse: self.stage.world.excuse() })
+        let excuse = self.stage.world.excuse();
+        Ok(Aftermath { written, healed, equal_nodes, silent_nodes, primary_killed, level, copies, excuse })
+    }
+
+    /// The replicas of a system whose manifest does not say how to find a primary. The cluster takes each of them for one.
+    fn equal_nodes(&mut self) -> Vec<NodeId> {
+        if self.test.system.manifest().is_none() {
+            return Vec::new();
+        }
+        let cluster = self.stage.world.cluster();
+        let replicas = cluster.roster().replicas.clone();
+        let primaries = cluster.standing().primaries;
+        if replicas.iter().all(|node| primaries.contains_key(node)) { replicas } else { Vec::new() }
+    }
+
+    /// Repeats the last operations of a workload whose nodes must converge, until each of `equal_nodes` has answered them. Returns the
+    /// replicas that have not.
+    fn reach_all(&mut self, equal_nodes: &[NodeId], reads: &Reads) -> io::Result<Option<SilentNodes>> {
+        let can_reach_all = self.test.nodes.get() <= self.processes.size();
+        let converges = self.test.own.as_ref().is_some_and(|own| own.file().converges());
+        let begin = self.now();
+        let mut pause = Duration::ZERO;
+        let mut were_asked = self.final_answers.as_mut().is_some_and(FinalAnswers::take_failure);
+        while converges && can_reach_all && !self.silent(equal_nodes).is_empty() && self.keeps_asking(begin) {
+            self.sleep(pause);
+            self.replace_clients();
+            self.read_all(reads.clone())?;
+            were_asked = self.final_answers.as_mut().is_some_and(FinalAnswers::take_failure);
+            if !were_asked {
+                break;
+            }
+            pause = (2 * pause).clamp(TICK, RETRY_PAUSE_MAX);
+        }
+        let nodes = self.silent(&self.test.roster().replicas);
+        Ok((!nodes.is_empty()).then_some(SilentNodes { nodes, were_asked }))
+    }
+
+    fn silent(&self, nodes: &[NodeId]) -> Vec<NodeId> {
+        self.final_answers.as_ref().map(|answers| answers.silent(nodes)).unwrap_or_default()
+    }
+
+    /// Replaces all clients by new ones, which are spread over the nodes. A client that was refused may have moved to another node.
+    fn replace_clients(&mut self) {
+        self.processes.align().into_iter().for_each(|retired| self.stage.world.retire(retired));
+        for process in self.processes.all_free(self.now()) {
+            self.stage.world.retire(process);
+            self.processes.replace(process);
+        }
+    }
+
+    fn sleep(&mut self, span: Duration) {
+        let until = self.now() + span;
+        while self.now() < until && !self.is_interrupted() {
+            self.progress.tick(self.phase, self.now(), self.tally, &self.faults);
+            self.idle(until);
+        }
     }
 
     /// Reads what each replica holds by itself, and records where they differ.
@@ -272,11 +353,8 @@ impl<'run> Interpreter<'run> {
 
     /// Waits until a system may have caught up. Returns the last operations of a workload of the user's own.
     fn settled(&mut self, File { settle, last, .. }: &File) -> Reads {
-        let until = self.now() + *settle;
-        while self.now() < until && !self.is_interrupted() {
-            self.progress.tick(self.phase, self.now(), self.tally, &self.faults);
-            self.idle(until);
-        }
+        self.sleep(*settle);
+        self.final_answers = Some(FinalAnswers::default());
         self.processes.align().into_iter().for_each(|retired| self.stage.world.retire(retired));
         Reads::by_each(self.processes.size(), last)
     }
@@ -319,7 +397,7 @@ impl<'run> Interpreter<'run> {
         if reads.are_answered() || self.stage.world.cluster().roster().spares == 0 {
             return Ok(PrimaryKill::Spared);
         }
-        if self.is_interrupted() {
+        if self.must_stop() {
             return Ok(PrimaryKill::NotReached);
         }
         self.phase = Phase::AfterPrimary;
@@ -336,7 +414,7 @@ impl<'run> Interpreter<'run> {
         let (silence, bound) = (self.since(begin), self.test.recovery);
         silence < bound
             && (silence < bound / HOPELESS_SHARE || self.stage.world.excuse().is_none())
-            && !self.is_interrupted()
+            && !self.must_stop()
     }
 
     /// Repeats `reads` until all are answered, at most for the time of recovery.

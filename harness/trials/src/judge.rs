@@ -8,9 +8,12 @@ mod availability;
 mod budget;
 mod busy;
 mod clients;
+mod conflicts;
 mod copies;
+mod coverage;
 mod evidence;
 mod forgotten;
+mod own_writes;
 mod quorums;
 mod served;
 
@@ -22,12 +25,14 @@ use contract::testimony::Testimony;
 use histories::history::Time;
 use histories::verify::Doubt;
 use histories::{Anomaly, AnomalyKind, History, Verdict};
+use isolation::Level;
 use record::results::{Cause, Decision, Results};
 
 use self::budget::Budget;
 pub use self::copies::of_recorded_copies;
-use crate::Test;
+use crate::consistency::Consistency;
 use crate::remains::Remains;
+use crate::{Test, malformed};
 
 /// A verdict about one aspect of a run, and the cause to report if it is not valid.
 #[derive(Debug)]
@@ -73,22 +78,27 @@ pub(crate) fn judge(
     // First, because an interruption also stops the checkers: the interruption is the reason, not their result.
     let mut checks = Vec::from_iter(evidence::interruption(testimony));
     checks.extend(evidence::no_load(test));
-    checks.extend(answers::check(facts, interrupted, &mut results));
+    // A run that stopped at a malformed reply has no final reads, and weaker promises are judged by those.
+    let needs_final_reads = matches!(test.consistency, Consistency::Sequential | Consistency::Eventual);
+    if !(testimony.has_malformed_reply && needs_final_reads) {
+        checks.extend(answers::check(facts, interrupted, &mut results));
+    }
     checks.extend(answers::run_oracles(facts, &budget, remains, &mut results));
     checks.push(evidence::progress(facts, &mut results));
     checks.extend(evidence::no_fault(testimony));
     checks.extend(evidence::faults_without_effect(testimony));
-    checks.extend(availability::after_healing(facts));
-    checks.extend(availability::level(facts));
-    checks.extend(copies::agree(testimony));
+    checks.extend(coverage::check(facts, &mut results));
     results.count(history);
-    let outages = availability::Outages::of(history);
-    availability::measure(facts, &outages, &mut results);
-    checks.extend(availability::under_faults(facts, outages, &mut results));
-    match test.system.availability() {
-        Some(share) => checks.extend(served::share(share, history, testimony)),
-        None => checks.push(forgotten::clients(facts)),
+    if testimony.has_malformed_reply {
+        // The operations that it left unanswered are no outage.
+        checks.push(Check::found(Cause::Violation, malformed::replies(history)));
+    } else {
+        checks.extend(service(facts, &mut results));
     }
+    if let Some(level) = test.level().filter(|level| !level.implies(Level::ReadAtomic)) {
+        results.notes.extend(own_writes::warning(history, level.name()));
+    }
+    checks.extend(testimony.generator_failure.iter().map(|why| Check::unknown(Cause::BrokenProgram, why)));
     if test.system.manifest().is_some() {
         clients::suspect(history, &mut checks);
     }
@@ -96,6 +106,22 @@ pub(crate) fn judge(
     conclude(checks, &mut results);
     results.durations_ms.check = budget.ms();
     results
+}
+
+/// Whether the system answered as soon as it claims, and its replicas ended alike.
+fn service(facts: Facts<'_>, results: &mut Results) -> Vec<Check> {
+    let Facts { test, history, testimony } = facts;
+    let mut checks = availability::after_healing(facts);
+    checks.extend(availability::level(facts));
+    checks.extend(copies::agree(testimony));
+    let outages = availability::Outages::of(history);
+    availability::measure(facts, &outages, results);
+    checks.extend(availability::under_faults(facts, outages, results));
+    match test.system.availability() {
+        Some(share) => checks.extend(served::share(share, history, testimony)),
+        None => checks.push(forgotten::clients(facts)),
+    }
+    checks
 }
 
 /// The reason of a verdict whose certificate was refused by the verifier.

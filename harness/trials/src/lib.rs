@@ -6,11 +6,13 @@
 pub mod case;
 pub mod consistency;
 mod course;
+pub mod coverage;
 pub mod criteria;
 pub mod detection;
 mod engine;
 pub mod entry;
 pub mod faults;
+mod final_answers;
 #[cfg(test)]
 mod fixtures;
 pub mod generator;
@@ -22,6 +24,9 @@ pub mod judgement;
 pub mod lab;
 mod last_reads;
 mod limited;
+pub mod malformed;
+#[cfg(test)]
+mod mutations;
 pub mod own;
 mod primary_watch;
 mod process_pool;

@@ -3,10 +3,12 @@
 //! In a history, an operation of such a workload is a `txn`. Its key is the name of the operation, and its value the argument.
 
 mod amount;
-mod answers;
+mod answered;
+mod drawing;
 mod file;
+mod identity;
 mod load;
-mod model;
+mod numbers;
 mod rules;
 mod shipped;
 mod template;
@@ -39,6 +41,7 @@ pub(crate) const OWN: Definition = Definition {
     can_show: |consistency| consistency.is_usual(),
     checkers: |test| vec![Box::new(Rules(of(test).clone()))],
     generator: |test, rng| Box::new(OwnLoad::new(of(test).clone(), test.seed, rng)),
+    situations: &[],
     last_write: None,
     recovered: Recovered::Settled,
     operation_bytes: 128,

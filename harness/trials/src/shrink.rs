@@ -14,6 +14,7 @@ use record::failure::Failure;
 use record::results::Results;
 
 use self::reduction::smaller_than;
+use crate::Test;
 use crate::case::Case;
 
 pub use tries::Tries;
@@ -90,7 +91,8 @@ impl<'a, C: Reproducer> Shrinker<'a, C> {
         mut watch: impl FnMut(&Case, u64),
     ) -> io::Result<Shrunk> {
         let first_shown = results.anomalies.iter().filter_map(|anomaly| anomaly.at_ns).min();
-        let mut proposals = smaller_than(case.clone(), first_shown.map(Duration::from_nanos));
+        let marked = Case { test: Test { shrunk: true, ..case.test.clone() }, ..case.clone() };
+        let mut proposals = smaller_than(marked, first_shown.map(Duration::from_nanos));
         let end = loop {
             let Some(smaller) = proposals.next() else { break End::LocalMinimum };
             if let Some(end) =

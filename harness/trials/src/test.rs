@@ -24,7 +24,7 @@ use systems::reads::UnknownReads;
 
 use crate::consistency::Consistency;
 use crate::criteria::Criteria;
-use crate::generator::Load;
+use crate::generator::{GeneratorVersion, Load};
 use crate::own::OwnWorkload;
 use crate::workload::Workload;
 
@@ -134,6 +134,12 @@ pub struct Test {
     #[serde(skip_serializing_if = "Option::is_none", default)]
     pub tcp_rto_max: Option<Duration>,
     pub seed: u64,
+    /// Which operations the seed draws.
+    #[serde(skip_serializing_if = "GeneratorVersion::is_first", default = "GeneratorVersion::first")]
+    pub generator: GeneratorVersion,
+    /// Whether the case was reduced to what one failure needs.
+    #[serde(skip_serializing_if = "std::ops::Not::not", default)]
+    pub shrunk: bool,
     /// Version of the program that made the test.
     pub version: String,
     /// Commit of the program that made the test.
@@ -220,6 +226,8 @@ impl Test {
             locks: Locks::default(),
             tcp_rto_max: None,
             seed: 0,
+            generator: GeneratorVersion::CURRENT,
+            shrunk: false,
             version: VERSION.to_owned(),
             commit: COMMIT.to_owned(),
             conditions: (world == WorldKind::Sim).then(Conditions::default),
@@ -306,6 +314,7 @@ impl Test {
                 object: self.workload.definition().object,
                 flaw,
                 locks: self.locks,
+                maelstrom_schema: self.own.as_ref().and_then(|own| own.file().maelstrom_schema()),
             },
             options: NodeOptions { flaw: self.flaw.clone(), reads: self.reads.clone(), batching: None },
         }
@@ -341,6 +350,12 @@ impl Test {
             durations_ms: Durations { load, recover, ..Durations::default() },
             ..Results::default()
         }
+    }
+
+    /// Whether a valid run must have exercised its workload. A shrunk case only shows whether one failure is gone.
+    #[must_use]
+    pub fn needs_coverage(&self) -> bool {
+        !self.shrunk && self.generator.seeks_coverage()
     }
 
     /// The kind of the objects in its history.

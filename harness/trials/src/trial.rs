@@ -19,6 +19,7 @@ use systems::NodeId;
 use crate::case::Case;
 use crate::course::{conclude, play};
 use crate::faults::Stage;
+use crate::generator;
 use crate::judgement::{Judgement, Record};
 use crate::limited::Limited;
 use crate::progress::Progress;
@@ -67,7 +68,8 @@ impl Trial {
         let mut world = test.system.simulate(&test.setting(), config)?;
         let header = test.header(world.began_ns());
         let mut run = |recorder: &mut dyn Recorder| {
-            play(case, Stage { world: &mut *world, recorder: &mut Limited::new(recorder) }, progress)
+            let stage = Stage { world: &mut *world, recorder: &mut Limited::new(recorder) };
+            play(case, &mut generator::of(test), stage, progress)
         };
         // A journal is written only if the run may be kept, because writing and reading it takes longer than judging.
         let testimony = if recording == Recording::Events {

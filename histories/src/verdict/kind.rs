@@ -182,6 +182,9 @@ kinds! {
     Alarm, "alarm", Logs, 42, "A node logged an alarm",
         "No line of a node's log matches the alarms of its manifest.",
         "Read the node's log around this time.";
+    MalformedReply, "malformed-reply", Clients, 46, "A reply does not fit its request",
+        "A reply has the type, the fields and the accesses that its request asks for.",
+        "Check the code that builds this reply: in the node, or in the client program if there is one.";
 }
 
 impl AnomalyKind {

@@ -1,12 +1,18 @@
 //! Parses the answers of a client program.
 
-use contract::Object;
+use contract::{MALFORMED_REPLY, Object};
+use histories::history::PRECONDITION_FAILED;
 use histories::{Function, Invocation, Outcome};
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::Value;
+
+use crate::reply;
 
 /// The longest part of a wrong answer that is shown, in characters.
 const SHOWN_MAX: usize = 200;
+
+const AMBIGUOUS_ZERO: &str =
+    r#"the client answered {"ok": 0} to a cas; answer {"ok": true} if it matched, and {"ok": false} if not"#;
 
 /// The operations whose result is what the client answers. That of the others is their argument.
 const ANSWERED: [Function; 6] =
@@ -34,50 +40,66 @@ fn present<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<V
 
 /// What a client has answered.
 #[derive(Debug, PartialEq)]
-pub(super) struct Reply {
-    pub(super) outcome: Outcome,
+pub struct Reply {
+    pub outcome: Outcome,
     /// The name or the address of the node that has answered, if the client says it.
-    pub(super) node: Option<String>,
+    pub node: Option<String>,
 }
 
-/// The outcome of `invocation`, which was the question `id`, that `line` reports. The error says what else the client answered.
-pub(super) fn read(line: &[u8], id: u64, invocation: &Invocation, object: Object) -> Result<Reply, String> {
-    let mut answer: Result<Answer, _> = serde_json::from_slice(line);
-    let node = answer.as_mut().ok().and_then(|answer| answer.node.take());
-    if let Ok(Answer { id: Some(other), .. }) = &answer
+/// The outcome of `invocation`, which was the question `id`, that `line` reports.
+///
+/// # Errors
+/// When the line is no answer to this question: a sentence that shows it.
+pub fn read(line: &[u8], id: u64, invocation: &Invocation, object: Object) -> Result<Reply, String> {
+    let no_answer = || {
+        let shown: String = String::from_utf8_lossy(line).chars().take(SHOWN_MAX).collect();
+        format!("the client answered {shown:?} instead of ok, fail or info")
+    };
+    let Ok(fields @ Value::Object(_)) = crate::json::parse(line) else { return Err(no_answer()) };
+    let mut answer: Answer = serde_json::from_value(fields).map_err(|_| no_answer())?;
+    if let Some(other) = &answer.id
         && *other != id
     {
         return Err(format!("the client answered the question {other} instead of {id}"));
     }
+    let node = answer.node.take();
     let outcome = match answer {
-        Ok(Answer { ok: Some(value), fail: None, info: None, .. }) => {
-            let answers = ANSWERED.contains(&invocation.f);
-            Outcome::Ok(if answers { plain(value, object) } else { invocation.value.clone() })
+        Answer { ok: Some(value), fail: None, info: None, .. } => success(value, invocation, object),
+        Answer { ok: None, fail: Some(error), info: None, saw, .. } => {
+            Outcome::Fail { error, saw: saw.map(reply::integer) }
         }
-        Ok(Answer { ok: None, fail: Some(error), info: None, saw, .. }) => {
-            Outcome::Fail { error, saw: saw.map(|saw| plain(saw, Object::Register)) }
+        // Only tribunal decides that a reply is malformed.
+        Answer { ok: None, fail: None, info: Some(error), .. } if error.starts_with(MALFORMED_REPLY) => {
+            Outcome::Info { error: format!("the client says: {error}") }
         }
-        Ok(Answer { ok: None, fail: None, info: Some(error), .. }) => Outcome::Info { error },
-        Ok(_) | Err(_) => {
-            let shown: String = String::from_utf8_lossy(line).chars().take(SHOWN_MAX).collect();
-            return Err(format!("the client answered {shown:?} instead of ok, fail or info"));
-        }
+        Answer { ok: None, fail: None, info: Some(error), .. } => Outcome::Info { error },
+        _ => return Err(no_answer()),
     };
     Ok(Reply { outcome, node })
 }
 
-/// Converts a value to the workload's form: many databases return numbers as strings, and null for an empty list.
-fn plain(value: Value, object: Object) -> Value {
-    let number = |text: String| text.parse::<i64>().map_or_else(|_| json!(text), |number| json!(number));
-    match (object, value) {
-        (Object::List | Object::Set, Value::Null) => json!([]),
-        (Object::Text, Value::Null) => json!(""),
-        (Object::Set, Value::Array(items)) => {
-            items.into_iter().map(|item| plain(item, Object::Register)).collect()
+/// Whether `f` takes effect only if a condition holds. Client libraries report such a refusal as `false`.
+#[must_use]
+pub const fn is_conditional(f: Function) -> bool {
+    matches!(f, Function::Cas | Function::Acquire | Function::Release)
+}
+
+/// The outcome of an operation that the client has answered with `{"ok": value}`.
+fn success(value: Value, invocation: &Invocation, object: Object) -> Outcome {
+    let is_false = value == false || value.as_str().is_some_and(|text| text.eq_ignore_ascii_case("false"));
+    match (object, invocation.f) {
+        (Object::Database, _) => reply::transaction(&invocation.value, &invocation.value, &value),
+        (_, f) if is_conditional(f) && is_false => {
+            Outcome::Fail { error: PRECONDITION_FAILED.to_owned(), saw: None }
         }
-        (Object::Text | Object::List | Object::Database | Object::Own, value) => value,
-        (_, Value::String(text)) => number(text),
-        (_, value) => value,
+        // It may be the number of changed rows, or a status that means success.
+        (_, Function::Cas) if value == 0 || value == "0" => {
+            Outcome::Info { error: AMBIGUOUS_ZERO.to_owned() }
+        }
+        // The lock service has no fences.
+        (_, Function::Acquire) if value == true => Outcome::Ok(Value::Null),
+        (_, f) if ANSWERED.contains(&f) => Outcome::Ok(reply::normalized(value, object)),
+        _ => Outcome::Ok(invocation.value.clone()),
     }
 }
 
@@ -85,6 +107,7 @@ fn plain(value: Value, object: Object) -> Value {
 mod tests {
     use super::*;
     use histories::Process;
+    use serde_json::json;
 
     fn check(f: Function, object: Object, line: &str, expected: Outcome) {
         let invocation = Invocation { process: Process(0), f, key: "k".into(), value: json!(7) };
@@ -105,6 +128,37 @@ mod tests {
         check(Function::Cas, Object::Register, r#"{"fail": "precondition-failed", "saw": "4"}"#, saw);
         let unknown = Outcome::Info { error: "lost".into() };
         check(Function::Write, Object::Register, r#"{"info": "lost"}"#, unknown);
+    }
+
+    #[test]
+    fn numbers_keep_their_value_in_every_spelling() {
+        for line in [r#"{"ok": 5.0}"#, r#"{"ok": "5.0"}"#, r#"{"ok": 5e0}"#] {
+            check(Function::Read, Object::Register, line, Outcome::Ok(json!(5)));
+        }
+        let wide = "170141183460469231731687303715884105727";
+        check(Function::Txn, Object::Own, &format!(r#"{{"ok": {wide}}}"#), Outcome::Ok(json!(wide)));
+    }
+
+    #[test]
+    fn a_condition_that_did_not_hold_is_no_success() {
+        let refused = || Outcome::Fail { error: PRECONDITION_FAILED.into(), saw: None };
+        check(Function::Cas, Object::Register, r#"{"ok": false}"#, refused());
+        check(Function::Cas, Object::Register, r#"{"ok": "False"}"#, refused());
+        check(Function::Acquire, Object::Lock, r#"{"ok": false}"#, refused());
+        check(Function::Release, Object::Lock, r#"{"ok": false}"#, refused());
+        check(Function::Cas, Object::Register, r#"{"ok": true}"#, Outcome::Ok(json!(7)));
+        check(
+            Function::Cas,
+            Object::Register,
+            r#"{"ok": 0}"#,
+            Outcome::Info { error: AMBIGUOUS_ZERO.into() },
+        );
+    }
+
+    #[test]
+    fn a_client_cannot_declare_a_reply_malformed() {
+        let unknown = Outcome::Info { error: format!("the client says: {MALFORMED_REPLY}x") };
+        check(Function::Read, Object::Register, &format!(r#"{{"info": "{MALFORMED_REPLY}x"}}"#), unknown);
     }
 
     #[test]

@@ -52,6 +52,7 @@ pub fn is_mistake(error: &str) -> bool {
     (has(&MISTAKES) && !is_bad_response)
         || (has(&TYPE_ERRORS) && !has(&NOT_YET))
         || NOT_STARTED.is_match(error)
+        || error.starts_with(contract::MALFORMED_REPLY)
 }
 
 /// Lets every client read once, all at the same time, and lets the first one try every operation.

@@ -67,8 +67,8 @@ impl MaelstromClient {
         };
         match question.answer(Instant::now() + timeout).await {
             Some(reply) => match json::parse(reply.body.get().as_bytes()) {
-                Ok(answer) => outcome(object, invocation, &body(answer)),
-                Err(error) => Outcome::Info { error: format!("the reply cannot be read: {error}") },
+                Ok(answer) => outcome(self.all.config, invocation, &body(answer)),
+                Err(error) => crate::reply::malformed(&format!("cannot be read: {error}")),
             },
             None => Outcome::Info { error: "timeout".to_owned() },
         }

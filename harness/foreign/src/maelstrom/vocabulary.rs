@@ -1,17 +1,14 @@
 //! How the operations of a workload are called in messages, and what the answers mean.
 
-use contract::Object;
+use contract::{ClientsConfig, Object};
+use histories::history::PRECONDITION_FAILED;
 use histories::{Function, Invocation, Outcome};
 use serde_json::{Map, Value, json};
 
 use super::message::{Body, body};
+use super::schema;
 use crate::client::NOT_OFFERED;
-
-/// The access of a transaction that waits.
-const WAIT: &str = "wait";
-
-/// The error of a compare-and-set that found another value.
-const PRECONDITION_FAILED: &str = "precondition-failed";
+use crate::reply::{self, accesses};
 
 /// The fields that every answer may have.
 const COMMON: [&str; 3] = ["type", "msg_id", "in_reply_to"];
@@ -31,7 +28,8 @@ const ANSWERS: [(&str, &str); 7] = [
 const OTHER_KEYS: u64 = 1_000_000;
 
 /// The request for an operation.
-pub(super) fn request(object: Object, invocation: &Invocation) -> Body {
+#[must_use]
+pub fn request(object: Object, invocation: &Invocation) -> Map<String, Value> {
     let Invocation { f, key, value, .. } = invocation;
     match (object, f) {
         (Object::Own, _) => own(&key.0, value),
@@ -67,31 +65,46 @@ fn own(name: &str, value: &Value) -> Body {
 }
 
 /// What an `answer` says about an operation.
-pub(super) fn outcome(object: Object, invocation: &Invocation, answer: &Body) -> Outcome {
-    let request = request(object, invocation);
-    let (asked, said) = (text(&request["type"]), answer.get("type").map(text).unwrap_or_default());
-    if said == "error" {
-        return failure(invocation.f, answer);
+#[must_use]
+pub fn outcome(config: ClientsConfig, invocation: &Invocation, answer: &Map<String, Value>) -> Outcome {
+    let request = request(config.object, invocation);
+    let asked = text(&request["type"]);
+    let expected = format!("{asked}_ok");
+    match answer.get("type").and_then(Value::as_str) {
+        Some("error") => return failure(invocation.f, &asked, answer),
+        Some(said) if said == expected => {}
+        _ => {
+            let said = reply::shown(answer.get("type").unwrap_or(&Value::Null));
+            let answer = reply::shown(&json!(answer));
+            return reply::malformed(&format!("has the type {said} instead of \"{expected}\": {answer}"));
+        }
     }
-    if said != format!("{asked}_ok") {
-        return Outcome::Info { error: format!("the answer to `{asked}` was {}", json!(answer)) };
-    }
-    match (object, invocation.f) {
-        (Object::Own, _) => Outcome::Ok(only_field(&asked, answer)),
-        (_, Function::Read) => Outcome::Ok(answer.get("value").cloned().unwrap_or_default()),
-        (_, Function::Txn) => transaction(&invocation.value, answer.get("txn").unwrap_or(&Value::Null)),
-        _ => Outcome::Ok(invocation.value.clone()),
-    }
+    let outcome = match (config.object, invocation.f) {
+        (Object::Own, _) => {
+            let by_schema = config.maelstrom_schema.and_then(|name| schema::result(name, &asked, answer));
+            by_schema.unwrap_or_else(|| Ok(only_field(&asked, answer))).map(Outcome::Ok)
+        }
+        (object, Function::Read) => {
+            schema::field(answer, "value").map(|value| Outcome::Ok(reply::normalized(value.clone(), object)))
+        }
+        (_, Function::Txn) => schema::field(answer, "txn")
+            .map(|txn| reply::transaction(&invocation.value, &request["txn"], txn)),
+        _ => Ok(Outcome::Ok(invocation.value.clone())),
+    };
+    outcome.unwrap_or_else(|difference| reply::malformed(&difference))
 }
 
 /// An error with a code of the protocol. Some codes say that the operation has surely not taken effect.
-fn failure(f: Function, answer: &Body) -> Outcome {
+fn failure(f: Function, asked: &str, answer: &Body) -> Outcome {
     let code = answer.get("code").and_then(Value::as_u64);
     let said = answer.get("text").map(text).unwrap_or_default();
-    let error = code.map_or_else(|| said.clone(), |code| format!("error {code}: {said}"));
+    let error =
+        code.map_or_else(|| format!("error without a code: {said}"), |code| format!("error {code}: {said}"));
     match (f, code) {
         (Function::Read, Some(20)) => Outcome::Ok(Value::Null),
-        (Function::Cas, Some(20 | 22)) => Outcome::Fail { error: PRECONDITION_FAILED.to_owned(), saw: None },
+        (_, Some(20 | 22)) if asked == Function::Cas.name() => {
+            Outcome::Fail { error: PRECONDITION_FAILED.to_owned(), saw: None }
+        }
         (_, Some(10)) => Outcome::Fail { error: NOT_OFFERED.to_owned(), saw: None },
         (_, Some(1 | 11 | 12 | 14 | 20 | 21 | 22 | 30)) => Outcome::Fail { error, saw: None },
         _ => Outcome::Info { error },
@@ -110,28 +123,6 @@ fn only_field(asked: &str, answer: &Body) -> Value {
         0 | 1 => fields.into_iter().next().map(|(_, value)| value).unwrap_or_default(),
         _ => Value::Object(fields),
     }
-}
-
-/// A transaction with what it has read, if the answer has the same accesses.
-fn transaction(asked: &Value, answer: &Value) -> Outcome {
-    let answered = answer.as_array().map(Vec::as_slice).unwrap_or_default();
-    let is_same = |asked: &Value, answer: &Value| {
-        asked[0] == answer[0]
-            && json!(number_of(&asked[1])) == answer[1]
-            && (asked[0] == "r" || asked[2] == answer[2])
-    };
-    if accesses(asked).count() != answered.len()
-        || !accesses(asked).zip(answered).all(|(asked, answer)| is_same(asked, answer))
-    {
-        return Outcome::Info { error: format!("the answer to {asked} was {answer}") };
-    }
-    let filled = accesses(asked).zip(answered).map(|(asked, answer)| json!([asked[0], asked[1], answer[2]]));
-    Outcome::Ok(filled.collect())
-}
-
-/// What a transaction reads and writes. It cannot be kept open.
-fn accesses(value: &Value) -> impl Iterator<Item = &Value> {
-    value.as_array().into_iter().flatten().filter(|access| access[0] != WAIT)
 }
 
 fn number_of(key: &Value) -> u64 {
@@ -165,7 +156,33 @@ mod tests {
     ) {
         let invocation = Invocation { process: Process(0), f, key: key.into(), value };
         assert_eq!(json!(request(object, &invocation)), expected);
-        assert_eq!(super::outcome(object, &invocation, &body(answer)), outcome);
+        assert_eq!(super::outcome(config(object, None), &invocation, &body(answer)), outcome);
+    }
+
+    fn config(object: Object, maelstrom_schema: Option<&'static str>) -> ClientsConfig {
+        let locks = contract::Locks::Returned;
+        ClientsConfig { concurrency: 1, object, flaw: None, isolation: None, locks, maelstrom_schema }
+    }
+
+    #[test]
+    fn a_reply_that_differs_from_the_schema_says_how() {
+        let check = |workload, request: &str, reply: Value, difference: &str| {
+            let invocation =
+                Invocation { process: Process(0), f: Function::Txn, key: request.into(), value: json!(1) };
+            let outcome = outcome(config(Object::Own, Some(workload)), &invocation, &body(reply));
+            let expected = format!("{}{difference}", contract::MALFORMED_REPLY);
+            assert!(
+                matches!(&outcome, Outcome::Info { error } if error.starts_with(&expected)),
+                "{outcome:?}"
+            );
+        };
+        check("echo", "echo", json!({"type": "echo_ok", "pong": 1}), "has no field `echo`");
+        check("echo", "echo", json!({"type": "banana"}), r#"has the type "banana" instead of "echo_ok""#);
+        check("echo", "echo", json!({"echo": 1}), "has the type null");
+        check("broadcast", "read", json!({"type": "read_ok", "value": []}), "has no field `messages`");
+        check("g-counter", "read", json!({"type": "read_ok", "value": 1.5}), "has 1.5 in the field `value`");
+        check("kafka", "poll", json!({"type": "poll_ok", "msgs": {"k": [7]}}), r#"has {"k":[7]} in the"#);
+        check("unique-ids", "generate", json!({"type": "generate_ok", "id": null}), "has null in the field");
     }
 
     #[test]
@@ -194,7 +211,8 @@ mod tests {
         let answer = json!({"type": "txn_ok", "txn": [["r", 1, [4]], ["append", 1_000_002, 5]]});
         let outcome = Outcome::Ok(json!([["r", "k1", [4]], ["append", "own2", 5]]));
         check(Object::Database, (Function::Txn, "k1", asked), request, answer, outcome);
-        let wrong = transaction(&json!([["r", "k1", null]]), &json!([["r", 2, [4]]]));
+        let asked = json!([["r", 1, null]]);
+        let wrong = reply::transaction(&asked, &asked, &json!([["r", 2, [4]]]));
         assert!(matches!(wrong, Outcome::Info { .. }));
     }
 

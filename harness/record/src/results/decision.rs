@@ -45,7 +45,7 @@ pub enum Cause {
     Interrupted,
     /// A user's program prevented the run: it exited at its start, did not become ready, or did not follow the protocol.
     BrokenProgram,
-    /// The run shows nothing: no operation succeeded under a fault.
+    /// The run shows nothing: no operation succeeded under a fault, or something essential was not exercised.
     Vacuous,
     /// A fault did not take effect.
     UnverifiedFault,
@@ -55,6 +55,8 @@ pub enum Cause {
     CheckerLimit,
     /// The harness failed.
     Harness,
+    /// A rule of the workload could not read a value, or the program that judges gave no verdict.
+    Workload,
 }
 
 impl Decision {

@@ -79,7 +79,14 @@ pub(super) fn objects(offers: impl Fn(Function) -> bool) -> Vec<(Object, Vec<Fun
 
 /// One client of `object` for each of the `nodes`.
 pub(super) const fn clients(object: Object, nodes: usize) -> ClientsConfig {
-    ClientsConfig { concurrency: nodes as u64, object, flaw: None, isolation: None, locks: Locks::Returned }
+    ClientsConfig {
+        concurrency: nodes as u64,
+        object,
+        flaw: None,
+        isolation: None,
+        locks: Locks::Returned,
+        maelstrom_schema: None,
+    }
 }
 
 /// Does each operation of a workload of the user's own once. Returns a line for each.

@@ -1,5 +1,7 @@
 //! Draws operations at a mean rate with exponential gaps, as independent users would.
 
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use histories::{Completion, Invocation, Process};
@@ -8,6 +10,9 @@ use rand_chacha::ChaCha12Rng;
 use record::quantity::Rate;
 
 use super::{Generator, Next, Phases};
+
+/// At any lower rate a run has only its first operation, too. The limit keeps times from overflowing.
+const MEAN_GAP_MAX_S: f64 = 1e15;
 
 /// Passes on the operations of `inner` at a given rate.
 pub(super) struct Pace {
@@ -26,7 +31,7 @@ impl Pace {
         phases: Option<Phases>,
         rng: ChaCha12Rng,
     ) -> Self {
-        let mean_gap = Duration::from_secs_f64(1.0 / rate.get());
+        let mean_gap = Duration::from_secs_f64((1.0 / rate.get()).min(MEAN_GAP_MAX_S));
         Self { inner, mean_gap, due: Duration::ZERO, phases, rng }
     }
 
@@ -37,6 +42,10 @@ impl Pace {
 }
 
 impl Generator for Pace {
+    fn prepare(&mut self, interrupted: &Arc<AtomicBool>) {
+        self.inner.prepare(interrupted);
+    }
+
     fn next(&mut self, now: Duration, process: Process) -> Next {
         let (factor, changes) = self.phases.as_mut().map_or((1.0, Duration::MAX), |phases| phases.at(now));
         if factor == 0.0 {
@@ -95,6 +104,14 @@ mod tests {
         let seconds = counts(60, Some(Phases::new(ChaCha12Rng::seed_from_u64(2))));
         assert!(seconds.iter().any(|count| *count < 50), "{seconds:?}");
         assert!(seconds.iter().any(|count| 1_200 < *count), "{seconds:?}");
+    }
+
+    #[test]
+    fn a_tiny_rate_draws_one_operation() {
+        let endless = Box::new(|_| Op { f: Function::Read, key: "k".into(), value: Value::Null });
+        let mut pace = Pace::new(endless, Rate::new(1e-320), None, ChaCha12Rng::seed_from_u64(1));
+        assert!(matches!(pace.next(Duration::ZERO, Process(0)), Next::Op(_)));
+        assert!(matches!(pace.next(Duration::from_hours(1), Process(0)), Next::Pending(_)));
     }
 
     #[test]

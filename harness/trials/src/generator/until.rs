@@ -1,5 +1,7 @@
 //! Operations until a time limit.
 
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use histories::{Completion, Invocation, Process};
@@ -10,17 +12,31 @@ use super::{Generator, Next};
 pub struct Until {
     inner: Box<dyn Generator>,
     limit: Duration,
+    /// When processes stop, even if they have not finished what they began.
+    deadline: Duration,
 }
 
 impl Until {
     /// `inner` until `limit`, counted from the start of the load.
     pub const fn new(inner: Box<dyn Generator>, limit: Duration) -> Self {
-        Self { inner, limit }
+        Self { inner, limit, deadline: Duration::MAX }
+    }
+
+    /// After the limit, processes get the time `grace` to finish what they began. A system may refuse to release a lock for ever.
+    pub(super) fn with_grace(self, grace: Duration) -> Self {
+        Self { deadline: self.limit + grace, ..self }
     }
 }
 
 impl Generator for Until {
+    fn prepare(&mut self, interrupted: &Arc<AtomicBool>) {
+        self.inner.prepare(interrupted);
+    }
+
     fn next(&mut self, now: Duration, process: Process) -> Next {
+        if self.deadline <= now {
+            return Next::Done;
+        }
         if self.limit <= now {
             return self.inner.end(now, process);
         }

@@ -9,7 +9,7 @@ use histories::checker::progress::Window;
 use histories::checker::{Checker, Limits};
 use histories::history::Time;
 use record::duration::nanos;
-use record::results::{Cause, CheckerResult, Decision, ORACLES, Results};
+use record::results::{Cause, CheckerResult, Decision, ORACLES, RULES, Results};
 
 use super::budget::Budget;
 use super::{Check, Facts, busy, doubtful};
@@ -31,6 +31,9 @@ pub(super) fn check(
         let certificate = verified == Some(Ok(()));
         let (verdict, cause) = match (verified, report.verdict) {
             (Some(Err(doubt)), _) => (Verdict::Unknown(doubtful(&doubt)), Cause::Harness),
+            (_, Verdict::Unknown(reason)) if report.name == RULES && budget.lasts() => {
+                (Verdict::Unknown(reason), Cause::Workload)
+            }
             (_, Verdict::Unknown(reason)) => (Verdict::Unknown(reason), budget.cause()),
             (_, decided @ (Verdict::Valid | Verdict::Invalid(_))) => (decided, Cause::Violation),
         };
@@ -46,7 +49,7 @@ pub(super) fn check(
         });
         Check { verdict, cause }
     };
-    criteria.checkers().into_iter().map(&mut run).collect()
+    criteria.workload_checkers().into_iter().map(&mut run).collect()
 }
 
 /// Runs the oracles over the nodes' event logs.

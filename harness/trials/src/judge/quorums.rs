@@ -15,8 +15,7 @@ use record::duration::nanos;
 use record::fault::FaultRecord;
 use systems::NodeId;
 
-/// If there are more possible quorums than this, none is checked.
-const SETS_MAX: usize = 10_000;
+use super::conflicts::{Conflicts, Members};
 
 /// How long messages on a disturbed link may still arrive after the fault: the longest queue of a slow link.
 const STRAGGLERS: Duration = Duration::from_secs(2);
@@ -39,16 +38,9 @@ pub(super) struct QuorumOutage {
 /// What a fault affects, and when, in nanoseconds.
 #[derive(Debug)]
 struct Trouble {
-    part: Part,
+    conflicts: Conflicts,
     from: u64,
     to: u64,
-}
-
-#[derive(Debug, Clone, Copy)]
-enum Part {
-    Node(NodeId),
-    Link(Link),
-    Everything,
 }
 
 /// The longest part of an outage during which one of `quorums` was connected, as `length_ns` measures it.
@@ -64,87 +56,87 @@ pub(super) fn longest_outage(
     Some(QuorumOutage { outage, quorum: quorum.clone() })
 }
 
-/// The times until `end` in which `size` replicas were connected, separately for each set of replicas.
+/// The longest times until `end` in which the same `size` replicas were connected, each with such replicas. None lies within another.
 pub(super) fn connected(
     faults: &[FaultRecord],
     roster: &Roster,
     size: usize,
     end: Time,
 ) -> Vec<ConnectedQuorum> {
-    let troubles: Vec<Trouble> = faults.iter().flat_map(troubles).collect();
-    let mut quorums = Vec::new();
-    for nodes in sets(&roster.replicas, size) {
-        let windows = free(troubles.iter().filter(|trouble| trouble.concerns(&nodes, roster.clients)), end);
-        quorums.extend(windows.into_iter().map(|window| ConnectedQuorum { nodes: nodes.clone(), window }));
+    let mut troubles: Vec<Trouble> = faults.iter().filter_map(|fault| trouble(fault, roster)).collect();
+    troubles.sort_by_key(|trouble| trouble.from);
+    // A longest time begins with the run, or when a fault ends.
+    let starts: BTreeSet<u64> = troubles.iter().map(|trouble| trouble.to).chain([0]).collect();
+    let mut quorums: Vec<ConnectedQuorum> = Vec::new();
+    for &from in starts.range(..end.0) {
+        troubles.retain(|trouble| from < trouble.to);
+        let Some((members, to)) = longest_lasting(&troubles, roster.replicas.len(), size) else { continue };
+        let window = Window { from: Time(from), to: to.min(end) };
+        if window.from < window.to && quorums.last().is_none_or(|last| last.window.to < window.to) {
+            let nodes = members.indexes().map(|index| roster.replicas[index]).collect();
+            quorums.push(ConnectedQuorum { nodes, window });
+        }
     }
     quorums
 }
 
-fn troubles(fault: &FaultRecord) -> Vec<Trouble> {
-    let (from, to) = (fault.begin_ns, fault.end_ns);
-    let nodes = |nodes: &BTreeSet<NodeId>| nodes.iter().copied().map(Part::Node).collect();
-    let links = |links: &BTreeSet<Link>| links.iter().copied().map(Part::Link).collect();
-    let (parts, to): (Vec<Part>, u64) = match &fault.action {
-        None => (Vec::new(), to),
-        Some(Action::Cut(cut)) => (links(cut), to),
-        Some(
-            Action::Pause(hit)
-            | Action::Kill(hit)
-            | Action::Stop(hit)
-            | Action::LosePower { nodes: hit, .. }
-            | Action::FailDisk { nodes: hit, .. }
-            | Action::SetClock { nodes: hit, .. }
-            | Action::Freeze { nodes: hit, .. }
-            | Action::Limit { nodes: hit, .. },
-        ) => (nodes(hit), to),
-        Some(Action::Disturb(disturbance)) => (links(&disturbance.links), to + nanos(STRAGGLERS)),
+/// The `size` of `replicas` that stay clear of `troubles` for the longest time, and when the first one affects them.
+fn longest_lasting(troubles: &[Trouble], replicas: usize, size: usize) -> Option<(Members, Time)> {
+    let mut conflicts = Conflicts::none(replicas);
+    let mut members = conflicts.quorum(size)?;
+    for trouble in troubles {
+        conflicts.add(&trouble.conflicts);
+        if conflicts.allow(members) {
+            continue;
+        }
+        match conflicts.quorum(size) {
+            Some(others) => members = others,
+            None => return Some((members, Time(trouble.from))),
+        }
+    }
+    Some((members, Time(u64::MAX)))
+}
+
+fn trouble(fault: &FaultRecord, roster: &Roster) -> Option<Trouble> {
+    let mut conflicts = Conflicts::none(roster.replicas.len());
+    let mut to = fault.end_ns;
+    match fault.action.as_ref()? {
+        Action::Cut(links) => cut(&mut conflicts, links, roster),
+        Action::Disturb(disturbance) => {
+            cut(&mut conflicts, &disturbance.links, roster);
+            to += nanos(STRAGGLERS);
+        }
+        Action::Pause(nodes)
+        | Action::Kill(nodes)
+        | Action::Stop(nodes)
+        | Action::LosePower { nodes, .. }
+        | Action::FailDisk { nodes, .. }
+        | Action::SetClock { nodes, .. }
+        | Action::Freeze { nodes, .. }
+        | Action::Limit { nodes, .. } => {
+            nodes.iter().filter_map(|node| index(*node, roster)).for_each(|node| conflicts.exclude(node));
+        }
         // After this, the members and the quorum can no longer be derived from the faults.
-        Some(Action::Change(_)) => (vec![Part::Everything], u64::MAX),
-    };
-    parts.into_iter().map(|part| Trouble { part, from, to }).collect()
+        Action::Change(_) => {
+            conflicts.exclude_all();
+            to = u64::MAX;
+        }
+    }
+    Some(Trouble { conflicts, from: fault.begin_ns, to })
 }
 
-impl Trouble {
-    /// Whether it disconnects `nodes` from each other, or any node from the `clients`.
-    fn concerns(&self, nodes: &[NodeId], clients: NodeId) -> bool {
-        match self.part {
-            Part::Everything => true,
-            Part::Node(node) => nodes.contains(&node),
-            Part::Link(Link { from, to }) if from == clients || to == clients => true,
-            Part::Link(Link { from, to }) => nodes.contains(&from) && nodes.contains(&to),
+fn cut(conflicts: &mut Conflicts, links: &BTreeSet<Link>, roster: &Roster) {
+    for &Link { from, to } in links {
+        if from == roster.clients || to == roster.clients {
+            conflicts.exclude_all();
+        } else if let (Some(from), Some(to)) = (index(from, roster), index(to, roster)) {
+            conflicts.separate(from, to);
         }
     }
 }
 
-/// The times until `end` without any of `troubles`.
-fn free<'a>(troubles: impl Iterator<Item = &'a Trouble>, end: Time) -> Vec<Window> {
-    let spans: BTreeSet<(u64, u64)> = troubles.map(|trouble| (trouble.from, trouble.to)).collect();
-    let (mut windows, mut from) = (Vec::new(), 0);
-    for (begin, until) in spans.into_iter().chain([(end.0, end.0)]) {
-        let to = begin.min(end.0);
-        if from < to {
-            windows.push(Window { from: Time(from), to: Time(to) });
-        }
-        from = until.max(from);
-    }
-    windows
-}
-
-/// All sets of `size` nodes; none if there are too many.
-fn sets(nodes: &[NodeId], size: usize) -> Vec<Vec<NodeId>> {
-    let mut sets: Vec<Vec<NodeId>> = vec![Vec::new()];
-    for (place, &node) in nodes.iter().enumerate() {
-        let left = nodes.len() - place - 1;
-        let open = sets.iter().filter(|set| set.len() < size);
-        let with: Vec<Vec<NodeId>> = open.map(|set| [&set[..], &[node]].concat()).collect();
-        // Drop the sets that can no longer reach the size.
-        sets.retain(|set| size <= set.len() + left);
-        sets.extend(with);
-        if SETS_MAX < sets.len() {
-            return Vec::new();
-        }
-    }
-    sets
+fn index(node: NodeId, roster: &Roster) -> Option<usize> {
+    roster.replicas.iter().position(|replica| *replica == node)
 }
 
 #[cfg(test)]
@@ -179,11 +171,27 @@ mod tests {
     }
 
     #[test]
-    fn every_quorum_counts_separately() {
-        assert_eq!(sets(&roster(5).replicas, 3).len(), 10);
-        assert_eq!(sets(&roster(1).replicas, 1).len(), 1);
-        let expected = ["n1n2 0-20", "n1n3 0-2", "n1n3 5-20", "n2n3 0-2", "n2n3 5-20"];
-        assert_eq!(windows(&[fault(2, 5, pause(3))], 3, 2), expected);
+    fn a_quorum_counts_for_as_long_as_the_same_nodes_are_undisturbed() {
+        assert_eq!(windows(&[fault(2, 5, pause(3))], 3, 2), ["n1n2 0-20"]);
+        let faults = [fault(2, 5, pause(1)), fault(8, 9, pause(2)), fault(12, 13, pause(3))];
+        assert_eq!(windows(&faults, 3, 2), ["n2n3 0-8", "n1n3 5-12", "n1n2 9-20"]);
+    }
+
+    #[test]
+    fn the_largest_cluster_is_judged_too() {
+        let side = |numbers: std::ops::RangeInclusive<usize>| numbers.map(NodeId::replica);
+        let split = |minority| {
+            let links =
+                side(1..=minority).flat_map(|from| side(minority + 1..=50).map(move |to| Link { from, to }));
+            let quorums =
+                connected(&[fault(2, 5, Action::Cut(links.collect()))], &roster(50), 26, Time(20 * S));
+            quorums
+                .iter()
+                .map(|quorum| [quorum.window.from.0 / S, quorum.window.to.0 / S])
+                .collect::<Vec<_>>()
+        };
+        assert_eq!(split(24), [[0, 20]]);
+        assert_eq!(split(25), [[0, 2], [5, 20]]);
     }
 
     #[test]
@@ -196,7 +204,7 @@ mod tests {
     #[test]
     fn no_answers_are_required_while_clients_cannot_reach_a_possible_leader() {
         let cut_off = fault(3, 20, cut(NodeId::replica(2), roster(2).clients));
-        assert_eq!(windows(&[cut_off, fault(0, 1, pause(3))], 2, 1), ["n1 0-3", "n2 0-3"]);
+        assert_eq!(windows(&[cut_off, fault(0, 1, pause(3))], 2, 1), ["n1 0-3"]);
     }
 
     #[test]

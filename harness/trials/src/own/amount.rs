@@ -1,25 +1,21 @@
-//! Numbers in answers, as systems write them: `7`, `0.25` and `"12.50"`.
+//! Exact decimal numbers, as systems write them: `7`, `0.25` and `"12.50"`.
 
-use std::cmp::Ordering;
 use std::fmt;
-use std::ops::Add;
+use std::iter::Sum;
+use std::ops::{Add, AddAssign};
 
+use bigdecimal::{BigDecimal, ToPrimitive, Zero};
 use serde_json::Value;
 
-/// Sums of fractions that differ by less than this share count as equal, because most fractions are stored rounded.
-const ROUNDING: f64 = 1e-12;
+/// The most digits of a number, and the largest exponent. Adding `1e999999999` to `1` would fill the memory.
+const DIGITS_MAX: usize = 1_000;
 
-/// A sum, exact for whole numbers.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Amount {
-    whole: i128,
-    fraction: f64,
-    /// Sum of the sizes of all numbers that are not whole.
-    rounded: f64,
-}
+/// A decimal number. Sums are never rounded.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Amount(BigDecimal);
 
 impl Amount {
-    /// The number that `value` is, or that its text is.
+    /// The number that `value` is, or that it spells as a string.
     pub(super) fn of(value: &Value) -> Option<Self> {
         match value {
             Value::Number(number) => Self::parse(&number.to_string()),
@@ -28,68 +24,55 @@ impl Amount {
         }
     }
 
-    /// The sum of all numbers in `value`. `None` if it has none.
-    pub(super) fn total(value: &Value) -> Option<Self> {
-        match value {
-            Value::Array(items) => items.iter().filter_map(Self::total).reduce(Add::add),
-            Value::Object(fields) => fields.values().filter_map(Self::total).reduce(Add::add),
-            Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => Self::of(value),
-        }
+    pub(super) fn is_zero(&self) -> bool {
+        self.0.is_zero()
+    }
+
+    pub(super) fn is_negative(&self) -> bool {
+        self.0 < BigDecimal::zero()
+    }
+
+    /// `None` if it has a fraction, or needs more than 64 bits.
+    pub(super) fn as_integer(&self) -> Option<i64> {
+        if self.0.is_integer() { self.0.to_i64() } else { None }
     }
 
     fn parse(text: &str) -> Option<Self> {
-        if let Ok(whole) = text.parse() {
-            return Some(Self { whole, ..Self::default() });
+        // The library also reads `1_000`, which is no more a number than `1,000` is.
+        let is_numeral = text.bytes().all(|byte| byte.is_ascii_digit() || b"+-.eE".contains(&byte));
+        if !is_numeral || DIGITS_MAX < text.len() {
+            return None;
         }
-        let number = text.parse::<f64>().ok().filter(|number| number.is_finite())?;
-        let fraction = number.fract();
-        let rounded = if fraction == 0.0 { 0.0 } else { number.abs() };
-        Some(Self { whole: number.trunc() as i128, fraction, rounded })
-    }
-
-    fn difference(self, other: Self) -> f64 {
-        self.whole.saturating_sub(other.whole) as f64 + (self.fraction - other.fraction)
+        let number: BigDecimal = text.parse().ok()?;
+        let exponent = number.fractional_digit_count().unsigned_abs();
+        (exponent <= DIGITS_MAX as u64).then_some(Self(number))
     }
 }
 
-impl Add for Amount {
+impl Add<&Self> for Amount {
     type Output = Self;
 
-    fn add(self, other: Self) -> Self {
-        Self {
-            whole: self.whole.saturating_add(other.whole),
-            fraction: self.fraction + other.fraction,
-            rounded: self.rounded + other.rounded,
-        }
+    fn add(self, other: &Self) -> Self {
+        Self(self.0 + &other.0)
     }
 }
 
-impl PartialEq for Amount {
-    fn eq(&self, other: &Self) -> bool {
-        self.partial_cmp(other) == Some(Ordering::Equal)
+impl AddAssign<&Self> for Amount {
+    fn add_assign(&mut self, other: &Self) {
+        self.0 += &other.0;
     }
 }
 
-impl PartialOrd for Amount {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        let difference = self.difference(*other);
-        if difference.abs() <= ROUNDING * (self.rounded + other.rounded) {
-            Some(Ordering::Equal)
-        } else {
-            difference.partial_cmp(&0.0)
-        }
+impl<'a> Sum<&'a Self> for Amount {
+    fn sum<I: Iterator<Item = &'a Self>>(amounts: I) -> Self {
+        amounts.fold(Self::default(), Add::add)
     }
 }
 
 impl fmt::Display for Amount {
+    /// Without an exponent and without trailing zeros, so equal numbers have the same text.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.rounded == 0.0 {
-            return self.whole.fmt(f);
-        }
-        let number = self.whole as f64 + self.fraction;
-        // Without what rounding has added at the end.
-        let text = format!("{number:.6}");
-        f.write_str(text.trim_end_matches('0').trim_end_matches('.'))
+        f.write_str(&self.0.normalized().to_plain_string())
     }
 }
 
@@ -99,35 +82,27 @@ mod tests {
 
     use super::*;
 
-    fn total(value: &Value) -> Amount {
-        Amount::total(value).expect("it has numbers")
+    fn sum(values: &Value) -> String {
+        let amounts: Vec<Amount> =
+            values.as_array().unwrap().iter().map(|v| Amount::of(v).unwrap()).collect();
+        amounts.iter().sum::<Amount>().to_string()
     }
 
     #[test]
-    fn fractions_and_texts_count() {
-        let check = |one: Value, other: Value| assert_eq!(total(&one), total(&other), "{one} {other}");
-        check(json!([0.1, 0.2]), json!(0.3));
-        check(json!({"ann": "12.50", "bob": 7.5}), json!(20));
-        check(json!([i64::MAX, -1]), json!(i64::MAX - 1));
-        check(json!([" 3 ", "ann", null, true]), json!(3));
-        assert!(total(&json!([1_000_000_000.25, 3])) < total(&json!([1_000_000_000.26, 3])));
-        assert!(total(&json!(i64::MAX - 1)) < total(&json!(i64::MAX)));
-        assert!(total(&json!(u64::MAX)) > total(&json!(i64::MAX)));
-        assert!(total(&json!(-1.5)) < total(&json!(-0.5)));
+    fn sums_are_exact() {
+        assert_eq!(sum(&json!([0.1, 0.2])), "0.3");
+        assert_eq!(sum(&json!(["12.50", 7.5])), "20");
+        assert_eq!(sum(&json!([" 3 ", "1e2", "-0.5"])), "102.5");
+        assert_eq!(sum(&json!(["20000000000.00", "0.01"])), "20000000000.01");
+        assert_eq!(sum(&json!([u64::MAX, u64::MAX])), "36893488147419103230");
+        assert_eq!(sum(&json!([i128::MAX.to_string(), "1e-30"])), format!("{}.{:030}", i128::MAX, 1));
     }
 
     #[test]
-    fn what_has_no_number_has_no_total() {
-        for value in [json!(null), json!([]), json!({"ann": "rich"}), json!("nan"), json!("inf")] {
-            assert!(Amount::total(&value).is_none(), "{value}");
+    fn only_plain_decimals_are_numbers() {
+        for text in ["", "-", ".", "e", "nan", "inf", "1,000", "1_000", "$5", "0x10", "1e999999999", "1.2.3"]
+        {
+            assert_eq!(Amount::of(&json!(text)), None, "{text}");
         }
-    }
-
-    #[test]
-    fn a_sum_is_shown_as_people_write_it() {
-        let shown = |value: Value| total(&value).to_string();
-        assert_eq!(shown(json!([0.1, 0.2])), "0.3");
-        assert_eq!(shown(json!([3, 4])), "7");
-        assert_eq!(shown(json!([99.5, "0.5"])), "100");
     }
 }

@@ -5,18 +5,23 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use foreign::ManifestError;
+use foreign::maelstrom::schema;
 use histories::ModelName;
 use nemesis::{Mistake, UnknownName};
 use record::duration;
-use record::quantity::weight;
+use record::quantity::{Rate, weight};
 use serde::{Deserialize, Deserializer, de};
 use serde_json::Value;
 use strum::IntoStaticStr;
 
-use super::{model, template};
+use super::rules::model;
+use super::template;
 
 /// Version of the format.
 const FORMAT: u32 = 1;
+
+/// The largest sum of all weights. Drawing needs some room below the largest float.
+const WEIGHTS_MAX: f64 = 1e300;
 
 /// What clients do, and what must hold.
 #[derive(Debug, Clone, Deserialize)]
@@ -44,6 +49,8 @@ pub struct File {
     /// Further files and folders that its programs need.
     #[serde(default)]
     pub include: Vec<PathBuf>,
+    /// The workload of Maelstrom whose schema the replies of its programs must follow.
+    maelstrom_schema: Option<String>,
     #[serde(default)]
     pub operations: BTreeMap<String, Operation>,
     /// What names in braces stand for.
@@ -63,6 +70,12 @@ pub struct Operation {
     /// Its argument, in which names in braces are replaced.
     #[serde(default)]
     pub value: Value,
+    /// Whether a run can be valid although it never succeeded.
+    #[serde(default)]
+    pub optional: bool,
+    /// Whether the answer null means that there was nothing to return. Rules do not judge such answers.
+    #[serde(default)]
+    pub nullable: bool,
 }
 
 /// An operation at a certain time: its name, or its name and its argument.
@@ -163,6 +176,22 @@ impl File {
         rules.chain(&self.program).map(String::as_str)
     }
 
+    /// The workload of Maelstrom whose schema the replies of its programs must follow.
+    #[must_use]
+    pub fn maelstrom_schema(&self) -> Option<&'static str> {
+        schema::WORKLOADS.into_iter().find(|name| self.maelstrom_schema.as_deref() == Some(name))
+    }
+
+    /// Whether a run can be valid although the operation `name` never succeeded.
+    pub(crate) fn is_optional(&self, name: &str) -> bool {
+        self.operations.get(name).is_some_and(|operation| operation.optional)
+    }
+
+    /// Whether it promises that all nodes end with the same data.
+    pub(crate) fn converges(&self) -> bool {
+        !self.settle.is_zero() || self.rules.iter().any(|rule| matches!(rule, Rule::Keeps(_) | Rule::Sum(_)))
+    }
+
     /// The first thing that makes no sense: a word of its line, and a sentence.
     fn mistake(&self) -> Option<(String, String)> {
         if self.format != FORMAT {
@@ -173,8 +202,16 @@ impl File {
             let message = "there is no operation, such as [operations.read], and no program that draws them";
             return Some((String::new(), message.to_owned()));
         }
-        if self.rate.is_some_and(|rate| !(rate.is_finite() && 0.0 < rate)) {
-            return Some(("rate".to_owned(), "rate is a number above 0".to_owned()));
+        if let Some(Err(error)) = self.rate.map(Rate::try_from) {
+            return Some(("rate".to_owned(), error.to_string()));
+        }
+        let weights: f64 = self.operations.values().map(|operation| operation.weight).sum();
+        if WEIGHTS_MAX < weights {
+            return Some(("weight".to_owned(), format!("the weights add up to more than {WEIGHTS_MAX:e}")));
+        }
+        if let (Some(name), None) = (&self.maelstrom_schema, self.maelstrom_schema()) {
+            let error = UnknownName::new("workload of Maelstrom", name, schema::WORKLOADS);
+            return Some(("maelstrom-schema".to_owned(), error.to_string()));
         }
         let mistake = self.wrong_choice().or_else(|| self.unknown_name());
         mistake
@@ -233,7 +270,7 @@ impl File {
     }
 
     /// The names of all operations.
-    fn names(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn names(&self) -> impl Iterator<Item = &String> {
         self.operations.keys().chain(self.before.iter().chain(&self.last).map(|step| &step.f))
     }
 }
@@ -291,6 +328,9 @@ mod tests {
         check("[operations.read]\n[[rules]]\ntotal = \"raed\"", "line 3: unknown operation");
         let late = "last = [{ f = \"read\", value = \"{key}\" }]\n[operations.read]\n[draw]\nkey = [1]";
         check(late, "line 1: {key} is not drawn in `last`");
+        check("rate = 2000000\n[operations.read]", "line 1: 2000000 is not a rate");
+        check("operations = { a = { weight = 1e308 }, b = { weight = 1e308 } }", "the weights add up");
+        check("maelstrom-schema = 'ecko'\n[operations.read]", "line 1: unknown workload of Maelstrom");
         check("[operations.read]\nweight = nan", "is not a number above 0");
         check("[operations.read]\n[draw]\nx = { from = 3, to = 2 }", "x has no number from 3 to 2");
         check("[operations.read]\n[[rules]]\nsumm = \"read\"", "unknown variant `summ`");

@@ -1,17 +1,18 @@
 //! Draws the operations of a workload of the user's own.
 
-use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use foreign::dialogue::Dialogue;
 use histories::{Completion, Function, Invocation, Outcome, Process};
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha12Rng;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use record::quantity::DURATION_MAX;
+use serde_json::json;
 
 use super::OwnWorkload;
+use super::drawing::{Drawn, Program};
 use super::file::{Choice, Step};
 use super::template::fill;
 use crate::generator::{Generator, Next, Op};
@@ -33,44 +34,29 @@ pub struct OwnLoad {
     failure: Option<String>,
 }
 
-/// A program that draws the operations.
-#[derive(Debug)]
-struct Program {
-    dialogue: Dialogue,
-    seed: u64,
-    /// What became of each process' last operation.
-    outcomes: BTreeMap<Process, Value>,
-}
-
-/// What such a program answers.
-#[derive(Debug, Deserialize)]
-#[serde(untagged, deny_unknown_fields)]
-enum Drawn {
-    Operation(Step),
-    Wait { wait_s: f64 },
-    Done { done: bool },
-}
-
 impl OwnLoad {
     /// The load of `workload`, drawn from `rng`, or by its program, which is told the `seed`.
     #[must_use]
     pub fn new(workload: OwnWorkload, seed: u64, rng: ChaCha12Rng) -> Self {
-        let started =
-            workload.file().program.as_ref().map(|command| Dialogue::start(command, workload.folder()));
-        let failure = started.iter().find_map(|started| Some(started.as_ref().err()?.to_string()));
-        let program = started.and_then(Result::ok).map(|dialogue| Program {
-            dialogue,
-            seed,
-            outcomes: BTreeMap::new(),
-        });
-        Self { workload, rng, last: 0, begun: 0, is_beginning: false, program, failure }
+        let mut load = Self::without_program(workload.clone(), rng);
+        if let Some(command) = &workload.file().program {
+            match Program::start(command, workload.folder(), seed) {
+                Ok(program) => load.program = Some(program),
+                Err(error) => load.failure = Some(error),
+            }
+        }
+        load
+    }
+
+    const fn without_program(workload: OwnWorkload, rng: ChaCha12Rng) -> Self {
+        Self { workload, rng, last: 0, begun: 0, is_beginning: false, program: None, failure: None }
     }
 
     /// Each operation that the file names, once: those of `before` first, and those of `last` at the end.
     #[must_use]
     pub fn samples(workload: &OwnWorkload) -> Vec<Op> {
-        let (file, mut load) =
-            (workload.file(), Self::new(workload.clone(), 1, ChaCha12Rng::seed_from_u64(1)));
+        let file = workload.file();
+        let mut load = Self::without_program(workload.clone(), ChaCha12Rng::seed_from_u64(1));
         let drawn = file.operations.iter().map(|(f, it)| Step { f: f.clone(), value: it.value.clone() });
         let steps = file.before.iter().cloned().chain(drawn).chain(file.last.iter().cloned());
         steps.map(|step| load.op(&step)).collect()
@@ -95,28 +81,19 @@ impl OwnLoad {
                 *last += 1;
                 json!(last)
             }
-            None => Value::Null,
+            // In what a program has drawn, other words in braces are text.
+            None => json!(format!("{{{name}}}")),
         });
         Op { f: Function::Txn, key: step.f.as_str().into(), value }
     }
 
     fn ask(&mut self, now: Duration, process: Process) -> Next {
         let program = self.program.as_mut().expect("it is asked only if there is one");
-        let question = json!({
-            "process": process.0,
-            "time_s": now.as_secs_f64(),
-            "seed": program.seed,
-            "last": program.outcomes.get(&process),
-        });
-        let drawn = program.dialogue.ask(&question).and_then(|answer| {
-            serde_json::from_str(&answer)
-                .map_err(|_| format!("the program that draws operations said {answer:?}"))
-        });
-        match drawn {
+        match program.draw(now, process) {
             Ok(Drawn::Operation(step)) => Next::Op(self.op(&step)),
             Ok(Drawn::Wait { wait_s }) => {
-                let wait = Duration::try_from_secs_f64(wait_s).unwrap_or(GLANCE);
-                Next::Rest(now + wait.max(GLANCE))
+                let wait = wait_s.clamp(GLANCE.as_secs_f64(), DURATION_MAX.as_secs_f64());
+                Next::Rest(now + Duration::from_secs_f64(wait))
             }
             Ok(Drawn::Done { done: true }) => Next::Done,
             Ok(Drawn::Done { done: false }) => Next::Rest(now + GLANCE),
@@ -129,6 +106,12 @@ impl OwnLoad {
 }
 
 impl Generator for OwnLoad {
+    fn prepare(&mut self, interrupted: &Arc<AtomicBool>) {
+        if let Some(program) = &mut self.program {
+            self.failure = program.await_start(interrupted).err();
+        }
+    }
+
     fn next(&mut self, now: Duration, process: Process) -> Next {
         if self.failure.is_some() {
             return Next::Done;
@@ -147,14 +130,11 @@ impl Generator for OwnLoad {
         if self.is_beginning {
             self.is_beginning = false;
             self.begun += usize::from(matches!(completion.outcome, Outcome::Ok(_)));
+            if let (Some(program), Outcome::Info { .. }) = (&mut self.program, &completion.outcome) {
+                program.retire(invocation.process);
+            }
         } else if let Some(program) = &mut self.program {
-            let (name, answer) = match &completion.outcome {
-                Outcome::Ok(answer) => ("ok", answer.clone()),
-                Outcome::Fail { error, .. } => ("fail", json!(error)),
-                Outcome::Info { error } => ("info", json!(error)),
-            };
-            let outcome = json!({"f": invocation.key.0, "value": invocation.value, name: answer});
-            program.outcomes.insert(invocation.process, outcome);
+            program.learn(invocation, &completion.outcome);
         }
     }
 

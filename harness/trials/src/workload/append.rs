@@ -7,12 +7,14 @@ use serde_json::json;
 use super::definition::{Attempt, Definition, of_model};
 use super::elements::{Elements, Look};
 use super::register::REGISTER;
+use crate::coverage::Situation;
 
 pub(super) const APPEND: Definition = Definition {
     description: "unique tokens appended to lists that are read whole; judged for linearizability and exactly-once",
     object: Object::List,
     model: ModelName::Append,
     functions: &[Function::Read, Function::Append],
+    situations: &[Situation::ReadBack],
     checkers: |test| of_model(test, Some(Box::new(ExactlyOnce))),
     generator: |test, rng| OPERATIONS.load(test, rng),
     last_write: Attempt::text(Function::Append),

@@ -8,12 +8,14 @@ use super::definition::{Attempt, Definition};
 use super::elements::{Elements, Look};
 use super::register::REGISTER;
 use crate::consistency::Consistency;
+use crate::coverage::Situation;
 
 pub(super) const COUNTER: Definition = Definition {
     description: "increments and reads of counters; judged for linearizability",
     object: Object::Counter,
     model: ModelName::Counter,
     functions: &[Function::Read, Function::Inc],
+    situations: &[Situation::ReadBack],
     can_show: |consistency| matches!(consistency, Consistency::Linearizable | Consistency::Eventual),
     generator: |test, rng| OPERATIONS.load(test, rng),
     last_write: Attempt::number(Function::Inc),

@@ -8,6 +8,7 @@ use rand_chacha::ChaCha12Rng;
 use serde_json::{Value, json};
 
 use crate::consistency::Consistency;
+use crate::coverage::Situation;
 use crate::generator::Generator;
 use crate::test::Test;
 
@@ -21,6 +22,8 @@ pub struct Definition {
     pub model: ModelName,
     /// The operations that a system must offer.
     pub functions: &'static [Function],
+    /// What a run must reach, besides a success of each of these operations.
+    pub situations: &'static [Situation],
     /// Whether its history can be judged for a consistency.
     pub can_show: fn(Consistency) -> bool,
     pub checkers: fn(&Test) -> Vec<Box<dyn Checker>>,

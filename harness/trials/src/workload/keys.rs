@@ -38,6 +38,11 @@ impl Keys {
         self.used(place)
     }
 
+    /// A key that no operation has used. It is the one that replaces a key next, so the final reads get at most one more.
+    pub(super) fn unused(&self) -> Key {
+        Key::from(format!("k{}", self.born + 1).as_str())
+    }
+
     fn used(&mut self, place: usize) -> Key {
         let (key, used) = &mut self.in_use[place];
         *used += 1;

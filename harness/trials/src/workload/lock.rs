@@ -23,6 +23,7 @@ use super::definition::{Definition, Recovered, of_model};
 use super::protected::Counter;
 use super::register::REGISTER;
 use crate::Test;
+use crate::coverage::Situation;
 use crate::generator::{Generator, Next, Op};
 
 pub(super) const LOCK: Definition = Definition {
@@ -30,6 +31,7 @@ pub(super) const LOCK: Definition = Definition {
     object: Object::Lock,
     model: ModelName::FencedLock,
     functions: &[Function::Acquire, Function::Release],
+    situations: &[Situation::ContendedLock, Situation::Fences],
     can_show: |consistency| consistency.is_usual(),
     checkers: |test| of_model(test, Some(Box::new(ProtectedCounter))),
     generator: |test, rng| Box::new(LockLoad::new(test, rng)),
@@ -72,6 +74,8 @@ struct LockLoad {
     hold: Option<Duration>,
     /// What each lock protects.
     counters: BTreeMap<Key, Counter>,
+    /// Until a client has asked for a lock that another one holds, clients choose such a lock on purpose.
+    seeks_contention: bool,
 }
 
 #[derive(Debug)]
@@ -99,11 +103,12 @@ impl LockLoad {
     fn new(test: &Test, rng: ChaCha12Rng) -> Self {
         let (sections, breaks, waiting, counters) = Default::default();
         let Test { lease, hold, .. } = *test;
-        Self { keys: Keys::of(test), rng, sections, breaks, waiting, lease, hold, counters }
+        let seeks_contention = test.generator.seeks_coverage() && 1 < test.concurrency.get();
+        Self { keys: Keys::of(test), rng, sections, breaks, waiting, lease, hold, counters, seeks_contention }
     }
 
     fn section(&mut self, lock: Key, fence: Value) -> Section {
-        let is_long = self.rng.random_range(0..100) < LONG_PERCENT;
+        let is_long = self.rng.random_range(0..100) < LONG_PERCENT || self.seeks_contention;
         let ms = self.rng.random_range(if is_long { LONG_MS } else { SHORT_MS });
         let lasts =
             self.hold.map_or(Duration::from_millis(ms), |hold| hold.mul_f64(self.rng.random_range(1.0..1.5)));
@@ -136,6 +141,16 @@ impl LockLoad {
         Some(again)
     }
 
+    fn choose_lock(&mut self) -> Key {
+        if let Some(held) = self.sections.values().next()
+            && self.seeks_contention
+        {
+            self.seeks_contention = false;
+            return held.lock.clone();
+        }
+        self.keys.draw(&mut self.rng)
+    }
+
     fn refused(&mut self, process: Process, lock: &Key, holder: Value) {
         let is_same = |wait: &Wait| wait.lock == *lock && wait.holder == holder;
         if !self.waiting.get(&process).is_some_and(is_same) {
@@ -163,7 +178,7 @@ impl Generator for LockLoad {
             self.breaks.remove(&process);
         }
         let again = self.ask_again(now, process);
-        Next::Op(again.unwrap_or_else(|| acquire(self.keys.draw(&mut self.rng), process)))
+        Next::Op(again.unwrap_or_else(|| acquire(self.choose_lock(), process)))
     }
 
     fn learn(&mut self, invocation: &Invocation, completion: &Completion) {

@@ -8,12 +8,14 @@ use super::definition::{Attempt, Definition, Recovered};
 use super::elements::{Elements, Look};
 use super::register::REGISTER;
 use crate::consistency::queue_checker;
+use crate::coverage::Situation;
 
 pub(super) const QUEUE: Definition = Definition {
     description: "unique numbers put into queues and taken out; judged for linearizability",
     object: Object::Queue,
     model: ModelName::FifoQueue,
     functions: &[Function::Enqueue, Function::Dequeue],
+    situations: &[Situation::ReadBack],
     can_show: |consistency| consistency.is_usual(),
     checkers: |test| vec![queue_checker(test.delivery)],
     generator: |test, rng| OPERATIONS.load(test, rng),

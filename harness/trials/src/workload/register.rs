@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use super::definition::{Attempt, Defaults, Definition, Recovered, of_model};
 use super::{Keys, only_reads};
 use crate::Test;
+use crate::coverage::Situation;
 use crate::generator::{Generator, Next, Op};
 
 pub(crate) const REGISTER: Definition = Definition {
@@ -19,6 +20,7 @@ pub(crate) const REGISTER: Definition = Definition {
     object: Object::Register,
     model: ModelName::CasRegister,
     functions: &[Function::Read, Function::Write],
+    situations: &[Situation::SuccessIfOffered(Function::Cas), Situation::RefusedCas, Situation::ReadBack],
     can_show: |consistency| consistency.level().is_none(),
     checkers: |test| of_model(test, None),
     generator: |test, rng| Box::new(RegisterLoad::new(test, rng)),
@@ -32,19 +34,34 @@ pub(crate) const REGISTER: Definition = Definition {
 const READS_PERCENT: u32 = 20;
 const WRITES_PERCENT: u32 = 45;
 
-/// Draws reads, unique writes, and compare-and-sets from the last seen value.
+/// One compare-and-set in so many is meant to be refused, beginning with the second.
+const MISMATCH_ONE_IN: u64 = 4;
+
+/// Draws reads, unique writes, and compare-and-sets. Most of these expect the last seen value.
 struct RegisterLoad {
     keys: Keys,
     offers_cas: bool,
     rng: ChaCha12Rng,
     written: u64,
     seen: BTreeMap<Key, Value>,
+    /// For each key, the value that was seen before the last one.
+    replaced: BTreeMap<Key, Value>,
+    /// Number of compare-and-sets so far. `None` if none of them is meant to be refused.
+    compared: Option<u64>,
 }
 
 impl RegisterLoad {
     fn new(test: &Test, rng: ChaCha12Rng) -> Self {
         let offers_cas = test.system.offers(Function::Cas);
-        Self { keys: Keys::of(test), offers_cas, rng, written: 0, seen: BTreeMap::new() }
+        Self {
+            keys: Keys::of(test),
+            offers_cas,
+            rng,
+            written: 0,
+            seen: BTreeMap::new(),
+            replaced: BTreeMap::new(),
+            compared: test.generator.seeks_coverage().then_some(0),
+        }
     }
 
     fn unique(&mut self) -> u64 {
@@ -60,9 +77,29 @@ impl RegisterLoad {
         }
         match self.seen.get(&key).cloned() {
             Some(old) if self.offers_cas && READS_PERCENT + WRITES_PERCENT <= die => {
-                Op { f: Function::Cas, key, value: json!([old, self.unique()]) }
+                self.compare_and_set(key, old)
             }
             _ => Op { f: Function::Write, key, value: json!(self.unique()) },
+        }
+    }
+
+    fn compare_and_set(&mut self, key: Key, last_seen: Value) -> Op {
+        let number = self.compared.unwrap_or(0);
+        self.compared = self.compared.map(|compared| compared + 1);
+        let (key, expected) = if number % MISMATCH_ONE_IN == 1 {
+            self.mismatch(key, number / MISMATCH_ONE_IN)
+        } else {
+            (key, last_seen)
+        };
+        Op { f: Function::Cas, key, value: json!([expected, self.unique()]) }
+    }
+
+    /// A key, and a value that it does not have. In turn: a value that nobody wrote, one that was replaced, and a key that nobody wrote.
+    fn mismatch(&mut self, key: Key, number: u64) -> (Key, Value) {
+        match (number % 3, self.replaced.get(&key)) {
+            (1, Some(replaced)) => (key, replaced.clone()),
+            (2, _) => (self.keys.unused(), json!(self.unique())),
+            _ => (key, json!(self.unique())),
         }
     }
 }
@@ -79,8 +116,11 @@ impl Generator for RegisterLoad {
             (Outcome::Fail { saw, .. }, _) => saw.clone(),
             (Outcome::Info { .. }, _) => None,
         };
-        if let Some(value) = value.filter(|value| !value.is_null()) {
-            self.seen.insert(invocation.key.clone(), value);
+        let Some(value) = value.filter(|value| !value.is_null()) else { return };
+        if let Some(previous) = self.seen.insert(invocation.key.clone(), value.clone())
+            && previous != value
+        {
+            self.replaced.insert(invocation.key.clone(), previous);
         }
     }
 }

@@ -7,12 +7,14 @@ use serde_json::Value;
 use super::definition::{Attempt, Definition};
 use super::elements::{Elements, Look};
 use super::register::REGISTER;
+use crate::coverage::Situation;
 
 pub(super) const SET: Definition = Definition {
     description: "unique numbers added to sets that are read whole; judged for linearizability",
     object: Object::Set,
     model: ModelName::Set,
     functions: &[Function::Read, Function::Add],
+    situations: &[Situation::ReadBack],
     generator: |test, rng| OPERATIONS.load(test, rng),
     last_write: Attempt::number(Function::Add),
     ..REGISTER

@@ -10,6 +10,7 @@ use super::definition::{Attempt, Definition, Recovered};
 use super::register::REGISTER;
 use super::{Keys, only_reads};
 use crate::Test;
+use crate::coverage::Situation;
 use crate::generator::{Generator, Op};
 
 pub(super) const KV: Definition = Definition {
@@ -17,6 +18,7 @@ pub(super) const KV: Definition = Definition {
     object: Object::Text,
     model: ModelName::Kv,
     functions: &[Function::Get, Function::Put, Function::Append],
+    situations: &[Situation::ReadBack],
     can_show: |consistency| consistency.is_usual(),
     generator: load,
     last_write: Attempt::text(Function::Put),

@@ -19,6 +19,7 @@ use super::definition::{Attempt, Defaults, Definition, Recovered};
 use super::register::REGISTER;
 use super::{Keys, only_reads};
 use crate::Test;
+use crate::coverage::Situation;
 use crate::generator::{Generator, Next, Op};
 use crate::transactions::Transactions;
 
@@ -27,6 +28,7 @@ pub(super) const TXN: Definition = Definition {
     object: Object::Database,
     model: ModelName::MultiRegister,
     functions: &[Function::Txn],
+    situations: &[Situation::ReadBack, Situation::ConcurrentTransactions],
     can_show: |consistency| consistency.is_usual() || consistency.level().is_some(),
     checkers: |test| {
         let level = test.level().expect("transactions have a level");

@@ -1,0 +1,91 @@
+//! Programs that lie, or that let a run test nothing, from the command line. `trials` tries every lie against every workload in memory.
+
+use crate::program::{Ended, Place};
+use crate::results::results;
+use crate::runner::Test;
+
+pub(crate) const TESTS: &[Test] = &[
+    ("a_cas_that_never_compares_is_invalid", || {
+        maelstrom("-w lin-kv", "blind-cas").exits(1);
+    }),
+    ("an_operation_that_is_not_offered_is_named_and_counted_over_all_runs", || {
+        let ended = maelstrom("-w lin-kv --test-count 2", "no-cas").exits(0);
+        ended.says(&[
+            "not exercised: a successful `cas` (",
+            "not exercised: a successful `cas` in 2 of 2 runs",
+        ]);
+    }),
+    ("a_malformed_reply_ends_the_run_and_is_shown", || {
+        let ended = maelstrom("-w txn-list-append --time-limit 1000", "empty-txn").exits(1);
+        ended.says(&["A reply does not fit its request", "has other accesses than the transaction: []"]);
+        maelstrom("-w echo --time-limit 1000", "wrong-field").exits(1).says(&["has no field `echo`"]);
+    }),
+    ("transactions_that_store_nothing_are_not_valid_at_any_level", || {
+        let ended = maelstrom("-w txn-rw-register --consistency-models read-committed", "stores-nothing");
+        ended.omits(&["Every promise was kept"]).says(&["own writes"]);
+    }),
+    ("a_bank_that_refuses_every_transfer_is_unknown", || {
+        let place = with_manifest("refuses-transfers", 1);
+        place.write("w.toml", "operations = { transfer = {}, read = {} }\nrules = [{ total = 'read' }]");
+        run(&place, "").exits(2).says(&["Not exercised: a successful `transfer`"]);
+        let results = results(&place.latest());
+        assert_eq!(results["cause"], "vacuous");
+        assert_eq!(results["not_exercised"][0]["situation"], "a successful `transfer`");
+        place.call("check store/latest").exits(2).says(&["a successful `transfer`"]);
+    }),
+    ("a_node_that_never_answers_the_final_reads_makes_the_run_unknown", || {
+        let place = with_manifest("n1-refuses", 2);
+        let operations = "operations = { add.value = '{n}', read = {} }\ndraw.n = 'unique'\nlast = ['read']";
+        place.write(
+            "w.toml",
+            format!("{operations}\nrules = [{{ keeps = {{ added = 'add', read = 'read' }} }}]"),
+        );
+        run(&place, "--recovery 1s").exits(2).says(&["final reads from every node (none from n1)"]);
+    }),
+    ("a_program_that_draws_may_start_slowly_and_need_not_read", || {
+        let place = with_manifest("none", 1);
+        let program = r#"program = '''sleep 1.5; yes '{"f": "echo", "value": "{text}"}' '''"#;
+        place.write("w.toml", format!("{program}\nrules = [{{ echoes = 'echo' }}]"));
+        run(&place, "--rate 2000").exits(0);
+        assert!(place.read("store/latest/journal.jsonl").contains(r#""value":"{text}""#));
+    }),
+    ("a_program_that_draws_a_handful_of_operations_or_garbage_makes_the_run_unknown", || {
+        let place = with_manifest("none", 1);
+        let workload = |program: &str| format!("program = '''{program}'''\nrules = [{{ echoes = 'echo' }}]");
+        place.write(
+            "w.toml",
+            workload(r#"while read -r _; do sleep 0.3; echo '{"f": "echo", "value": 1}'; done"#),
+        );
+        run(&place, "--rate 5000").exits(2).says(&["Not exercised: enough operations"]);
+        place.write("w.toml", workload("echo 7"));
+        run(&place, "").exits(2).says(&["program that draws operations printed \"7\""]);
+        assert_eq!(results(&place.latest())["cause"], "broken-program");
+    }),
+];
+
+fn with_program() -> Place {
+    let place = Place::new();
+    place.write("liar.py", include_str!("liar.py"));
+    place.set_mode("liar.py", 0o755);
+    place
+}
+
+fn maelstrom(options: &str, lie: &str) -> Ended {
+    let limit = if options.contains("--time-limit") { "" } else { "--time-limit 1" };
+    let options = format!("--node-count 1 --rate 200 --seed 1 {limit} {options} --bin liar.py -- {lie}");
+    with_program().start("maelstrom test", &options).end()
+}
+
+fn with_manifest(lie: &str, nodes: usize) -> Place {
+    let place = with_program();
+    let claims = "durable = false\nspares = 0\navailability = 0";
+    place.write(
+        "liar.toml",
+        format!("protocol = 'maelstrom'\nnodes = {nodes}\n{claims}\nrun = 'exec ./liar.py {lie}'"),
+    );
+    place
+}
+
+fn run(place: &Place, options: &str) -> Ended {
+    place.run(&format!("--system liar.toml --workload w.toml --time-limit 1s --seed 1 {options}"))
+}

@@ -1,0 +1,47 @@
+//! The version of the generators. A recorded case names its version, so that it draws the same operations in every later build.
+
+use serde::{Deserialize, Serialize};
+
+/// Which operations a seed draws.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(try_from = "u32")]
+pub struct GeneratorVersion(u32);
+
+/// A version that this build does not have.
+#[derive(Debug, thiserror::Error)]
+#[error("generator {0} is unknown; this program has the generators 1 to {max}", max = GeneratorVersion::CURRENT.0)]
+pub struct UnknownVersion(u32);
+
+impl GeneratorVersion {
+    /// That of cases which name none.
+    pub const FIRST: Self = Self(1);
+
+    /// Some compare-and-sets are meant to be refused, and a client asks on purpose for a lock that another one holds.
+    pub const PROVOKES_CONFLICTS: Self = Self(2);
+
+    /// That of new cases.
+    pub const CURRENT: Self = Self::PROVOKES_CONFLICTS;
+
+    /// Whether it tries to reach the situations that its workload needs. Earlier cases also do not say whether they were shrunk.
+    pub(crate) fn seeks_coverage(self) -> bool {
+        Self::PROVOKES_CONFLICTS <= self
+    }
+
+    pub(crate) const fn first() -> Self {
+        Self::FIRST
+    }
+
+    #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]
+    pub(crate) fn is_first(&self) -> bool {
+        *self == Self::FIRST
+    }
+}
+
+impl TryFrom<u32> for GeneratorVersion {
+    type Error = UnknownVersion;
+
+    fn try_from(number: u32) -> Result<Self, UnknownVersion> {
+        let is_known = (Self::FIRST.0..=Self::CURRENT.0).contains(&number);
+        if is_known { Ok(Self(number)) } else { Err(UnknownVersion(number)) }
+    }
+}

@@ -1,0 +1,126 @@
+//! What a run did not exercise: the situations that its workload needs, enough operations, and answers from every node.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use histories::Operation;
+use histories::history::{Ending, PRECONDITION_FAILED};
+use record::results::{Cause, Gap, Results};
+use record::{Naming, counted};
+use systems::NodeId;
+
+use super::{Check, Facts};
+use crate::criteria::Criteria;
+use crate::generator::Load;
+
+/// A run is too small if it has less than a `share` of the planned operations, and also fewer than `enough`.
+struct Minimum {
+    share: f64,
+    enough: f64,
+}
+
+/// A slow system is tested by a hundred operations, however many were planned. A handful is enough only if few were planned.
+const MINIMUMS: [Minimum; 2] = [Minimum { share: 0.01, enough: 100.0 }, Minimum { share: 0.1, enough: 10.0 }];
+
+/// A node may refuse fewer operations than this because of a fault.
+const REFUSALS_MIN: u64 = 3;
+
+/// Lists the gaps in `results`. The verdict is unknown if one of them is essential.
+pub(super) fn check(facts: Facts<'_>, results: &mut Results) -> Option<Check> {
+    let Facts { test, history, .. } = facts;
+    if test.load == Load::Idle {
+        return None;
+    }
+    let mut gaps = Criteria::of(test).gaps(history);
+    gaps.extend(too_few_operations(facts));
+    gaps.extend(silent_nodes(facts));
+    gaps.extend(refusing_nodes(facts));
+    if !test.needs_coverage() {
+        gaps.iter_mut().for_each(|gap| gap.essential = false);
+    }
+    let reason = Gap::reason(&gaps);
+    results.not_exercised = gaps;
+    reason.map(|reason| Check::unknown(Cause::Vacuous, reason))
+}
+
+fn too_few_operations(Facts { test, history, testimony }: Facts<'_>) -> Option<Gap> {
+    // Time in which the workload itself let clients rest is not planned for operations.
+    let rest_s = testimony.rested.as_secs_f64() / test.concurrency.get() as f64;
+    let planned = test.rate.get() * (testimony.load.min(test.time_limit).as_secs_f64() - rest_s).max(0.0);
+    let load = history.operations().iter().take_while(|it| Duration::from_nanos(it.call.0) < testimony.load);
+    let answered = load.filter(is_answered).count();
+    let is_below = |Minimum { share, enough }: &Minimum| (answered as f64) < (share * planned).min(*enough);
+    MINIMUMS.iter().any(is_below).then(|| {
+        Gap::essential("enough operations".to_owned())
+            .because(format!("{answered} of about {planned:.0} planned ones were answered"))
+    })
+}
+
+/// The nodes that never carried out an operation of some kind, although they were asked and other nodes did.
+fn refusing_nodes(Facts { test, history, testimony }: Facts<'_>) -> Vec<Gap> {
+    let equal_nodes = &testimony.aftermath.equal_nodes;
+    if equal_nodes.len() < 2 {
+        return Vec::new();
+    }
+    let naming = if test.own.is_some() { Naming::Key } else { Naming::Function };
+    let mut served: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    let mut refusals: BTreeMap<(&str, &str), u64> = BTreeMap::new();
+    for operation in history.operations() {
+        let Some(node) = operation.node else { continue };
+        let (name, _) = naming.of(&operation);
+        if is_answered(&operation) {
+            served.entry(name).or_default().insert(node);
+        } else {
+            *refusals.entry((name, node)).or_default() += 1;
+        }
+    }
+    let mut gaps = Vec::new();
+    let mut silent = equal_nodes.clone();
+    silent.retain(|node| served.values().all(|nodes| !nodes.contains(node.as_str())));
+    if !silent.is_empty() {
+        gaps.push(Gap::minor("an answer from every node".to_owned()).because(none_from(&silent)));
+    }
+    for (name, serving) in &served {
+        let refuses = |node: &&NodeId| {
+            let refused = refusals.get(&(name, node.as_str())).copied().unwrap_or(0);
+            REFUSALS_MIN <= refused && !serving.contains(node.as_str()) && !silent.contains(node)
+        };
+        let refusing: Vec<NodeId> = equal_nodes.iter().filter(refuses).copied().collect();
+        if !refusing.is_empty() {
+            gaps.push(
+                Gap::minor(format!("an answer to `{name}` from every node")).because(none_from(&refusing)),
+            );
+        }
+    }
+    gaps
+}
+
+/// The nodes that did not answer the last operations of a user's workload.
+fn silent_nodes(Facts { test, testimony, .. }: Facts<'_>) -> Option<Gap> {
+    let aftermath = &testimony.aftermath;
+    let silent = aftermath.silent_nodes.as_ref()?;
+    let has_too_few_clients = test.concurrency.get() < test.nodes.get();
+    let mut detail = none_from(&silent.nodes);
+    if has_too_few_clients {
+        detail += &format!(", because {} cannot reach all nodes", counted(test.concurrency.get(), "client"));
+    }
+    // Otherwise the clients of these nodes were answered by other nodes, which is how a system with a leader works.
+    let is_untested = has_too_few_clients || silent.were_asked;
+    let must_converge =
+        !aftermath.equal_nodes.is_empty() && test.own.as_ref().is_some_and(|own| own.file().converges());
+    Some(Gap {
+        situation: "final reads from every node".to_owned(),
+        detail: Some(detail),
+        essential: must_converge && is_untested,
+    })
+}
+
+/// A compare-and-set that found another value was carried out, too.
+fn is_answered(operation: &Operation<'_>) -> bool {
+    matches!(operation.ending, Ending::Ok(_) | Ending::Fail { error: PRECONDITION_FAILED, .. })
+}
+
+fn none_from(nodes: &[NodeId]) -> String {
+    let names: Vec<&str> = nodes.iter().map(NodeId::as_str).collect();
+    format!("none from {}", names.join(", "))
+}

@@ -1,0 +1,83 @@
+//! Mutation tests of the tester: every workload runs against a correct store that lies in one way, and must not call it valid.
+//!
+//! A run takes the real course: the workload's generator, the interpreter, the parser of replies, and the judge. Only the cluster is
+//! replaced, by a [`store`] in virtual time. A lie that leaves a run valid must stand with its reason in `docs/reference/coverage.md`.
+//! The workloads come from the registries, and the store refuses an operation that it does not know, so a new workload joins this test.
+
+mod cluster;
+mod lie;
+mod store;
+mod subject;
+mod survivors;
+mod wire;
+
+use record::results::Decision;
+
+use self::lie::{Lie, Mutation, Scope};
+use self::subject::Subject;
+use self::survivors::Survivors;
+use self::wire::{Protocol, Spelling};
+
+#[test]
+fn a_correct_store_is_valid_in_every_spelling_and_exercises_everything() {
+    for subject in Subject::all() {
+        for spelling in Spelling::ALL {
+            let results = subject.run(None, spelling);
+            let reason = &results.reason;
+            assert_eq!(results.verdict, Decision::Valid, "{subject}, {spelling:?}: {reason:?}");
+            let gaps: Vec<&str> = results.not_exercised.iter().map(|gap| gap.situation.as_str()).collect();
+            let has_wide_fences = spelling == Spelling::Wide && subject.name() == "lock";
+            let expected: &[&str] = if has_wide_fences { &["growing fences"] } else { &[] };
+            assert_eq!(gaps, expected, "{subject}, {spelling:?}");
+        }
+    }
+}
+
+#[test]
+fn lies_to_client_programs_are_noticed_or_explained() {
+    check_lies(Protocol::Client);
+}
+
+#[test]
+fn lies_in_maelstroms_protocol_are_noticed_or_explained() {
+    check_lies(Protocol::Maelstrom);
+}
+
+#[test]
+fn a_node_that_refuses_one_kind_of_operation_is_named() {
+    for subject in Subject::all().iter().filter(|subject| !subject.has_programs()).map(Subject::longer) {
+        for operation in subject.operations() {
+            let mutation = Mutation { operation, lie: Lie::Refuses, scope: Scope::OneNode };
+            let results = subject.run(Some(&mutation), Spelling::Plain);
+            let liar = subject.liar().to_string();
+            let names_it = results.not_exercised.iter().any(|gap| gap.to_string().contains(&liar));
+            // Nobody reads a log before the end, and then any node may answer.
+            let is_hardly_asked = subject.name().starts_with("log") && mutation.operation == "read";
+            assert!(names_it || is_hardly_asked, "{subject}, {mutation}: {:?}", results.not_exercised);
+        }
+    }
+}
+
+/// The lies that leave a run valid are exactly those in the reference.
+fn check_lies(protocol: Protocol) {
+    let mut survivors = Survivors::in_reference(protocol);
+    let mut unexplained = Vec::new();
+    let mut runs = 0;
+    for subject in Subject::all().into_iter().filter(|subject| subject.protocol == protocol) {
+        for mutation in Mutation::all(&subject.operations(), protocol) {
+            runs += 1;
+            let is_valid =
+                |subject: &Subject| subject.run(Some(&mutation), Spelling::Plain).verdict == Decision::Valid;
+            // A lie may have no effect in a short run, as when the dropped additions add up to 0. So it gets a second, longer run.
+            if is_valid(&subject)
+                && !survivors.explain(&subject.name(), &mutation)
+                && is_valid(&subject.longer())
+            {
+                unexplained.push(format!("{subject}: {mutation}"));
+            }
+        }
+    }
+    println!("{runs} lies, {} explained survivors", survivors.explained());
+    assert!(unexplained.is_empty(), "these lies leave a run valid:\n{}", unexplained.join("\n"));
+    assert_eq!(survivors.unused(), [""; 0], "the reference lists lies that are noticed");
+}

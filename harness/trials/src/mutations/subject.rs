@@ -1,0 +1,158 @@
+//! A workload under test, with the protocol in which the store answers it.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::ops::RangeInclusive;
+use std::rc::Rc;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+use contract::Object;
+use contract::examination::Examination;
+use contract::testimony::Testimony;
+use histories::History;
+use histories::checker::progress::Window;
+use nemesis::Schedule;
+use record::quantity::{Count, Rate};
+use record::results::Results;
+use record::{Message, Naming, Traces};
+use systems::NodeId;
+use tempfile::TempDir;
+
+use super::cluster::LyingCluster;
+use super::lie::Mutation;
+use super::wire::{Protocol, Spelling};
+use crate::course::play;
+use crate::faults::Stage;
+use crate::judge::judge;
+use crate::own::{OwnWorkload, SHIPPED};
+use crate::progress::NoProgress;
+use crate::remains::Remains;
+use crate::test::{SystemOnTrial, WorldKind};
+use crate::workload::Workload;
+use crate::{Case, Test, generator};
+
+const CLIENT: &str = "client = 'none'\noffers = ['read', 'write', 'cas', 'append', 'add', 'enqueue', 'dequeue', 'inc', \
+                      'acquire', 'release', 'get', 'put', 'txn']";
+const MAELSTROM: &str = "protocol = 'maelstrom'\navailability = 0";
+
+pub(super) struct Subject {
+    pub(super) test: Test,
+    pub(super) protocol: Protocol,
+    /// It has the manifest and the files of the workload.
+    directory: Rc<TempDir>,
+}
+
+/// The nodes keep no logs.
+struct NoLogs;
+
+impl Subject {
+    /// All built-in and shipped workloads, with a client program, and those of Maelstrom also in its protocol.
+    pub(super) fn all() -> Vec<Self> {
+        let directory = Rc::new(tempfile::tempdir().expect("there is room for temporary files"));
+        let write = |name: &str, text: &str| {
+            let path = directory.path().join(name);
+            fs_err::write(&path, text).expect("the directory is ours");
+            path
+        };
+        let shipped = SHIPPED.map(|shipped| {
+            let paths: Vec<_> = shipped.files.iter().map(|(name, text)| write(name, text)).collect();
+            OwnWorkload::load(&paths[0]).expect("shipped workloads can be read")
+        });
+        let mut subjects = Vec::new();
+        for (protocol, keys) in [(Protocol::Client, CLIENT), (Protocol::Maelstrom, MAELSTROM)] {
+            let manifest = write("store.toml", &format!("run = 'none'\nnodes = 3\nspares = 0\n{keys}"));
+            let system = SystemOnTrial::look_up(&manifest.to_string_lossy()).expect("it is a manifest");
+            let built_in = Workload::offered_by(&*system).map(|workload| (workload, None));
+            let files = shipped
+                .iter()
+                .filter(|own| protocol == Protocol::Client || own.file().maelstrom_schema().is_some());
+            for (workload, own) in built_in.chain(files.map(|own| (Workload::Own, Some(own.clone())))) {
+                let test = Test { own, ..small_test(system.clone(), workload) };
+                subjects.push(Self { test, protocol, directory: Rc::clone(&directory) });
+            }
+        }
+        let by_clients = subjects.iter().filter(|subject| subject.protocol == Protocol::Client).count();
+        assert_eq!(by_clients, Workload::ALL.len() + SHIPPED.len(), "the client offers every workload");
+        subjects
+    }
+
+    /// The same with three times as many operations.
+    pub(super) fn longer(&self) -> Self {
+        let test = Test { time_limit: 3 * self.test.time_limit, ..self.test.clone() };
+        Self { test, protocol: self.protocol, directory: Rc::clone(&self.directory) }
+    }
+
+    /// The name in the reference. A workload file has its ending, because `log` is also built in.
+    pub(super) fn name(&self) -> String {
+        let ending = if self.test.own.is_some() { ".toml" } else { "" };
+        format!("{}{ending}", self.test.workload_name())
+    }
+
+    /// Whether it starts programs, which takes longer than the rest of a run.
+    pub(super) fn has_programs(&self) -> bool {
+        self.test.own.as_ref().is_some_and(|own| own.file().commands().next().is_some())
+    }
+
+    /// The node that lies if only one does.
+    pub(super) fn liar(&self) -> NodeId {
+        self.test.roster().replicas[1]
+    }
+
+    /// The operations that it sends to a correct store.
+    pub(super) fn operations(&self) -> Vec<String> {
+        let is_file = self.test.workload.definition().object == Object::Own;
+        let naming = if is_file { Naming::Key } else { Naming::Function };
+        let (history, _) = self.record(None, Spelling::Plain);
+        let names: BTreeSet<&str> = history.operations().iter().map(|it| naming.of(&it).0).collect();
+        names.into_iter().map(str::to_owned).collect()
+    }
+
+    pub(super) fn run(&self, mutation: Option<&Mutation>, spelling: Spelling) -> Results {
+        let (history, testimony) = self.record(mutation, spelling);
+        judge(&self.test, &history, &testimony, &NoLogs, &AtomicBool::new(false))
+    }
+
+    fn record(&self, mutation: Option<&Mutation>, spelling: Spelling) -> (History, Testimony) {
+        let case = Case { test: self.test.clone(), schedule: Schedule::default() };
+        let mut cluster = LyingCluster::new(self, mutation, spelling);
+        let mut history = History::builder();
+        let stage = Stage { world: &mut cluster, recorder: &mut &mut history };
+        let testimony = play(&case, &mut generator::of(&self.test), stage, &mut NoProgress);
+        (history.finish(), testimony.expect("the harness works"))
+    }
+}
+
+/// 150 operations.
+fn small_test(system: SystemOnTrial, workload: Workload) -> Test {
+    Test {
+        nodes: Count::new(3),
+        concurrency: Count::new(6),
+        rate: Rate::new(60.0),
+        time_limit: Duration::from_millis(2_500),
+        recovery: Duration::from_millis(100),
+        keys: Count::new(2),
+        seed: 1,
+        ..Test::new(system, workload, WorldKind::Real)
+    }
+}
+
+impl Remains for NoLogs {
+    fn examine(&self, _: &History, _: Option<Window>) -> Option<Examination> {
+        None
+    }
+
+    fn traces(&mut self) -> Option<Traces> {
+        None
+    }
+
+    fn messages(&self, _: &[RangeInclusive<i64>]) -> Vec<Message> {
+        Vec::new()
+    }
+}
+
+impl fmt::Display for Subject {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} ({:?})", self.name(), self.protocol)
+    }
+}
