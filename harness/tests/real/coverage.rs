@@ -31,7 +31,7 @@ pub(crate) const TESTS: &[Test] = &[
         let results = results(&place.latest());
         assert_eq!(results["cause"], "vacuous");
         assert_eq!(results["not_exercised"][0]["situation"], "a successful `transfer`");
-        place.call("check store/latest").exits(2).says(&["a successful `transfer`"]);
+        place.call("check store/latest").exits(2).says(&["not exercised: "]);
     }),
     ("a_node_that_never_answers_the_final_reads_makes_the_run_unknown", || {
         let place = with_manifest("n1-refuses", 2);

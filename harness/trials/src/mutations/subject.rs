@@ -77,9 +77,9 @@ impl Subject {
         subjects
     }
 
-    /// The same with three times as many operations.
+    /// The same with three times as many operations, and other ones.
     pub(super) fn longer(&self) -> Self {
-        let test = Test { time_limit: 3 * self.test.time_limit, ..self.test.clone() };
+        let test = Test { seed: 2, time_limit: 3 * self.test.time_limit, ..self.test.clone() };
         Self { test, protocol: self.protocol, directory: Rc::clone(&self.directory) }
     }
 
