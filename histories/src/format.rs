@@ -8,9 +8,11 @@ mod folder;
 mod head;
 mod in_threads;
 pub mod log;
+mod options;
 mod packed;
 pub mod porcupine;
 mod selection;
+pub(crate) mod sessions;
 mod stranger;
 mod unpacked;
 mod utf16;
@@ -23,7 +25,8 @@ use std::io::{self, BufRead, BufReader, Cursor, Read, Seek};
 use std::path::Path;
 use std::str::FromStr;
 
-use crate::history::{Defect, History, HistoryError, Parsed, Warning};
+use crate::history::{Defect, HistoryError, Parsed, Warning};
+use crate::journal::Reader;
 use elements::Elements;
 use fenced::Fenced;
 use head::{Head, is_other_json};
@@ -32,6 +35,8 @@ use utf16::{ByteOrder, Utf16};
 pub use crate::history::builder::pairs::Pairs;
 pub use folder::{Found, history_in};
 pub use in_threads::read_file_in;
+pub(crate) use in_threads::read_plain_file;
+pub use options::{Answers, ReadOptions, Ties};
 pub use write::{CannotHold, write, write_under};
 
 /// How a file is read.
@@ -194,17 +199,60 @@ pub fn read(input: impl BufRead, file_name: &str, format: Format) -> Result<Pars
 /// # Errors
 /// The first problem, with its line.
 pub fn read_with(mut input: impl BufRead, file_name: &str, options: Options) -> Result<Parsed, HistoryError> {
+    let (head, mut rest) = decoded(&mut input).map_err(|error| unreadable(file_name, &error))?;
+    read_decoded(head, &mut *rest, file_name, options.into())
+}
+
+/// The beginning of `input` and the rest of it, as UTF-8 without a byte order mark.
+pub(crate) fn decoded<'a>(input: &'a mut dyn BufRead) -> io::Result<(Vec<u8>, Box<dyn BufRead + 'a>)> {
     let mut head = Vec::new();
-    let filled = input.by_ref().take(HEAD_BYTES).read_to_end(&mut head);
-    filled.map_err(|error| unreadable(file_name, &error))?;
+    input.take(HEAD_BYTES).read_to_end(&mut head)?;
+    let mut rest: Box<dyn BufRead + 'a> = Box::new(input);
     if let Some(order) = ByteOrder::of(&head) {
-        let text = Utf16::new(Cursor::new(head).chain(input), order);
-        let mut text = BufReader::with_capacity(BUFFER_BYTES, text);
-        return read_with(&mut text as &mut dyn BufRead, file_name, options);
+        let text = Utf16::new(Cursor::new(std::mem::take(&mut head)).chain(rest), order);
+        rest = Box::new(BufReader::with_capacity(BUFFER_BYTES, text));
+        rest.by_ref().take(HEAD_BYTES).read_to_end(&mut head)?;
     }
     if head.starts_with(BYTE_ORDER_MARK) {
         head.drain(..BYTE_ORDER_MARK.len());
     }
+    Ok((head, rest))
+}
+
+/// All of `input`, for the formats that are read at once.
+pub(crate) fn whole_text(input: impl Read, name: &str) -> Result<String, HistoryError> {
+    let mut bytes = Vec::new();
+    input.take(WHOLE_BYTES_MAX).read_to_end(&mut bytes).map_err(|error| unreadable(name, &error))?;
+    let refused = |line, problem: &str| HistoryError {
+        file: name.to_owned(),
+        line,
+        defect: Defect::Syntax(problem.to_owned()),
+    };
+    if bytes.len() as u64 == WHOLE_BYTES_MAX {
+        return Err(refused(None, "a history in this format has less than 4 GiB"));
+    }
+    String::from_utf8(bytes).map_err(|error| {
+        let before = &error.as_bytes()[..error.utf8_error().valid_up_to()];
+        refused(Some(before.split(|byte| *byte == b'\n').count() as u64), "not UTF-8")
+    })
+}
+
+/// Gives the text of the history at `path` and its name to `reader`. The warning says why this file of an archive was chosen.
+pub(crate) fn unpack<T>(
+    path: &Path,
+    reader: &impl Fn(&mut dyn BufRead, &str) -> Result<T, HistoryError>,
+) -> Result<(T, Option<Warning>), HistoryError> {
+    let (file, name, member) = open(path)?;
+    packed::unpack(file, &name, member.as_deref(), reader)
+}
+
+/// Reads the events in a text that begins with `head`.
+pub(crate) fn read_decoded(
+    mut head: Vec<u8>,
+    input: &mut dyn BufRead,
+    file_name: &str,
+    options: ReadOptions,
+) -> Result<Parsed, HistoryError> {
     let shown = match (options.format, Head::of(&head)) {
         (Format::Auto, None) => return Err(stranger::refuse(&head, file_name)),
         (Format::Auto, Some(shown)) => shown,
@@ -215,10 +263,10 @@ pub fn read_with(mut input: impl BufRead, file_name: &str, options: Options) -> 
     };
     if shown.is_fenced {
         let mut text = Fenced::new(Cursor::new(head).chain(input));
-        return read_events(&mut text as &mut dyn BufRead, file_name, shown, options.pairs);
+        return read_events(&mut text as &mut dyn BufRead, file_name, shown, options);
     }
     let title = blank_out(&mut head[..shown.title_bytes]);
-    let mut parsed = read_events(Cursor::new(head).chain(input), file_name, shown, options.pairs)?;
+    let mut parsed = read_events(Cursor::new(head).chain(input), file_name, shown, options)?;
     let text = "ignored, because it is not an event".to_owned();
     let warning = title.map(|line| Warning { file: file_name.to_owned(), line, text });
     parsed.warnings.splice(..0, warning);
@@ -229,13 +277,17 @@ fn read_events(
     input: impl BufRead,
     file_name: &str,
     shown: Head,
-    pairs: Pairs,
+    options: ReadOptions,
 ) -> Result<Parsed, HistoryError> {
     let parsed = match shown.format {
-        Format::Auto | Format::Jsonl if shown.has_elements => History::parse(Elements::new(input), file_name),
-        Format::Auto | Format::Jsonl => History::parse(input, file_name),
-        Format::Edn => edn::read_with(input, file_name, pairs),
-        Format::Porcupine => log::read_with(input, file_name, pairs),
+        Format::Auto | Format::Jsonl if shown.has_elements => {
+            Reader::open(Elements::new(input), file_name).and_then(|reader| reader.history(options.answers))
+        }
+        Format::Auto | Format::Jsonl => {
+            Reader::open(input, file_name).and_then(|reader| reader.history(options.answers))
+        }
+        Format::Edn => edn::read_with(input, file_name, options),
+        Format::Porcupine => log::read_with(input, file_name, options),
     };
     parsed.map_err(stranger::explain)
 }
@@ -267,7 +319,10 @@ const BUFFER_BYTES: usize = 1 << 16;
 /// The part of a file that shows its format.
 const HEAD_BYTES: u64 = 1 << 16;
 
-fn unreadable(name: &str, error: &io::Error) -> HistoryError {
+/// Everything in a history has a number of 32 bits.
+const WHOLE_BYTES_MAX: u64 = u32::MAX as u64;
+
+pub(crate) fn unreadable(name: &str, error: &io::Error) -> HistoryError {
     HistoryError { file: name.to_owned(), line: None, defect: Defect::Unreadable(error.to_string()) }
 }
 

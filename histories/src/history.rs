@@ -18,13 +18,16 @@ mod objects;
 pub mod operation;
 mod row;
 mod time;
+mod views;
 
 use std::collections::BTreeMap;
 use std::io::BufRead;
 use std::sync::Arc;
 
+use crate::assumption::Assumption;
+use crate::format::Answers;
 use crate::journal::{Event, Header, Index, Nemesis, Reader};
-use crate::op::Key;
+use crate::op::{Key, Process};
 use crate::values::{Symbol, Values};
 use row::{Row, Tables};
 
@@ -41,7 +44,9 @@ pub const EVENTS_MAX: u64 = 1 << 31;
 /// The operations of a run, in the order of their invocations.
 #[derive(Debug, Clone)]
 pub struct History {
-    rows: Vec<Row>,
+    rows: Arc<Vec<Row>>,
+    /// The number of rows, for `const` functions.
+    len: usize,
     tables: Arc<Tables>,
     nemesis: Vec<(Index, Time, Nemesis)>,
     values: Arc<Values>,
@@ -51,7 +56,22 @@ pub struct History {
     starts: BTreeMap<Key, Symbol>,
     /// Whether an operation has the value [`Symbol::UNKNOWN`].
     has_unknown: bool,
+    origin: Arc<Origin>,
 }
+
+/// What the reader knows beside the operations.
+#[derive(Debug, Clone, Default)]
+struct Origin {
+    assumptions: Vec<Assumption>,
+    /// Whether the operations were recorded as transactions of one access each.
+    were_transactions: bool,
+    /// The names of the clients that have no number in the file, empty for those without a name, and the number of the first one.
+    client_names: Vec<String>,
+    first_named: u64,
+}
+
+/// While a file is read, clients without a number get one from here on.
+pub(crate) const UNNUMBERED: u64 = 1 << 62;
 
 /// The numbers of an operation's call and return among all events. No two events have the same number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -88,7 +108,7 @@ impl History {
     /// # Errors
     /// The first problem, with its line. An incomplete last line is only a warning.
     pub fn parse(reader: impl BufRead, file_name: &str) -> Result<Parsed, HistoryError> {
-        Reader::open(reader, file_name)?.history()
+        Reader::open(reader, file_name)?.history(Answers::Recognised)
     }
 
     /// Starts an empty history.
@@ -139,7 +159,8 @@ impl History {
     /// The same history of objects that start as `initial`. See [`ModelName::has_initial`](crate::ModelName::has_initial).
     #[must_use]
     pub fn starting_as(mut self, initial: serde_json::Value) -> Self {
-        self.initial = Arc::make_mut(&mut self.values).intern(&initial);
+        self.initial =
+            if initial.is_null() { Symbol::NULL } else { Arc::make_mut(&mut self.values).intern(&initial) };
         self
     }
 
@@ -167,6 +188,26 @@ impl History {
     /// The objects that do not start as [`Self::initial`], with their initial values.
     pub fn starts(&self) -> impl Iterator<Item = (&Key, Symbol)> {
         self.starts.iter().map(|(key, start)| (key, *start))
+    }
+
+    /// What was assumed when the history was read.
+    #[must_use]
+    pub fn assumptions(&self) -> &[Assumption] {
+        &self.origin.assumptions
+    }
+
+    /// Whether the operations were recorded as transactions of one access each.
+    #[must_use]
+    pub fn were_transactions(&self) -> bool {
+        self.origin.were_transactions
+    }
+
+    /// The name that the file has for a client; empty if it has none.
+    pub(crate) fn client_name(&self, process: Process) -> String {
+        let place =
+            process.0.checked_sub(self.origin.first_named).and_then(|place| usize::try_from(place).ok());
+        let name = place.and_then(|place| self.origin.client_names.get(place));
+        name.cloned().unwrap_or_else(|| process.to_string())
     }
 
     pub(crate) const fn has_unknown(&self) -> bool {

@@ -10,6 +10,7 @@ mod seed;
 use std::borrow::Borrow;
 use std::fmt;
 use std::hash::{Hash, Hasher};
+use std::ops::Range;
 
 use hashbrown::HashTable;
 use rustc_hash::FxHasher;
@@ -119,6 +120,8 @@ pub struct Values {
     /// The elements of all arrays, joined, and the end of each array.
     elements: Vec<Symbol>,
     ends: Vec<u64>,
+    /// The elements of all arrays that are values of their own, joined.
+    nested: Vec<Symbol>,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -137,7 +140,12 @@ enum Kept {
         length: u32,
         start: u64,
     },
-    /// An object, or an array inside an array.
+    /// An array inside an array, such as an access of a transaction: a part of [`Values::nested`].
+    Array {
+        length: u32,
+        start: u64,
+    },
+    /// An object.
     Tree(Box<Value>),
 }
 
@@ -149,6 +157,7 @@ impl Default for Values {
             index: HashTable::new(),
             elements: Vec::new(),
             ends: Vec::new(),
+            nested: Vec::new(),
         };
         let null = values.intern_kept(Kept::Null);
         let unknown = values.intern_kept(Kept::Unknown);
@@ -165,9 +174,32 @@ impl Values {
             Value::Bool(it) => self.intern_kept(Kept::Bool(*it)),
             Value::Number(number) => self.intern_number(number),
             Value::String(text) => self.intern_str(text),
-            tree @ (Value::Array(_) | Value::Object(_)) => {
-                self.intern_kept(Kept::Tree(Box::new(tree.clone())))
+            Value::Array(items) => {
+                let elements: Vec<Symbol> = items.iter().map(|item| self.intern(item)).collect();
+                self.intern_array(&elements)
             }
+            Value::Object(_) => self.intern_kept(Kept::Tree(Box::new(value.clone()))),
+        }
+    }
+
+    /// Adds the array of these values if it is new.
+    pub(crate) fn intern_array(&mut self, elements: &[Symbol]) -> Symbol {
+        let hash = hash_of_array(elements);
+        if let Some(known) = self.index.find(hash, |symbol| self.array(*symbol) == Some(elements)) {
+            return *known;
+        }
+        let length = u32::try_from(elements.len()).expect("an array is shorter than LINE_BYTES_MAX");
+        let kept = Kept::Array { length, start: self.nested.len() as u64 };
+        self.nested.extend_from_slice(elements);
+        self.add(hash, kept)
+    }
+
+    /// The elements, if the value is an array.
+    #[inline]
+    pub(crate) fn array(&self, symbol: Symbol) -> Option<&[Symbol]> {
+        match self.kept(symbol) {
+            Some(&Kept::Array { length, start }) => Some(&self.nested[range(start, length)]),
+            _ => None,
         }
     }
 
@@ -211,16 +243,39 @@ impl Values {
 
     /// The same value, with an array as one value.
     pub(crate) fn joined(&mut self, item: Item) -> Item {
-        if item.is_list() { self.intern(&self.json(self.datum(item))).into() } else { item }
+        self.symbol_of(item).into()
+    }
+
+    /// The symbol of the whole `item`.
+    pub(crate) fn symbol_of(&mut self, item: Item) -> Symbol {
+        match self.datum(item) {
+            Datum::One(symbol) => symbol,
+            Datum::Many(elements) => {
+                let elements = elements.to_vec();
+                self.intern_array(&elements)
+            }
+        }
+    }
+
+    /// The same value, with the elements of an array separately.
+    pub(crate) fn split(&mut self, symbol: Symbol) -> Item {
+        let Some(&Kept::Array { length, start }) = self.kept(symbol) else { return symbol.into() };
+        let from = self.open_list();
+        self.elements.extend_from_slice(&self.nested[range(start, length)]);
+        self.close_list(from)
+    }
+
+    /// The array of these values.
+    pub(crate) fn list_of(&mut self, elements: &[Symbol]) -> Item {
+        let from = self.open_list();
+        self.elements.extend_from_slice(elements);
+        self.close_list(from)
     }
 
     /// The array of two values.
     pub(crate) fn pair(&mut self, first: Symbol, second: Item) -> Item {
-        let second = Symbol(self.joined(second).0);
-        let from = self.open_list();
-        self.push_element(first);
-        self.push_element(second);
-        self.close_list(from)
+        let second = self.symbol_of(second);
+        self.list_of(&[first, second])
     }
 
     /// The datum with this number.
@@ -252,6 +307,7 @@ impl Values {
             Kept::Large(number) => Value::from(*number),
             Kept::Float(bits) => Number::from_f64(f64::from_bits(*bits)).map_or(Value::Null, Value::Number),
             text @ Kept::Text { .. } => Value::from(self.text_of(text).unwrap_or_default()),
+            &Kept::Array { length, start } => self.json(Datum::Many(&self.nested[range(start, length)])),
             Kept::Tree(tree) => Value::clone(tree),
         }
     }
@@ -275,6 +331,7 @@ impl Values {
                 | Kept::Large(_)
                 | Kept::Float(_)
                 | Kept::Text { .. }
+                | Kept::Array { .. }
                 | Kept::Tree(_),
             ) => None,
         }
@@ -323,15 +380,24 @@ impl Values {
 
     /// Adds the values of another table.
     pub(crate) fn merge(&mut self, other: &Self) -> Merged {
-        let mut symbols = Vec::with_capacity(other.kept.len());
-        for kept in &other.kept {
-            symbols.push(match other.text_of(kept) {
-                Some(text) => self.intern_str(text),
-                None => self.intern_kept(kept.clone()),
-            });
-        }
         let lists = u32::try_from(self.ends.len()).expect("events are limited to EVENTS_MAX");
-        let merged = Merged { symbols, lists };
+        let mut merged = Merged { symbols: Vec::with_capacity(other.kept.len()), lists };
+        let mut elements = Vec::new();
+        for kept in &other.kept {
+            let symbol = match *kept {
+                Kept::Text { length, start } => self.intern_str(&other.texts[range(start, length)]),
+                // The elements of an array were added before it.
+                Kept::Array { length, start } => {
+                    elements.clear();
+                    elements.extend(
+                        other.nested[range(start, length)].iter().map(|element| merged.symbol(*element)),
+                    );
+                    self.intern_array(&elements)
+                }
+                _ => self.intern_kept(kept.clone()),
+            };
+            merged.symbols.push(symbol);
+        }
         let from = self.elements.len() as u64;
         self.elements.extend(other.elements.iter().map(|&element| merged.symbol(element)));
         self.ends.extend(other.ends.iter().map(|end| from + end));
@@ -366,6 +432,15 @@ impl Values {
         Item(list.expect("events are limited to EVENTS_MAX"))
     }
 
+    /// Makes one value of the elements from `from` on, and removes them from the open array.
+    pub(crate) fn close_array(&mut self, from: usize) -> Symbol {
+        let mut elements = std::mem::take(&mut self.elements);
+        let array = self.intern_array(&elements[from..]);
+        elements.truncate(from);
+        self.elements = elements;
+        array
+    }
+
     /// Drops the array that began at `from`.
     pub(crate) fn abandon_list(&mut self, from: usize) {
         self.elements.truncate(from);
@@ -391,9 +466,9 @@ impl Values {
         if symbol.0 < SMALL_FROM { Some(&self.kept[symbol.0 as usize]) } else { None }
     }
 
-    /// Adds a value other than a string if it is new.
+    /// Adds a value other than a string or an array if it is new.
     fn intern_kept(&mut self, kept: Kept) -> Symbol {
-        let hash = hash_of(&kept, "");
+        let hash = hash_of(&kept, "", &[]);
         let known = self.index.find(hash, |symbol| self.kept[symbol.0 as usize] == kept).copied();
         known.unwrap_or_else(|| self.add(hash, kept))
     }
@@ -415,16 +490,14 @@ impl Values {
 
     fn text_of(&self, kept: &Kept) -> Option<&str> {
         match *kept {
-            Kept::Text { length, start } => {
-                let start = usize::try_from(start).expect("what is in memory has a place");
-                Some(&self.texts[start..start + length as usize])
-            }
+            Kept::Text { length, start } => Some(&self.texts[range(start, length)]),
             Kept::Null
             | Kept::Unknown
             | Kept::Bool(_)
             | Kept::Int(_)
             | Kept::Large(_)
             | Kept::Float(_)
+            | Kept::Array { .. }
             | Kept::Tree(_) => None,
         }
     }
@@ -433,8 +506,8 @@ impl Values {
         let number = u32::try_from(self.kept.len()).ok().filter(|&number| number < SMALL_FROM);
         let symbol = Symbol(number.expect("so many values take more than 24 GB"));
         self.kept.push(kept);
-        let Self { kept, texts, index, .. } = self;
-        index.insert_unique(hash, symbol, |symbol| hash_of(&kept[symbol.0 as usize], texts));
+        let Self { kept, texts, nested, index, .. } = self;
+        index.insert_unique(hash, symbol, |symbol| hash_of(&kept[symbol.0 as usize], texts, nested));
         symbol
     }
 }
@@ -445,8 +518,20 @@ fn hash_of_text(text: &[u8]) -> u64 {
     hasher.finish()
 }
 
-/// `texts` contains the text if the value is a string.
-fn hash_of(kept: &Kept, texts: &str) -> u64 {
+fn hash_of_array(elements: &[Symbol]) -> u64 {
+    let mut hasher = FxHasher::default();
+    elements.hash(&mut hasher);
+    hasher.finish()
+}
+
+#[inline]
+fn range(start: u64, length: u32) -> Range<usize> {
+    let start = usize::try_from(start).expect("what is in memory has a place");
+    start..start + length as usize
+}
+
+/// `texts` contains the text of a string, and `nested` the elements of an array.
+fn hash_of(kept: &Kept, texts: &str, nested: &[Symbol]) -> u64 {
     let mut hasher = FxHasher::default();
     match kept {
         Kept::Null => 0_u8.hash(&mut hasher),
@@ -454,10 +539,8 @@ fn hash_of(kept: &Kept, texts: &str) -> u64 {
         Kept::Bool(it) => it.hash(&mut hasher),
         Kept::Int(number) => number.hash(&mut hasher),
         Kept::Large(number) | Kept::Float(number) => number.hash(&mut hasher),
-        Kept::Text { length, start } => {
-            let start = usize::try_from(*start).expect("what is in memory has a place");
-            return hash_of_text(&texts.as_bytes()[start..start + *length as usize]);
-        }
+        Kept::Text { length, start } => return hash_of_text(&texts.as_bytes()[range(*start, *length)]),
+        Kept::Array { length, start } => return hash_of_array(&nested[range(*start, *length)]),
         Kept::Tree(tree) => tree.hash(&mut hasher),
     }
     hasher.finish()

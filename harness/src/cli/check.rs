@@ -1,41 +1,35 @@
 //! `tribunal check`: checks recorded histories, of tribunal or of other tools.
+#![expect(clippy::disallowed_methods, reason = "the time of reading is reported, and that takes a clock")]
 
 mod answer;
 mod expectation;
 mod instance_logs;
-mod judged;
-mod notes;
-mod objects;
-mod reading;
-mod summary;
-mod threads;
-mod transactions;
+mod question;
 mod wanted_model;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use answer::Answer;
 use clap::Args;
 use contract::Delivery;
 use expectation::{Expectation, REFUSED};
-use histories::format::{Format, Options};
-use histories::{History, Key, ModelName};
-use isolation::{Level, Negative};
+use histories::promise::{Consistency, Initial, Subject};
+use instance_logs::Output;
+use question::Question;
 use record::exit_code::{BAD_ARGUMENTS, INVALID, UNKNOWN, VALID, worse};
-use record::store::{RunFolder, certificate_of};
+use record::store::certificate_of;
 use record::{files, quoting};
 use report::terminal;
 use serde_json::{Value, json};
-use trials::consistency::Consistency;
-use trials::own::OwnWorkload;
-use trials::{Case, interrupt};
+use trials::interrupt;
 use wanted_model::WantedModel;
 
-use super::pairs::PairsArg;
-use super::{Refusal, duration, found, memory, output};
+use super::found::{self, Found};
+use super::read_args::ReadArgs;
+use super::{Refusal, duration, memory, output};
 
 /// The value of `--certificate` for which no file is written.
 const NO_CERTIFICATE: &str = "none";
@@ -59,14 +53,8 @@ pub struct CheckArgs {
     /// Kind of the objects in the history [default: recognised from the operations]
     #[arg(long)]
     model: Option<WantedModel>,
-    /// Promise to check; several, separated by commas, show which ones are kept
-    #[arg(
-        long,
-        value_enum,
-        value_delimiter = ',',
-        default_value = "linearizable",
-        conflicts_with = "expect"
-    )]
+    /// Promise to check: linearizable, sequential, eventual, or an isolation level such as snapshot-isolation; several, separated by commas, show which ones are kept [default: as the run says, or the strongest]
+    #[arg(long, value_delimiter = ',', conflicts_with = "expect")]
     consistency: Vec<Consistency>,
     /// What a queue promises: in-order, exactly-once (in any order), at-least-once, or at-least-once-in-order [default: as the run says]
     #[arg(long, value_name = "PROMISE", conflicts_with = "model")]
@@ -79,13 +67,9 @@ pub struct CheckArgs {
     initial: Option<Value>,
     /// The same for one key; may be repeated
     #[arg(long, value_name = "KEY=VALUE", value_parser = parse_start)]
-    initial_of: Vec<(Key, Value)>,
-    /// What `[3 5]` is in Jepsen's formats
-    #[arg(long, value_enum, default_value_t)]
-    pairs: PairsArg,
-    /// The format of the files: auto, jsonl, edn or porcupine
-    #[arg(long, default_value = "auto")]
-    format: Format,
+    initial_of: Vec<(String, Value)>,
+    #[command(flatten)]
+    read: ReadArgs,
     /// The limit on memory, not counting the history itself
     #[arg(long, default_value = "1GiB", value_parser = memory::parse)]
     memory: u64,
@@ -119,9 +103,9 @@ fn parse_initial(text: &str) -> Result<Value, String> {
     }
 }
 
-fn parse_start(text: &str) -> Result<(Key, Value), String> {
+fn parse_start(text: &str) -> Result<(String, Value), String> {
     let (key, value) = text.split_once('=').ok_or("needs KEY=VALUE, such as k1=0")?;
-    Ok((Key::from(key), parse_initial(value)?))
+    Ok((key.to_owned(), parse_initial(value)?))
 }
 
 impl CheckArgs {
@@ -138,7 +122,15 @@ impl CheckArgs {
             ));
         }
         if self.model == Some(WantedModel::Log) {
-            return instance_logs::judge(&self.histories);
+            if !self.consistency.is_empty() || self.initial().is_some() || self.report.is_some() {
+                return Err(Refusal::arguments(
+                    "--model log: instance logs have no --consistency, --initial or --report",
+                ));
+            }
+            return instance_logs::judge(
+                &self.histories,
+                if self.json { Output::Json } else { Output::Table },
+            );
         }
         let mut documents = Vec::new();
         let code = match &self.expect {
@@ -159,11 +151,22 @@ impl CheckArgs {
         took < self.timeout && !self.is_interrupted()
     }
 
-    fn model_name(&self) -> Option<ModelName> {
+    const fn subject(&self) -> Option<Subject> {
         match self.model {
-            Some(WantedModel::Operations(model)) => Some(model),
+            Some(WantedModel::History(subject)) => Some(subject),
             Some(WantedModel::Log) | None => None,
         }
+    }
+
+    /// The initial values, if the command line states any.
+    fn initial(&self) -> Option<Initial> {
+        if self.initial.is_none() && self.initial_of.is_empty() {
+            return None;
+        }
+        Some(Initial {
+            all: self.initial.clone().unwrap_or_default(),
+            by_key: self.initial_of.iter().cloned().collect(),
+        })
     }
 
     /// The file for the certificate of the history at `path`.
@@ -173,49 +176,50 @@ impl CheckArgs {
     }
 
     fn judge_all(&self, documents: &mut Vec<Value>) -> u8 {
+        let mut promises: Vec<Option<Consistency>> = self.consistency.iter().copied().map(Some).collect();
+        if promises.is_empty() {
+            promises.push(None);
+        }
         let mut worst = VALID;
-        let promises = |path| self.consistency.iter().map(move |consistency| (path, *consistency));
-        for (path, consistency) in self.histories.iter().flat_map(promises) {
-            let reported = self.answer(path, consistency).and_then(|answer| {
-                worst = worse(worst, answer.decision().exit_code());
-                // Print the verdict first, because writing the page may fail.
-                documents.extend(self.json.then(|| answer.json()));
-                self.print(|| answer.text())?;
-                let page = self.report.as_ref().and_then(|file| Some((file, answer.page()?)));
-                Ok(page.map_or(Ok(()), |(file, page)| files::write(file, page))?)
-            });
-            worst = worse(worst, reported.map_or_else(|refusal| refusal.report(), |()| VALID));
+        for path in &self.histories {
+            // A pipe can be read only once.
+            let (found, read) = match self.read(path) {
+                Ok(read) => read,
+                Err(refusal) => {
+                    worst = worse(worst, refusal.report());
+                    continue;
+                }
+            };
+            for consistency in &promises {
+                let reported = Question::new(self, &found, *consistency).and_then(|question| {
+                    let answer = question.answer(read)?;
+                    worst = worse(worst, answer.decision().exit_code());
+                    self.report(answer, documents)
+                });
+                worst = worse(worst, reported.map_or_else(|refusal| refusal.report(), |()| VALID));
+            }
         }
         worst
     }
 
-    /// Judges the file at `path`, whatever kind of history it has.
-    fn answer(&self, path: &Path, consistency: Consistency) -> Result<Box<dyn Answer + '_>, Refusal> {
-        let found = found::find(path);
-        let own = found.iter().filter(|_| self.model.is_none()).find_map(|found| own_workload(&found.path));
-        let is_any_kind = self.model.is_none() && !self.says_initial() && own.is_none();
-        let negative = if self.negative_balances { Negative::Allowed } else { Negative::Forbidden };
-        if is_any_kind && let Some(summary) = summary::judge(path, negative)? {
-            return Ok(Box::new(summary));
-        }
-        let found = found?;
-        if self.is_interrupted() {
-            return Err(reading::not_checked(&found.path));
-        }
+    /// The history at `path`, and how long it took to read it.
+    fn read(&self, path: &Path) -> Result<(Found, Duration), Refusal> {
+        let begin = Instant::now();
+        let found = found::read(path, self.read.into(), &self.interrupted)?;
         for output in self.certificate(&found.path).iter().chain(&self.report) {
             output::keep(&found.path, output)?;
         }
-        let strictest = (consistency == Consistency::Linearizable).then_some(Level::StrictSerializable);
-        Ok(
-            match consistency
-                .level()
-                .or(strictest)
-                .filter(|_| is_any_kind && transactions::are_in(&found.path))
-            {
-                Some(level) => Box::new(transactions::judge(self, found.path, level)?),
-                None => Box::new(objects::judge(self, found, consistency, own)?),
-            },
-        )
+        Ok((found, begin.elapsed()))
+    }
+
+    fn report(&self, answer: Answer, documents: &mut Vec<Value>) -> Result<(), Refusal> {
+        // Print the verdict first, because writing the page may fail.
+        documents.extend(self.json.then(|| answer.json()));
+        self.print(|| answer.text())?;
+        if let Some(file) = &self.report {
+            files::write(file, answer.page())?;
+        }
+        Ok(())
     }
 
     fn compare(&self, expectations: &[Expectation], documents: &mut Vec<Value>) -> Result<u8, Refusal> {
@@ -238,10 +242,13 @@ impl CheckArgs {
         documents: &mut Vec<Value>,
     ) -> Result<u8, Refusal> {
         let instead = |found| format!("{}: expected {verdict}, found {found}\n", quoting::path(path));
-        let answer = self.answer(path, Consistency::default());
+        let answer =
+            self.read(path).and_then(|(found, read)| Question::new(self, &found, None)?.answer(read));
         documents.extend(self.json.then(|| match &answer {
             Ok(answer) => answer.json(),
-            Err(refusal) => json!({"path": path, "verdict": REFUSED, "reason": refusal.to_string()}),
+            Err(refusal) => {
+                json!({"path": path.to_string_lossy(), "verdict": REFUSED, "reason": refusal.to_string()})
+            }
         }));
         match answer.as_ref().map(|answer| (answer.decision().name(), answer)) {
             Ok((found, _)) if found == *verdict => Ok(VALID),
@@ -258,30 +265,4 @@ impl CheckArgs {
     fn print(&self, text: impl FnOnce() -> String) -> Result<(), Refusal> {
         if self.json { Ok(()) } else { Ok(terminal::print(&text())?) }
     }
-
-    fn options(&self) -> Options {
-        Options { format: self.format, pairs: self.pairs.into() }
-    }
-
-    const fn says_initial(&self) -> bool {
-        self.initial.is_some() || !self.initial_of.is_empty()
-    }
-
-    /// The history with the initial values that the user says.
-    fn with_initial(&self, history: History, model: ModelName) -> Result<History, Refusal> {
-        if self.says_initial() && !model.has_initial() {
-            return Err(Refusal::arguments(format!("--initial: a {model} always starts the same")));
-        }
-        let history = match &self.initial {
-            Some(initial) => history.starting_as(initial.clone()),
-            None => history,
-        };
-        Ok(history.starting_with(self.initial_of.clone()))
-    }
-}
-
-/// The workload of the user's own of the run whose journal is at `path`.
-fn own_workload(path: &Path) -> Option<OwnWorkload> {
-    let run = RunFolder::open(path.parent()?);
-    if run.test().is_file() { Case::read(&run).ok()?.test.own } else { None }
 }

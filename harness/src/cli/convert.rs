@@ -2,14 +2,16 @@
 
 use std::io::{self, Write};
 use std::path::PathBuf;
+use std::sync::atomic::AtomicBool;
 
 use clap::Args;
-use histories::format::{Format, Found, read_file, write_under};
-use histories::history::Parsed;
+use histories::format::{Format, write_under};
 use histories::journal::Header;
+use histories::plain;
 use record::exit_code::VALID;
 use record::files;
 
+use super::read_args::ReadArgs;
 use super::{Refusal, found, output};
 
 #[derive(Debug, Args)]
@@ -24,9 +26,8 @@ pub struct ConvertArgs {
     /// The new format: jsonl, edn or porcupine
     #[arg(long)]
     to: Format,
-    /// The format of the history: auto, jsonl, edn or porcupine
-    #[arg(long, default_value = "auto")]
-    format: Format,
+    #[command(flatten)]
+    read: ReadArgs,
 }
 
 impl ConvertArgs {
@@ -35,23 +36,22 @@ impl ConvertArgs {
     /// # Errors
     /// When the history cannot be read, or has no form in that format.
     pub fn execute(self) -> Result<u8, Refusal> {
-        let Found { path, reason } = found::find(&self.history)?;
-        let Parsed { history, warnings, header } =
-            read_file(&path, self.format).map_err(Refusal::arguments)?;
-        let reason = reason.map(|reason| format!("{}: {reason}", path.display()));
-        for warning in reason.into_iter().chain(warnings.iter().map(ToString::to_string)) {
+        // No handler is installed, so Ctrl-C ends the program at once.
+        let found = found::read(&self.history, self.read.into(), &AtomicBool::new(false))?;
+        let history = found.history()?;
+        let ignored = found.recording.warnings.iter().map(ToString::to_string);
+        for warning in ignored.chain(history.assumptions().iter().map(ToString::to_string)) {
             // If standard error is closed, the history is still converted.
-            drop(writeln!(io::stderr(), "warning: {warning}"));
+            drop(writeln!(io::stderr(), "warning: {}", plain(&warning)));
         }
-        let refused = |problem| Refusal::arguments(format!("{}: {problem}", path.display()));
-        self.to.can_hold(&history).map_err(refused)?;
-        let header = header.unwrap_or_else(Header::of_unknown_start);
+        self.to.can_hold(history).map_err(|problem| found.refusal(problem))?;
+        let header = found.header().unwrap_or_else(Header::of_unknown_start);
         if let Some(out) = &self.out {
-            output::keep(&path, out)?;
-            files::write_with(out, |out| write_under(&header, out, &history, self.to))?;
+            output::keep(&found.path, out)?;
+            files::write_with(out, |out| write_under(&header, out, history, self.to))?;
             return Ok(VALID);
         }
-        match write_under(&header, io::stdout().lock(), &history, self.to) {
+        match write_under(&header, io::stdout().lock(), history, self.to) {
             // The reader of a pipe may stop early.
             Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(Refusal::harness(error)),
             Ok(()) | Err(_) => Ok(VALID),

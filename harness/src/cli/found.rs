@@ -1,59 +1,102 @@
-//! The history that a path of the command line stands for.
+//! The history that a path of the command line stands for, and the run that recorded it.
+#![expect(clippy::disallowed_methods, reason = "a user waits for the thread, and no run is in progress")]
 
-use std::io::{self, Read};
-use std::path::Path;
+use std::io::{BufRead, BufReader};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{RecvTimeoutError, sync_channel};
+use std::thread;
+use std::time::Duration;
 
-use histories::format::{Format, Found, archive_of, history_in, read, read_text};
-use isolation::Start;
-use record::store;
+use histories::format::{ReadOptions, archive_of, read_text};
+use histories::journal::{Header, Reader};
+use histories::{History, Recording};
+use record::store::{self, RunFolder};
+use trials::criteria::Criteria;
 
-use super::Refusal;
+use super::threads::Threads;
+use super::{Refusal, memory};
 
-/// So much of a text shows which kind of history it is.
-const HEAD_BYTES: u64 = 1 << 20;
+/// Time between two looks at the flag.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The file at `path`, the journal of a run, or the history in a folder of another tool.
+/// A history, and the name under which users know its file.
+pub(super) struct Found {
+    pub(super) path: PathBuf,
+    pub(super) recording: Recording,
+}
+
+/// Reads the history at `path`: a file, a pipe, an archive, a directory, or the name of a run. That takes place in threads of its own, so that
+/// Ctrl-C does not have to wait for the end of a large file. They then end with the program.
 ///
 /// # Errors
-/// When the folder has no history, or several.
-pub(super) fn find(path: &Path) -> Result<Found, Refusal> {
+/// When there is no history or it cannot be read, or after an interruption.
+pub(super) fn read(path: &Path, options: ReadOptions, interrupted: &AtomicBool) -> Result<Found, Refusal> {
+    memory::limit_to_machine();
     let path = store::journal_of(path);
-    if path.is_dir() {
-        return history_in(&path).map_err(Refusal::arguments);
-    }
-    Ok(Found { path, reason: None })
-}
-
-/// The beginning of the text in a file, which may be packed. `None` for a pipe, because what is read of it would be lost.
-pub(super) fn head(path: &Path) -> Option<String> {
-    let begin = |text: &mut dyn Read| {
-        let mut head = Vec::new();
-        text.take(HEAD_BYTES).read_to_end(&mut head)?;
-        Ok(String::from_utf8_lossy(&head).into_owned())
+    let (done, read) = sync_channel(1);
+    let file = path.clone();
+    // After an interruption nobody receives the result.
+    thread::spawn(move || drop(done.send(histories::read(&file, options, &Threads::of_machine()))));
+    let recording = loop {
+        if interrupted.load(Ordering::Relaxed) {
+            return Err(Refusal::interrupted(format!(
+                "{}: not checked, because of the interruption",
+                path.display()
+            )));
+        }
+        match read.recv_timeout(POLL_INTERVAL) {
+            Ok(recording) => break recording.map_err(Refusal::arguments)?,
+            Err(RecvTimeoutError::Timeout) => {}
+            Err(RecvTimeoutError::Disconnected) => {
+                return Err(Refusal::harness(format!("{}: the reader ended early", path.display())));
+            }
+        }
     };
-    archive_of(path).unwrap_or(path).is_file().then(|| read_text(path, begin).ok())?
+    let file = archive_of(&recording.path).unwrap_or(&recording.path);
+    let path = if path.is_dir() && file.exists() { file.to_owned() } else { path };
+    Ok(Found { path, recording })
 }
 
-/// The whole text in a file, which may be packed.
-pub(super) fn text(path: &Path) -> Result<String, Refusal> {
-    read_text(path, |text| io::read_to_string(text)).map_err(Refusal::arguments)
-}
+impl Found {
+    /// The criteria of the run that recorded the history, if it was one of ours.
+    ///
+    /// # Errors
+    /// When they are unavailable.
+    pub(super) fn criteria(&self) -> Result<Option<Criteria>, Refusal> {
+        let Some(history) = self.recording.history() else { return Ok(None) };
+        let Some(header) = self.header() else { return Ok(None) };
+        Criteria::recorded(&header, history, self.run().path()).map_err(|error| self.refusal(error))
+    }
 
-/// The transactions in a file, which may be packed.
-pub(super) fn transactions(path: &Path) -> Result<isolation::History, Refusal> {
-    let parsed = read_text(path, |text| Ok(isolation::read_from(text))).map_err(Refusal::arguments)?;
-    let history = parsed.map_err(|error| refusal(path, error))?;
-    let history = history.ok_or_else(|| refusal(path, "there are no transactions"))?;
-    Ok(history.starting(if starts_empty(path) { Start::Empty } else { Start::Unknown }))
-}
+    /// The directory in which the history is, which may be in an archive.
+    pub(super) fn run(&self) -> RunFolder {
+        RunFolder::open(self.recording.path.parent().unwrap_or(Path::new("")))
+    }
 
-/// Whether the file is the journal of a run, whose store was empty at the start.
-fn starts_empty(path: &Path) -> bool {
-    let header = |head: String| read(head.lines().next()?.as_bytes(), "", Format::Jsonl).ok()?.header;
-    head(path).and_then(header).is_some_and(|header| header.starts_empty())
-}
+    /// The header of the journal. A run's `history.edn` has none, but stands beside the journal.
+    pub(super) fn header(&self) -> Option<Header> {
+        let run = self.run();
+        if self.recording.header.is_some() || self.recording.path != run.edn() {
+            return self.recording.header.clone();
+        }
+        let first_line = |text: &mut dyn std::io::Read| BufReader::new(text).lines().next().transpose();
+        let line = read_text(&run.journal(), first_line).ok()??;
+        Reader::open(line.as_bytes(), "").ok()?.header().cloned()
+    }
 
-/// Refuses the file at `path`.
-pub(super) fn refusal(path: &Path, reason: impl std::fmt::Display) -> Refusal {
-    Refusal::arguments(format!("{}: {reason}", record::quoting::path(path)))
+    /// The operations of the history.
+    ///
+    /// # Errors
+    /// When its format has no calls and completions.
+    pub(super) fn history(&self) -> Result<&History, Refusal> {
+        self.recording
+            .history()
+            .ok_or_else(|| self.refusal("this kind of history has no calls and completions"))
+    }
+
+    /// Refuses the file.
+    pub(super) fn refusal(&self, reason: impl std::fmt::Display) -> Refusal {
+        Refusal::arguments(format!("{}: {reason}", record::quoting::path(&self.path)))
+    }
 }

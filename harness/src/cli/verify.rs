@@ -1,44 +1,45 @@
 //! `tribunal verify`: checks a certificate independently of the checker.
 #![expect(clippy::disallowed_methods, reason = "the time is reported, and that takes a clock")]
 
-use std::fmt::Display;
 use std::fs::File;
-use std::io::{BufRead, BufReader};
-use std::path::{Path, PathBuf};
+use std::io::BufReader;
+use std::path::PathBuf;
+use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use clap::Args;
-use histories::format::certificate::{self, Certified};
-use histories::format::{Format, Options, read_file_with};
-use histories::plain;
-use histories::verify::verify;
-use isolation::Certificate;
+use histories::proof::Claim;
+use histories::recording::Content;
+use histories::{Limits, Proof, Verdict, plain};
 use record::duration::milliseconds;
 use record::results::Decision;
 use record::{counted, quoting, store};
 use report::terminal;
+use trials::criteria::Criteria;
+use trials::interrupt;
+use trials::judge::of_recorded_copies;
 
-use super::pairs::PairsArg;
-use super::{Refusal, found};
+use super::found::{self, Found};
+use super::read_args::ReadArgs;
+use super::{Refusal, memory};
 
 #[derive(Debug, Args)]
 #[command(after_help = "Example: tribunal verify store/latest\n\n\
     A certificate is an order of the operations. The verifier replays it on an object of its own, and checks that every answer is \
     the same and that no operation returned before an earlier one was called. Transactions have their commits and snapshots, which are \
-    compared with the definition of their isolation level.\n\n\
-    Exit codes: 0 the certificate is valid, 1 it is not, 254 no such history or certificate.")]
+    compared with the definition of their isolation level. Of a run, the further checkers of its workload have to agree.\n\n\
+    Exit codes: 0 the certificate is valid, 1 it is not, 2 unknown, 254 no such history or certificate.")]
 /// Options of `tribunal verify`.
 pub struct VerifyArgs {
     /// The history: a file, also packed, or the folder of a run
     history: PathBuf,
     /// Its certificate [default: where `check` and `run` write it]
     certificate: Option<PathBuf>,
-    /// The format of the history: auto, jsonl, edn or porcupine
-    #[arg(long, default_value = "auto")]
-    format: Format,
-    /// What `[3 5]` is in Jepsen's formats, as for `check`
-    #[arg(long, value_enum, default_value_t)]
-    pairs: PairsArg,
+    #[command(flatten)]
+    read: ReadArgs,
+    /// The limit on memory, not counting the history itself
+    #[arg(long, default_value = "2GiB", value_parser = memory::parse)]
+    memory: u64,
 }
 
 impl VerifyArgs {
@@ -47,53 +48,87 @@ impl VerifyArgs {
     /// # Errors
     /// If the history or the certificate cannot be read.
     pub fn execute(self) -> Result<u8, Refusal> {
-        let journal = found::find(&self.history)?.path;
-        let path = self.certificate.unwrap_or_else(|| store::certificate_of(&journal));
+        let interrupted = interrupt::flag()?;
+        let found = found::read(&self.history, self.read.into(), &interrupted)?;
+        let criteria = found.criteria()?;
+        if criteria.as_ref().is_some_and(|criteria| criteria.own.is_some()) {
+            return Err(
+                found.refusal("the rules of its workload have no certificate; `tribunal check` judges them")
+            );
+        }
+        let path = self.certificate.unwrap_or_else(|| store::certificate_of(&found.path));
         let name = path.display().to_string();
         let file = File::open(&path).map_err(|error| {
             Refusal::arguments(format!(
                 "failed to read {name}: {error}; `tribunal check` writes it when a history is valid"
             ))
         })?;
-        let mut file = BufReader::new(file);
-        let begins = file.fill_buf().map_err(Refusal::arguments)?;
-        let head = begins.split(|byte| *byte == b'\n').next().unwrap_or_default();
-        if Certificate::begins(&String::from_utf8_lossy(head)) {
-            return transactions(&journal, &name, file);
+        let proof = Proof::read(BufReader::new(file), &name).map_err(Refusal::arguments)?;
+        let may_go_on = || !interrupted.load(Ordering::Relaxed);
+        let limits = Limits { memory_bytes_max: self.memory, may_go_on: &may_go_on, ..Limits::default() };
+        let begin = Instant::now();
+        let (verdict, said) = match histories::verify(&found.recording, &proof, &limits) {
+            Err(doubt) if doubt.is_out_of_limits() => (Decision::Unknown, format!("{name}: {doubt}")),
+            Err(doubt) => (Decision::Invalid, format!("{name}: {doubt}")),
+            Ok(()) => {
+                let claim =
+                    format!("{}, verified in {:.1} ms", claim(&found, &proof), milliseconds(begin.elapsed()));
+                match criteria.as_ref().map_or(Ok(Verdict::Valid), |run| rest_of_run(&found, run, &limits))? {
+                    Verdict::Valid => (Decision::Valid, claim),
+                    Verdict::Unknown(reason) => (Decision::Unknown, format!("{claim}, but: {reason}")),
+                    Verdict::Invalid(anomalies) => {
+                        (Decision::Invalid, format!("{claim}, but the run has {}", anomalies[0]))
+                    }
+                }
+            }
+        };
+        let word = match verdict {
+            Decision::Valid => "HOLDS",
+            Decision::Unknown => "UNKNOWN",
+            Decision::Invalid => "DOES NOT HOLD",
+        };
+        let mut text = format!("{}  {}\n", terminal::coloured(verdict, word), plain(&said));
+        if verdict == Decision::Valid && criteria.is_some_and(|run| !shows_promise(&proof, &run)) {
+            text += "  warning: this is not what the run promised; `tribunal check` without options judges that\n";
         }
-        let options = Options { format: self.format, pairs: self.pairs.into() };
-        let history = read_file_with(&journal, options).map_err(Refusal::arguments)?.history;
-        let (certified, starts) = certificate::read_with_starts(file, &name).map_err(Refusal::arguments)?;
-        let history = history.starting_as(certified.initial.clone()).starting_with(starts);
-        let Certified { model, operations, certificates, .. } = certified;
-        let (operations, keys) =
-            (counted(operations, "operation"), counted(certificates.len() as u64, "key"));
-        let claim = format!("{}: {operations} on {keys} as {model}", quoting::path(&journal));
-        tell(&claim, &name, || verify(&history, model, &certificates))
+        terminal::print(&text)?;
+        Ok(verdict.exit_code())
     }
 }
 
-/// Verifies the certificate of transactions.
-fn transactions(journal: &Path, name: &str, certificate: impl BufRead) -> Result<u8, Refusal> {
-    let certificate =
-        Certificate::read(certificate).map_err(|error| found::refusal(Path::new(name), error))?;
-    let history = found::transactions(journal)?;
-    let count = counted(history.len() as u64, "transaction");
-    let claim = format!("{}: {count} keep {}", quoting::path(journal), certificate.level);
-    tell(&claim, name, || isolation::verify(&history, &certificate))
+fn claim(found: &Found, proof: &Proof) -> String {
+    let path = quoting::path(&found.path);
+    match proof.claim() {
+        Claim::Linearizable { model, operations, objects } => {
+            format!(
+                "{path}: {} on {} as {model}",
+                counted(operations, "operation"),
+                counted(objects as u64, "key")
+            )
+        }
+        Claim::Isolation(level) => {
+            let count = match &found.recording.content {
+                Content::Operations(history) => history.operations().len(),
+                Content::Sessions(sessions) => sessions.len(),
+                Content::Etcd(_) => 0,
+            };
+            format!("{path}: {} keep {level}", counted(count as u64, "transaction"))
+        }
+    }
 }
 
-/// Prints whether the certificate called `name` proves its `claim`, and why not.
-fn tell<E: Display>(claim: &str, name: &str, verify: impl FnOnce() -> Result<(), E>) -> Result<u8, Refusal> {
-    let begin = Instant::now();
-    let (verdict, word, said) = match verify() {
-        Ok(()) => (
-            Decision::Valid,
-            "HOLDS",
-            format!("{claim}, verified in {:.1} ms", milliseconds(begin.elapsed())),
-        ),
-        Err(doubt) => (Decision::Invalid, "DOES NOT HOLD", format!("{}: {doubt}", plain(name))),
+/// The verdict of the run's checkers that no certificate stands for.
+fn rest_of_run(found: &Found, criteria: &Criteria, limits: &Limits<'_>) -> Result<Verdict, Refusal> {
+    let history = found.history()?;
+    let first = criteria.checkers().first().map_or("", |checker| checker.name());
+    Ok(criteria.verdict_without(first, history, limits).and(of_recorded_copies(history)))
+}
+
+/// Whether `proof` is about the model or the isolation level of the run.
+fn shows_promise(proof: &Proof, criteria: &Criteria) -> bool {
+    let is_enough = match proof.claim() {
+        Claim::Linearizable { model, .. } => model == criteria.model(),
+        Claim::Isolation(level) => criteria.level().is_some_and(|promised| level.implies(promised)),
     };
-    terminal::print(&format!("{}  {said}\n", terminal::coloured(verdict, word)))?;
-    Ok(verdict.exit_code())
+    is_enough && !proof.states_initial_values()
 }

@@ -8,7 +8,7 @@ use crate::files::ending_in;
 /// Each crate of the workspace, its folder, and the crates it may import.
 const CRATES: &[(&str, &str, &str)] = &[
     ("histories", "histories", ""),
-    ("isolation", "isolation", ""),
+    ("isolation", "histories/isolation", "histories"),
     ("systems", "systems", ""),
     ("calls", "nemesis/calls", ""),
     ("clocks", "nemesis/clocks", "calls"),

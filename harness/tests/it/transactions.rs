@@ -84,7 +84,8 @@ fn lists_that_differ_because_an_element_is_gone_show_a_loss() {
 fn the_page_draws_the_cycle() {
     let home = Home::with(&[("history.edn", WRITE_SKEW)]);
     home.run("check history.edn --report page.html").prints(1, &[]);
-    let drawn = ["<li class=\"proof\">append 7 to 2</li>", "<p>T1 read 1 before T2 appended 8 to it</p>"];
+    let drawn =
+        ["<li class=\"proof\">append 7 to 2</li>", "<p>T1 read 1 before T2 appended 8 to it (rw)</p>"];
     contains(&home.read("page.html"), &drawn);
 }
 

@@ -1,10 +1,11 @@
 //! The consistency that a system must provide. Many systems promise less than linearizability.
 
+use clap::ValueEnum;
 use contract::Delivery;
 use histories::checker::delivery::{AtLeastOnce, Sequence};
 use histories::checker::eventual::Eventual;
 use histories::checker::sequential::Sequential;
-use histories::{Checker, Linearizable, ModelName};
+use histories::{Checker, Linearizable, ModelName, promise};
 use isolation::{Level, Start};
 use serde::{Deserialize, Serialize};
 use strum::{Display, IntoStaticStr};
@@ -13,17 +14,7 @@ use crate::transactions::Transactions;
 
 /// A promise about answers.
 #[derive(
-    Debug,
-    Clone,
-    Copy,
-    PartialEq,
-    Eq,
-    Default,
-    Serialize,
-    Deserialize,
-    clap::ValueEnum,
-    Display,
-    IntoStaticStr,
+    Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ValueEnum, Display, IntoStaticStr,
 )]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
@@ -56,6 +47,7 @@ pub enum Consistency {
     /// Snapshots that contain everything that was committed before
     StrongSnapshotIsolation,
     /// Serializable, in the order of time
+    #[value(alias = "strong-serializable")]
     StrictSerializable,
 }
 
@@ -80,10 +72,22 @@ impl Consistency {
         Level::ALL.into_iter().find(|level| level.name() == <&str>::from(self))
     }
 
+    /// The same as a promise of a run, if runs can make it.
+    #[must_use]
+    pub fn of(promised: promise::Consistency) -> Option<Self> {
+        Self::value_variants().iter().copied().find(|own| promise::Consistency::from(*own) == promised)
+    }
+
     /// For files, which leave the usual one out.
     #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]
     pub(crate) fn is_usual(&self) -> bool {
         *self == Self::default()
+    }
+}
+
+impl From<Consistency> for promise::Consistency {
+    fn from(consistency: Consistency) -> Self {
+        <&str>::from(consistency).parse().expect("both have the same names")
     }
 }
 
@@ -99,8 +103,6 @@ pub fn queue_checker(delivery: Delivery) -> Box<dyn Checker> {
 
 #[cfg(test)]
 mod tests {
-    use clap::ValueEnum;
-
     use super::*;
 
     #[test]

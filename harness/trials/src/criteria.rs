@@ -7,7 +7,7 @@ use contract::Delivery;
 use histories::format::read_text;
 use histories::journal::Header;
 use histories::verify::{Doubt, verify};
-use histories::{Checker, Function, History, Limits, ModelName, Report, Verdict};
+use histories::{Checker, Function, History, Limits, ModelName, Report, Verdict, promise};
 use isolation::Level;
 use record::results::Gap;
 use record::store::RunFolder;
@@ -17,6 +17,7 @@ use serde_json::{Value, json};
 use crate::consistency::Consistency;
 use crate::coverage::{self, Coverage};
 use crate::generator::GeneratorVersion;
+use crate::judge::doubtful;
 use crate::own::OwnWorkload;
 use crate::test::{SystemOnTrial, Test, WorldKind};
 use crate::workload::Workload;
@@ -149,6 +150,24 @@ impl Criteria {
         let is_certified = report.verdict == Verdict::Valid && !report.certificates.is_empty();
         let verified = is_certified.then(|| verify(history, self.model(), &report.certificates));
         Checked { report, verified }
+    }
+
+    /// The verdict of all checkers but the one with this `name`, which the caller runs itself to show more of its evidence.
+    #[must_use]
+    pub fn verdict_without(&self, name: &str, history: &History, limits: &Limits<'_>) -> Verdict {
+        let others = self.checkers().into_iter().filter(|checker| checker.name() != name);
+        let verdicts = others.map(|checker| match self.check(&*checker, history, limits) {
+            Checked { verified: Some(Err(doubt)), .. } => Verdict::Unknown(doubtful(&doubt)),
+            Checked { report, .. } => report.verdict,
+        });
+        verdicts.fold(Verdict::Valid, Verdict::and)
+    }
+
+    /// The same criteria with another `consistency`. `None` if no run of this workload can promise it.
+    #[must_use]
+    pub fn with_consistency(self, consistency: promise::Consistency) -> Option<Self> {
+        let consistency = Consistency::of(consistency)?;
+        (self.workload.definition().can_show)(consistency).then_some(Self { consistency, ..self })
     }
 
     /// The kind of the objects in the history.

@@ -2,10 +2,10 @@
 //! with the times.
 #![no_main]
 
-use histories::format::certificate;
+use histories::format::{ReadOptions, certificate};
 use histories::history::OperationId;
 use histories::verify::verify;
-use histories::{History, ModelName};
+use histories::{History, Limits, ModelName, Proof};
 use libfuzzer_sys::fuzz_target;
 
 /// Write 2 must come before the read, and write 1, which overlaps it, before write 2: there is only one order.
@@ -17,6 +17,10 @@ const JOURNAL: &str = r#"{"t":1,"type":"invoke","process":0,"f":"write","key":"k
 "#;
 
 fuzz_target!(|bytes: &[u8]| {
+    if let Ok(proof) = Proof::read(bytes, "bytes") {
+        let recording = histories::read_from(JOURNAL.as_bytes(), "journal", ReadOptions::default());
+        histories::verify(&recording.expect("it is well formed"), &proof, &Limits::default()).ok();
+    }
     let certified = match certificate::read(bytes, "bytes") {
         Ok(certified) => certified,
         Err(error) => {

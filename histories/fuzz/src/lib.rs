@@ -2,10 +2,12 @@
 
 use std::io::Cursor;
 
-use histories::format::{Format, Options, edn, read, read_packed, write};
+use histories::format::{Format, Options, ReadOptions, edn, read, read_packed, write};
 use histories::history::Ending;
 use histories::verify::verify;
-use histories::{Checker, Function, History, Limits, Linearizable, ModelName, Operation, Verdict};
+use histories::{
+    Checker, Function, History, Limits, Linearizable, ModelName, Operation, Promise, Proof, Verdict,
+};
 
 /// Longer histories are not judged, because the readers are under test.
 const OPERATIONS_MAX: usize = 12;
@@ -13,6 +15,7 @@ const OPERATIONS_MAX: usize = 12;
 /// The bytes are parsed, or refused in one sentence with the file's name and the line. A parsed history is judged, and must be the same
 /// after it was written and read again.
 pub fn survives(bytes: &[u8], format: Format) {
+    has_one_verdict(bytes);
     let history = match read(bytes, "bytes", format) {
         Ok(parsed) => parsed.history,
         Err(error) => {
@@ -29,6 +32,24 @@ pub fn survives(bytes: &[u8], format: Format) {
         edn::export(bytes, "bytes", Vec::new()).expect("what can be read can be exported");
     }
     is_judged(&history);
+}
+
+/// Longer texts are not judged as a whole.
+const TEXT_BYTES_MAX: usize = 1_000;
+
+/// A short history of any kind is judged without a panic, and its certificate holds after it was written and read again.
+fn has_one_verdict(bytes: &[u8]) {
+    let Ok(recording) = histories::read_from(bytes, "bytes", ReadOptions::default()) else { return };
+    if TEXT_BYTES_MAX < bytes.len() {
+        return;
+    }
+    let limits = Limits::default();
+    let Ok(judged) = histories::judge(&recording, &Promise::default(), &limits) else { return };
+    let Some(proof) = judged.proof else { return };
+    let mut text = Vec::new();
+    proof.write(&mut text).expect("memory can be written to");
+    let proof = Proof::read(&text[..], "certificate").expect("what was written can be read");
+    histories::verify(&recording, &proof, &limits).expect("a certificate of the judge holds");
 }
 
 /// The bytes are unpacked and parsed, or refused in one sentence with the file's name.

@@ -13,6 +13,8 @@ mod second_look;
 mod starts;
 mod work_list;
 
+use std::collections::BTreeSet;
+
 use super::certificate::Certificate;
 use super::solver::Solver;
 use super::{Checker, Limits, Report, verdict_of};
@@ -107,9 +109,10 @@ impl Linearizable {
             && let Some(doubted) = history.without_failures()
         {
             let explained = self.decide(&doubted, limits, starts)?.0.certificates;
+            let explained: BTreeSet<Option<&str>> =
+                explained.iter().map(|certificate| certificate.key.as_ref().map(|key| &*key.0)).collect();
             for anomaly in anomalies {
-                let is_same = |key: &Option<Key>| key.as_ref().map(|key| &*key.0) == anomaly.key.as_deref();
-                if explained.iter().any(|certificate| is_same(&certificate.key)) {
+                if explained.contains(&anomaly.key.as_deref()) {
                     anomaly.sentence.push_str(ONLY_BECAUSE_OF_FAILURES);
                 }
             }

@@ -84,19 +84,38 @@ pub fn write_for(
     let operations = history.operations().len() as u64;
     let initial = history.values().get(history.initial());
     let head = Head { format: FORMAT, model: model.name().to_owned(), operations, initial };
-    write_lines(
-        out,
-        &head,
-        certificates
-            .iter()
-            .map(|certificate| Line { starts: starts_in(history, certificate), ..certificate.into() }),
-    )
+    let starts = history.starts().map(|(key, start)| (key.clone(), history.values().get(start))).collect();
+    write_started(out, &head, certificates, starts)
 }
 
-fn starts_in(history: &History, certificate: &Certificate) -> Starts {
-    let belongs = |key: &Key| certificate.key.as_ref().is_none_or(|object| object == key);
-    let starts = history.starts().filter(|(key, _)| belongs(key));
-    starts.map(|(key, start)| (key.clone(), history.values().get(start))).collect()
+/// Writes what [`read_with_starts`] reads.
+pub(crate) fn write_with_starts(out: impl Write, certified: &Certified, starts: Starts) -> io::Result<()> {
+    let Certified { model, operations, initial, certificates } = certified;
+    let head = Head {
+        format: FORMAT,
+        model: model.name().to_owned(),
+        operations: *operations,
+        initial: initial.clone(),
+    };
+    write_started(out, &head, certificates, starts)
+}
+
+fn write_started(
+    out: impl Write,
+    head: &Head,
+    certificates: &[Certificate],
+    mut starts: Starts,
+) -> io::Result<()> {
+    let mut lines: Vec<Line> = Vec::with_capacity(certificates.len());
+    for certificate in certificates {
+        let own = certificate.key.as_ref().and_then(|key| starts.remove_entry(key));
+        lines.push(Line { starts: own.into_iter().collect(), ..certificate.into() });
+    }
+    // The registers of transactions are no objects of their own.
+    if let Some(first) = lines.first_mut() {
+        first.starts.append(&mut starts);
+    }
+    write_lines(out, head, lines.into_iter())
 }
 
 fn write_lines(mut out: impl Write, head: &Head, lines: impl Iterator<Item = Line>) -> io::Result<()> {

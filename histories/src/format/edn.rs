@@ -10,6 +10,7 @@
 //! Other fields are ignored. A transaction (`:txn`) of one operation is read as that operation, unless others have more.
 
 mod atom;
+mod clients;
 pub(super) mod event;
 mod events;
 pub mod export;
@@ -22,7 +23,7 @@ mod whole;
 use std::io::{BufRead, Read};
 
 use crate::checker::executor::Executor;
-use crate::history::builder::pairs::Pairs;
+use crate::format::ReadOptions;
 use crate::history::{HistoryError, Parsed};
 use crate::parts::{self, Texts};
 use whole::Whole;
@@ -35,25 +36,29 @@ pub use export::{ExportError, export};
 /// # Errors
 /// The first problem, with its line.
 pub fn read(input: impl BufRead, file_name: &str) -> Result<Parsed, HistoryError> {
-    read_with(input, file_name, Pairs::Recognised)
+    read_with(input, file_name, ReadOptions::default())
 }
 
-/// Like [`read`], but says what pairs are.
-pub(super) fn read_with(input: impl BufRead, file_name: &str, pairs: Pairs) -> Result<Parsed, HistoryError> {
-    let mut whole = Whole::new(file_name);
+/// Like [`read`], with options.
+pub(super) fn read_with(
+    input: impl BufRead,
+    file_name: &str,
+    options: ReadOptions,
+) -> Result<Parsed, HistoryError> {
+    let mut whole = Whole::new(file_name, options);
     parts::read(Texts::new(Vec::new(), input), &mut whole)?;
-    whole.finish(pairs)
+    whole.finish()
 }
 
 /// The same of a file with this `length` in bytes, in the threads of `executor`.
 pub(super) fn read_in(
     input: impl Read + Send,
     (file_name, length): (&str, u64),
-    pairs: Pairs,
+    options: ReadOptions,
     executor: &dyn Executor,
 ) -> Result<Parsed, HistoryError> {
-    let mut whole = Whole::new(file_name);
+    let mut whole = Whole::new(file_name, options);
     whole.expect(length);
     parts::read_with(Texts::new(Vec::new(), input), &mut whole, executor)?;
-    whole.finish(pairs)
+    whole.finish()
 }

@@ -24,6 +24,9 @@ pub(super) struct Head {
 /// A title has no more lines than this.
 const TITLE_LINES_MAX: usize = 5;
 
+/// A line of this length may go on behind the beginning of the file that is examined.
+const LONG_LINE_BYTES: usize = 1_000;
+
 impl Head {
     /// Finds the first line of a history in `text`.
     pub(super) fn of(text: &[u8]) -> Option<Self> {
@@ -73,7 +76,13 @@ fn format_of(text: &[u8], line: &[u8]) -> Option<Format> {
 /// Whether the first object has neither the `t` of our journal nor its header. Then it may be an event with Jepsen's `time`, or without
 /// any.
 pub(super) fn is_other_json(text: &[u8]) -> bool {
-    first_object(text).is_some_and(|object| !object.is_ours())
+    first_object(text).map_or_else(|| is_long_event(text), |object| !object.is_ours())
+}
+
+/// Whether `text` is the beginning of one long line. A journal would have named its `t` or `format` by then.
+fn is_long_event(text: &[u8]) -> bool {
+    let has = |field: &[u8]| text.windows(field.len()).any(|bytes| bytes == field);
+    LONG_LINE_BYTES < text.len() && !has(b"\n") && has(b"\"value\"") && !has(b"\"t\"") && !has(b"\"format\"")
 }
 
 fn has_elements(text: &[u8]) -> bool {

@@ -12,7 +12,8 @@ use std::io::{BufRead, Read};
 
 use super::edn::Events;
 use super::edn::form::Balance;
-use crate::history::builder::pairs::Pairs;
+use crate::format::ReadOptions;
+use crate::history::error::TORN;
 use crate::history::{Defect, HistoryError, Parsed, Warning};
 use crate::journal::reader::LINE_BYTES_MAX;
 use event::{Dialect, Event, Line};
@@ -22,19 +23,19 @@ use event::{Dialect, Event, Line};
 /// # Errors
 /// The first problem, with its line.
 pub fn read(input: impl BufRead, file_name: &str) -> Result<Parsed, HistoryError> {
-    read_with(input, file_name, Pairs::Recognised)
+    read_with(input, file_name, ReadOptions::default())
 }
 
-/// Like [`read`], but says what pairs are.
+/// Like [`read`], with options.
 pub(super) fn read_with(
     mut input: impl BufRead,
     file_name: &str,
-    pairs: Pairs,
+    options: ReadOptions,
 ) -> Result<Parsed, HistoryError> {
-    let mut log = Log::new(file_name);
+    let mut log = Log::new(file_name, options);
     let head = input.fill_buf().map_err(|problem| log.unreadable(&problem))?;
     if head.trim_ascii_start().starts_with(b"{") {
-        return super::edn::read_with(input, file_name, pairs);
+        return super::edn::read_with(input, file_name, options);
     }
     let mut line = Vec::new();
     loop {
@@ -42,7 +43,7 @@ pub(super) fn read_with(
         log.line += 1;
         let read = input.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut line);
         if read.map_err(|problem| log.unreadable(&problem))? == 0 {
-            return log.finish(pairs);
+            return log.finish();
         }
         log.has_end = line.last() == Some(&b'\n');
         if line.len() as u64 == LINE_BYTES_MAX && !log.has_end {
@@ -67,6 +68,8 @@ struct Log<'a> {
     open: Option<Open>,
     /// Whether the next line may continue a message or an error.
     may_continue: bool,
+    /// Whether the last line with a logger's prefix is a message, which may print maps over many lines.
+    is_in_message: bool,
     /// The first line that belongs to nothing, and the number of such lines.
     ignored: Option<(u64, u64)>,
     /// The first line with another message of a log.
@@ -84,14 +87,15 @@ struct Open {
 }
 
 impl<'a> Log<'a> {
-    fn new(file: &'a str) -> Self {
+    fn new(file: &'a str, options: ReadOptions) -> Self {
         Self {
             file,
             line: 0,
             has_end: true,
-            events: Events::default(),
+            events: Events::new(options),
             open: None,
             may_continue: false,
+            is_in_message: false,
             ignored: None,
             message: None,
             torn: None,
@@ -99,9 +103,17 @@ impl<'a> Log<'a> {
     }
 
     fn take(&mut self, bytes: &[u8]) -> Result<(), HistoryError> {
+        if self.is_in_message && Line::continues_a_message(bytes) {
+            return Ok(());
+        }
         match Line::of(bytes) {
+            // A field of a map in the value of an event.
+            Line::Event(..) if self.open.is_some() && Line::continues_a_message(bytes) => {
+                self.continue_event(bytes)
+            }
             Line::Event(text, dialect) => {
                 self.close()?;
+                self.is_in_message = false;
                 let mut open =
                     Open { line: self.line, dialect, text: text.to_vec(), balance: Balance::of_value() };
                 open.balance.feed(&mut open.text);
@@ -110,24 +122,26 @@ impl<'a> Log<'a> {
             Line::Message => {
                 self.close()?;
                 self.may_continue = true;
+                self.is_in_message = true;
                 self.message.get_or_insert(self.line);
                 Ok(())
             }
-            Line::Other => match self.open.take() {
-                Some(mut open) => {
-                    let from = open.text.len();
-                    open.text.extend_from_slice(bytes);
-                    open.balance.feed(&mut open.text[from..]);
-                    self.go_on(open)
-                }
-                None if self.is_expected(bytes) => Ok(()),
-                None => {
-                    let (first, count) = self.ignored.unwrap_or((self.line, 0));
-                    self.ignored = Some((first, count + 1));
-                    Ok(())
-                }
-            },
+            Line::Other if self.open.is_some() => self.continue_event(bytes),
+            Line::Other if self.is_expected(bytes) => Ok(()),
+            Line::Other => {
+                let (first, count) = self.ignored.unwrap_or((self.line, 0));
+                self.ignored = Some((first, count + 1));
+                Ok(())
+            }
         }
+    }
+
+    fn continue_event(&mut self, bytes: &[u8]) -> Result<(), HistoryError> {
+        let Some(mut open) = self.open.take() else { return Ok(()) };
+        let from = open.text.len();
+        open.text.extend_from_slice(bytes);
+        open.balance.feed(&mut open.text[from..]);
+        self.go_on(open)
     }
 
     /// Whether a line without an event can be skipped without a word.
@@ -159,7 +173,7 @@ impl<'a> Log<'a> {
         entered.map_err(|defect| self.error(open.line, defect))
     }
 
-    fn finish(mut self, pairs: Pairs) -> Result<Parsed, HistoryError> {
+    fn finish(mut self) -> Result<Parsed, HistoryError> {
         let is_torn = |open: &mut Open| !self.has_end && Event::is_cut(&open.text);
         self.torn = self.open.take_if(is_torn).map(|open| open.line);
         self.close()?;
@@ -169,7 +183,7 @@ impl<'a> Log<'a> {
             return Err(self.error(first, Defect::Syntax(problem.to_owned())));
         }
         let warnings = self.warnings();
-        Ok(self.events.finish(self.file, pairs, warnings))
+        self.events.finish(self.file, warnings)
     }
 
     fn warnings(&self) -> Vec<Warning> {
@@ -177,7 +191,7 @@ impl<'a> Log<'a> {
             1 => (line, "ignored, because it is not an event".to_owned()),
             _ => (line, format!("ignored, because it is not an event; {count} such lines in total")),
         });
-        let torn = |line| (line, "the last event is torn; everything before it is used".to_owned());
+        let torn = |line| (line, format!("the last event {TORN}"));
         let warnings = ignored.into_iter().chain(self.torn.map(torn));
         warnings.map(|(line, text)| Warning { file: self.file.to_owned(), line, text }).collect()
     }

@@ -1,6 +1,7 @@
 //! Files that may be packed with gzip, tar or zip: a history, or all files of a run. They are unpacked while they are read.
 
 use std::cell::Cell;
+use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read, Seek};
 
 use flate2::bufread::MultiGzDecoder;
@@ -25,6 +26,12 @@ enum Packing {
 
 /// A tar archive shows what it is in its first header, which has this length.
 const TAR_HEAD_BYTES: u64 = 512;
+
+/// The most files and directories in an archive.
+const MEMBERS_MAX: usize = 100_000;
+
+/// The longest path that Linux allows.
+const NAME_BYTES_MAX: usize = 4096;
 
 impl Packing {
     fn of(head: &[u8]) -> Self {
@@ -120,27 +127,46 @@ impl<T> Packed<'_, T> {
         unpack: &dyn for<'f> Fn(&'f mut F) -> Box<dyn BufRead + 'f>,
     ) -> Result<T, HistoryError> {
         let failed = |error: io::Error| self.refuse(&reason(&error));
-        let mut names = Vec::new();
+        let mut names: Vec<String> = Vec::new();
+        let mut places: BTreeMap<String, usize> = BTreeMap::new();
         file.rewind().map_err(failed)?;
         let mut archive = Archive::new(unpack(&mut file));
         for entry in archive.entries().map_err(failed)? {
             let entry = entry.map_err(failed)?;
+            let name = plain(&String::from_utf8_lossy(&entry.path_bytes()));
+            self.admit(names.len() + 1, &name)?;
+            // Of several members with one name, tar unpacks the last.
+            if let Some(replaced) = places.insert(name.clone(), names.len()) {
+                names[replaced].clear();
+            }
             let kind = entry.header().entry_type();
             let is_file = kind.is_file() || kind.is_contiguous() || kind.is_gnu_sparse();
-            names.push(if is_file {
-                plain(&String::from_utf8_lossy(&entry.path_bytes()))
-            } else {
-                String::new()
-            });
+            names.push(if is_file { name } else { String::new() });
         }
         // Damage shows only in the checksum at the end.
         io::copy(&mut archive.into_inner(), &mut io::sink()).map_err(failed)?;
         let (place, selected) = self.select(&names)?;
         file.rewind().map_err(failed)?;
-        match Archive::new(unpack(&mut file)).entries().map_err(failed)?.nth(place) {
-            Some(entry) => self.read_member(entry.map_err(failed)?, &selected),
-            None => Err(self.refuse("the archive has changed")),
+        let mut archive = Archive::new(unpack(&mut file));
+        let entry = archive.entries().map_err(failed)?.nth(place);
+        let text = entry.ok_or_else(|| self.refuse("the archive has changed"))?.map_err(failed)?;
+        if text.header().entry_type().is_gnu_sparse() {
+            return self.read_member(Unpacked { text, archive: self.count.clone(), bytes: 0 }, &selected);
         }
+        self.read_member(text, &selected)
+    }
+
+    /// Refuses an archive with too many members, or a member with too long a name.
+    fn admit(&self, members: usize, name: &str) -> Result<(), HistoryError> {
+        if MEMBERS_MAX < members {
+            return Err(self.refuse(&format!(
+                "the archive has more than {MEMBERS_MAX} members; unpack the history first"
+            )));
+        }
+        if NAME_BYTES_MAX < name.len() {
+            return Err(self.refuse(&format!("a name in the archive is longer than {NAME_BYTES_MAX} bytes")));
+        }
+        Ok(())
     }
 
     fn read_zip(&self, file: impl Read + Seek) -> Result<T, HistoryError> {
@@ -156,6 +182,7 @@ impl<T> Packed<'_, T> {
         let mut archive = ZipArchive::new(file).map_err(failed)?;
         let names = archive.file_names().map(|name| name.map(|name| plain(&name)));
         let names = names.collect::<Result<Vec<_>, _>>().map_err(failed)?;
+        names.iter().try_for_each(|name| self.admit(names.len(), name))?;
         let (place, selected) = self.select(&names)?;
         if archive.by_index_raw(place).map_err(failed)?.encrypted() {
             return Err(self.refuse("the archive is encrypted; unpack it first"));
@@ -167,7 +194,7 @@ impl<T> Packed<'_, T> {
     /// The place of the history among the files of an archive.
     fn select(&self, names: &[String]) -> Result<(usize, Selected), HistoryError> {
         let member = self.member.unwrap_or_default();
-        if let Some(place) = names.iter().position(|name| !name.is_empty() && name == member) {
+        if let Some(place) = names.iter().rposition(|name| !name.is_empty() && name == member) {
             return Ok((place, Selected { name: member.to_owned(), reason: None }));
         }
         let folder = if member.is_empty() { String::new() } else { format!("{member}/") };
@@ -181,7 +208,7 @@ impl<T> Packed<'_, T> {
         let name = folder + &name;
         let files = names.iter().filter(|name| !name.is_empty() && !name.ends_with('/')).count();
         let reason = reason.or_else(|| (files > 1).then(|| format!("read, of {files} files in the archive")));
-        match names.iter().position(|other| *other == name) {
+        match names.iter().rposition(|other| *other == name) {
             Some(place) => Ok((place, Selected { name, reason })),
             None => Err(self.refuse("the archive has changed")),
         }
@@ -189,7 +216,7 @@ impl<T> Packed<'_, T> {
 
     /// Reads a file of an archive, which may be packed once more.
     fn read_member(&self, text: impl Read, selected: &Selected) -> Result<T, HistoryError> {
-        let name = format!("{}/{}", self.name, one_line(&selected.name));
+        let name = format!("{}/{}", self.name, crate::plain(&selected.name));
         let mut text = BufReader::with_capacity(BUFFER_BYTES, text);
         let head = text.fill_buf().map_err(|error| unreadable(&name, &error))?;
         let mut text = if Packing::of(head) == Packing::Gzip { self.gunzipped(text) } else { Box::new(text) };

@@ -62,8 +62,7 @@ pub(super) fn select(names: &[String], place: &str) -> Result<Selected, String> 
         runs.retain(|folder, _| !is_in(folder, &LINKS));
     }
     // A history hides those in the folders beside it.
-    let folders: Vec<&str> = runs.keys().copied().collect();
-    let is_top = |folder: &str| !folders.iter().any(|other| is_inside(folder, other));
+    let is_top = |folder: &str| !parents(folder).any(|parent| runs.contains_key(parent));
     let hidden = runs.iter().find(|(folder, _)| !is_top(folder) && !is_in(folder, &INNER));
     let found: Vec<(usize, &str)> =
         runs.iter().filter(|(folder, _)| is_top(folder)).map(|(_, found)| *found).collect();
@@ -79,11 +78,10 @@ pub(super) fn select(names: &[String], place: &str) -> Result<Selected, String> 
     }
 }
 
-fn is_inside(folder: &str, other: &str) -> bool {
-    match folder.strip_prefix(other) {
-        Some(rest) => !rest.is_empty() && (other.is_empty() || rest.starts_with('/')),
-        None => false,
-    }
+/// The folders around `folder`; the outermost one has an empty name.
+fn parents(folder: &str) -> impl Iterator<Item = &str> {
+    let named = folder.match_indices('/').map(|(end, _)| &folder[..end]);
+    (!folder.is_empty()).then_some("").into_iter().chain(named)
 }
 
 /// Selects the only file that can be a history.

@@ -91,6 +91,8 @@ struct Place {
 enum Rank {
     EndOfOlder,
     Other,
+    /// Without times, only the order of the lines can show that an end is concurrent with a call.
+    EndWithoutTime,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -106,7 +108,11 @@ fn events(history: &History) -> impl Iterator<Item = Event<'_>> {
         places.push(call);
         places.extend(operation.completed.map(|time| Place {
             time,
-            rank: if operation.call < time { Rank::EndOfOlder } else { Rank::Other },
+            rank: match history.clock() {
+                Clock::Ranks => Rank::EndWithoutTime,
+                Clock::Nanoseconds if operation.call < time => Rank::EndOfOlder,
+                Clock::Nanoseconds => Rank::Other,
+            },
             id,
             side: Side::End,
         }));

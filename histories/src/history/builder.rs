@@ -3,7 +3,9 @@
 mod completion;
 pub(crate) mod pairs;
 pub(crate) mod part;
-mod transactions;
+pub(super) mod transactions;
+mod uncalled;
+mod unusual;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,12 +15,15 @@ use rustc_hash::FxBuildHasher;
 use serde_json::Value;
 
 use super::row::{Asked, NO_KEY, NO_NODE, Row, StoredOutcome, Tables, node};
-use super::{Clock, Defect, EVENTS_MAX, History, Time};
+use super::{Clock, Defect, EVENTS_MAX, History, Origin, Time};
+use crate::assumption::Assumption;
+use crate::format::Answers;
 use crate::journal::{Client, Edge, Entry, Event, Index, Nemesis};
 use crate::op::{Function, Invocation, Key, Outcome, Process};
 use crate::values::{Item, Symbol, Values, one_line};
 use completion::Completion;
 use pairs::{Evidence, Named};
+use unusual::Unusual;
 
 /// Builds a history event by event.
 ///
@@ -61,6 +66,13 @@ pub struct Builder {
     /// The values that came with unknown outcomes, by the places of their operations.
     told: HashMap<usize, Item, FxBuildHasher>,
     pairs: Evidence,
+    has_transactions: bool,
+    /// Whether a transaction without a key has to be a list of accesses.
+    checks_accesses: bool,
+    /// Whether an operation was called at the time of an earlier return.
+    has_tie: bool,
+    unusual: Unusual,
+    origin: Origin,
 }
 
 /// An operation that is not completed yet.
@@ -132,7 +144,17 @@ impl Builder {
             draining: HashMap::default(),
             told: HashMap::default(),
             pairs: Evidence::default(),
+            has_transactions: false,
+            checks_accesses: false,
+            has_tie: false,
+            unusual: Unusual::default(),
+            origin: Origin::default(),
         }
+    }
+
+    /// The same for Jepsen's formats.
+    pub(crate) fn for_jepsen(clock: Clock) -> Self {
+        Self { checks_accesses: true, ..Self::new(clock) }
     }
 
     /// Records that a process calls an operation. An empty `key` stands for the only object.
@@ -221,6 +243,9 @@ impl Builder {
         event: NumberedEvent,
     ) -> Result<(), Defect> {
         self.advance(t)?;
+        if event.f == Function::Txn && self.checks_accesses {
+            self.note_transaction(&event)?;
+        }
         match event.edge {
             Edge::Invoke => self.begin(index, t, line, event),
             Edge::Ok | Edge::Fail | Edge::Info => self.end(t, event),
@@ -262,18 +287,30 @@ impl Builder {
 
     /// The history. Operations that are still open never return.
     #[must_use]
-    pub fn finish(mut self) -> History {
+    pub fn finish(self) -> History {
+        self.finish_with(Answers::Recognised)
+    }
+
+    /// The same, with what the caller knows about `answers`.
+    pub(crate) fn finish_with(mut self, answers: Answers) -> History {
         let mut values = std::mem::take(&mut self.values);
         self.rank();
         let mut has_unknown = false;
         if self.is_incomplete || self.has_other_answers(&values) {
             let told = std::mem::take(&mut self.told);
             let (rows, tables) = (&mut self.rows[..], &mut self.tables);
-            Completion { rows, tables, values: &mut values, told }.run();
+            let deletes = self.unusual.has_deletions;
+            let completion = Completion { rows, tables, values: &mut values, told, wanted: answers, deletes };
+            self.origin.assumptions.extend(completion.run());
             has_unknown = self.rows.iter().any(|row| row.value == Item::UNKNOWN);
         }
+        if !self.unusual.uncalled.is_empty() {
+            uncalled::call_early(&mut self.rows, &self.unusual.uncalled);
+            self.assume(Assumption::NoInvocations(self.unusual.uncalled.len()));
+        }
         History {
-            rows: self.rows,
+            len: self.rows.len(),
+            rows: Arc::new(self.rows),
             tables: Arc::new(self.tables),
             nemesis: self.nemesis,
             values: Arc::new(values),
@@ -281,7 +318,20 @@ impl Builder {
             initial: Symbol::NULL,
             starts: BTreeMap::new(),
             has_unknown,
+            origin: Arc::new(self.origin),
         }
+    }
+
+    pub(crate) fn assume(&mut self, assumption: Assumption) {
+        self.origin.assumptions.push(assumption);
+    }
+
+    pub(crate) const fn has_transactions(&self) -> bool {
+        self.has_transactions
+    }
+
+    pub(crate) const fn has_call_tied_with_return(&self) -> bool {
+        self.has_tie
     }
 
     pub(crate) fn record(&mut self, event: ClientEvent) -> Result<(), Defect> {
@@ -316,6 +366,7 @@ impl Builder {
     }
 
     /// The open operation of a process.
+    #[inline]
     pub(crate) fn open_f(&self, process: Process) -> Option<Function> {
         self.open.get(&process).map(|open| self.rows[open.place].f)
     }
@@ -347,6 +398,7 @@ impl Builder {
             && (value == Item::NULL && f != Function::Inc || value.is_list())
             || matches!(f, Function::Cas | Function::Txn) && !value.is_list();
         self.open.insert(process, Open { place, line, is_paired: false, exhausted: None });
+        self.has_tie |= matches!(self.tied.last(), Some(Tied::Return(_)));
         self.tied.push(Tied::Call(place));
         self.tables.count(key);
         self.rows.push(Row::new(Asked { call: t, process, index, key, value, f }));
@@ -399,7 +451,14 @@ impl Builder {
                     f.takes_value() || value.is_list() && matches!(f, Function::Dequeue | Function::Pop);
                 self.reads_array |= value.is_list() && f == Function::Read;
             }
-            Edge::Info if f.takes_value() || matches!(f, Function::Cas | Function::Txn) => {
+            Edge::Info | Edge::Fail if f == Function::Txn && self.completes_accesses(place, value) => {
+                self.rows[place].value = value;
+            }
+            Edge::Info
+                if f.takes_value()
+                    || f == Function::Cas
+                    || f == Function::Txn && !self.rows[place].value.is_list() =>
+            {
                 self.told.insert(place, value);
             }
             Edge::Info | Edge::Fail | Edge::Invoke => {}

@@ -1,5 +1,7 @@
 //! Converts a history into one whose failures are not trusted.
 
+use std::sync::Arc;
+
 use super::row::StoredOutcome;
 use super::{FOREVER, History, PRECONDITION_FAILED};
 
@@ -9,7 +11,7 @@ impl History {
     pub(crate) fn without_failures(&self) -> Option<Self> {
         let mut doubted = self.clone();
         let mut is_same = true;
-        for row in &mut doubted.rows {
+        for row in Arc::make_mut(&mut doubted.rows) {
             let StoredOutcome::Fail(failure) = row.outcome() else { continue };
             let (reason, _) = self.tables.failures[failure as usize];
             if !row.f.has_answer() && self.tables.reasons.text(reason) != PRECONDITION_FAILED {

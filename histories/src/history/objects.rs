@@ -61,7 +61,7 @@ impl<'a> Objects<'a> {
 
     /// All operations in the order of their invocations, each with its object.
     pub(crate) fn operations(&self) -> impl Iterator<Item = (usize, OperationId, Operation<'a>)> {
-        let rows = (0..).map(OperationId).zip(&self.history.rows);
+        let rows = (0..).map(OperationId).zip(self.history.rows.iter());
         // An operation is large. So it is made last, and only the fields that the caller uses.
         rows.flat_map(|(id, row)| self.objects(row).map(move |object| (object, id)))
             .map(|(object, id)| (object, id, self.history.operation(id)))
@@ -75,7 +75,7 @@ impl<'a> Objects<'a> {
     fn sorted(&self) -> Vec<OperationId> {
         let mut next = self.starts.clone();
         let mut ids = vec![OperationId(0); self.starts[self.keys.len()] as usize];
-        for (place, row) in (0..).zip(&self.history.rows) {
+        for (place, row) in (0..).zip(self.history.rows.iter()) {
             for object in self.objects(row) {
                 let at = &mut next[object];
                 ids[*at as usize] = OperationId(place);

@@ -55,13 +55,13 @@ impl<'a> Operations<'a> {
     /// The number of operations.
     #[must_use]
     pub const fn len(self) -> usize {
-        self.history.rows.len()
+        self.history.len
     }
 
     /// Whether there are none.
     #[must_use]
     pub const fn is_empty(self) -> bool {
-        self.history.rows.is_empty()
+        self.history.len == 0
     }
 
     /// Iterates over the operations.

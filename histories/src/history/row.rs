@@ -121,6 +121,13 @@ impl Tables {
         key.filter(|key| !key.0.is_empty()).map_or(NO_KEY, |key| self.keys.number_of(key))
     }
 
+    /// Removes all keys and their counts. Returns the keys.
+    pub(super) fn take_keys(&mut self) -> Names {
+        self.asked.clear();
+        self.keyless = 0;
+        std::mem::take(&mut self.keys)
+    }
+
     /// Counts an operation on the object with this key.
     pub(super) fn count(&mut self, key: u32) {
         match self.asked.get_mut(key as usize) {

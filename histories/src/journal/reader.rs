@@ -20,6 +20,8 @@ use super::FORMAT;
 use super::entry::{Client, Entry, Event, Header};
 use crate::checker::executor::Executor;
 use crate::cursor::Cursor;
+use crate::format::Answers;
+use crate::history::error::TORN;
 use crate::history::{Defect, HistoryError, Parsed, Warning};
 use crate::names::Names;
 use crate::parts::{self, Recorded, Tables, Texts, Word};
@@ -113,21 +115,26 @@ impl<R: BufRead> Reader<R> {
     }
 
     /// Reads the rest as a history.
-    pub(crate) fn history(self) -> Result<Parsed, HistoryError> {
+    pub(crate) fn history(self, answers: Answers) -> Result<Parsed, HistoryError> {
         let mut whole = Whole::new(self.file, self.header, self.line - u64::from(!self.buffer.is_empty()));
         parts::read(Texts::new(self.buffer, self.input), &mut whole)?;
-        Ok(whole.finish())
+        Ok(whole.finish(answers))
     }
 
     /// The same of a file with this `length` in bytes, in the threads of `executor`.
-    pub(crate) fn history_with(self, length: u64, executor: &dyn Executor) -> Result<Parsed, HistoryError>
+    pub(crate) fn history_with(
+        self,
+        length: u64,
+        answers: Answers,
+        executor: &dyn Executor,
+    ) -> Result<Parsed, HistoryError>
     where
         R: Send,
     {
         let mut whole = Whole::new(self.file, self.header, self.line - u64::from(!self.buffer.is_empty()));
         whole.expect(length);
         parts::read_with(Texts::new(self.buffer, self.input), &mut whole, executor)?;
-        Ok(whole.finish())
+        Ok(whole.finish(answers))
     }
 
     fn error(&self, defect: Defect) -> HistoryError {
@@ -210,6 +217,6 @@ impl<R: BufRead> Reader<R> {
 
 /// What is said about the last line if the file ends within it.
 fn torn(file: &str, line: u64) -> Warning {
-    let text = "the last line is torn; everything before it is used".to_owned();
+    let text = format!("the last line {TORN}");
     Warning { file: file.to_owned(), line, text }
 }

@@ -10,6 +10,7 @@ use super::searchable::{Effect, Reading};
 use super::{Mismatch, ModelName, change};
 use crate::check::Model;
 use crate::history::{Ending, History, Operation};
+use crate::micro_op::{Kind, MicroOp, key_name};
 use crate::op::{Function, Key};
 use crate::values::{Datum, Symbol, Values};
 
@@ -195,21 +196,20 @@ fn accesses(
     values: &Values,
 ) -> Result<Vec<(Access, Option<Value>)>, Mismatch> {
     let reason = "needs a list of accesses such as [\"r\", \"x\", null] in a `txn`, which read (r), write (w) or append";
-    let access = |access: &Value| {
-        let [f, register, value] = access.as_array()?.as_slice() else { return None };
-        // `:x`, `x` and `"x"` name the same register, as in a transaction of one operation.
-        let name = |text: &str| text.trim_start_matches([':', '\'']).to_owned();
-        let register = register.as_str().map_or_else(|| register.to_string(), name);
-        match f.as_str()?.trim_start_matches(':') {
-            "r" => Some((Access::Read(register), Some(value.clone()))),
-            "w" => Some((Access::Write(register, Some(value.clone())), None)),
-            "append" => Some((Access::Append(register, value.clone()), None)),
-            _ => None,
-        }
-    };
-    let list = values.json(datum);
-    let list = list.as_array().and_then(|list| list.iter().map(access).collect());
-    list.ok_or_else(|| ModelName::MultiRegister.mismatch(operation, reason.to_owned()))
+    let refused = || ModelName::MultiRegister.mismatch(operation, reason.to_owned());
+    let Datum::Many(list) = datum else { return Err(refused()) };
+    let mut accesses = Vec::with_capacity(list.len());
+    for access in list {
+        let MicroOp { kind, key, value } = MicroOp::of(values, *access).ok_or_else(refused)?;
+        let register = key_name(values, key).into_owned();
+        accesses.push(match kind {
+            Kind::Read => (Access::Read(register), Some(values.get(value))),
+            Kind::Write => (Access::Write(register, Some(values.get(value))), None),
+            Kind::Append => (Access::Append(register, values.get(value)), None),
+            Kind::Wait => continue,
+        });
+    }
+    Ok(accesses)
 }
 
 /// The registers that a transaction writes, with the values as JSON, whether it took effect or not.
@@ -222,15 +222,12 @@ pub(crate) fn written(operation: &Operation<'_>, values: &Values) -> Vec<(String
     accesses.into_iter().filter_map(write).collect()
 }
 
-/// Whether a transaction read this value from this register.
-pub(crate) fn has_read(
-    operation: &Operation<'_>,
-    values: &Values,
-    (register, value): (&str, &Value),
-) -> bool {
+/// The registers that a transaction has read, with the values as JSON.
+pub(crate) fn answered(operation: &Operation<'_>, values: &Values) -> Vec<(String, String)> {
     let answer = operation.answer().map(|answer| accesses(operation, *answer, values).unwrap_or_default());
-    let is_read = |(access, answer): &(Access, Option<Value>)| {
-        matches!(access, Access::Read(name) if name == register) && answer.as_ref() == Some(value)
+    let read = |(access, answer): (Access, Option<Value>)| match access {
+        Access::Read(register) => Some((register, answer?.to_string())),
+        _ => None,
     };
-    answer.unwrap_or_default().iter().any(is_read)
+    answer.unwrap_or_default().into_iter().filter_map(read).collect()
 }

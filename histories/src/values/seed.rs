@@ -63,9 +63,12 @@ impl<'de> Visitor<'de> for SymbolSeed<'_> {
         Ok(self.0.intern_str(value))
     }
 
-    fn visit_seq<A: SeqAccess<'de>>(self, access: A) -> Result<Symbol, A::Error> {
-        let items = de::Deserialize::deserialize(de::value::SeqAccessDeserializer::new(access))?;
-        Ok(self.0.intern(&Value::Array(items)))
+    fn visit_seq<A: SeqAccess<'de>>(self, mut access: A) -> Result<Symbol, A::Error> {
+        let mut elements = Vec::new();
+        while let Some(element) = access.next_element_seed(SymbolSeed(self.0))? {
+            elements.push(element);
+        }
+        Ok(self.0.intern_array(&elements))
     }
 
     fn visit_map<A: MapAccess<'de>>(self, access: A) -> Result<Symbol, A::Error> {

@@ -83,7 +83,10 @@ fn defects_are_reported_with_their_line() {
         check(&format!("{ask}{text}\n{ask}"), &format!("history.edn line 2: {expected}"));
     };
     line("{:type :okay, :f :write, :process 0}", "unknown type `okay`; known are invoke, ok, fail, info");
-    line("{:type :ok, :f :write, :process 1}", "completion of process 1 without its invocation");
+    check(
+        &format!("{ask}{{:type :ok, :f :write, :process 1}}\n"),
+        "history.edn line 2: completion of process 1 without its invocation",
+    );
     line("{:type :ok, :f :write}", "the field `process` is missing");
     line("{:type :ok, :f :write, :process -1}", "the field `process` must be a whole number or a keyword");
     line("{:type :ok, :f :read, :process 0}", "process 0 completes a read but invoked a write in line 1");
@@ -233,7 +236,7 @@ fn the_order_of_lines_counts_and_not_the_times() {
 fn events_of_one_time_are_concurrent_in_files_of_this_crate() {
     let event = |index: u64, kind: &str, f: &str, value: u64, process: u64, time: u64| {
         format!(
-            "{{:index {index}, :type :{kind}, :f :{f}, :value {value}, :process {process}, :time {time}}}\n"
+            "{{:index {index}, :type :{kind}, :f :{f}, :value [\"k\" {value}], :process {process}, :time {time}}}\n"
         )
     };
     // The read returns 2 at the time at which its write is called.

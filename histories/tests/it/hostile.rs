@@ -108,8 +108,10 @@ fn numbers_that_would_be_rounded_are_refused() {
     let large = "a number of more than 64 bits; write it as a string";
     for value in ["18446744073709551616", "-9223372036854775809", "1e19", "123456789012345678901234567890"] {
         check(with(ASK, value), &format!("file line 1: a value that cannot be used: {large}"));
-        check(with(EDN, value), &format!("file line 1: {large}"));
-        check(with(LOG, value), &format!("file line 1: {large}"));
+    }
+    for line in [EDN, LOG] {
+        check(with(line, "1e19"), &format!("file line 1: {large}"));
+        check(with(line, "123456789012345678901234567890"), "1 operations");
     }
     for value in ["18446744073709551615", "-9223372036854775808", "1e18", "0.1"] {
         for line in [ASK, EDN, LOG] {
@@ -237,8 +239,8 @@ fn a_log_may_have_blanks_where_it_has_tabs() {
         "file line 1: the field `process` must be a whole number or a keyword",
     );
     check(
-        "INFO  jepsen.util - 3 :ok :write 7\n",
-        "file line 1: completion of process 3 without its invocation",
+        "INFO  jepsen.util - 4 :invoke :write 7\nINFO  jepsen.util - 3 :ok :write 7\n",
+        "file line 2: completion of process 3 without its invocation",
     );
     check(
         format!("{LOG}\nsome stack trace\n  of two lines\n"),

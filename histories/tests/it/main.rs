@@ -9,6 +9,7 @@ mod files;
 mod generate;
 mod hostile;
 mod journal;
+mod judge;
 mod jury;
 mod late_values;
 mod limits;

@@ -13,13 +13,13 @@ use zip::write::SimpleFileOptions;
 
 const EDN: &str = "{:type :invoke, :f :write, :value 7, :process 3}\n";
 
-fn gzip(text: &[u8]) -> Vec<u8> {
+pub(crate) fn gzip(text: &[u8]) -> Vec<u8> {
     let mut file = GzEncoder::new(Vec::new(), Compression::default());
     file.write_all(text).expect("memory can be written to");
     file.finish().expect("memory can be written to")
 }
 
-fn tar(files: &[(&str, &str)]) -> Vec<u8> {
+pub(crate) fn tar(files: &[(&str, &str)]) -> Vec<u8> {
     let mut archive = tar::Builder::new(Vec::new());
     for (name, text) in files {
         let mut header = tar::Header::new_gnu();
@@ -29,7 +29,7 @@ fn tar(files: &[(&str, &str)]) -> Vec<u8> {
     archive.into_inner().expect("memory can be written to")
 }
 
-fn zip(files: &[(&str, &str)]) -> Vec<u8> {
+pub(crate) fn zip(files: &[(&str, &str)]) -> Vec<u8> {
     let mut archive = ZipWriter::new(Cursor::new(Vec::new()));
     for (name, text) in files {
         archive.start_file(*name, SimpleFileOptions::default()).expect("memory can be written to");
@@ -104,6 +104,21 @@ fn damaged_and_encrypted_archives_are_refused_in_a_sentence() {
     let at = locked.windows(4).position(|bytes| bytes == b"PK\x01\x02").expect("it has a directory");
     locked[at + 8] |= 1;
     assert_eq!(told(&locked), "file: the archive is encrypted; unpack it first");
+}
+
+#[test]
+fn of_members_with_one_name_the_last_counts() {
+    let longer = EDN.to_owned() + &EDN.replace('3', "4");
+    assert_eq!(told(&tar(&[("history.edn", EDN), ("history.edn", &longer)])), "2 operations");
+}
+
+#[test]
+fn an_archive_past_the_limits_is_refused() {
+    let long = "d/".repeat(2_100) + "history.edn";
+    check(&[(&long, EDN)], "file: a name in the archive is longer than 4096 bytes");
+    let one = tar(&[("empty", "")]);
+    let crowd = one[..512].repeat(100_001);
+    assert_eq!(told(&crowd), "file: the archive has more than 100000 members; unpack the history first");
 }
 
 #[test]

@@ -4,8 +4,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use histories::instance_log::{Agreement, InstanceLog};
-use record::exit_code::{INVALID, VALID};
+use record::results::Decision;
 use report::terminal;
+use serde_json::json;
 
 use crate::cli::Refusal;
 
@@ -13,16 +14,33 @@ use crate::cli::Refusal;
 const PREFIX: &str = "instancelog";
 const SUFFIX: &str = ".log";
 
+/// How the result is printed.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Output {
+    Table,
+    Json,
+}
+
 /// Checks the logs in `paths`, files or folders, as those of one cluster, and prints the table.
-pub(super) fn judge(paths: &[PathBuf]) -> Result<u8, Refusal> {
+pub(super) fn judge(paths: &[PathBuf], output: Output) -> Result<u8, Refusal> {
     let mut files = Vec::new();
     for path in paths {
         files.extend(if path.is_dir() { logs_in(path)? } else { vec![path.clone()] });
     }
     let logs = files.iter().map(|file| read(file)).collect::<Result<Vec<_>, _>>()?;
     let agreement = Agreement::of(&logs);
-    terminal::print(&agreement.to_string())?;
-    Ok(if agreement.holds() { VALID } else { INVALID })
+    let verdict = if agreement.holds() { Decision::Valid } else { Decision::Invalid };
+    match output {
+        Output::Table => terminal::print(&agreement.to_string())?,
+        Output::Json => {
+            let paths: Vec<_> = files.iter().map(|file| file.to_string_lossy()).collect();
+            let about = agreement.to_string();
+            terminal::print_json(
+                &json!([{"paths": paths, "model": "log", "verdict": verdict.name(), "about": about}]),
+            )?;
+        }
+    }
+    Ok(verdict.exit_code())
 }
 
 fn read(path: &Path) -> Result<InstanceLog, Refusal> {

@@ -1,13 +1,13 @@
-//! The value of `--model`: a model of operations, or the rules of instance logs.
+//! The value of `--model`: what a history is about, or the rules of instance logs.
 
 use std::str::FromStr;
 
-use histories::ModelName;
 use histories::model::UnknownModel;
+use histories::promise::Subject;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum WantedModel {
-    Operations(ModelName),
+    History(Subject),
     /// The logs of all nodes of a replicated log.
     Log,
 }
@@ -19,6 +19,6 @@ impl FromStr for WantedModel {
         if name == "log" {
             return Ok(Self::Log);
         }
-        name.parse().map(Self::Operations)
+        name.parse().map(Self::History)
     }
 }

@@ -88,7 +88,7 @@ fn is_initial(value: &Value) -> bool {
 fn reads_from_another(transaction: &Value) -> bool {
     let mut written = Vec::new();
     for access in transaction.as_array().into_iter().flatten() {
-        if !matches!(access[0].as_str(), Some("r" | "read")) {
+        if !matches!(access[0].as_str(), Some("r" | ":r" | "read")) {
             written.push(&access[1]);
         } else if !is_initial(&access[2]) && !written.contains(&&access[1]) {
             return true;

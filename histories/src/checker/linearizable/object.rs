@@ -1,5 +1,7 @@
 //! One object, decided by the algorithm for its model if one applies, otherwise by the search.
 
+use std::collections::BTreeMap;
+
 use super::case::{Case, Decided};
 use super::starts::Written;
 use super::{bag, elements};
@@ -175,11 +177,16 @@ pub(super) fn from_any_start(case: Case<'_>, ids: &[OperationId], broken: Decide
         written.into_iter().map(move |write| (operation.order.call, Some(write)))
     });
     let written = Written::of(writes);
+    let mut first_reads: BTreeMap<(String, String), u32> = BTreeMap::new();
+    for operation in operations() {
+        for read in multi_register::answered(&operation, values) {
+            let first = first_reads.entry(read).or_insert(operation.order.ret);
+            *first = operation.order.ret.min(*first);
+        }
+    }
     let is_plausible = |(register, value): &(Key, Value)| {
-        let reads = operations()
-            .filter(|operation| multi_register::has_read(operation, values, (&register.0, value)));
-        let first = reads.map(|read| read.order.ret).min().unwrap_or(0);
-        written.may_start_as(&(register.to_string(), value.to_string()), first)
+        let start = (register.to_string(), value.to_string());
+        written.may_start_as(&start, first_reads.get(&start).copied().unwrap_or(0))
     };
     if starts.iter().all(is_plausible) { Ok(Decided::Started(starts, Box::new(decided))) } else { Ok(broken) }
 }

@@ -38,7 +38,7 @@ pub(super) fn decide(
     let from = |start, decided| {
         Decided::Started(vec![(name.clone(), case.history.values().get(start))], Box::new(decided))
     };
-    for (number, start) in candidates(case, ids).into_iter().take(TRIED_MAX).enumerate() {
+    for (number, start) in candidates(case, ids).into_iter().enumerate() {
         let decided = decide(start)?;
         match decided {
             Decided::Order(_) => return Ok(from(start, decided)),
@@ -66,6 +66,9 @@ fn candidates(case: Case<'_>, ids: &[OperationId]) -> Vec<Symbol> {
     for (ret, value) in seen {
         if value != Symbol::NULL && !candidates.contains(&value) && early.may_start_as(&value, ret) {
             candidates.push(value);
+        }
+        if candidates.len() == TRIED_MAX {
+            break;
         }
     }
     candidates

@@ -2,11 +2,14 @@
 
 use serde_json::Value;
 
+use super::clients::Clients;
 use super::form::Form;
+use crate::bank::TRANSFER;
 use crate::history::builder::ClientEvent;
 use crate::history::builder::pairs::Named;
 use crate::history::{Builder, Defect, Time};
 use crate::journal::{Edge, Index, Nemesis};
+use crate::micro_op::{Kind, is_deletion};
 use crate::op::{Function, Key, Process};
 use crate::values::{Item, Values};
 
@@ -24,6 +27,23 @@ pub(super) struct Raw<'a> {
     key: Option<&'a Form<'a>>,
     error: Option<&'a Form<'a>>,
     saw: Option<&'a Form<'a>>,
+    /// Whether it has a field that means nothing here.
+    has_other_fields: bool,
+}
+
+/// What the name of an operation says beside its function.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Variant {
+    Usual,
+    Transfer,
+    Deletion,
+}
+
+/// Whether the file has an invocation, or it is made from its completion.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Call {
+    Recorded,
+    Missing,
 }
 
 /// The number, time and line of an event.
@@ -69,7 +89,7 @@ impl<'a> Raw<'a> {
                 "error" => raw.error = Some(value),
                 "saw" => raw.saw = Some(value),
                 // Jepsen's tests add their own fields.
-                _ => {}
+                _ => raw.has_other_fields = true,
             }
         }
         Ok(raw)
@@ -80,44 +100,174 @@ impl<'a> Raw<'a> {
         self.f.is_some() && self.process.is_some()
     }
 
-    pub(super) fn enter(self, builder: &mut Builder, place: Place) -> Result<(), Defect> {
-        let f = match self.f {
-            Some(f) => f.text(),
-            None if self.has_accesses() => Function::Txn.name().into(),
-            None => return Err(Defect::MissingField("f")),
+    /// Whether it is a transaction or a transfer, by its name or its value.
+    pub(super) fn is_transaction(&self) -> bool {
+        let is_named = self.f.is_some_and(|f| [Function::Txn.name(), TRANSFER].contains(&name(&f.text())));
+        is_named || self.value.is_some_and(has_accesses)
+    }
+
+    pub(super) fn enter(
+        self,
+        builder: &mut Builder,
+        clients: &mut Clients,
+        place: Place,
+    ) -> Result<(), Defect> {
+        let Some(process) = self.client(builder, clients)? else {
+            let f = self.f.ok_or(Defect::MissingField("f"))?.text();
+            return builder.nemesis(Index(place.index), Time(place.time), self.nemesis(&f));
         };
-        let process = match self.process.ok_or(Defect::MissingField("process"))? {
-            Form::Int(number) => Process(u64::try_from(*number).map_err(|_| BAD_PROCESS)?),
-            Form::Large(number) => Process(*number),
+        let edge = self.edge()?;
+        let open = builder.open_f(process).filter(|_| edge != Edge::Invoke);
+        let (f, variant) = self.function(builder, open)?;
+        if edge != Edge::Invoke && open.is_none() {
+            let mut call = self.event(builder, (process, Edge::Invoke, f, variant), place, Call::Missing);
+            if f.is_question() {
+                call.value = Item::NULL;
+            }
+            builder.record_missing_call(call)?;
+        }
+        let event = self.event(builder, (process, edge, f, variant), place, Call::Recorded);
+        builder.record(event)
+    }
+
+    fn edge(&self) -> Result<Edge, Defect> {
+        let edge = self.edge.ok_or(Defect::MissingField("type"))?.text();
+        Edge::named(name(&edge)).ok_or_else(|| Defect::UnknownType(edge.into_owned()))
+    }
+
+    /// The process of the event; `None` for the nemesis.
+    fn client(&self, builder: &Builder, clients: &mut Clients) -> Result<Option<Process>, Defect> {
+        if self.f.is_none() && self.process.is_none() && !self.is_transaction() {
+            return Err(Defect::MissingField("f"));
+        }
+        let is_transaction = self.is_transaction() || builder.has_transactions();
+        Ok(Some(match self.process {
+            Some(Form::Int(number)) => Process(u64::try_from(*number).map_err(|_| BAD_PROCESS)?),
+            Some(Form::Large(number)) => Process(*number),
             // Some programs write every field of JSON as a string.
-            Form::Text(text) if text.parse::<u64>().is_ok() => {
+            Some(Form::Text(text)) if text.parse::<u64>().is_ok() => {
                 Process(text.parse().map_err(|_| BAD_PROCESS)?)
             }
-            name @ (Form::Keyword(_) | Form::Symbol(_) | Form::Text(_)) => {
-                // The nemesis has no completions. A client may have a name instead of a number.
-                if name.text() != "nemesis" && self.edge.is_some_and(|edge| edge.text() != "info") {
+            Some(client @ (Form::Keyword(_) | Form::Symbol(_) | Form::Text(_))) => {
+                let client = client.text();
+                let is_info = self.edge.is_none_or(|edge| name(&edge.text()) == "info");
+                let is_known = clients.find(&client).is_some() || self.value.is_some_and(has_accesses);
+                // The nemesis has no completions.
+                if name(&client) == "nemesis" || is_info && !is_known {
+                    return Ok(None);
+                }
+                if !is_transaction {
                     return Err(BAD_PROCESS);
                 }
-                return builder.nemesis(Index(place.index), Time(place.time), self.nemesis(&f));
+                clients.named(&client)
             }
-            _ => return Err(BAD_PROCESS),
+            // Another field may be the process, and the other events may have one.
+            None if !is_transaction
+                && (self.has_other_fields || clients.names.len() < builder.operations()) =>
+            {
+                return Err(Defect::MissingField("process"));
+            }
+            None if self.edge()? == Edge::Invoke => clients.invoke(self.shape()),
+            None => clients.complete(&self.shape()),
+            Some(_) => return Err(BAD_PROCESS),
+        }))
+    }
+
+    /// What an invocation and its completion have in common: everything but the answers of reads.
+    fn shape(&self) -> String {
+        let f = self.f.map(Form::text).unwrap_or_default();
+        match self.value {
+            Some(value @ Form::Sequence(accesses)) if has_accesses(value) => {
+                let without_answer = |access: &Form<'_>| match access {
+                    Form::Sequence(parts) if kind(access) == Some(Kind::Read) => parts[1].json(),
+                    _ => access.json(),
+                };
+                accesses.iter().map(without_answer).collect::<Value>().to_string()
+            }
+            Some(value) if !Function::named(name(&f)).is_some_and(Function::is_question) => {
+                format!("{f} {}", value.json())
+            }
+            _ => f.into_owned(),
+        }
+    }
+
+    /// The function of an event that completes the operation `open`, or none.
+    fn function(&self, builder: &mut Builder, open: Option<Function>) -> Result<(Function, Variant), Defect> {
+        let value = self.value.unwrap_or(&Form::Nil);
+        let has_accesses =
+            has_accesses(value) || pair(Function::Txn, value).is_some_and(|(_, inner)| inner.has_accesses());
+        // elle-cli's histories have only transactions, and no `:f`.
+        let is_transaction = has_accesses || open == Some(Function::Txn);
+        let Some(f) = self.f.map(Form::text) else {
+            let is_list = matches!(value, Form::Sequence(accesses) if accesses.iter().all(is_list));
+            return if is_transaction || is_list {
+                Ok((Function::Txn, Variant::Usual))
+            } else {
+                Err(Defect::MissingField("f"))
+            };
         };
-        let edge = self.edge.ok_or(Defect::MissingField("type"))?.text();
-        let edge = Edge::named(&edge).ok_or_else(|| Defect::UnknownType(edge.into_owned()))?;
-        let (f, told) = if f == Function::Txn.name() {
-            self.transaction(edge, builder.open_f(process))?
-        } else {
-            let f = Function::named(&f).ok_or_else(|| Defect::UnknownFunction(f.into_owned()))?;
-            (f, self.told(edge, f, builder.paired_key(process)))
+        let function = match (Function::named(name(&f)), name(&f)) {
+            (Some(function @ (Function::Read | Function::Write)), _) if has_accesses => {
+                builder.note_renamed_transaction();
+                function
+            }
+            (Some(function), _) => function,
+            (None, TRANSFER) => {
+                builder.note_transfer();
+                return Ok((Function::Txn, Variant::Transfer));
+            }
+            (None, _) if is_transaction => Function::Txn,
+            (None, "read-init") => {
+                builder.note_causal_test();
+                Function::Read
+            }
+            (None, "r") => Function::Read,
+            (None, "w") => Function::Write,
+            (None, other) if is_deletion(other) && (open.is_some() || self.names_no_element()) => {
+                builder.note_deletion();
+                return Ok((Function::Write, Variant::Deletion));
+            }
+            (None, _) => return Err(Defect::UnknownFunction(f.into_owned())),
         };
+        Ok((function, Variant::Usual))
+    }
+
+    /// Whether the value is nil, perhaps after a key. Any other value of a deletion could be a key as well as an element of a set.
+    fn names_no_element(&self) -> bool {
+        match self.value {
+            None | Some(Form::Nil) => true,
+            Some(Form::Sequence(pair)) => matches!(pair[..], [_, Form::Nil]),
+            Some(_) => false,
+        }
+    }
+
+    fn event(
+        &self,
+        builder: &mut Builder,
+        (process, edge, f, variant): (Process, Edge, Function, Variant),
+        place: Place,
+        call: Call,
+    ) -> ClientEvent {
+        let value = self.value.unwrap_or(&Form::Nil);
+        // The answer of a read may be a list of two elements.
+        let may_be_pair = call == Call::Recorded || !f.is_question() || builder.reads_have_keys();
+        let mut told = match variant {
+            Variant::Transfer => {
+                Told { key: Some(Key::from(TRANSFER)), is_named: true, ..Told::plain(value) }
+            }
+            _ if !may_be_pair && self.key.is_none() => Told::plain(value),
+            Variant::Usual | Variant::Deletion => self.told(edge, f, builder.paired_key(process)),
+        };
+        if variant == Variant::Deletion {
+            told.value = Argument::Whole(&Form::Nil);
+        }
         let values = builder.values_mut();
         let named = match told.before.filter(|_| edge == Edge::Invoke) {
             Some(form) => Named::Before(form.symbol(values)),
             None if told.is_named => Named::Said,
             None => Named::Apart,
         };
-        let (value, saw) = (told.value.item(values), self.saw.map(|saw| saw.item(values)));
-        builder.record(ClientEvent {
+        ClientEvent {
             index: Index(place.index),
             t: Time(place.time),
             line: place.line,
@@ -126,10 +276,10 @@ impl<'a> Raw<'a> {
             f,
             key: told.key,
             named,
-            value,
+            value: told.value.item(values),
             error: self.error.filter(|error| **error != Form::Nil).map(|error| error.text().into_owned()),
-            saw,
-        })
+            saw: self.saw.map(|saw| saw.item(values)),
+        }
     }
 
     fn nemesis(&self, f: &str) -> Nemesis {
@@ -137,45 +287,6 @@ impl<'a> Raw<'a> {
         let fields = [("f", Value::from(f)), ("value", value)];
         let fields = fields.map(|(name, value)| (name.to_owned(), value)).into_iter().collect();
         Nemesis { f: f.to_owned(), fields }
-    }
-
-    /// Whether the value is a list of reads and writes. elle-cli's histories have no other operations, and no `:f`.
-    fn has_accesses(&self) -> bool {
-        let is_access = |form: &Form<'_>| matches!(form, Form::Sequence(parts) if parts.len() == 3);
-        matches!(self.value, Some(Form::Sequence(accesses)) if accesses.iter().all(is_access))
-    }
-
-    /// A transaction, or the only operation in it. Its call decides which.
-    fn transaction(&self, edge: Edge, open: Option<Function>) -> Result<(Function, Told<'a>), Defect> {
-        let whole = Told::plain(self.value.unwrap_or(&Form::Nil));
-        match (edge, open) {
-            (Edge::Invoke, _) if whole.value == Argument::Whole(&Form::Nil) => Ok((Function::Txn, whole)),
-            (Edge::Invoke, _) => Ok(self.single_operation()?.unwrap_or((Function::Txn, whole))),
-            (_, None | Some(Function::Txn)) => Ok((Function::Txn, whole)),
-            (_, Some(_)) => self.single_operation()?.ok_or(BAD_TRANSACTION),
-        }
-    }
-
-    /// The operation of a transaction with only one, such as `[[:append 3 1]]`.
-    fn single_operation(&self) -> Result<Option<(Function, Told<'a>)>, Defect> {
-        let Some(Form::Sequence(operations)) = self.value else {
-            return Err(BAD_TRANSACTION);
-        };
-        let [operation] = &operations[..] else { return Ok(None) };
-        let Form::Sequence(parts) = operation else {
-            return Err(BAD_TRANSACTION);
-        };
-        let [f, key, value] = &parts[..] else {
-            return Err(BAD_TRANSACTION);
-        };
-        let f = match &*f.text() {
-            "r" => Function::Read,
-            "w" => Function::Write,
-            "append" => Function::Append,
-            other => return Err(Defect::UnknownFunction(other.to_owned())),
-        };
-        let key = Some(Key::from(&*key.text()));
-        Ok(Some((f, Told { key, is_named: true, ..Told::plain(value) })))
     }
 
     /// The key and the value. The invocation shows whether they form a pair.
@@ -227,6 +338,10 @@ impl<'a> Told<'a> {
 }
 
 impl Argument<'_> {
+    fn has_accesses(self) -> bool {
+        matches!(self, Self::Whole(form) if has_accesses(form))
+    }
+
     fn item(self, values: &mut Values) -> Item {
         match self {
             Self::Whole(form) => form.item(values),
@@ -239,6 +354,8 @@ impl Argument<'_> {
 fn pair<'a>(f: Function, value: &'a Form<'a>) -> Option<(&'a Form<'a>, Argument<'a>)> {
     let Form::Sequence(items) = value else { return None };
     match (f, &items[..]) {
+        (Function::Txn, [Form::Sequence(_), ..]) => None,
+        (Function::Read | Function::Write, _) if has_accesses(value) => None,
         (Function::Cas, [key, _, _]) => Some((key, Argument::Pair(&items[1..]))),
         // The argument of a compare-and-set is also a pair, but of two plain values.
         (Function::Cas, [key, inner @ (Form::Sequence(_) | Form::Nil)]) => {
@@ -250,10 +367,26 @@ fn pair<'a>(f: Function, value: &'a Form<'a>) -> Option<(&'a Form<'a>, Argument<
     }
 }
 
-const BAD_TRANSACTION: Defect = Defect::BadField {
-    field: "value",
-    expected: "a list of operations such as [:append 3 1], in a transaction",
-};
+/// A name without the colon that JSON keeps if it was made from EDN.
+fn name(text: &str) -> &str {
+    text.strip_prefix(':').unwrap_or(text)
+}
+
+/// Whether `form` is a list of at least one access.
+fn has_accesses(form: &Form<'_>) -> bool {
+    matches!(form, Form::Sequence(accesses) if !accesses.is_empty() && accesses.iter().all(|access| kind(access).is_some()))
+}
+
+/// The kind of the access that `form` is.
+fn kind(form: &Form<'_>) -> Option<Kind> {
+    let Form::Sequence(parts) = form else { return None };
+    let [f @ (Form::Keyword(_) | Form::Symbol(_) | Form::Text(_)), _, ..] = &parts[..] else { return None };
+    Kind::named(name(&f.text()))
+}
+
+const fn is_list(form: &Form<'_>) -> bool {
+    matches!(form, Form::Sequence(_))
+}
 
 const BAD_PROCESS: Defect = Defect::BadField { field: "process", expected: "a whole number or a keyword" };
 

@@ -3,21 +3,26 @@
 //! The order of the lines counts, not the clocks: a time that is not later than the last one becomes a later one. Only in files that this crate
 //! wrote, events of the same time are concurrent, as in the journals that they came from.
 
+use super::clients::Clients;
 use super::event::{Place, Raw};
 use super::form::Form;
-use crate::history::builder::pairs::Pairs;
+use super::line::is_our_first_line;
+use crate::assumption::Assumption;
+use crate::format::{ReadOptions, Ties};
 use crate::history::builder::part::Numbers;
-use crate::history::{Builder, Clock, Defect, Parsed, Time, Warning};
-use crate::journal::Index;
+use crate::history::{Builder, Clock, Defect, HistoryError, Parsed, Time, Warning};
+use crate::journal::{Edge, Index};
+use crate::op::Function;
 use crate::parts::{Tables, Told};
 
 /// Room for more operations than expected.
 const SPARE_ROOM: f64 = 1.02;
 
-#[derive(Default)]
 pub(in crate::format) struct Events {
+    options: ReadOptions,
     /// Created for the first event, which shows whether there are times.
     builder: Option<Builder>,
+    clients: Clients,
     count: u64,
     /// The time of the previous event, and what the file says of it.
     time: Option<(u64, Option<u64>)>,
@@ -25,14 +30,40 @@ pub(in crate::format) struct Events {
     has_ties: bool,
     /// The `:index` of the previous event.
     last: Option<u64>,
+    /// Whether an index or a time was out of order or missing, which only transactions may be.
+    is_irregular: bool,
+}
+
+/// What the file says about the place of an event.
+#[derive(Debug, Clone, Copy)]
+struct Stamp {
+    index: Option<u64>,
+    time: Option<u64>,
+    /// Whether it says that the time is missing.
+    is_timeless: bool,
+    /// People put transactions together by hand, from several places of a history.
+    is_transaction: bool,
 }
 
 impl Events {
-    /// Takes events of the same time as concurrent if the file begins with `line` as this crate writes it: the index, then the type.
-    pub(super) fn begin(&mut self, line: &[u8]) {
-        let after_index = line.strip_prefix(b"{:index ").map(|rest| rest.trim_ascii_start());
-        let digits = |rest: &&[u8]| rest.iter().take_while(|byte| byte.is_ascii_digit()).count();
-        self.has_ties = after_index.is_some_and(|rest| rest[digits(&rest)..].starts_with(b", :type "));
+    pub(in crate::format) fn new(options: ReadOptions) -> Self {
+        Self {
+            options,
+            builder: None,
+            clients: Clients::default(),
+            count: 0,
+            time: None,
+            has_ties: options.ties == Ties::Concurrent,
+            last: None,
+            is_irregular: false,
+        }
+    }
+
+    /// Looks at the beginning of the file.
+    pub(super) fn begin(&mut self, text: &[u8]) {
+        if self.options.ties == Ties::Recognised {
+            self.has_ties = text.split(|byte| *byte == b'\n').next().is_some_and(is_our_first_line);
+        }
     }
 
     /// Makes room for so many times the operations so far.
@@ -47,8 +78,18 @@ impl Events {
             return Err(Defect::Syntax("an event must be a map".to_owned()));
         };
         let raw = Raw::of(fields)?;
-        let (builder, place) = self.place((raw.index, raw.time, raw.is_timeless), line)?;
-        raw.enter(builder, place)
+        let Raw { index, time, is_timeless, .. } = raw;
+        let place =
+            self.place(Stamp { index, time, is_timeless, is_transaction: raw.is_transaction() }, line)?;
+        let builder = self.builder.as_mut().expect("it is there from the first event on");
+        raw.enter(builder, &mut self.clients, place)
+    }
+
+    /// Whether an event that the fast parser has read needs the general one after all: it completes no open invocation.
+    #[inline]
+    pub(super) fn is_uncalled(&self, told: &Told) -> bool {
+        told.client.edge != Edge::Invoke
+            && self.builder.as_ref().is_none_or(|builder| builder.open_f(told.client.process).is_none())
     }
 
     /// Adds an event that the fast parser has read. `numbers` belong to its `tables`, and exist from its first event on.
@@ -59,41 +100,50 @@ impl Events {
         line: u64,
         (tables, numbers): (&'a Tables, &mut Option<Numbers<'a>>),
     ) -> Result<(), Defect> {
-        let (builder, Place { index, time, .. }) = self.place((told.index, told.time, false), line)?;
+        let is_transaction = told.client.f == Function::Txn;
+        let stamp = Stamp { index: told.index, time: told.time, is_timeless: false, is_transaction };
+        let Place { index, time, .. } = self.place(stamp, line)?;
+        let builder = self.builder.as_mut().expect("it is there from the first event on");
         let numbers = numbers.get_or_insert_with(|| builder.add_tables(tables));
         builder.told((Index(index), Time(time), line), told, numbers)
     }
 
-    /// The place of the next event, of which the file says this index and time, or that the time is missing.
+    /// The place of the next event.
     #[inline]
     fn place(
         &mut self,
-        (index, time, is_timeless): (Option<u64>, Option<u64>, bool),
+        Stamp { index, time, is_timeless, is_transaction }: Stamp,
         line: u64,
-    ) -> Result<(&mut Builder, Place), Defect> {
-        if let (Some(before), Some(after)) = (self.last, index)
-            && after <= before
-        {
-            let [before, after] = [before, after].map(Index);
-            return Err(Defect::IndexBackwards { before, after });
+    ) -> Result<Place, Defect> {
+        let clock = if time.is_some() { Clock::Nanoseconds } else { Clock::Ranks };
+        let builder = self.builder.get_or_insert_with(|| Builder::for_jepsen(clock));
+        let told = time.filter(|_| !is_timeless);
+        let irregularity = match (self.last, index) {
+            (Some(before), Some(after)) if after <= before => {
+                Some(Defect::IndexBackwards { before: Index(before), after: Index(after) })
+            }
+            _ if builder.clock() == Clock::Nanoseconds && told.is_none() && !is_timeless => {
+                Some(Defect::MissingField("time"))
+            }
+            _ => None,
+        };
+        if let Some(defect) = irregularity {
+            if !is_transaction && !builder.has_transactions() {
+                return Err(defect);
+            }
+            self.is_irregular = true;
         }
         self.last = index;
-        let clock = if time.is_some() { Clock::Nanoseconds } else { Clock::Ranks };
-        let builder = self.builder.get_or_insert_with(|| Builder::new(clock));
-        let told = time.filter(|_| !is_timeless);
         let time = match (builder.clock(), self.time) {
             (Clock::Ranks, _) => self.count,
-            (Clock::Nanoseconds, _) if told.is_none() && !is_timeless => {
-                return Err(Defect::MissingField("time"));
-            }
             (Clock::Nanoseconds, None) => told.unwrap_or(0),
             (Clock::Nanoseconds, Some((before, same))) if self.has_ties && told == same => before,
-            (Clock::Nanoseconds, Some((before, _))) => told.unwrap_or(0).max(before + 1),
+            (Clock::Nanoseconds, Some((before, _))) => told.unwrap_or(0).max(before.saturating_add(1)),
         };
         self.time = Some((time, told));
         let place = Place { index: index.unwrap_or(self.count), time, line };
         self.count += 1;
-        Ok((builder, place))
+        Ok(place)
     }
 
     pub(in crate::format) const fn is_empty(&self) -> bool {
@@ -101,12 +151,31 @@ impl Events {
     }
 
     /// The history, after `warnings` about the text of `file`.
-    pub(in crate::format) fn finish(self, file: &str, pairs: Pairs, mut warnings: Vec<Warning>) -> Parsed {
+    pub(in crate::format) fn finish(
+        self,
+        file: &str,
+        mut warnings: Vec<Warning>,
+    ) -> Result<Parsed, HistoryError> {
         let mut builder = self.builder.unwrap_or_else(|| Builder::new(Clock::Ranks));
-        if let Some(guess) = builder.settle_pairs(pairs) {
+        builder.settle_names();
+        if let Some((line, process)) = builder.stray_completion() {
+            return Err(HistoryError {
+                file: file.to_owned(),
+                line: Some(line),
+                defect: Defect::NotInvoked(process),
+            });
+        }
+        if let Some(guess) = builder.settle_pairs(self.options.pairs) {
             warnings.push(Warning { file: file.to_owned(), line: guess.line, text: guess.to_string() });
         }
-        builder.join_transactions();
-        Parsed { history: builder.finish(), warnings, header: None }
+        builder.settle_transactions();
+        if self.is_irregular {
+            builder.assume(Assumption::LineOrder);
+        }
+        if self.has_ties && self.options.ties == Ties::Recognised && builder.has_call_tied_with_return() {
+            builder.assume(Assumption::ConcurrentTies);
+        }
+        builder.name_clients(self.clients.names);
+        Ok(Parsed { history: builder.finish_with(self.options.answers), warnings, header: None })
     }
 }

@@ -60,9 +60,11 @@ impl Form<'_> {
             Self::Symbol(name) => values.intern_str(&format!("'{name}")),
             Self::Notation(text) => values.intern_str(text),
             Self::Keyword(name) => values.intern_str(&format!(":{name}")),
-            Self::Sequence(_) | Self::Map(_) | Self::Bool(_) | Self::Large(_) | Self::Float(_) => {
-                values.intern(&self.json())
+            Self::Sequence(items) => {
+                let elements: Vec<Symbol> = items.iter().map(|item| item.symbol(values)).collect();
+                values.intern_array(&elements)
             }
+            Self::Map(_) | Self::Bool(_) | Self::Large(_) | Self::Float(_) => values.intern(&self.json()),
         }
     }
 
@@ -425,8 +427,7 @@ fn is_end_of_atom(char: char) -> bool {
     char.is_whitespace() || matches!(char, ',' | '"' | '{' | '}' | '[' | ']' | '(' | ')' | ';')
 }
 
-/// The number, if `atom` is one. A number must not be rounded, because it could become equal to another one: a whole one is refused, and
-/// any other keeps its notation.
+/// The number, if `atom` is one. A number must not be rounded, because it could become equal to another one: then it keeps its notation.
 fn number(atom: &str) -> Result<Option<Form<'_>>, String> {
     let digits = atom.strip_suffix(['N', 'M']).unwrap_or(atom);
     let unsigned = digits.trim_start_matches(['-', '+']);
@@ -438,6 +439,9 @@ fn number(atom: &str) -> Result<Option<Form<'_>>, String> {
     }
     if let Ok(number) = digits.parse() {
         return Ok(Some(Form::Large(number)));
+    }
+    if unsigned.bytes().all(|byte| byte.is_ascii_digit()) {
+        return Ok(Some(Form::Notation(digits.trim_start_matches('+'))));
     }
     match digits.parse::<f64>() {
         Ok(number) if DIGITS_MAX < significant_digits(digits) && number.abs() < FLOAT_END => {
@@ -528,6 +532,7 @@ mod tests {
             "#uuid \"a b\"",
             "\\u0041",
             "0.12345678901234567891M",
+            "18446744073709551616",
         ] {
             check(&format!("{{:a {text}, :b [{text}]}} 1"), &json!([{"a": text, "b": [text]}, 1]));
         }
@@ -543,7 +548,7 @@ mod tests {
             assert!(is_cut(&whole[..end]), "{}", &whole[..end]);
         }
         assert!(!is_cut(whole));
-        for wrong in ["{:a [1}", "{:a \"\\q\" ", "{:a 99999999999999999999999 ", "{:a}"] {
+        for wrong in ["{:a [1}", "{:a \"\\q\" ", "{:a 1e400 ", "{:a}"] {
             assert!(!is_cut(wrong), "{wrong}");
         }
     }
@@ -558,7 +563,6 @@ mod tests {
             ("\"\\q\"", "a string has an unknown escape"),
             ("\"\\ud83d\" 1 2", "a string has an unknown escape"),
             ("#\"a", "a regular expression does not end"),
-            ("18446744073709551616N", "a number of more than 64 bits; write it as a string"),
             ("-1e400", "a number of more than 64 bits; write it as a string"),
         ] {
             assert_eq!(parse_all(text).unwrap_err(), reason, "{text}");

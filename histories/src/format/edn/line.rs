@@ -64,6 +64,9 @@ impl ClientLine<'_> {
             out.push_str(", :node ");
             put_text(out, node);
         }
+        if self.index == 0 && self.time.is_some() && self.key.is_none() {
+            out.push_str(TIES);
+        }
         out.push('}');
     }
 
@@ -89,6 +92,21 @@ impl ClientLine<'_> {
             (None, _) | (Some(_), _) => false,
         }
     }
+}
+
+/// Marks a file whose first event has no key as one in which events of the same time are concurrent.
+const TIES: &str = ", :ties :concurrent";
+
+/// Whether `line` is a first line as this module writes it, and always has: these fields in this order, and a key that is a string.
+pub(super) fn is_our_first_line(line: &[u8]) -> bool {
+    let line = String::from_utf8_lossy(line);
+    let mut rest = &*line;
+    for field in ["{:index ", ", :type ", ", :f ", ", :value ", ", :process ", ", :time "] {
+        let Some((_, after)) = rest.split_once(field) else { return false };
+        rest = after;
+    }
+    let marks = [TIES, ", :value [\"", ", :key \"", ", :process :nemesis"];
+    line.starts_with("{:index ") && marks.iter().any(|mark| line.contains(mark))
 }
 
 /// Appends an event of the nemesis to `out`, without the end of the line.

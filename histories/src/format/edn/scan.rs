@@ -103,7 +103,14 @@ impl Fields {
             TIME => self.time = whole_number(cursor)?,
             PROCESS => client.process = Process(whole_number(cursor)?),
             TYPE => client.edge = edge(cursor)?,
-            F => client.f = Function::of(atom(cursor)?.name()?)?,
+            F => {
+                let f = Function::of(atom(cursor)?.name()?)?;
+                if self.client.value.is_list() || self.key_place != KeyPlace::Nowhere {
+                    // The value was read for the function that `function_after` found.
+                    return (f == self.client.f).then_some(());
+                }
+                self.client.f = f;
+            }
             VALUE => self.read_value(cursor, tables)?,
             KEY => client.key = atom(cursor)?.word(&mut tables.words)?.map(|(word, _)| word),
             ERROR => client.error = atom(cursor)?.word(&mut tables.words)?.map(|(word, _)| word),
@@ -112,7 +119,7 @@ impl Fields {
         Some(())
     }
 
-    /// Reads the value. What a vector means depends on the function, which has to stand before it.
+    /// Reads the value. What a vector means depends on the function.
     #[inline(always)]
     fn read_value(&mut self, cursor: &mut Cursor<'_>, tables: &mut Tables) -> Option<()> {
         if cursor.word(b"[").is_none() {
@@ -120,7 +127,11 @@ impl Fields {
             return Some(());
         }
         if self.seen & F == 0 {
-            return None;
+            self.client.f = function_after(*cursor)?;
+        }
+        if self.client.f == Function::Txn {
+            self.client.value = accesses(cursor, &mut tables.values)?;
+            return Some(());
         }
         let (key, value) = vector(cursor, self.client.f, tables)?;
         self.client.value = value;
@@ -143,7 +154,7 @@ impl Fields {
         }
         let is_event = self.seen & NEEDED == NEEDED && self.seen.count_ones() == self.count;
         let Self { index, time, client, key_place, .. } = self;
-        (is_event && client.f != Function::Txn).then_some(Told {
+        is_event.then_some(Told {
             index: has(INDEX).then_some(index),
             time: has(TIME).then_some(time),
             line,
@@ -199,7 +210,7 @@ fn vector<'a>(cursor: &mut Cursor<'a>, f: Function, tables: &mut Tables) -> Opti
     let values = &mut tables.values;
     skip_separators(cursor);
     if cursor.word(b"]").is_some() {
-        return Some((None, list(&[], values)));
+        return Some((None, values.list_of(&[])));
     }
     let first = atom(cursor)?;
     skip_separators(cursor);
@@ -209,7 +220,8 @@ fn vector<'a>(cursor: &mut Cursor<'a>, f: Function, tables: &mut Tables) -> Opti
         return cursor.word(b"]").map(|()| (Some(first), value));
     }
     if cursor.word(b"]").is_some() {
-        return Some((None, list(&[first.symbol(values)?], values)));
+        let only = first.symbol(values)?;
+        return Some((None, values.list_of(&[only])));
     }
     let second = atom(cursor)?;
     skip_separators(cursor);
@@ -222,14 +234,71 @@ fn vector<'a>(cursor: &mut Cursor<'a>, f: Function, tables: &mut Tables) -> Opti
         return Some((Some(first), second.symbol(values)?.into()));
     }
     let both = [first.symbol(values)?, second.symbol(values)?];
-    let value = if is_pair { list(&both, values) } else { elements(cursor, &both, values)? };
+    let value = if is_pair { values.list_of(&both) } else { elements(cursor, &both, values)? };
     Some((None, value))
 }
 
-fn list(elements: &[Symbol], values: &mut Values) -> Item {
+/// The function that seems to stand later in the line.
+#[inline(never)]
+fn function_after(mut cursor: Cursor<'_>) -> Option<Function> {
+    while !matches!(cursor.peek()?, b'\n') {
+        if cursor.word(b":f ").or_else(|| cursor.word(b"\"f\":")).is_some() {
+            cursor.skip_blanks();
+            return Function::of(atom(&mut cursor)?.name()?);
+        }
+        cursor.rest = &cursor.rest[1..];
+    }
+    None
+}
+
+/// Reads the accesses of a transaction after its first bracket.
+#[inline(never)]
+fn accesses(cursor: &mut Cursor<'_>, values: &mut Values) -> Option<Item> {
     let from = values.open_list();
-    elements.iter().for_each(|&element| values.push_element(element));
-    values.close_list(from)
+    loop {
+        skip_separators(cursor);
+        if cursor.word(b"]").is_some() {
+            return Some(values.close_list(from));
+        }
+        match access(cursor, values) {
+            Some(access) => values.push_element(access),
+            None => {
+                values.abandon_list(from);
+                return None;
+            }
+        }
+    }
+}
+
+/// Reads an access of three parts, the last of which may be a list.
+#[inline(always)]
+fn access(cursor: &mut Cursor<'_>, values: &mut Values) -> Option<Symbol> {
+    cursor.word(b"[")?;
+    let mut parts = [Symbol::NULL; 3];
+    for part in &mut parts {
+        skip_separators(cursor);
+        *part = match cursor.word(b"[") {
+            Some(()) => nested(cursor, values)?,
+            None => atom(cursor)?.symbol(values)?,
+        };
+    }
+    skip_separators(cursor);
+    cursor.word(b"]")?;
+    Some(values.intern_array(&parts))
+}
+
+/// Reads a vector inside an access, after its first bracket.
+#[inline(always)]
+fn nested(cursor: &mut Cursor<'_>, values: &mut Values) -> Option<Symbol> {
+    let from = values.open_list();
+    loop {
+        skip_separators(cursor);
+        if cursor.word(b"]").is_some() {
+            return Some(values.close_array(from));
+        }
+        let element = atom(cursor)?.symbol(values)?;
+        values.push_element(element);
+    }
 }
 
 /// Reads the elements of a vector after the `first` ones, and its end.
@@ -263,6 +332,8 @@ mod tests {
     #[test]
     fn usual_events_are_accepted() {
         for line in [
+            "{:type :ok, :value [1 2], :f :read, :process 0}\n",
+            "{:type :ok, :f :txn, :value [[:r 1 [3 4]] [:append :x 5]], :process 0}\n",
             "{:index 0, :time 12, :type :invoke, :process 0, :f :read, :value nil}\n",
             "#jepsen.history.Op{:index 1, :time 13, :type :ok, :process 0, :f :read, :value [3 nil]}\n",
             "{:process 0, :type :fail, :f :cas, :value [1 2], :error :timeout, :index 4, :time 9}\r\n",
@@ -283,9 +354,8 @@ mod tests {
             "{:type :ok, :f :read, :value 5, :process :nemesis}\n",
             "{:type :ok, :f :read, :value 5, :process 0, :time -1}\n",
             "{:type :ok, :f :read, :value 5, :value 6, :process 0}\n",
-            "{:type :ok, :value [1 2], :f :read, :process 0}\n",
             "{:type :ok, :f :cas, :value [1 2 3], :process 0}\n",
-            "{:type :ok, :f :txn, :value [[:r 1 nil]], :process 0}\n",
+            "{:type :ok, :f :txn, :value [[:r 1]], :process 0}\n",
             "{:type :ok, :f :read, :value [1 2], :key 3, :process 0} ; a comment\n",
             "{:type :ok, :f :read, :value [1 2], :key 3, :process 0\n}\n",
         ] {

@@ -4,7 +4,8 @@ use super::events::Events;
 use super::piece::Piece;
 use super::scan::scan;
 use crate::cursor::Cursor;
-use crate::history::builder::pairs::Pairs;
+use crate::format::ReadOptions;
+use crate::history::error::TORN;
 use crate::history::{Defect, HistoryError, Parsed, Warning};
 use crate::parts::{Tables, Taker, Text, Told};
 
@@ -64,11 +65,11 @@ impl Part {
 }
 
 impl Whole {
-    pub(super) fn new(file: &str) -> Self {
+    pub(super) fn new(file: &str, options: ReadOptions) -> Self {
         Self {
             file: file.to_owned(),
             lines: 0,
-            events: Events::default(),
+            events: Events::new(options),
             piece: Piece::default(),
             length: None,
         }
@@ -79,12 +80,12 @@ impl Whole {
         self.length = Some(length);
     }
 
-    pub(super) fn finish(self, pairs: Pairs) -> Result<Parsed, HistoryError> {
+    pub(super) fn finish(self) -> Result<Parsed, HistoryError> {
         let is_torn = self.piece.end().map_err(|defect| self.error(defect))?;
-        let text = "the last event is torn; everything before it is used".to_owned();
+        let text = format!("the last event {TORN}");
         let torn = Warning { file: self.file.clone(), line: self.begin(), text };
         let warnings = if is_torn { vec![torn] } else { Vec::new() };
-        Ok(self.events.finish(&self.file, pairs, warnings))
+        self.events.finish(&self.file, warnings)
     }
 
     /// The line on which the current event begins.
@@ -127,12 +128,18 @@ impl Whole {
             self.read_any(&part.text.lines)?;
         }
         let mut events = part.events.iter().peekable();
+        let mut lines = (1..).zip(part.text.lines.split_inclusive(|&byte| byte == b'\n'));
         let end = Other { line: part.lines + 1, from: part.text.lines.len() };
         for other in part.others.iter().chain([&end]) {
             while let Some(event) = events.next_if(|event| event.line < other.line) {
                 let line = before + u64::from(event.line);
                 if self.lines < line {
                     self.lines = line - 1;
+                    if self.events.is_uncalled(event) {
+                        let text = lines.find(|(number, _)| *number == event.line).map(|(_, text)| text);
+                        self.read_any(text.unwrap_or_default())?;
+                        continue;
+                    }
                     let taken = self.events.take_told(event, line, (&part.tables, &mut numbers));
                     taken.map_err(|defect| explained(defect, &part.text.lines, event.line))?;
                     self.lines = line;
@@ -216,14 +223,14 @@ mod tests {
     #[test]
     fn parts_threads_and_parsers_do_not_change_a_history() {
         let general = |text: &[u8]| {
-            let mut whole = General(Whole::new("file"));
+            let mut whole = General(Whole::new("file", ReadOptions::default()));
             read(Texts::new(Vec::new(), text), &mut whole)?;
-            whole.0.finish(Pairs::Recognised)
+            whole.0.finish()
         };
         check(Syntax::Edn, general, |text, cut, executor| {
-            let mut whole = Whole::new("file");
+            let mut whole = Whole::new("file", ReadOptions::default());
             read_with(Texts::new(Vec::new(), text).cut_after(cut), &mut whole, executor)?;
-            whole.finish(Pairs::Recognised)
+            whole.finish()
         });
     }
 }

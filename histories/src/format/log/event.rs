@@ -6,6 +6,8 @@ use crate::history::{Defect, PRECONDITION_FAILED};
 /// The logger of Jepsen's events, which stands before them.
 const LOGGER: &[u8] = b"jepsen.util";
 
+const EDGES: [&[u8]; 4] = [b":invoke", b":ok", b":fail", b":info"];
+
 const LEVELS: [&[u8]; 6] = [b"TRACE", b"DEBUG", b"INFO", b"WARN", b"ERROR", b"FATAL"];
 
 /// A level stands among the first words of a message, behind the time.
@@ -55,9 +57,38 @@ impl<'a> Line<'a> {
         if let Some(event) = new.filter(|event| is_event(event)) {
             return Self::Event(event, Dialect::Jepsen);
         }
+        if let Some(event) = after_other_logger(line) {
+            return Self::Event(event, Dialect::Jepsen);
+        }
         let is_message = words(line).take(LEVEL_PLACE_MAX).any(|word| LEVELS.contains(&word));
         if is_message { Self::Message } else { Self::Other }
     }
+
+    /// Whether `line` is a part of a map or a list that is printed over several lines: it is indented or begins with a keyword, and is neither
+    /// a whole event nor has a logger's prefix.
+    pub(super) fn continues_a_message(line: &[u8]) -> bool {
+        let is_indented = line.first().is_some_and(|first| first.is_ascii_whitespace() || *first == b':');
+        let has_level = words(line).next().is_some_and(|word| LEVELS.contains(&word));
+        let has_logger = line.windows(LOGGER.len()).any(|part| part == LOGGER);
+        is_indented && !is_whole_event(line) && !has_level && !has_logger
+    }
+}
+
+/// The event after the name of another logger of Jepsen, such as `jepsen.print: `.
+fn after_other_logger(line: &[u8]) -> Option<&[u8]> {
+    let from = line.windows(b"jepsen.".len()).position(|part| part == b"jepsen.")?;
+    let name = line[from..].iter().position(u8::is_ascii_whitespace)?;
+    let rest = &line[from + name..];
+    Some(rest.strip_prefix(b" - ").unwrap_or(rest)).filter(|event| is_whole_event(event))
+}
+
+/// Whether the text begins with a process, a type and a function.
+fn is_whole_event(text: &[u8]) -> bool {
+    let mut words = words(text);
+    let (Some(process), Some(edge), Some(_)) = (words.next(), words.next(), words.next()) else {
+        return false;
+    };
+    (process.iter().all(u8::is_ascii_digit) || process == b":nemesis") && EDGES.contains(&edge)
 }
 
 fn words(text: &[u8]) -> impl Iterator<Item = &[u8]> {
@@ -69,7 +100,7 @@ fn is_event(text: &[u8]) -> bool {
     let mut words = words(text);
     let (Some(process), Some(edge)) = (words.next(), words.next()) else { return false };
     let is_process = process.iter().all(u8::is_ascii_digit) || process[0] == b':';
-    let is_edge = [&b":invoke"[..], b":ok", b":fail", b":info"].contains(&edge);
+    let is_edge = EDGES.contains(&edge);
     is_edge || (is_process && edge[0] == b':')
 }
 
@@ -80,6 +111,8 @@ impl<'a> Event<'a> {
         let edge = word(&mut rest).trim_start_matches(':');
         let f = match word(&mut rest) {
             "" => return Err(Defect::MissingField("f")),
+            // The nemesis may have any value there, such as `[:ring :start]`.
+            f if matches!(process, Form::Keyword(_)) => f.trim_start_matches([':', '[']),
             f => f.strip_prefix(':').ok_or(Defect::BadField { field: "f", expected: "a keyword" })?,
         };
         let is_needed = matches!(process, Form::Int(_)) && matches!(edge, "invoke" | "ok");
@@ -89,7 +122,7 @@ impl<'a> Event<'a> {
             // Jepsen prints objects of any kind here.
             Err(_) => (Form::Nil, ""),
         };
-        if edge == "invoke" && !rest.is_empty() {
+        if is_needed && edge == "invoke" && !rest.is_empty() {
             return Err(Defect::Syntax("an event has one value".to_owned()));
         }
         let error = match (edge, rest, &value, dialect) {

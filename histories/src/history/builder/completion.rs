@@ -1,12 +1,14 @@
 //! Completes calls with what only their answers contain.
 //!
 //! Jepsen's clients may choose a value themselves (`write nil`, answered by `write 5`), or record the form in which the database has stored
-//! it. Other clients answer with something else: `true`, a version, the new length of a list. Where the two differ, the values that were
-//! read decide what the answers are. A value that a client chose before it lost the answer is [`Symbol::UNKNOWN`].
+//! it. Other clients answer with something else: `true`, a version, the new length of a list. Where the two differ, the choice is
+//! reported. A value that a client chose before it lost the answer is [`Symbol::UNKNOWN`].
 
 use hashbrown::{HashMap, HashSet};
 use rustc_hash::FxBuildHasher;
 
+use crate::assumption::Assumption;
+use crate::format::Answers;
 use crate::history::row::{Row, StoredOutcome, Tables};
 use crate::op::Function;
 use crate::values::{Datum, Item, Symbol, Values};
@@ -20,26 +22,34 @@ pub(super) struct Completion<'a> {
     pub(super) values: &'a mut Values,
     /// The values that came with unknown outcomes, by the places of their operations.
     pub(super) told: HashMap<usize, Item, FxBuildHasher>,
+    /// What the caller says that the answers are.
+    pub(super) wanted: Answers,
+    /// Whether some writes of null were recorded as deletions.
+    pub(super) deletes: bool,
 }
 
-/// What the answers of calls with a value of their own are.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Answers {
-    /// The value that was written.
-    Values,
-    /// Something else.
-    Replies,
+/// Whether answers are the values of their calls, and whether a reader should know about that choice.
+#[derive(Debug, Clone, Copy)]
+struct Choice {
+    are_values: bool,
+    is_doubtful: bool,
 }
 
 impl Completion<'_> {
-    pub(super) fn run(mut self) {
+    /// Returns what it has assumed.
+    pub(super) fn run(mut self) -> Vec<Assumption> {
         self.join_arrays();
         let said = self.said();
         let seen = self.seen();
         let counts = self.counts();
-        let answers = self.answers(&said, &seen);
-        let by_amount = counts && self.are_amounts(&said);
-        let writes_null = self.writes_null(&said);
+        let choice = match self.wanted {
+            Answers::Recognised if counts => self.amounts(&said),
+            Answers::Recognised => self.answers(&said, &seen),
+            wanted => Choice { are_values: wanted == Answers::Values, is_doubtful: false },
+        };
+        let by_amount = counts && choice.are_values;
+        let writes_null = self.deletes || self.writes_null(&said);
+        let mut replaced = 0;
         for (place, said) in said.into_iter().enumerate() {
             let Row { f, value, .. } = self.rows[place];
             let is_count = counts && matches!(f, Function::Inc | Function::Add);
@@ -47,14 +57,28 @@ impl Completion<'_> {
                 None => false,
                 Some(_) if is_count => value == Item::NULL && by_amount,
                 Some(said) if value == Item::NULL => self.is_value(place, said, &seen),
-                Some(_) => f == Function::Cas || f != Function::Txn && answers == Answers::Values,
+                Some(_) if f == Function::Cas => self.wanted != Answers::Replies,
+                Some(_) => f != Function::Txn && choice.are_values,
             };
             if let Some(said) = said.filter(|_| completes) {
+                replaced +=
+                    usize::from(value != Item::NULL && self.values.datum(value) != self.values.datum(said));
                 self.rows[place].value = said;
             } else if value == Item::NULL && self.is_lost(place) && (by_amount || !is_count && !writes_null) {
                 self.rows[place].value = Item::UNKNOWN;
             }
         }
+        let mut assumptions = Vec::new();
+        if self.wanted == Answers::Recognised && 0 < replaced {
+            assumptions.push(Assumption::AnswersAreValues(replaced));
+        }
+        assumptions.extend(match choice {
+            Choice { is_doubtful: false, .. } => None,
+            Choice { are_values: true, .. } => counts.then_some(Assumption::AnswersAreAmounts),
+            Choice { .. } if counts => Some(Assumption::AnswersAreCounts),
+            Choice { .. } => Some(Assumption::AnswersAreReplies),
+        });
+        assumptions
     }
 
     /// An array that is written, or read from a register, is one value.
@@ -142,8 +166,9 @@ impl Completion<'_> {
             && reads.all(is_number)
     }
 
-    /// Whether the answers of increments are their amounts. Otherwise they are the new counts, and a call without an amount adds 1.
-    fn are_amounts(&self, said: &[Option<Item>]) -> bool {
+    /// Whether the answers of additions without an amount are their amounts. Otherwise each adds 1. Reads that are too high for that do not
+    /// decide it, because they may be the anomaly: the answers themselves must rule out that they are the new counts.
+    fn amounts(&self, said: &[Option<Item>]) -> Choice {
         let number = |item| match self.values.datum(item) {
             Datum::One(value) => self.values.int(value),
             Datum::Many(_) => None,
@@ -159,36 +184,51 @@ impl Completion<'_> {
                 _ => by_one = by_one.saturating_add(number(row.value).unwrap_or(1).max(0)),
             }
         }
-        by_one < read && said.iter().any(Option::is_some)
+        let unsaid = || self.rows.iter().zip(said).filter(|(row, _)| row.value == Item::NULL);
+        let answers: Vec<i64> = unsaid().filter_map(|(_, said)| number((*said)?)).collect();
+        let distinct: HashSet<i64, FxBuildHasher> = answers.iter().copied().collect();
+        let may_be_counts =
+            distinct.len() == answers.len() && answers.iter().all(|count| (0..=by_one).contains(count));
+        let increments = unsaid().any(|(row, _)| row.f == Function::Inc);
+        let is_doubtful = by_one < read && !answers.is_empty();
+        Choice { are_values: is_doubtful && !may_be_counts && !increments, is_doubtful }
     }
 
-    /// What answers are that differ from the values of their calls: whatever explains more of the values that were read.
-    fn answers(&self, said: &[Option<Item>], seen: &Symbols) -> Answers {
+    /// Whether answers that differ from the values of their calls are the stored form of these values. Only they must have been read, and
+    /// they must not look like a count or a version, because a read of one of those may be the anomaly.
+    fn answers(&self, said: &[Option<Item>], seen: &Symbols) -> Choice {
         let (mut agreed, mut asked, mut answered) =
             (Symbols::default(), Symbols::default(), Symbols::default());
         let symbol = |item| match self.values.datum(item) {
             Datum::One(value) => Some(value),
             Datum::Many(_) => None,
         };
+        let mut has_status = false;
         for (row, said) in self.rows.iter().zip(said).filter(|(row, _)| row.f.takes_value()) {
-            match said {
-                Some(said) if row.value != Item::NULL && *said != row.value => {
-                    asked.extend(symbol(row.value));
-                    answered.extend(symbol(*said));
+            match (symbol(row.value), said.and_then(symbol)) {
+                (Some(value), Some(answer)) if value != Symbol::NULL && answer != value => {
+                    asked.insert(value);
+                    answered.insert(answer);
+                    has_status |= self.is_status(answer, value);
                 }
-                _ => agreed.extend(symbol(said.unwrap_or(row.value))),
+                (value, answer) => agreed.extend(answer.or(value)),
             }
         }
         let explained = |values: &Symbols| {
             values.iter().filter(|value| seen.contains(*value) && !agreed.contains(*value)).count()
         };
-        let (by_calls, by_answers) = (explained(&asked), explained(&answered));
-        // If neither was read, answers that are all the same are no values.
-        if by_calls < by_answers || by_calls == by_answers && asked.len() <= answered.len() {
-            Answers::Values
-        } else {
-            Answers::Replies
-        }
+        let is_doubtful = explained(&asked) < explained(&answered);
+        Choice { are_values: is_doubtful && !has_status && asked.len() <= answered.len(), is_doubtful }
+    }
+
+    /// Whether `answer` is true, false or a whole number, and no other spelling of `value`.
+    fn is_status(&self, answer: Symbol, value: Symbol) -> bool {
+        let as_number = |symbol| match self.values.text(symbol) {
+            Some(text) => text.parse().ok(),
+            None => self.values.get(symbol).as_f64(),
+        };
+        let is_plain = self.values.int(answer).is_some() || self.values.bool(answer).is_some();
+        is_plain && (as_number(answer).is_none() || as_number(answer) != as_number(value))
     }
 
     /// Whether `said` is the value of a call without one. With an unknown outcome a keyword may also be the reason.

@@ -75,7 +75,7 @@ impl Evidence {
             Named::Before(form) => {
                 self.line.get_or_insert(line);
                 let has_value = f.takes_value() || f == Function::Cas;
-                self.asks_key |= f.is_question() || value == Item::NULL && !has_value;
+                self.asks_key |= f.is_question() || f == Function::Txn || value == Item::NULL && !has_value;
                 if self.needs_form(key) {
                     let place = key as usize;
                     self.forms.resize(place + 1, Symbol::UNKNOWN);
@@ -86,6 +86,10 @@ impl Evidence {
             Named::Apart if f.is_question() => self.asks_plainly = true,
             Named::Apart => self.has_plain |= value != Item::NULL && f != Function::Txn,
         }
+    }
+
+    pub(super) const fn has_pairs(&self) -> bool {
+        self.line.is_some()
     }
 
     /// Whether the form of this key is unknown. An empty name is none.
@@ -111,7 +115,7 @@ impl Builder {
 
     fn recognised(&self) -> (Pairs, bool) {
         let Evidence { is_said, asks_key, asks_plainly, has_plain, .. } = self.pairs;
-        if is_said || asks_key {
+        if is_said || asks_key || self.has_transactions {
             (Pairs::Keys, true)
         } else if has_plain {
             (Pairs::Values, true)
@@ -155,7 +159,7 @@ impl Builder {
                 _ => self.told.get(&place).copied(),
             };
             let Some(said) = said else { continue };
-            if key != NO_KEY || value != Item::NULL {
+            if key != NO_KEY || value != Item::NULL || f == Function::Txn {
                 continue;
             }
             let Some((key, rest)) = self.split(f, said) else { continue };

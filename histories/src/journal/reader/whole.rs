@@ -4,6 +4,7 @@ use super::line::{Line, Wrong};
 use super::order::Order;
 use super::{line, scan, torn, usual};
 use crate::cursor::Cursor;
+use crate::format::Answers;
 use crate::history::{Builder, Clock, Defect, HistoryError, Parsed, Warning};
 use crate::journal::Header;
 use crate::parts::{Record, Tables, Taker, Text};
@@ -98,8 +99,8 @@ impl Whole {
         self.builder.expect((operations * SPARE_ROOM) as usize);
     }
 
-    pub(super) fn finish(self) -> Parsed {
-        Parsed { history: self.builder.finish(), warnings: self.warnings, header: self.header }
+    pub(super) fn finish(self, answers: Answers) -> Parsed {
+        Parsed { history: self.builder.finish_with(answers), warnings: self.warnings, header: self.header }
     }
 
     fn end(&mut self, line: u64, end: End) -> Result<(), Defect> {
@@ -201,12 +202,12 @@ mod tests {
     fn parts_threads_and_parsers_do_not_change_a_history() {
         let general = |text: &[u8]| {
             let mut whole = General(fresh());
-            read(Texts::new(Vec::new(), text), &mut whole).map(|()| whole.0.finish())
+            read(Texts::new(Vec::new(), text), &mut whole).map(|()| whole.0.finish(Answers::Recognised))
         };
         check(Syntax::Json, general, |text, cut, executor| {
             let mut whole = fresh();
             read_with(Texts::new(Vec::new(), text).cut_after(cut), &mut whole, executor)?;
-            Ok(whole.finish())
+            Ok(whole.finish(Answers::Recognised))
         });
     }
 }

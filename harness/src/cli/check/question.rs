@@ -1,0 +1,250 @@
+//! What a history is judged for: what its run promised, unless the command line says something else.
+#![expect(clippy::disallowed_methods, reason = "the time is limited and reported, and that takes a clock")]
+
+use std::io::{self, Write};
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use contract::{Delivery, Object};
+use histories::bank::Negative;
+use histories::checker::delivery::Sequence;
+use histories::format::{Pairs, ReadOptions, Ties};
+use histories::judge::{Evidence, decide};
+use histories::promise::{Consistency, Initial, Subject};
+use histories::{Anomaly, History, Judged, Limits, Promise, Verdict, plain};
+use record::results::{Cause, Decision, Results};
+use record::{files, quoting};
+use trials::criteria::Criteria;
+use trials::judge::of_recorded_copies;
+
+use super::CheckArgs;
+use super::answer::{Answer, Certified};
+use crate::cli::Refusal;
+use crate::cli::found::Found;
+use crate::cli::threads::Threads;
+
+pub(super) struct Question<'a> {
+    args: &'a CheckArgs,
+    found: &'a Found,
+    promise: Promise,
+    /// The criteria of the run, if its workload's checkers judge this promise.
+    criteria: Option<Criteria>,
+    warnings: Vec<String>,
+}
+
+impl<'a> Question<'a> {
+    /// The question about `found`, with the `consistency` that the command line names.
+    ///
+    /// # Errors
+    /// If the criteria of the run are unavailable, or the options contradict them.
+    pub(super) fn new(
+        args: &'a CheckArgs,
+        found: &'a Found,
+        consistency: Option<Consistency>,
+    ) -> Result<Self, Refusal> {
+        let promise = Promise {
+            consistency,
+            subject: args.subject(),
+            redelivery: None,
+            initial: args.initial(),
+            negative: if args.negative_balances { Negative::Allowed } else { Negative::Forbidden },
+        };
+        let warnings = found.recording.warnings.iter().map(ToString::to_string).collect();
+        let mut question = Self { args, found, promise, criteria: None, warnings };
+        if let Some(delivery) = args.delivery {
+            question.promise_delivery(delivery);
+        }
+        match found.criteria() {
+            Ok(None) => {}
+            Ok(Some(criteria)) => question.follow(criteria)?,
+            Err(refusal) if args.model.is_none() => return Err(refusal),
+            Err(_) => question.warn_of_unchecked_workload(),
+        }
+        Ok(question)
+    }
+
+    fn promise_delivery(&mut self, delivery: Delivery) {
+        self.promise.subject = Some(Subject::Objects(delivery.model()));
+        self.promise.redelivery = match delivery {
+            Delivery::InOrder | Delivery::ExactlyOnce => None,
+            Delivery::AtLeastOnce => Some(Sequence::Any),
+            Delivery::AtLeastOnceInOrder => Some(Sequence::Kept),
+        };
+    }
+
+    /// Takes from the `criteria` of the run what the command line leaves open.
+    fn follow(&mut self, mut criteria: Criteria) -> Result<(), Refusal> {
+        let is_queue = criteria.workload.definition().object == Object::Queue;
+        criteria.delivery = self.args.delivery.unwrap_or(criteria.delivery);
+        let model = Subject::Objects(criteria.model());
+        let names_its_model = |stated: Subject| stated.name() == model.name() && criteria.own.is_none();
+        let consistency = *self.promise.consistency.get_or_insert(criteria.consistency.into());
+        let starts_empty = self.promise.initial.get_or_insert_default().is_empty();
+        if !self.promise.subject.is_none_or(names_its_model) {
+            self.warn_of_unchecked_workload();
+            return Ok(());
+        }
+        self.promise.subject = Some(model);
+        if is_queue && self.args.model.is_none() && consistency == Consistency::Linearizable {
+            self.promise_delivery(criteria.delivery);
+        }
+        let is_own = criteria.own.is_some();
+        match criteria.with_consistency(consistency) {
+            Some(criteria) if starts_empty => self.criteria = Some(criteria),
+            _ if is_own => {
+                return Err(self.found.refusal("its workload is judged by its own rules, to which --consistency and --initial do not apply"));
+            }
+            Some(_) => self.warn_of_unchecked_workload(),
+            None => {}
+        }
+        Ok(())
+    }
+
+    fn warn_of_unchecked_workload(&mut self) {
+        self.warnings.push(
+            "the history is judged as the options say, and not by the checkers of the run's workload"
+                .to_owned(),
+        );
+    }
+
+    /// Judges the history, which took the time `read`.
+    ///
+    /// # Errors
+    /// If the promise does not fit the history.
+    pub(super) fn answer(mut self, read: Duration) -> Result<Answer, Refusal> {
+        let (args, recording) = (self.args, &self.found.recording);
+        let begin = Instant::now();
+        let may_go_on = || args.may_go_on(begin.elapsed());
+        let limits =
+            Limits { memory_bytes_max: args.memory, may_go_on: &may_go_on, executor: &Threads::of_machine() };
+        let decided = match self.own_rules()? {
+            Some(unjudged) => unjudged,
+            None => decide(recording, &self.promise, &limits).map_err(|unfit| self.found.refusal(unfit))?,
+        };
+        let verifying = Instant::now();
+        let verified = decided.verified(&limits);
+        let verified_in = verifying.elapsed();
+        let further = recording
+            .history()
+            .map_or(Verdict::Valid, |history| self.further(history, verified.checker, &limits));
+        let mut judged = verified.with_all_levels(&limits);
+        let anomalies: Vec<Anomaly> =
+            if let Verdict::Invalid(anomalies) = &further { anomalies.clone() } else { Vec::new() };
+        judged.verdict = match judged.verdict.and(further) {
+            Verdict::Unknown(_) if args.is_interrupted() => Verdict::Unknown("interrupted".to_owned()),
+            Verdict::Invalid(all) => Verdict::Invalid(distinct(all)),
+            verdict => verdict,
+        };
+        let took = begin.elapsed().saturating_sub(verified_in);
+        self.add_warnings(&judged);
+        Ok(Answer {
+            path: self.found.path.clone(),
+            certificate: self.certified(&judged, verified_in),
+            command: self.command(),
+            history: recording.history().cloned(),
+            further: anomalies,
+            warnings: self.warnings,
+            judged,
+            read,
+            took,
+        })
+    }
+
+    /// For a workload of the user's own, whose rules are its only checker: a history that nothing has objected to yet.
+    fn own_rules(&self) -> Result<Option<Judged>, Refusal> {
+        let Some(criteria @ Criteria { own: Some(own), .. }) = &self.criteria else { return Ok(None) };
+        for command in own.judging_programs() {
+            let (command, folder) = (plain(command), quoting::path(own.folder()));
+            // If standard error is closed, the history is still judged.
+            drop(writeln!(
+                io::stderr(),
+                "running the judging program of the workload, `{command}`, in {folder}"
+            ));
+        }
+        let history = self.found.history()?;
+        Ok(Some(Judged {
+            verdict: Verdict::Valid,
+            subject: Subject::Objects(criteria.model()),
+            consistency: Some(Consistency::Linearizable),
+            checker: "",
+            operations: history.operations().len() as u64,
+            keys: history.key_count() as u64,
+            assumptions: Vec::new(),
+            notes: Vec::new(),
+            proof: None,
+            evidence: Evidence::Operations(history.clone()),
+        }))
+    }
+
+    /// The verdict of the run's checkers other than the `first` one, and of the copies that it has recorded.
+    fn further(&self, history: &History, first: &str, limits: &Limits<'_>) -> Verdict {
+        let of_checkers =
+            self.criteria.as_ref().map(|criteria| criteria.verdict_without(first, history, limits));
+        of_checkers.unwrap_or(Verdict::Valid).and(of_recorded_copies(history))
+    }
+
+    fn add_warnings(&mut self, judged: &Judged) {
+        self.warnings
+            .extend(judged.assumptions.iter().map(ToString::to_string).chain(judged.notes.iter().cloned()));
+        let ReadOptions { pairs, ties, .. } = self.args.read.into();
+        let is_jepsens = self.found.recording.header.is_none() && self.found.recording.history().is_some();
+        let idle = [
+            ("--negative-balances", self.args.negative_balances && judged.subject != Subject::Bank),
+            ("--pairs", pairs != Pairs::Recognised && !is_jepsens),
+            ("--ties", ties != Ties::Recognised && !is_jepsens),
+        ];
+        for (option, _) in idle.iter().filter(|(_, is_idle)| *is_idle) {
+            self.warnings.push(format!("{option} has no effect on this kind of history"));
+        }
+        if judged.verdict == Verdict::Valid && self.criteria.is_some() {
+            self.warnings.extend(self.failure_of_run());
+        }
+    }
+
+    /// What else the run has found, in the logs of its nodes or in the times of its answers.
+    fn failure_of_run(&self) -> Option<String> {
+        let results = Results::read(&self.found.run().results()).ok()?;
+        let is_beyond_history = results.verdict != Decision::Valid
+            && results.cause != Some(Cause::CheckerLimit)
+            && results.checkers.iter().all(|checker| {
+                checker.verdict == Decision::Valid || checker.name == record::results::ORACLES
+            });
+        let reason = results.reason.filter(|_| is_beyond_history)?;
+        Some(format!(
+            "only what clients saw was checked, and the run itself was {}: {reason}",
+            results.verdict.name()
+        ))
+    }
+
+    /// Writes the certificate of a valid history. It `took` this time to verify it.
+    fn certified(&self, judged: &Judged, took: Duration) -> Option<Certified> {
+        let proof = judged.proof.as_ref().filter(|_| judged.verdict == Verdict::Valid)?;
+        let write = |file: &Path| files::write_with(file, |out| proof.write(out));
+        let file = self.args.certificate(&self.found.path);
+        let written = file.as_deref().map(write);
+        Some(Certified { took, file: file.zip(written) })
+    }
+
+    fn command(&self) -> String {
+        let mut command = format!("tribunal check {}", quoting::shell(&self.found.path));
+        command.extend(self.args.subject().map(|subject| format!(" --model {subject}")));
+        command.extend(self.args.delivery.map(|delivery| format!(" --delivery {delivery}")));
+        command.extend(self.promise.consistency.map(|consistency| format!(" --consistency {consistency}")));
+        if let Some(Initial { all, by_key }) = self.args.initial() {
+            command += &format!(" --initial {}", quoting::shell(all.to_string()));
+            command.extend(
+                by_key.iter().map(|(key, value)| {
+                    format!(" --initial-of {}", quoting::shell(format!("{key}={value}")))
+                }),
+            );
+        }
+        command
+    }
+}
+
+/// An anomaly that two checkers found appears once.
+fn distinct(mut anomalies: Vec<Anomaly>) -> Vec<Anomaly> {
+    let mut seen = std::collections::BTreeSet::new();
+    anomalies.retain(|anomaly| seen.insert((anomaly.kind, anomaly.key.clone(), anomaly.sentence.clone())));
+    anomalies
+}

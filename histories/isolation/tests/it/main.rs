@@ -1,0 +1,13 @@
+//! Compares the judge with searches through every order, over small random histories.
+
+mod axioms;
+mod axioms_of_registers;
+mod certificates;
+mod crowds;
+mod formats;
+mod history;
+mod lists;
+mod planted;
+mod reading;
+mod registers;
+mod schedules;

@@ -1,0 +1,148 @@
+//! The proof of an anomaly: a few transactions, and why each comes before the next.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::transactions::history::{Access, Clock, History, Key, TxnId, Version};
+use crate::transactions::phenomenon::{Phenomenon, Reach};
+
+/// An anomaly with its proof.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Finding {
+    pub phenomenon: Phenomenon,
+    pub reach: Reach,
+    pub proof: Proof,
+}
+
+/// What proves an anomaly.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Proof {
+    /// Transactions of which each comes before the next, and the last before the first.
+    Cycle(Vec<Step>),
+    /// Two transactions wrote the same key, and nobody knows which one was first. Each order leads to a cycle.
+    Either([Vec<Step>; 2]),
+    /// No order of these transactions explains what they read.
+    NoOrder(Vec<TxnId>),
+    /// What one transaction read of a key, and the transaction that it got it from or that contradicts it.
+    Read { reader: TxnId, key: Key, version: Version, other: Option<TxnId> },
+}
+
+/// An element that one transaction read, and that was gone when a later one read the same list.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Loss {
+    pub element: Version,
+    pub earlier: TxnId,
+    pub later: TxnId,
+}
+
+/// Why a transaction comes before the next one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Step {
+    pub from: TxnId,
+    pub to: TxnId,
+    pub because: Because,
+}
+
+/// Why one transaction comes before another.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Because {
+    /// It wrote the earlier version of this key; the other one wrote this.
+    Overwritten(Key, Version),
+    /// The other one read what it had written.
+    ReadFrom(Key, Version),
+    /// It did not see what the other one wrote.
+    Missed(Key, Version),
+    /// It wrote this key earlier: this reader had seen it, or something that it led to, and still read what the other one wrote.
+    Earlier(Key, TxnId),
+    /// They belong to one session.
+    Session,
+    /// It ended before the other one was called.
+    Time,
+}
+
+impl Because {
+    pub(crate) const fn is_overwritten(self) -> bool {
+        matches!(self, Self::Overwritten(..))
+    }
+
+    pub(crate) const fn is_read_from(self) -> bool {
+        matches!(self, Self::ReadFrom(..))
+    }
+
+    pub(crate) const fn is_missed(self) -> bool {
+        matches!(self, Self::Missed(..))
+    }
+
+    /// The key that shows it.
+    pub(crate) const fn key(self) -> Option<Key> {
+        match self {
+            Self::Overwritten(key, _)
+            | Self::ReadFrom(key, _)
+            | Self::Missed(key, _)
+            | Self::Earlier(key, _) => Some(key),
+            Self::Session | Self::Time => None,
+        }
+    }
+}
+
+impl Finding {
+    /// The loss that makes two reads of a list disagree, if that is the reason.
+    #[must_use]
+    pub fn loss(&self, history: &History) -> Option<Loss> {
+        let Proof::Read { reader, key, other: Some(other), .. } = self.proof else { return None };
+        let (earlier, later) = (reader.min(other), reader.max(other));
+        let is_later = history.clock() == Clock::Time && history.span(earlier).end < history.span(later).call;
+        if self.phenomenon != Phenomenon::IncompatibleOrder || !is_later {
+            return None;
+        }
+        let kept: BTreeSet<Version> = elements(history, later, key).collect();
+        let element = elements(history, earlier, key).find(|element| !kept.contains(element))?;
+        Some(Loss { element, earlier, later })
+    }
+
+    /// The transactions of the proof, each once.
+    #[must_use]
+    pub fn transactions(&self) -> Vec<TxnId> {
+        match &self.proof {
+            Proof::Cycle(steps) => steps.iter().map(|step| step.from).collect(),
+            Proof::Either(cycles) => {
+                let mut txns: Vec<TxnId> = cycles.iter().flatten().map(|step| step.from).collect();
+                txns.sort_unstable();
+                txns.dedup();
+                txns
+            }
+            Proof::NoOrder(txns) => txns.clone(),
+            Proof::Read { reader, other, .. } => {
+                other.iter().copied().filter(|other| other != reader).chain([*reader]).collect()
+            }
+        }
+    }
+}
+
+/// The elements that `txn` read of the list `key`.
+fn elements(history: &History, txn: TxnId, key: Key) -> impl Iterator<Item = Version> {
+    let lists = history.accesses(txn).iter().filter_map(move |access| match *access {
+        Access::List(read, list) if read == key => Some(history.list(key, list)),
+        Access::List(..) | Access::Read(..) | Access::Append(..) | Access::Write(..) => None,
+    });
+    lists.flatten().copied()
+}
+
+/// The findings about single reads. A broken history can have one for each read, so only the first ones of each kind are kept.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct ReadFindings {
+    pub(crate) all: Vec<Finding>,
+    counts: BTreeMap<Phenomenon, usize>,
+}
+
+/// So many findings of one kind are kept.
+const OF_ONE_KIND_MAX: usize = 100;
+
+impl ReadFindings {
+    pub(crate) fn add(&mut self, phenomenon: Phenomenon, proof: Proof) {
+        let count = self.counts.entry(phenomenon).or_default();
+        if *count < OF_ONE_KIND_MAX {
+            *count += 1;
+            self.all.push(Finding { phenomenon, reach: Reach::Data, proof });
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! What transactions can see that an isolation level forbids. The names with a G are Adya's.
+
+use std::fmt;
+
+/// A kind of anomaly.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Phenomenon {
+    /// An element that nobody appended, or a value that nobody wrote.
+    Phantom,
+    /// An element is twice in a list.
+    Duplicate,
+    /// A read of something that was rolled back.
+    G1a,
+    /// A read of something that its transaction changed again.
+    G1b,
+    /// A transaction read what it wrote only later.
+    FutureRead,
+    /// Two lists that cannot both be the beginning of the same list.
+    IncompatibleOrder,
+    /// Each of some transactions wrote before the next one.
+    G0,
+    /// Each of some transactions wrote or was read before the next one.
+    G1c,
+    /// A transaction read an old version after it had read something newer.
+    Nonmonotonic,
+    /// A transaction did not see the same state twice.
+    Internal,
+    /// A transaction saw one write of another one and not the others.
+    Fractured,
+    /// A transaction saw something, but not what had led to it.
+    Causal,
+    /// Two transactions read the same version and replaced it.
+    LostUpdate,
+    /// A cycle in which one transaction missed a write.
+    GSingle,
+    /// A cycle in which several missed a write, but no two in a row.
+    GNonadjacent,
+    /// A cycle in which two in a row missed a write: write skew.
+    G2Item,
+    /// A transaction did not see its own write. Adya's model has no such history, at any level.
+    MissedOwnWrite,
+}
+
+/// What orders the transactions of a cycle, beside what they read and wrote.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Reach {
+    /// Nothing.
+    Data,
+    /// The order of each session.
+    Sessions,
+    /// Time: one ended before another was called.
+    Time,
+}
+
+impl Phenomenon {
+    /// The name that Elle uses, where it has one.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Phantom => "phantom",
+            Self::Duplicate => "duplicate-elements",
+            Self::G1a => "G1a",
+            Self::G1b => "G1b",
+            Self::FutureRead => "future-read",
+            Self::IncompatibleOrder => "incompatible-order",
+            Self::G0 => "G0",
+            Self::G1c => "G1c",
+            Self::Nonmonotonic => "nonmonotonic-read",
+            Self::Internal | Self::MissedOwnWrite => "internal",
+            Self::Fractured => "fractured-read",
+            Self::Causal => "causal-violation",
+            Self::LostUpdate => "lost-update",
+            Self::GSingle => "G-single",
+            Self::GNonadjacent => "G-nonadjacent",
+            Self::G2Item => "G2-item",
+        }
+    }
+
+    /// What it is, for people who do not know the name.
+    #[must_use]
+    pub const fn meaning(self) -> &'static str {
+        match self {
+            Self::Phantom => "a read returned something that nobody had written",
+            Self::Duplicate => "an element is twice in a list",
+            Self::G1a => "a transaction read what another one had rolled back",
+            Self::G1b => "a transaction read what another one was still changing",
+            Self::FutureRead => "a transaction read what it wrote only later",
+            Self::IncompatibleOrder => "two reads contradict each other about the order of the elements",
+            Self::G0 => "writes of transactions are interleaved",
+            Self::G1c => "transactions read from each other in a circle",
+            Self::Nonmonotonic => "a transaction read an old version after it had read something newer",
+            Self::Internal => "a transaction saw two different states",
+            Self::MissedOwnWrite => "a transaction did not see its own write",
+            Self::Fractured => "a transaction saw only some writes of another one",
+            Self::Causal => "a transaction saw something, but not what had led to it",
+            Self::LostUpdate => "two transactions read the same version, and both replaced it",
+            Self::GSingle => "read skew: a transaction saw one write and missed an earlier one",
+            Self::GNonadjacent => "a long fork: transactions saw writes in different orders",
+            Self::G2Item => "write skew: transactions missed each other's writes",
+        }
+    }
+}
+
+impl fmt::Display for Phenomenon {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.name())
+    }
+}
+
+impl Reach {
+    /// What Elle adds to the names of cycles.
+    #[must_use]
+    pub const fn suffix(self) -> &'static str {
+        match self {
+            Self::Data => "",
+            Self::Sessions => "-process",
+            Self::Time => "-realtime",
+        }
+    }
+}
