@@ -278,6 +278,25 @@ mod tests {
     }
 
     #[test]
+    fn shards_add_up_what_their_runs_did_not_exercise() {
+        let shard = |runs: &[&[&str]]| {
+            let mut shard = Shard::new(1);
+            for situations in runs {
+                let not_exercised = situations.iter().map(|situation| (*situation).to_owned()).collect();
+                shard.add(
+                    0,
+                    Outcome { verdict: Decision::Valid, red: None, not_exercised, ..outcome(1, "pb/a") },
+                );
+            }
+            shard
+        };
+        let mut total = shard(&[&["a lock"], &[]]);
+        total.merge(shard(&[&["a lock", "a cas"]]));
+        assert_eq!(total.sum().gaps().as_deref(), Some("a lock in 2 of 3 runs; a cas in 1 of 3 runs"));
+        assert_eq!(shard(&[&[]]).sum().gaps(), None);
+    }
+
+    #[test]
     fn shards_come_to_the_same_in_any_order() {
         let runs: Vec<(usize, Outcome)> = (0..60)
             .map(|seed| (seed as usize % 2, outcome(seed, if seed % 3 == 0 { "pb/a" } else { "pb/b" })))

@@ -128,6 +128,8 @@ fn a_value_that_a_rule_cannot_read_makes_the_verdict_unknown() {
             "which is not a plain decimal",
         );
     }
+    let moved = [json!(["1,000", "1,000", 0]), json!(["1,000", 999, 1]), json!(["1,000", 998, 2])];
+    check(TOTAL, moved, "which is not a plain decimal");
     check("grows = 'read'", [json!(1), json!("1,000"), json!(2)], "\"1,000\", which is not a number");
     check(KEEPS, [json!([1]), json!("1"), json!([1])], "which is not a list");
     check(SUM, [json!(1), json!([1]), json!(1)], "[1], which is not a number");

@@ -1,6 +1,6 @@
 //! The rule `total`: the sum of all numbers in an answer never changes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use record::results::Gap;
 use serde_json::json;
@@ -41,10 +41,22 @@ pub(super) fn check(reads: &[Answered<'_>]) -> Findings {
     findings
 }
 
-/// A string that is the same in every answer, such as `"account-7"`, cannot hide a change of the sum.
+/// A string that occurs equally often in every answer, such as `"account-7"`, cannot hide a change of the sum.
 fn in_every_answer(answers: &[Numbers]) -> BTreeSet<&String> {
-    let strings = answers.iter().map(|numbers| numbers.doubtful.iter().collect::<BTreeSet<&String>>());
-    strings.reduce(|common, next| &common & &next).unwrap_or_default()
+    let mut answers = answers.iter().map(occurrences);
+    let mut common = answers.next().unwrap_or_default();
+    for answer in answers {
+        common.retain(|text, count| answer.get(text) == Some(count));
+    }
+    common.into_keys().collect()
+}
+
+fn occurrences(numbers: &Numbers) -> BTreeMap<&String, usize> {
+    let mut counts = BTreeMap::new();
+    for text in &numbers.doubtful {
+        *counts.entry(text).or_default() += 1;
+    }
+    counts
 }
 
 pub(super) fn gap(f: &str, reads: &[Answered<'_>], changes: Changes) -> Option<Gap> {
