@@ -48,11 +48,15 @@ impl Checker for Rules {
 impl Rules {
     /// What `history` lacks so that each rule has values to judge.
     pub(crate) fn gaps(&self, history: &History) -> Vec<Gap> {
+        self.gaps_by(|_| true, history)
+    }
+
+    fn gaps_by(&self, is_wanted: fn(&Rule) -> bool, history: &History) -> Vec<Gap> {
         let rules = &self.0.file().rules;
         if rules.is_empty() {
             return vec![Gap::essential("a rule".to_owned()).because("the workload has no [[rules]]")];
         }
-        rules.iter().flat_map(|rule| self.gaps_of(rule, history)).collect()
+        rules.iter().filter(|rule| is_wanted(rule)).flat_map(|rule| self.gaps_of(rule, history)).collect()
     }
 
     /// The worst verdict of all rules. A rule that had nothing to judge is not known to hold.
@@ -67,7 +71,9 @@ impl Rules {
         if worst != Verdict::Valid {
             return worst;
         }
-        Gap::reason(&self.gaps(history)).map_or(Verdict::Valid, Verdict::Unknown)
+        // A model judges every operation, so it always had something to judge. What else it needs is a matter of coverage.
+        let gaps = self.gaps_by(|rule| !matches!(rule, Rule::Model(_)), history);
+        Gap::reason(&gaps).map_or(Verdict::Valid, Verdict::Unknown)
     }
 
     fn judge_by(&self, rule: &Rule, history: &History, limits: &Limits<'_>) -> Verdict {

@@ -187,10 +187,20 @@ fn a_model_judges_each_key_and_names_the_operations() {
     let check =
         |key: &str, answer| judge("model = \"set\"", &[add.clone(), ("read", json!({"key": key}), answer)]);
     assert_eq!([check("a", json!([7])), check("a", json!(["7.0"]))], [Verdict::Valid, Verdict::Valid]);
-    let untested = Verdict::Unknown("not exercised: a write that was read back".to_owned());
-    assert_eq!(check("b", json!([])), untested);
+    assert_eq!(check("b", json!([])), Verdict::Valid);
     let Verdict::Invalid(anomalies) = check("a", json!([])) else { panic!("7 is lost") };
     assert!([0, 2].iter().all(|event| anomalies[0].ops.contains(&Index(*event))), "{anomalies:?}");
+}
+
+#[test]
+fn a_model_needs_a_write_that_was_read_back() {
+    let gaps = |answer: Value| {
+        let write = ([0, 1], 0, Function::Txn, "write", json!(7), Outcome::Ok(Value::Null));
+        let read = ([0, 1], 1, Function::Txn, "read", Value::Null, Outcome::Ok(answer));
+        model::gaps(histories::ModelName::Register, &history([write, read]))
+    };
+    assert_eq!(gaps(json!(7)), []);
+    assert_eq!(gaps(Value::Null), [Gap::essential("a write that was read back".to_owned())]);
 }
 
 #[test]
