@@ -37,12 +37,10 @@ fn a_record_has_the_verdict_of_its_run_in_every_format() {
             let [of_checkers, of_run] = run(&home, &format!("{what} --nemesis kill --rate 100"));
             home.run("convert store/latest --to edn a.edn").prints(0, &[]);
             home.run("convert store/latest/history.edn --to jsonl a.jsonl").prints(0, &[]);
-            for file in ["store/latest", "store/latest/history.edn"] {
+            for file in ["store/latest", "store/latest/history.edn", "a.jsonl"] {
                 assert_eq!(check(&home, file)["verdict"], of_run, "{what}: {file}");
             }
-            for file in ["a.edn", "a.jsonl"] {
-                assert_eq!(check(&home, file)["verdict"], of_checkers, "{what}: {file}");
-            }
+            assert_eq!(check(&home, "a.edn")["verdict"], of_checkers, "{what}: it names no workload");
         }
     }
 }
