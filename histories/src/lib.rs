@@ -11,6 +11,7 @@ pub mod history;
 pub mod instance_log;
 pub mod journal;
 pub mod judge;
+mod lookup;
 mod micro_op;
 pub mod model;
 mod names;

@@ -12,11 +12,11 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::ops::Range;
 
-use hashbrown::HashTable;
 use rustc_hash::FxHasher;
 use serde::de::IgnoredAny;
 use serde_json::{Number, Value};
 
+use crate::lookup::Lookup;
 use crate::plain::is_plain;
 
 pub(crate) use seed::ItemSeed;
@@ -116,7 +116,7 @@ pub struct Values {
     kept: Vec<Kept>,
     /// The texts of all strings, joined.
     texts: String,
-    index: HashTable<Symbol>,
+    index: Lookup<Symbol>,
     /// The elements of all arrays, joined, and the end of each array.
     elements: Vec<Symbol>,
     ends: Vec<u64>,
@@ -154,7 +154,7 @@ impl Default for Values {
         let mut values = Self {
             kept: Vec::new(),
             texts: String::new(),
-            index: HashTable::new(),
+            index: Lookup::default(),
             elements: Vec::new(),
             ends: Vec::new(),
             nested: Vec::new(),
@@ -185,8 +185,8 @@ impl Values {
     /// Adds the array of these values if it is new.
     pub(crate) fn intern_array(&mut self, elements: &[Symbol]) -> Symbol {
         let hash = hash_of_array(elements);
-        if let Some(known) = self.index.find(hash, |symbol| self.array(*symbol) == Some(elements)) {
-            return *known;
+        if let Some(known) = self.index.find(hash, |symbol| self.array(symbol) == Some(elements)) {
+            return known;
         }
         let length = u32::try_from(elements.len()).expect("an array is shorter than LINE_BYTES_MAX");
         let kept = Kept::Array { length, start: self.nested.len() as u64 };
@@ -468,17 +468,17 @@ impl Values {
 
     /// Adds a value other than a string or an array if it is new.
     fn intern_kept(&mut self, kept: Kept) -> Symbol {
-        let hash = hash_of(&kept, "", &[]);
-        let known = self.index.find(hash, |symbol| self.kept[symbol.0 as usize] == kept).copied();
+        let hash = hash_of(&kept);
+        let known = self.index.find(hash, |symbol| self.kept[symbol.0 as usize] == kept);
         known.unwrap_or_else(|| self.add(hash, kept))
     }
 
     #[inline]
     fn find_text(&self, hash: u64, text: &[u8]) -> Option<Symbol> {
-        let is_same = |symbol: &Symbol| {
+        let is_same = |symbol: Symbol| {
             self.text_of(&self.kept[symbol.0 as usize]).is_some_and(|known| known.as_bytes() == text)
         };
-        self.index.find(hash, is_same).copied()
+        self.index.find(hash, is_same)
     }
 
     fn keep_text(&mut self, text: &str) -> Kept {
@@ -506,8 +506,7 @@ impl Values {
         let number = u32::try_from(self.kept.len()).ok().filter(|&number| number < SMALL_FROM);
         let symbol = Symbol(number.expect("so many values take more than 24 GB"));
         self.kept.push(kept);
-        let Self { kept, texts, nested, index, .. } = self;
-        index.insert_unique(hash, symbol, |symbol| hash_of(&kept[symbol.0 as usize], texts, nested));
+        self.index.insert(hash, symbol);
         symbol
     }
 }
@@ -530,8 +529,8 @@ fn range(start: u64, length: u32) -> Range<usize> {
     start..start + length as usize
 }
 
-/// `texts` contains the text of a string, and `nested` the elements of an array.
-fn hash_of(kept: &Kept, texts: &str, nested: &[Symbol]) -> u64 {
+/// Strings and arrays have functions of their own.
+fn hash_of(kept: &Kept) -> u64 {
     let mut hasher = FxHasher::default();
     match kept {
         Kept::Null => 0_u8.hash(&mut hasher),
@@ -539,8 +538,7 @@ fn hash_of(kept: &Kept, texts: &str, nested: &[Symbol]) -> u64 {
         Kept::Bool(it) => it.hash(&mut hasher),
         Kept::Int(number) => number.hash(&mut hasher),
         Kept::Large(number) | Kept::Float(number) => number.hash(&mut hasher),
-        Kept::Text { length, start } => return hash_of_text(&texts.as_bytes()[range(*start, *length)]),
-        Kept::Array { length, start } => return hash_of_array(&nested[range(*start, *length)]),
+        Kept::Text { length, .. } | Kept::Array { length, .. } => length.hash(&mut hasher),
         Kept::Tree(tree) => tree.hash(&mut hasher),
     }
     hasher.finish()

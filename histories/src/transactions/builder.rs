@@ -1,7 +1,6 @@
 //! Builds a history from its events.
 
-use hashbrown::HashTable;
-
+use crate::lookup::Lookup;
 use crate::transactions::history::{
     Access, Clock, History, Key, List, Row, Span, Status, TxnId, Version, hash, id,
 };
@@ -10,7 +9,7 @@ use crate::transactions::history::{
 #[derive(Debug, Default)]
 pub struct Builder {
     history: History,
-    versions: HashTable<Version>,
+    versions: Lookup<Version>,
     events: u32,
     /// The time of the current event, and its place in the order.
     now: Option<String>,
@@ -92,11 +91,11 @@ impl Builder {
         let hash = hash(&(key, value));
         if let Some(known) = self.versions.find(hash, |version| versions[version.0 as usize] == (key, value))
         {
-            return *known;
+            return known;
         }
         let version = Version(id(versions.len()));
         versions.push((key, value));
-        self.versions.insert_unique(hash, version, |other| self::hash(&versions[other.0 as usize]));
+        self.versions.insert(hash, version);
         version
     }
 

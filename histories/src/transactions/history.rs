@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
-use hashbrown::HashTable;
 use rustc_hash::FxHasher;
+
+use crate::lookup::Lookup;
 
 /// A transaction, by its place in the order of the calls.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -313,7 +314,7 @@ pub(crate) fn id(place: usize) -> u32 {
 pub(crate) struct Names {
     texts: String,
     ends: Vec<usize>,
-    index: HashTable<u32>,
+    index: Lookup<u32>,
 }
 
 impl Names {
@@ -335,16 +336,11 @@ impl Names {
 
     pub(crate) fn number(&mut self, text: &str) -> u32 {
         let hash = hash(&text);
-        if let Some(known) = self.index.find(hash, |&number| self.text(number) == text) {
-            return *known;
+        if let Some(known) = self.index.find(hash, |number| self.text(number) == text) {
+            return known;
         }
         let number = self.push(text);
-        let Self { texts, ends, index } = self;
-        let text_of = |number: u32| {
-            let from = number.checked_sub(1).map_or(0, |before| ends[before as usize]);
-            &texts[from..ends[number as usize]]
-        };
-        index.insert_unique(hash, number, |&other| self::hash(&text_of(other)));
+        self.index.insert(hash, number);
         number
     }
 }

@@ -1,13 +1,15 @@
 //! Makes the compact history of transactions from a history of operations. A read, a write and an append are transactions of one access.
 
-use hashbrown::{HashMap, HashTable};
+use std::fmt::Write;
+
+use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use crate::history::{Ending, Operation};
 use crate::micro_op::{Kind, MicroOp, key_name};
 use crate::model::{Mismatch, ModelName};
 use crate::op::{Function, Process};
-use crate::transactions::history::{Access, History, Key, List, Row, Span, Status, Version, hash, id};
+use crate::transactions::history::{Access, History, Key, List, Row, Span, Status, Version, id};
 use crate::values::{Datum, Symbol, Values};
 
 /// How a value that is absent is shown.
@@ -52,9 +54,11 @@ struct Indexer<'a> {
     values: &'a Values,
     index: History,
     keys: HashMap<Symbol, Key, FxBuildHasher>,
-    versions: HashTable<Version>,
-    /// The value of each version, and the values of each key's longest list.
-    symbols: Vec<Symbol>,
+    /// A table for each key, so that those in use stay in the cache.
+    versions: Vec<HashMap<Symbol, Version, FxBuildHasher>>,
+    /// Room for the digits of a number.
+    digits: String,
+    /// The values of each key's longest list.
     longest: Vec<Vec<Symbol>>,
     /// Which keys are lists. Without this, every array that was read is a list.
     is_list: Option<Vec<bool>>,
@@ -76,8 +80,8 @@ impl<'a> Indexer<'a> {
             values: history.values(),
             index: History { rows: Vec::with_capacity(history.operations().len()), ..History::default() },
             keys: HashMap::default(),
-            versions: HashTable::new(),
-            symbols: Vec::new(),
+            versions: Vec::new(),
+            digits: String::new(),
             longest: Vec::new(),
             is_list,
             has_writes: false,
@@ -225,22 +229,22 @@ impl<'a> Indexer<'a> {
         let key = self.index.keys.number(name);
         if self.longest.len() <= key as usize {
             self.longest.push(Vec::new());
+            self.versions.push(HashMap::default());
             self.index.longest.push(Vec::new());
         }
         Key(key)
     }
 
     fn version(&mut self, key: Key, value: Symbol) -> Version {
-        let Self { versions, symbols, index, .. } = self;
-        let identity = |version: &Version| (index.key_of(*version), symbols[version.0 as usize]);
-        let hashed = hash(&(key, value));
-        if let Some(known) = versions.find(hashed, |version| identity(version) == (key, value)) {
-            return *known;
-        }
-        let version = Version(id(symbols.len()));
-        versions.insert_unique(hashed, version, |other| hash(&identity(other)));
-        symbols.push(value);
-        index.add_version(key, &value_text(self.values, value))
+        let Self { versions, digits, index, values, .. } = self;
+        *versions[key.0 as usize].entry(value).or_insert_with(|| {
+            let Some(number) = values.int(value) else {
+                return index.add_version(key, &value_text(values, value));
+            };
+            digits.clear();
+            write!(digits, "{number}").expect("a string takes everything");
+            index.add_version(key, digits)
+        })
     }
 }
 

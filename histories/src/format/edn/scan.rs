@@ -241,14 +241,18 @@ fn vector<'a>(cursor: &mut Cursor<'a>, f: Function, tables: &mut Tables) -> Opti
 /// The function that seems to stand later in the line.
 #[inline(never)]
 fn function_after(mut cursor: Cursor<'_>) -> Option<Function> {
-    while !matches!(cursor.peek()?, b'\n') {
-        if cursor.word(b":f ").or_else(|| cursor.word(b"\"f\":")).is_some() {
-            cursor.skip_blanks();
-            return Function::of(atom(&mut cursor)?.name()?);
+    let end = loop {
+        let place = cursor.rest.iter().position(|byte| matches!(byte, b'f' | b'\n'))?;
+        let (before, rest) = cursor.rest.split_at(place);
+        match (before.last(), rest) {
+            (_, [b'\n', ..]) => return None,
+            (Some(b':'), [_, b' ', end @ ..]) | (Some(b'"'), [_, b'"', b':', end @ ..]) => break end,
+            _ => cursor.rest = &rest[1..],
         }
-        cursor.rest = &cursor.rest[1..];
-    }
-    None
+    };
+    cursor.rest = end;
+    cursor.skip_blanks();
+    Function::of(atom(&mut cursor)?.name()?)
 }
 
 /// Reads the accesses of a transaction after its first bracket.
