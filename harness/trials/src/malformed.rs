@@ -5,14 +5,17 @@
 use contract::MALFORMED_REPLY;
 use histories::history::Ending;
 use histories::{Anomaly, AnomalyKind, History, Operation, plain};
-
-/// The most that are reported. A run stops at the first one, but other clients may have got one at the same time.
-const ANOMALIES_MAX: usize = 100;
+use record::story::FINDINGS_PER_KIND_MAX;
 
 /// One anomaly for each malformed reply in `history`.
 #[must_use]
 pub fn replies(history: &History) -> Vec<Anomaly> {
-    history.operations().iter().filter_map(|operation| anomaly(&operation)).take(ANOMALIES_MAX).collect()
+    history
+        .operations()
+        .iter()
+        .filter_map(|operation| anomaly(&operation))
+        .take(FINDINGS_PER_KIND_MAX)
+        .collect()
 }
 
 fn anomaly(operation: &Operation<'_>) -> Option<Anomaly> {

@@ -3,15 +3,11 @@
 use std::fmt::Display;
 
 use histories::{Anomaly, Verdict};
-
-/// The most anomalies of one rule that are kept. Further ones are only counted.
-const ANOMALIES_MAX: usize = 100;
+use record::story::FINDINGS_PER_KIND_MAX;
 
 #[derive(Debug, Default)]
 pub(super) struct Findings {
     anomalies: Vec<Anomaly>,
-    /// Anomalies beyond the limit.
-    omitted: usize,
     /// The first value that the rule cannot read, in a sentence.
     first_unreadable: Option<String>,
     unreadable: usize,
@@ -19,10 +15,8 @@ pub(super) struct Findings {
 
 impl Findings {
     pub(super) fn violation(&mut self, anomaly: Anomaly) {
-        if self.anomalies.len() < ANOMALIES_MAX {
+        if self.anomalies.len() < FINDINGS_PER_KIND_MAX {
             self.anomalies.push(anomaly);
-        } else {
-            self.omitted += 1;
         }
     }
 
@@ -32,12 +26,8 @@ impl Findings {
     }
 
     /// A value that the rule cannot read may hide a violation, so the verdict is at best unknown.
-    pub(super) fn verdict(mut self, rule: &str) -> Verdict {
-        let violations = self.anomalies.len() + self.omitted;
-        if let Some(first) = self.anomalies.first_mut() {
-            if 0 < self.omitted {
-                first.sentence += &format!("; the rule is broken {violations} times in all");
-            }
+    pub(super) fn verdict(self, rule: &str) -> Verdict {
+        if !self.anomalies.is_empty() {
             return Verdict::Invalid(self.anomalies);
         }
         match (self.first_unreadable, self.unreadable) {
