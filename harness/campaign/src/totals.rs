@@ -26,7 +26,7 @@ pub struct Totals {
     pub(crate) kept: BTreeMap<u64, PathBuf>,
     first_seed: u64,
     not_judged: u64,
-    /// Number of settings that were drawn again because nothing succeeded under a fault.
+    /// Number of settings that were drawn again because their runs were vacuous.
     redrawn: u64,
     interrupted: bool,
     not_valid: Vec<NotValid>,
@@ -56,7 +56,7 @@ impl Totals {
             self.seeds_by_failure(),
             only(
                 0 < *redrawn,
-                format!("  redrawn     {redrawn} settings, because nothing succeeded under a fault\n"),
+                format!("  redrawn     {redrawn} settings, because their runs had tested too little\n"),
             ),
             self.counts.gaps().map_or_else(String::new, |gaps| format!("  not exercised: {gaps}\n")),
             format!("  done        {operations} operations, {faults} faults\n"),

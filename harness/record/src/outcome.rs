@@ -20,7 +20,7 @@ pub struct Outcome {
     pub operations: u64,
     /// Number of faults that were injected.
     pub faults: u64,
-    /// Number of settings that were drawn before because nothing succeeded under a fault.
+    /// Number of settings that were drawn before, and gave vacuous runs.
     pub redrawn: u32,
     /// Length of the run, in simulated time if it was simulated.
     pub length_s: f64,

@@ -14,7 +14,7 @@ use crate::swarm::{Free, draw};
 use crate::test::Test;
 use crate::trial::{Trial, TrialOptions};
 
-/// How many times a seed draws new settings because no operation succeeded under the faults of the previous ones.
+/// How many times a seed draws new settings because the previous ones gave vacuous runs.
 const REDRAWN_MAX: u32 = 4;
 
 /// A run without operations costs as much processor time as this many operations a second.
@@ -36,7 +36,7 @@ pub struct CaseTemplate {
 #[derive(Debug)]
 pub struct SeedRun {
     pub trial: Trial,
-    /// Number of settings drawn before these in which nothing succeeded under a fault.
+    /// Number of settings drawn before these, whose runs were vacuous.
     pub redrawn: u32,
 }
 
