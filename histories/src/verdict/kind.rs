@@ -43,95 +43,95 @@ macro_rules! kinds {
 }
 
 kinds! {
-    StaleRead, "stale-read", Clients, 27, "A read returned an old value",
+    StaleRead, "stale-read", Clients, 31, "A read returned an old value",
         "A read returns the latest value that was acknowledged before the read was called.",
         "Find the node that answered the read, and why it considered its data up to date.";
-    LostAppend, "lost-append", Clients, 23, "An acknowledged append was lost",
+    LostAppend, "lost-append", Clients, 27, "An acknowledged append was lost",
         "An acknowledged append is in every later read.",
         "Look at the restarts and changes of primary between the append and the read: what data did the new primary begin with?";
-    DuplicateAppend, "duplicate-append", Clients, 21, "An append took effect twice",
+    DuplicateAppend, "duplicate-append", Clients, 25, "An append took effect twice",
         "Each append takes effect once, however often the client has to send it.",
         "Check how a repeated request is recognised, also after a restart and a change of primary.";
-    Phantom, "phantom", Clients, 20, "A read returned a value that was never written",
+    Phantom, "phantom", Clients, 24, "A read returned a value that was never written",
         "Reads return only what a client wrote.",
         "Check how values are stored and sent, and whether refused operations leave anything behind.";
-    Reordered, "reordered", Clients, 26, "Appends appear in an order that contradicts real time",
+    Reordered, "reordered", Clients, 30, "Appends appear in an order that contradicts real time",
         "An operation that ends before another begins comes before it.",
         "Check how operations get their position, and whether two nodes hand out positions.";
-    Resurrected, "resurrected", Clients, 25, "A value disappeared and came back",
+    Resurrected, "resurrected", Clients, 29, "A value disappeared and came back",
         "What later reads show never goes back to an earlier state.",
         "Reads were answered by nodes with different data: find out which of them acted as primary.";
-    PartlyApplied, "partly-applied", Clients, 19, "An operation took effect in part",
+    PartlyApplied, "partly-applied", Clients, 23, "An operation took effect in part",
         "An operation takes effect as a whole or not at all.",
         "Check what happens to an operation that is interrupted by a crash.";
-    DuplicateDelivery, "duplicate-delivery", Clients, 22, "One element was given out twice",
+    DuplicateDelivery, "duplicate-delivery", Clients, 26, "One element was given out twice",
         "Each element of a queue is given to one client; a set holds each value once.",
         "Check how a repeated request is recognised.";
-    LostElement, "lost-element", Clients, 24, "An acknowledged element was lost",
+    LostElement, "lost-element", Clients, 28, "An acknowledged element was lost",
         "An element stays until it is taken out.",
         "Look at the restarts and changes of primary between adding and reading.";
     #[serde(alias = "two-holders")]
-    MutualExclusion, "mutual-exclusion", Clients, 14, "Two clients held one lock",
+    MutualExclusion, "mutual-exclusion", Clients, 18, "Two clients held one lock",
         "A lock has one holder at a time.",
         "Check who may release or expire a lock, and what a new primary knows of it.";
-    Fencing, "fencing", Clients, 15, "A lock gave out an old fence",
+    Fencing, "fencing", Clients, 19, "A lock gave out an old fence",
         "Each client that gets the lock gets a greater fence than all before, so that a resource can turn away earlier ones.",
         "Check where the last fence is stored, and whether a new primary knows it.";
-    LostLock, "lost-lock", Clients, 16, "A client lost its lock",
+    LostLock, "lost-lock", Clients, 20, "A client lost its lock",
         "A client has its lock until it releases it.",
         "Look at the changes of primary while the client had the lock: what did the new primary know of it?";
-    LostUpdate, "lost-update", Clients, 17, "A lock did not protect what it was taken for",
+    LostUpdate, "lost-update", Clients, 21, "A lock did not protect what it was taken for",
         "Only the client that has the lock changes what the lock protects.",
         "Two clients worked at the same time with the same fence, or without one: check where the last fence is stored.";
-    Starved, "starved", Clients, 18, "A client was refused a free lock",
+    Starved, "starved", Clients, 22, "A client was refused a free lock",
         "A client that asks for a free lock gets it.",
         "Find out for which client the lock is kept, and whether that client was notified.";
-    NotLinearizable, "not-linearizable", Clients, 28, "The answers contradict each other",
+    NotLinearizable, "not-linearizable", Clients, 32, "The answers contradict each other",
         "There is one order of all operations that explains every answer.",
         "Follow the operations below; each was answered as if another had not happened.";
-    NotSequential, "not-sequential", Clients, 29, "A client saw an earlier state than before",
+    NotSequential, "not-sequential", Clients, 33, "A client saw an earlier state than before",
         "There is one order of all operations that explains every answer and agrees with the order of each client's own operations.",
         "Find the nodes that answered this client, and what the later one had not received yet.";
-    AbortedRead, "aborted-read", Clients, 30, "A transaction read what another one had rolled back",
+    AbortedRead, "aborted-read", Clients, 34, "A transaction read what another one had rolled back",
         "What a transaction did is gone when it is rolled back.",
         "Check when changes become visible to others: before the commit, or after it.";
-    IntermediateRead, "intermediate-read", Clients, 31, "A transaction read what another one was still changing",
+    IntermediateRead, "intermediate-read", Clients, 35, "A transaction read what another one was still changing",
         "Others see a transaction as it ended, or not at all.",
         "Check when changes become visible to others: before the commit, or after it.";
-    WriteCycle, "write-cycle", Clients, 32, "The writes of several transactions are interleaved",
+    WriteCycle, "write-cycle", Clients, 36, "The writes of several transactions are interleaved",
         "Each transaction replaces what another one wrote on all keys, or on none.",
         "Check whether writes to several keys are applied together, on every node in the same order.";
-    InformationCycle, "information-cycle", Clients, 33, "Transactions read from each other in a circle",
+    InformationCycle, "information-cycle", Clients, 37, "Transactions read from each other in a circle",
         "What a transaction reads was committed before.",
         "Check when changes become visible to others: before the commit, or after it.";
-    SplitRead, "split-read", Clients, 34, "A transaction saw two states, or not its own writes",
+    SplitRead, "split-read", Clients, 38, "A transaction saw two states, or not its own writes",
         "A transaction sees one state of the data, with its own changes.",
         "Find out which snapshot each statement of the transaction used.";
-    FracturedRead, "fractured-read", Clients, 35, "A transaction saw only some writes of another one",
+    FracturedRead, "fractured-read", Clients, 39, "A transaction saw only some writes of another one",
         "All writes of a transaction become visible together.",
         "Check whether the keys are on different nodes or shards, and who makes the writes visible there.";
-    CausalViolation, "causal-violation", Clients, 36, "A transaction saw something, but not what had led to it",
+    CausalViolation, "causal-violation", Clients, 40, "A transaction saw something, but not what had led to it",
         "Whoever sees a change also sees what came before it.",
         "Find the node that answered the later read, and how far it had caught up.";
-    OverwrittenUpdate, "overwritten-update", Clients, 37, "An update was lost: two transactions read the same version, and both replaced it",
+    OverwrittenUpdate, "overwritten-update", Clients, 41, "An update was lost: two transactions read the same version, and both replaced it",
         "Of two transactions that change the same key at the same time, one fails.",
         "Check the isolation level of the transactions, and how write conflicts are found.";
-    ReadSkew, "read-skew", Clients, 38, "A transaction saw one write and missed an earlier one",
+    ReadSkew, "read-skew", Clients, 42, "A transaction saw one write and missed an earlier one",
         "A transaction sees one state of the data.",
         "Check the isolation level of the transactions, and which snapshot each statement used.";
-    LongFork, "long-fork", Clients, 39, "Transactions saw writes in different orders",
+    LongFork, "long-fork", Clients, 43, "Transactions saw writes in different orders",
         "All transactions agree on the order of the writes.",
         "Check how snapshots are chosen on different nodes.";
-    WriteSkew, "write-skew", Clients, 40, "Write skew: transactions missed each other's writes, and no order explains that",
+    WriteSkew, "write-skew", Clients, 44, "Write skew: transactions missed each other's writes, and no order explains that",
         "Transactions have the same effect as if they had run one after the other.",
         "Check the isolation level: snapshots allow this, serializable transactions do not. If they are serializable, find out how conflicts between reads and writes are remembered.";
-    BrokenRule, "broken-rule", Clients, 45, "A rule of the workload is broken",
+    BrokenRule, "broken-rule", Clients, 49, "A rule of the workload is broken",
         "The rules in the file of the workload hold for all answers.",
         "Read the operations named above in the order of their times, and find out which nodes answered them.";
-    Unavailable, "unavailable", Clients, 41, "The system stopped answering",
+    Unavailable, "unavailable", Clients, 45, "The system stopped answering",
         "While enough nodes are up and connected, every client gets an answer within the stated time.",
         "Find the node that should serve now, and what it is waiting for.";
-    Departed, "departed", Clients, 13, "A node stopped though no fault stopped it",
+    Departed, "departed", Clients, 17, "A node stopped though no fault stopped it",
         "A node keeps running until the nemesis kills it.",
         "Find where the node gives up, shortly after the last thing it logged, and why it does not try again instead.";
     TwoPrimaries, "two-primaries", Logs, 7, "Two nodes acted as primary",
@@ -173,18 +173,30 @@ kinds! {
     AnswersDiffer, "answers-differ", Logs, 12, "One operation got two different answers",
         "A repeated request gets the recorded answer.",
         "Check that the answer is stored with the request's number.";
-    ViewChurn, "view-churn", Logs, 43, "Views changed though nothing was wrong",
+    ViewChurn, "view-churn", Logs, 47, "Views changed though nothing was wrong",
         "Without a fault the primary stays.",
         "Compare the time-outs with the interval between heartbeats.";
-    Chatter, "chatter", Logs, 44, "Far more messages were sent than needed",
+    Chatter, "chatter", Logs, 48, "Far more messages were sent than needed",
         "The number of messages an operation takes is bounded.",
         "Look for messages that are sent again before an answer can arrive.";
-    Alarm, "alarm", Logs, 42, "A node logged an alarm",
+    Alarm, "alarm", Logs, 46, "A node logged an alarm",
         "No line of a node's log matches the alarms of its manifest.",
         "Read the node's log around this time.";
-    MalformedReply, "malformed-reply", Clients, 46, "A reply does not fit its request",
+    MalformedReply, "malformed-reply", Clients, 50, "A reply does not fit its request",
         "A reply has the type, the fields and the accesses that its request asks for.",
         "Check the code that builds this reply: in the node, or in the client program if there is one.";
+    ValueChanged, "value-changed", Logs, 13, "A value that must never change has changed",
+        "A node keeps the values that its manifest declares constant, such as its identity.",
+        "Find where the node stores the value, whether the file and its directory are synced, and what a start does without it.";
+    ValueDecreased, "value-decreased", Logs, 14, "A value that must never decrease has decreased",
+        "The values that a manifest declares monotonic, such as a term or a commit index, never go back.",
+        "Find the code that sets the value. If the node restarted in between, check that it syncs the value before it reports it.";
+    ValuesDiffer, "values-differ", Logs, 15, "Values that must be equal differ",
+        "All nodes report the same for the values that their manifest declares equal.",
+        "Find out where each of the two values came from.";
+    FailedAssertion, "failed-assertion", Logs, 16, "An assertion of the program failed",
+        "An `always` assertion is true whenever it is evaluated, and an `unreachable` one is never reached.",
+        "Read the code at the place of the assertion, and the node's log around this time.";
 }
 
 impl AnomalyKind {
