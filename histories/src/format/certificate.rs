@@ -128,7 +128,7 @@ fn write_lines(mut out: impl Write, head: &Head, lines: impl Iterator<Item = Lin
     out.flush()
 }
 
-/// Reads certificates from `input`; `file_name` is used in errors. [`crate::verify`] checks whether they are valid.
+/// Reads certificates from `input`; `file_name` is used in errors. [`crate::verify()`] checks whether they are valid.
 ///
 /// # Errors
 /// The first problem, with its line.

@@ -49,7 +49,7 @@ impl Access {
 }
 
 /// A list that was read. Nearly every one is the beginning of a longer list of the same key, so only its length is kept; the others have
-/// [`List::ODD`] and a number.
+/// `List::ODD` and a number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct List(pub(crate) u32);
 
