@@ -3,11 +3,11 @@
 use std::fmt::Display;
 use std::io;
 
-use record::counted;
 use record::fault::FINAL_KILL;
 use record::quoting::path;
 use record::results::{Decision, DeliveryCounts, Gap, OpCounts, Results};
 use record::store::RunFolder;
+use record::{Moment, counted};
 use report::terminal::{self, banner, coloured, print};
 use trials::Test;
 use trials::generator::Load;
@@ -70,6 +70,11 @@ fn what_was_done(test: &Test, results: &Results) -> String {
     text.extend(results.net.map(|net| row("messages", net)));
     text.extend(results.stable_latencies.map(|latencies| row("stable", format!("latencies: {latencies}"))));
     text.extend(results.checkers.iter().map(|checker| row("checked", checker)));
+    text.extend(
+        results.stopped_early_ns.map(|ns| {
+            row("stopped", format!("early, at {}, because of the anomaly", Moment::after_begin(ns)))
+        }),
+    );
     text.extend(results.excuse.iter().map(|excuse| row("excused", excuse)));
     text + &row("time", format!("{}; seed {}", time(results, test.world), test.seed))
 }

@@ -138,6 +138,12 @@ impl History {
         self.nemesis.iter().map(|(index, t, event)| (*index, *t, event))
     }
 
+    /// Whether its run stopped before the final reads.
+    #[must_use]
+    pub fn was_stopped_early(&self) -> bool {
+        self.nemesis().any(|(_, _, event)| event.f == crate::journal::STOPPED_EARLY)
+    }
+
     /// The values of all operations.
     #[must_use]
     pub fn values(&self) -> &Values {

@@ -18,6 +18,9 @@ pub use reader::Reader;
 /// The version in the header.
 pub const FORMAT: u32 = 1;
 
+/// The name of the note with which a run ends that stopped before its final reads.
+pub const STOPPED_EARLY: &str = "stopped-early";
+
 /// The number of an event: the field `i` of its line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Index(pub u64);

@@ -63,6 +63,9 @@ impl Series {
                         totals.interrupt();
                         break;
                     }
+                    if totals.ends_by(&case.test.fail_fast) {
+                        break;
+                    }
                 }
                 Err(error) => {
                     totals.add_failed(error.to_string());

@@ -13,6 +13,7 @@ use record::shard::Counts;
 use record::store::RunFolder;
 use report::terminal::banner;
 use serde_json::{Value, json};
+use trials::fail_fast::FailFast;
 
 /// The runs of a series so far, counted in the order of their seeds.
 #[derive(Debug, Default)]
@@ -40,6 +41,11 @@ struct NotValid {
 }
 
 impl Totals {
+    /// Whether the series is over, because a run was invalid and it has to fail fast.
+    pub(crate) fn ends_by(&self, fail_fast: &FailFast) -> bool {
+        !fail_fast.is_never() && 0 < self.counts.invalid
+    }
+
     /// The summary of a series that `took` this long.
     #[must_use]
     pub fn text(&self, took: Duration) -> String {

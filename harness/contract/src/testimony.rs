@@ -128,6 +128,8 @@ pub struct Testimony {
     pub interrupted: bool,
     /// Whether the run was ended early because a reply did not fit its request.
     pub has_malformed_reply: bool,
+    /// When the run was ended early because it had shown an anomaly.
+    pub stopped_early: Option<Duration>,
     /// Why the workload could not draw any more operations.
     pub generator_failure: Option<String>,
     /// How long the workload let clients rest during the load, all clients together.
@@ -136,4 +138,12 @@ pub struct Testimony {
     pub load: Duration,
     /// Length of everything after the load.
     pub recover: Duration,
+}
+
+impl Testimony {
+    /// Whether the run ended at once and left operations open, because of the user or of an anomaly.
+    #[must_use]
+    pub const fn was_cut_short(&self) -> bool {
+        self.interrupted || self.stopped_early.is_some()
+    }
 }

@@ -7,6 +7,7 @@ use histories::{Completion, Invocation, Key, Process};
 use nemesis::{Cluster, Verification};
 use systems::NodeId;
 
+use crate::examination::Shortage;
 use crate::testimony::{Departure, Starvation};
 use crate::{Copies, Pause};
 
@@ -41,6 +42,11 @@ pub trait World {
     /// Times since the last call in which a node or the clients got too little of the processors; none in a world where computing takes
     /// no time.
     fn starvations(&mut self) -> Vec<Starvation> {
+        Vec::new()
+    }
+
+    /// When faults have denied nodes their disk, memory or file descriptors, so far.
+    fn shortages(&self) -> Vec<Shortage> {
         Vec::new()
     }
 

@@ -79,7 +79,10 @@ impl Trial {
         if let Some((seed, reason)) = undecided.first_key_value() {
             panic!("{} of {runs} runs could not be judged, such as {SEED}={seed}: {reason}", undecided.len());
         }
-        assert!(0 < valid, "none of {runs} runs showed anything: no operation succeeded under a fault, or something essential was not exercised");
+        assert!(
+            0 < valid,
+            "none of {runs} runs showed anything: no operation succeeded under a fault, or something essential was not exercised"
+        );
     }
 
     fn template<P: Protocol>(&self) -> Result<CaseTemplate, String> {

@@ -122,6 +122,9 @@ pub struct Results {
     /// What the clock of the nodes' event logs showed when the load began. `None` if it never did.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub began_ns: Option<u64>,
+    /// When the run stopped because it had shown an anomaly, since the start of the load.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stopped_early_ns: Option<u64>,
     /// What else people should know.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,

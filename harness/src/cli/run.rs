@@ -14,6 +14,7 @@ use record::quantity::{Count, Rate};
 use record::store::Store;
 use report::gauge::{Gauge, ProgressMode};
 use trials::consistency::Consistency;
+use trials::fail_fast::FailFast;
 use trials::generator::Load;
 use trials::own::Chosen;
 use trials::swarm::{self, Choice, Free};
@@ -100,6 +101,9 @@ pub struct RunArgs {
     /// Number of runs, each with the next seed
     #[arg(long, default_value = "1")]
     test_count: Count<RUNS_MAX>,
+    /// Stop a real run at its first anomaly, and --test-count at the first invalid run
+    #[arg(long)]
+    fail_fast: bool,
     /// Known bug to inject, to see it detected (see: tribunal list flaws)
     #[arg(long)]
     flaw: Option<String>,
@@ -255,6 +259,7 @@ impl RunArgs {
             hold: self.hold,
             locks: if self.keep_locks { Locks::Kept } else { Locks::Returned },
             tcp_rto_max: self.tcp_rto_max,
+            fail_fast: if self.fail_fast { FailFast::Any } else { FailFast::Never },
             seed: self.seed.unwrap_or_else(|| u64::from(Timestamp::now().subsec_nanosecond().unsigned_abs())),
             ..defaults
         })

@@ -36,6 +36,13 @@ fn a_series_names_every_run_that_is_not_valid_and_keeps_some_of_each_kind() {
 }
 
 #[test]
+fn fail_fast_ends_a_series_with_its_first_invalid_run() {
+    let summary = Home::new().run(&format!("{SERIES} --json --fail-fast")).prints(1, &[]).json();
+    let last = items(&summary["not_valid"]).last().expect("a run was invalid");
+    assert!(summary["invalid"] == 1 && summary["runs"] == last["seed"], "{summary}");
+}
+
+#[test]
 fn a_store_that_cannot_be_written_does_not_hide_the_verdict() {
     let line = "run --world sim --system pb --workload append --time-limit 2s --seed 1 --store taken/store";
     let ended = Home::with(&[("taken", "a file")]).run(line);

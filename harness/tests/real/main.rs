@@ -9,6 +9,7 @@ mod cluster;
 mod coverage;
 mod crashes;
 mod deaths;
+mod fail_fast;
 mod failover;
 mod flaws;
 mod folders;

@@ -53,7 +53,13 @@ pub(crate) fn run() -> ExitCode {
         [runs::TESTS, flaws::TESTS, foreign::TESTS, strangers::TESTS, maelstrom::TESTS, library::TESTS];
     let of_users =
         [crate::foreign_logs::TESTS, crate::maelstrom_protocol::TESTS, folders::TESTS, coverage::TESTS];
-    let whole = whole.into_iter().chain(of_users).flatten().map(|(name, test)| beside_others(name, test));
+    let of_failures = [crate::fail_fast::TESTS];
+    let whole = whole
+        .into_iter()
+        .chain(of_users)
+        .chain(of_failures)
+        .flatten()
+        .map(|(name, test)| beside_others(name, test));
     let everywhere = deaths::TESTS.iter().map(alone).chain(confined).chain(whole);
     let has_other_users = arguments.list || runs::has_other_users();
     let (name, test) = runs::UNPRIVILEGED;

@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicBool;
 
 use contract::testimony::Testimony;
 
+use crate::anomaly_watch::AnomalyWatch;
 use crate::faults::Stage;
 use crate::generator::Generator;
 use crate::interpreter::Interpreter;
@@ -14,14 +15,15 @@ use crate::progress::Progress;
 use crate::remains::Remains;
 use crate::{Case, Judgement};
 
-/// Lets clients work while the faults happen, heals everything, and reads every object.
+/// Lets clients work while the faults happen, heals everything, and reads every object. The watch for `anomalies` may end that early.
 pub(crate) fn play<'a>(
     case: &'a Case,
     load: &mut dyn Generator,
     stage: Stage<'a>,
     progress: &'a mut dyn Progress,
+    anomalies: Option<AnomalyWatch>,
 ) -> io::Result<Testimony> {
-    Interpreter::new(case, stage, progress).run(load)
+    Interpreter::new(case, stage, progress).stopped_by(anomalies).run(load)
 }
 
 /// Judges the run, and explains what went wrong.

@@ -21,12 +21,13 @@ use record::store::RunFolder;
 use record::{Message, Traces, files};
 use worlds::real::{Clocks, Disks, NetworkLog, RealConfig, RealWorld, machine_time};
 
+use crate::anomaly_watch::AnomalyWatch;
 use crate::course::{conclude, play};
 use crate::faults::Stage;
 use crate::generator::Generator;
 use crate::judgement::Record;
 use crate::progress::ProgressLine;
-use crate::remains::Remains;
+use crate::remains::{Remains, examiner_of};
 use crate::{Case, Judgement, RunOptions, Test, generator, interrupt};
 
 /// The arguments of `tribunal engine`.
@@ -89,7 +90,9 @@ impl Engine {
         let began_ns = nanos(machine_time().saturating_sub(world.now()));
         let recorder = &mut Journal::create(journal, &test.header(began_ns))?;
         let mut progress = ProgressLine::new(self.options.progress, test.time_limit);
-        let testimony = play(case, &mut load, Stage { world: &mut world, recorder }, &mut progress)?;
+        let anomalies = AnomalyWatch::start(test, folder, began_ns)?;
+        let testimony =
+            play(case, &mut load, Stage { world: &mut world, recorder }, &mut progress, anomalies)?;
 
         test.system.flush_logs(&test.roster(), folder.path())?;
         let totals = test.system.message_totals(&test.roster(), folder.path());
@@ -133,14 +136,7 @@ fn not_kept(results: &Results, error: &io::Error) -> io::Error {
 
 impl Remains for Closed<'_> {
     fn examine(&self, history: &History, quiet: Option<Window>) -> Option<Examination> {
-        let roster = self.test.roster();
-        let mut examiner = self.test.system.examiner(&roster)?;
-        examiner.allow_aborts(&self.shortages);
-        for node in roster.all_nodes() {
-            // A node without a log has logged nothing; the oracles report what is missing.
-            let log = self.traces.logs.get(node.as_str()).map(|log| String::from_utf8_lossy(log));
-            log.unwrap_or_default().lines().for_each(|line| examiner.read(node, line));
-        }
+        let mut examiner = examiner_of(self.test, &self.traces, &self.shortages)?;
         self.warnings.get_or_init(|| examiner.warnings());
         let (began_ns, clients) = (self.began_ns, self.test.setting().clients.lifetime());
         Some(examiner.examine(&RunFacts { history, began_ns, clients, quiet, traffic: None }))

@@ -11,12 +11,14 @@ use std::time::Duration;
 use contract::copies::COPIES;
 use contract::testimony::{Aftermath, LastReads, LastWrite, Level, PrimaryKill, SilentNodes, Testimony};
 use contract::{Copies, MALFORMED_REPLY};
+use histories::journal::STOPPED_EARLY;
 use histories::{Completion, Function, Invocation, Key, Outcome, Process};
 use record::duration::nanos;
 use record::results::OpCounts;
 use serde_json::Value;
 use systems::NodeId;
 
+use crate::anomaly_watch::AnomalyWatch;
 use crate::faults::{Faults, Stage};
 use crate::final_answers::FinalAnswers;
 use crate::generator::{Generator, Load, Next, Op};
@@ -68,6 +70,8 @@ pub struct Interpreter<'run> {
     unnoticed: Vec<Completion>,
     /// `Some` while the last operations of a user's workload are under way.
     final_answers: Option<FinalAnswers>,
+    /// `None` unless the run stops at an anomaly.
+    anomalies: Option<AnomalyWatch>,
 }
 
 impl<'run> Interpreter<'run> {
@@ -91,7 +95,13 @@ impl<'run> Interpreter<'run> {
             testimony: Testimony::default(),
             unnoticed: Vec::new(),
             final_answers: None,
+            anomalies: None,
         }
+    }
+
+    /// The same interpreter, which stops when `anomalies` says so.
+    pub(crate) fn stopped_by(self, anomalies: Option<AnomalyWatch>) -> Self {
+        Self { anomalies, ..self }
     }
 
     /// Runs the whole trial: operations and faults, healing, last reads, the final kill of the primary, and the same reads again.
@@ -103,10 +113,13 @@ impl<'run> Interpreter<'run> {
         self.load(load)?;
         self.testimony.load = self.now();
         let never_began = self.testimony.generator_failure.is_some() && self.tally.invoked == 0;
-        let was_stopped = self.testimony.interrupted || self.testimony.has_malformed_reply;
+        let was_stopped = self.testimony.was_cut_short() || self.testimony.has_malformed_reply;
         if !was_stopped && !never_began && self.test.load != Load::Idle {
             self.testimony.aftermath = self.aftermath()?;
             self.faults.heal_all(&mut self.stage)?;
+        }
+        if self.testimony.stopped_early.is_some() {
+            self.stage.recorder.note(nanos(self.stage.world.now()), STOPPED_EARLY, &Value::Null)?;
         }
         self.testimony.recover = self.since(self.testimony.load);
         self.testimony.departures.extend(self.stage.world.departures());
@@ -159,10 +172,15 @@ impl<'run> Interpreter<'run> {
         self.stage.world.wait(until.min(self.now() + TICK));
     }
 
-    /// Whether the run was interrupted at any time.
+    /// Whether the run was interrupted at any time, by the user or by an anomaly.
     fn is_interrupted(&mut self) -> bool {
         self.testimony.interrupted |= self.stage.world.interrupted();
-        self.testimony.interrupted
+        if let Some(anomalies) = &mut self.anomalies
+            && anomalies.says_stop(self.stage.world, &self.testimony.departures)
+        {
+            (self.anomalies, self.testimony.stopped_early) = (None, Some(self.now()));
+        }
+        self.testimony.was_cut_short()
     }
 
     /// Whether to begin no further operation. After a malformed reply the verdict is certain, and the user wants to hear it at once.
@@ -281,7 +299,11 @@ impl<'run> Interpreter<'run> {
             if healed.unread.is_empty() { self.reach_all(&equal_nodes, &reads)? } else { None };
         self.final_answers = None;
         let level = (definition.recovered == Recovered::Level).then(|| self.await_level());
-        let copies = if reads.show_whole_objects() { self.copies(&keys)? } else { None };
+        let copies = if reads.show_whole_objects() && self.testimony.stopped_early.is_none() {
+            self.copies(&keys)?
+        } else {
+            None
+        };
         let primary_killed = self.kill_primary(reads)?;
         let excuse = self.stage.world.excuse();
         Ok(Aftermath { written, healed, equal_nodes, silent_nodes, primary_killed, level, copies, excuse })

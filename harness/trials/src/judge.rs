@@ -77,6 +77,7 @@ pub(crate) fn judge(
     let mut results = test.results(testimony);
     // First, because an interruption also stops the checkers: the interruption is the reason, not their result.
     let mut checks = Vec::from_iter(evidence::interruption(testimony));
+    checks.extend(evidence::early_stop(testimony));
     checks.extend(evidence::no_load(test));
     // A run that stopped at a malformed reply has no final reads, and weaker promises are judged by those.
     let needs_final_reads = matches!(test.consistency, Consistency::Sequential | Consistency::Eventual);

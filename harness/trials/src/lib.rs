@@ -3,6 +3,7 @@
 //! A [`Case`] is everything needed to run a trial again, and [`run()`] runs it in either world. The [`interpreter`] draws operations from a
 //! [`workload`], writes them to the journal, and applies the [`faults`] of the schedule. [`judge`] turns the journal into a [`Judgement`].
 
+mod anomaly_watch;
 pub mod case;
 pub mod consistency;
 mod course;
@@ -11,6 +12,7 @@ pub mod criteria;
 pub mod detection;
 mod engine;
 pub mod entry;
+pub mod fail_fast;
 pub mod faults;
 mod final_answers;
 #[cfg(test)]

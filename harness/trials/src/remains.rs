@@ -2,11 +2,13 @@
 
 use std::ops::RangeInclusive;
 
-use contract::examination::Examination;
+use contract::examination::{Examination, Examiner, Shortage};
 use histories::History;
 use histories::checker::progress::Window;
 use record::results::Results;
 use record::{Message, Traces};
+
+use crate::Test;
 
 /// Both worlds give it to the judge.
 pub(crate) trait Remains {
@@ -21,4 +23,17 @@ pub(crate) trait Remains {
 
     /// The messages of these times, in nanoseconds since the load began.
     fn messages(&self, times: &[RangeInclusive<i64>]) -> Vec<Message>;
+}
+
+/// The examiner of the system, after it has read the event logs in `traces`. `None` if the system has none.
+pub(crate) fn examiner_of(test: &Test, traces: &Traces, shortages: &[Shortage]) -> Option<Box<dyn Examiner>> {
+    let roster = test.roster();
+    let mut examiner = test.system.examiner(&roster)?;
+    examiner.allow_aborts(shortages);
+    for node in roster.all_nodes() {
+        // A node without a log has logged nothing; the oracles report what is missing.
+        let log = traces.logs.get(node.as_str()).map(|log| String::from_utf8_lossy(log));
+        log.unwrap_or_default().lines().for_each(|line| examiner.read(node, line));
+    }
+    Some(examiner)
 }

@@ -14,7 +14,7 @@ use histories::ModelName;
 use histories::journal::Header;
 use isolation::Level;
 use nemesis::{Episode, Family, FaultId, Profile, Roster, Schedule, Sight, UnknownName};
-use record::duration::milliseconds;
+use record::duration::{milliseconds, nanos};
 use record::quantity::{Count, Rate, optional_seconds, seconds};
 use record::results::{Durations, FORMAT, Results};
 use serde::{Deserialize, Serialize};
@@ -24,6 +24,7 @@ use systems::reads::UnknownReads;
 
 use crate::consistency::Consistency;
 use crate::criteria::Criteria;
+use crate::fail_fast::FailFast;
 use crate::generator::{GeneratorVersion, Load};
 use crate::own::OwnWorkload;
 use crate::workload::Workload;
@@ -140,6 +141,9 @@ pub struct Test {
     /// Whether the case was reduced to what one failure needs.
     #[serde(skip_serializing_if = "std::ops::Not::not", default)]
     pub shrunk: bool,
+    /// The anomalies at which a real run stops.
+    #[serde(skip_serializing_if = "FailFast::is_never", default)]
+    pub fail_fast: FailFast,
     /// Version of the program that made the test.
     pub version: String,
     /// Commit of the program that made the test.
@@ -228,6 +232,7 @@ impl Test {
             seed: 0,
             generator: GeneratorVersion::CURRENT,
             shrunk: false,
+            fail_fast: FailFast::Never,
             version: VERSION.to_owned(),
             commit: COMMIT.to_owned(),
             conditions: (world == WorldKind::Sim).then(Conditions::default),
@@ -346,6 +351,7 @@ impl Test {
             faults: testimony.faults.clone(),
             applied: testimony.aftermath.level.clone().unwrap_or_default().applied,
             notes: testimony.notes.clone(),
+            stopped_early_ns: testimony.stopped_early.map(nanos),
             excuse: testimony.aftermath.excuse.clone(),
             durations_ms: Durations { load, recover, ..Durations::default() },
             ..Results::default()

@@ -69,7 +69,7 @@ impl Trial {
         let header = test.header(world.began_ns());
         let mut run = |recorder: &mut dyn Recorder| {
             let stage = Stage { world: &mut *world, recorder: &mut Limited::new(recorder) };
-            play(case, &mut generator::of(test), stage, progress)
+            play(case, &mut generator::of(test), stage, progress, None)
         };
         // A journal is written only if the run may be kept, because writing and reading it takes longer than judging.
         let testimony = if recording == Recording::Events {

@@ -225,6 +225,10 @@ impl World for RealWorld {
         self.processors.take()
     }
 
+    fn shortages(&self) -> Vec<Shortage> {
+        self.cluster.shortages()
+    }
+
     fn notes(&mut self) -> Vec<String> {
         self.notes.extend(self.cluster.emptied_logs());
         std::mem::take(&mut self.notes)

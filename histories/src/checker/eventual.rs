@@ -53,6 +53,10 @@ impl Checker for Eventual {
     }
 
     fn check(&self, history: &History, limits: &Limits<'_>) -> Report {
+        if history.was_stopped_early() {
+            let reason = "the run stopped before its final reads".to_owned();
+            return Report::of_objects(self.name(), vec![Verdict::Unknown(reason)]);
+        }
         let (objects, deadline) = (history.objects(), Deadline::of(limits));
         let adds_count = ModelName::of(history) == Some(ModelName::Counter);
         let mut verdicts = Vec::new();

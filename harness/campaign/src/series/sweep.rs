@@ -5,6 +5,7 @@ use std::io;
 
 use record::outcome::{Outcome, Red};
 use record::results::Decision;
+use trials::fail_fast::FailFast;
 use trials::interrupt;
 
 use super::{Series, Totals};
@@ -18,6 +19,7 @@ use crate::pool::{self, End, Scheduler, processors};
 const KEPT_PER_FAILURE: usize = 5;
 
 struct Sweep<'a> {
+    fail_fast: &'a FailFast,
     totals: &'a mut Totals,
     reporter: &'a mut dyn Reporter,
     /// Number of runs that were begun.
@@ -32,7 +34,15 @@ pub(super) fn run(series: &Series, totals: &mut Totals, reporter: &mut dyn Repor
     let setup =
         Setup { cells: vec![series.cell.clone()], known: Vec::new(), store: series.store.root().to_owned() };
     let (finished, to_keep, red) = (InOrder::starting_at(0), VecDeque::new(), BTreeMap::new());
-    let mut sweep = Sweep { totals, reporter, begun: 0, finished, to_keep, red };
+    let mut sweep = Sweep {
+        fail_fast: &series.template.test.fail_fast,
+        totals,
+        reporter,
+        begun: 0,
+        finished,
+        to_keep,
+        red,
+    };
     if pool::run(processors(), &setup, &*interrupt::flag()?, &mut sweep)? == End::Interrupted {
         totals.interrupt();
     }
@@ -43,7 +53,9 @@ impl Sweep<'_> {
     /// Counts the finished runs in the order of their seeds.
     fn count(&mut self, seed: u64, answer: Answer) {
         self.finished.add(seed.wrapping_sub(self.totals.seed(0)), answer.outcome());
-        while let Some(outcome) = self.finished.take() {
+        while !self.totals.ends_by(self.fail_fast)
+            && let Some(outcome) = self.finished.take()
+        {
             match outcome {
                 Ok(outcome) => self.add(outcome),
                 Err(reason) => self.totals.add_failed(reason),
@@ -80,7 +92,8 @@ impl Scheduler for Sweep<'_> {
     type Purpose = Job;
 
     fn next(&mut self) -> Option<(Job, Job)> {
-        let job = if self.to_keep.is_empty() && self.begun < self.totals.asked {
+        let goes_on = self.begun < self.totals.asked && !self.totals.ends_by(self.fail_fast);
+        let job = if self.to_keep.is_empty() && goes_on {
             let seeds = Candidates { first: self.totals.seed(self.begun), count: 1 };
             self.begun += 1;
             Job::Run { cell: 0, seeds }

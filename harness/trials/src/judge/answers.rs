@@ -81,8 +81,8 @@ pub(super) fn run_oracles(
 /// late heartbeats look like a fault to the nodes.
 fn quiet(testimony: &Testimony) -> Option<Window> {
     let LastReads { begin, took, .. } = testimony.aftermath.healed;
-    let is_quiet =
-        took / 2 <= busy::time_left(&testimony.starvations, [begin, begin + took]) && !testimony.interrupted;
+    let is_quiet = took / 2 <= busy::time_left(&testimony.starvations, [begin, begin + took])
+        && !testimony.was_cut_short();
     is_quiet.then(|| Window { from: Time(nanos(begin)), to: Time(nanos(begin + took)) })
 }
 

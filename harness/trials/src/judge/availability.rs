@@ -72,7 +72,7 @@ pub(super) fn excuse_killed_nodes(testimony: &Testimony, checks: &mut [Check]) {
 
 fn unanswered(Facts { test, testimony, .. }: Facts<'_>) -> Vec<Missing> {
     let aftermath = &testimony.aftermath;
-    if aftermath.excuse.is_some() || testimony.interrupted {
+    if aftermath.excuse.is_some() || testimony.was_cut_short() {
         return Vec::new();
     }
     let after_kill = match &aftermath.primary_killed {
@@ -102,7 +102,7 @@ fn unless_busy(missing: Vec<Missing>, Facts { test, testimony, .. }: Facts<'_>, 
 /// All nodes have applied the same number of log positions, if the workload waits for that.
 pub(super) fn level(facts @ Facts { testimony, .. }: Facts<'_>) -> Option<Check> {
     let level =
-        testimony.aftermath.level.as_ref().filter(|level| !level.is_even() && !testimony.interrupted)?;
+        testimony.aftermath.level.as_ref().filter(|level| !level.is_even() && !testimony.was_cut_short())?;
     let counts: Vec<String> = level.applied.iter().map(|(node, count)| format!("{node} {count}")).collect();
     let text = format!(
         "{:.1} s after everything had been healed and read, the nodes had not applied the same number of log positions: {}",
@@ -145,7 +145,7 @@ pub(super) fn under_faults(
         |Outage { from, to }| nanos(busy::time_left(&testimony.starvations, busy::moments(from, to)));
     // A silence without an excuse decides, even if another one was longer.
     let (kind, silence) =
-        too_long(&left_ns).or_else(|| too_long(&Outage::length_ns)).filter(|_| !testimony.interrupted)?;
+        too_long(&left_ns).or_else(|| too_long(&Outage::length_ns)).filter(|_| !testimony.was_cut_short())?;
     let waited = busy::moments(silence.outage.from, silence.outage.to);
     let silent = Missing { anomaly: overdue(waited[0] + bound, describe(kind, &silence, bound)), waited };
     Some(unless_busy(vec![silent], facts, Cause::Unavailable))

@@ -67,6 +67,12 @@ pub(super) fn no_load(test: &Test) -> Option<Check> {
     (test.load == Load::Idle).then(|| Check::unknown(Cause::Vacuous, reason))
 }
 
+/// A run that stopped early is never valid. As a rule, the anomaly that stopped it makes it invalid.
+pub(super) fn early_stop(testimony: &Testimony) -> Option<Check> {
+    let reason = "the run was stopped at an anomaly that its whole record does not confirm; run it without --fail-fast";
+    testimony.stopped_early.map(|_| Check::unknown(Cause::Harness, reason))
+}
+
 pub(super) fn interruption(testimony: &Testimony) -> Option<Check> {
     let reason = "the run was interrupted before everything was read back";
     testimony.interrupted.then(|| Check::unknown(Cause::Interrupted, reason))

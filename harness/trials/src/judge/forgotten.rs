@@ -64,7 +64,7 @@ pub(super) fn clients(Facts { test, history, testimony }: Facts<'_>) -> Check {
             && others_were_answered(history, &operation, (quiet, end));
         is_forgotten.then(|| describe(&operation, (quiet, end)))
     });
-    Check::found(Cause::Unavailable, forgotten.filter(|_| !testimony.interrupted))
+    Check::found(Cause::Unavailable, forgotten.filter(|_| !testimony.was_cut_short()))
 }
 
 /// Since when connections have had the time to recover from every fault before `end`. The kernel sends a lost packet again after a time that

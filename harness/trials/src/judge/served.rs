@@ -16,7 +16,7 @@ pub(super) fn share(share: f64, history: &History, testimony: &Testimony) -> Opt
     let all = load().count();
     let are_too_many = |unserved: usize| ((all - unserved) as f64) < share * all as f64;
     let unserved: Vec<Operation<'_>> = load().filter(|operation| error(operation).is_some()).collect();
-    let first = unserved.first().filter(|_| are_too_many(unserved.len()) && !testimony.interrupted)?;
+    let first = unserved.first().filter(|_| are_too_many(unserved.len()) && !testimony.was_cut_short())?;
     let sentence = sentence(first, unserved.len(), all, share);
     let excuses: Vec<String> = unserved.iter().filter_map(|operation| excuse(operation, testimony)).collect();
     if !are_too_many(unserved.len() - excuses.len()) {

@@ -118,7 +118,7 @@ impl Subject {
         let mut cluster = LyingCluster::new(self, mutation, spelling);
         let mut history = History::builder();
         let stage = Stage { world: &mut cluster, recorder: &mut &mut history };
-        let testimony = play(&case, &mut generator::of(&self.test), stage, &mut NoProgress);
+        let testimony = play(&case, &mut generator::of(&self.test), stage, &mut NoProgress, None);
         (history.finish(), testimony.expect("the harness works"))
     }
 }

@@ -39,13 +39,17 @@ pub(super) fn answered<'a>(history: &'a History, f: &str) -> Vec<Answered<'a>> {
     answered.collect()
 }
 
-/// Those of `reads` that came after the last of `additions`, and after a rest of all clients for the time `settle`.
+/// Those of `reads` that came after the last of `additions`, and after a rest of all clients for the time `settle`. A run that
+/// stopped early has none.
 pub(super) fn settled<'a, 'r>(
     history: &History,
     reads: &'r [Answered<'a>],
     additions: &[Answered<'_>],
     settle: Duration,
 ) -> &'r [Answered<'a>] {
+    if history.was_stopped_early() {
+        return &[];
+    }
     let Some(last_addition) = additions.iter().map(|addition| addition.completed).max() else { return &[] };
     let calls = || history.operations().iter().map(|operation| operation.call);
     let ends_rest = |(before, call): &(Time, Time)| {

@@ -94,6 +94,11 @@ impl Rules {
                 sum::check(history, added, &reads, settled(history, &reads, &additions, settle))
             }
             Rule::Model(name) => return model::check(*name, history, limits),
+            Rule::Program(_) if history.was_stopped_early() => {
+                return Verdict::Unknown(
+                    "the run stopped early, and a program may need its last operations".to_owned(),
+                );
+            }
             Rule::Program(command) => return program::check(command, self.0.folder(), history, limits),
         };
         findings.verdict(rule.into())
