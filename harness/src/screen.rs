@@ -5,7 +5,7 @@ use std::io;
 
 use record::fault::FINAL_KILL;
 use record::quoting::path;
-use record::results::{Decision, DeliveryCounts, Gap, OpCounts, Results};
+use record::results::{Decision, DeliveryCounts, Gap, OpCounts, Property, Results};
 use record::store::RunFolder;
 use record::{Moment, counted};
 use report::terminal::{self, banner, coloured, print};
@@ -70,6 +70,7 @@ fn what_was_done(test: &Test, results: &Results) -> String {
     text.extend(results.net.map(|net| row("messages", net)));
     text.extend(results.stable_latencies.map(|latencies| row("stable", format!("latencies: {latencies}"))));
     text.extend(results.checkers.iter().map(|checker| row("checked", checker)));
+    text.extend(Property::summaries(&results.properties).iter().map(|summary| row("checked", summary)));
     text.extend(
         results.stopped_early_ns.map(|ns| {
             row("stopped", format!("early, at {}, because of the anomaly", Moment::after_begin(ns)))

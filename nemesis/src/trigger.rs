@@ -23,6 +23,8 @@ pub enum Event {
     Acknowledgement,
     /// A line with the given text appears in a node's log.
     Log,
+    /// A node reports another value of the given name than before. Only for a manifest with `values`.
+    Change,
     /// A node is about to send a message of the given kind. Only in the simulated world.
     BeforeSend,
     /// A node has just sent a message of the given kind. Only in the simulated world.
@@ -130,6 +132,7 @@ impl Event {
             | Self::ViewChange
             | Self::Acknowledgement
             | Self::Log
+            | Self::Change
             | Self::FileWrite
             | Self::FileSync
             | Self::FileRename => Sight::Outside,
@@ -151,6 +154,7 @@ impl Event {
         match self {
             Self::NewPrimary | Self::ViewChange | Self::Acknowledgement => false,
             Self::Log
+            | Self::Change
             | Self::BeforeSend
             | Self::AfterSend
             | Self::BeforeWrite
@@ -187,6 +191,9 @@ impl FromStr for Trigger {
         }
         if event == Event::Log && detail.is_empty() {
             return Err("the event log needs a text, as in \"log became leader\"".to_owned());
+        }
+        if event == Event::Change && detail.is_empty() {
+            return Err("the event change needs the name of a value, as in \"change term\"".to_owned());
         }
         if matches!(event, Event::BeforeWrite | Event::AfterWrite) && detail == RANDOM {
             return Err(format!("{name} takes no random kind; without a kind, any record counts"));
@@ -261,6 +268,7 @@ mod tests {
             "2 log became leader of 7 at n1",
             "5 new-primary at target",
             "after-write at n2",
+            "change term at n2",
             "before-send Forward at vs",
         ] {
             assert_eq!(text.parse::<Trigger>().unwrap().to_string(), text);

@@ -46,8 +46,13 @@ impl EventLog {
     /// The offset of the first byte that has been neither returned nor dropped.
     #[must_use]
     pub fn offset(&self) -> u64 {
-        let position = self.file.as_ref().and_then(|mut file| file.stream_position().ok());
-        position.map_or(self.start, |position| position.saturating_sub(self.partial.len() as u64))
+        self.position().saturating_sub(self.partial.len() as u64)
+    }
+
+    /// The offset of the first byte that has not been read.
+    #[must_use]
+    pub fn position(&self) -> u64 {
+        self.file.as_ref().and_then(|mut file| file.stream_position().ok()).unwrap_or(self.start)
     }
 
     /// Passes the lines up to the current end of the file to `consume`, also a last one that has no newline.
@@ -55,15 +60,26 @@ impl EventLog {
     /// # Errors
     /// When the file exists and cannot be read, or `consume` fails.
     pub fn drain(&mut self, mut consume: impl FnMut(Vec<String>) -> io::Result<()>) -> io::Result<()> {
+        self.drain_complete(&mut consume)?;
+        self.take_rest().map_or(Ok(()), |rest| consume(vec![rest]))
+    }
+
+    /// The same without a last line that has no newline.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn drain_complete(
+        &mut self,
+        mut consume: impl FnMut(Vec<String>) -> io::Result<()>,
+    ) -> io::Result<()> {
         let length = fs::metadata(&self.path).map_or(0, |file| file.len());
-        for _ in 0..length.div_ceil(READ_BYTES_MAX) {
-            consume(self.fresh_lines()?)?;
-        }
+        (0..length.div_ceil(READ_BYTES_MAX)).try_for_each(|_| consume(self.fresh_lines()?))
+    }
+
+    /// What has been read of a line that has no newline yet.
+    pub fn take_rest(&mut self) -> Option<String> {
         let rest = std::mem::take(&mut self.partial);
-        if rest.is_empty() {
-            return Ok(());
-        }
-        consume(vec![String::from_utf8_lossy(&rest).into_owned()])
+        (!rest.is_empty()).then(|| String::from_utf8_lossy(&rest).into_owned())
     }
 
     /// The complete lines written since the last call.
@@ -85,6 +101,7 @@ impl EventLog {
         // A log that grew too long was emptied.
         if file.metadata()?.len() < file.stream_position()? {
             file.rewind()?;
+            self.partial.clear();
         }
         if file.take(READ_BYTES_MAX).read_to_end(&mut self.partial)? == 0 {
             return Ok(Vec::new());
@@ -116,7 +133,7 @@ mod tests {
         assert_eq!(tail.fresh_lines().unwrap(), Vec::<String>::new());
         append("a\nb\nc");
         assert_eq!(tail.fresh_lines().unwrap(), ["a", "b"]);
-        append("c\n");
+        append("c\nhalf");
         assert_eq!(tail.fresh_lines().unwrap(), ["cc"]);
         fs::write(&path, "d\n").expect("it is written");
         assert_eq!(tail.fresh_lines().unwrap(), ["d"], "the log was emptied");

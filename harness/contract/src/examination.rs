@@ -7,6 +7,9 @@ use std::time::Duration;
 
 use histories::checker::progress::Window;
 use histories::{Anomaly, History};
+pub use record::Moment;
+pub use record::fault::FaultRecord;
+pub use record::results::{Property, PropertyKind, PropertyStatus};
 pub use record::story::FINDINGS_PER_KIND_MAX;
 use systems::NodeId;
 
@@ -17,7 +20,20 @@ pub trait Examiner: Debug {
     /// Learns when nodes had a good reason to abort. Called before the first line is read.
     fn allow_aborts(&mut self, _shortages: &[Shortage]) {}
 
-    /// Sentences about lines that did not count because of [`Examiner::allow_aborts`].
+    /// Learns the faults of the run, some of which make a correct node lose data. Called before [`Examiner::examine`].
+    fn note_faults(&mut self, _faults: &[FaultRecord]) {}
+
+    /// What [`Examiner::examine`] has found about each invariant and assertion of a user's system.
+    fn properties(&self) -> Vec<Property> {
+        Vec::new()
+    }
+
+    /// The last values that each node has reported, by name.
+    fn last_values(&self) -> BTreeMap<NodeId, BTreeMap<String, String>> {
+        BTreeMap::new()
+    }
+
+    /// Sentences about lines that did not count, for example because of [`Examiner::allow_aborts`].
     fn warnings(&self) -> Vec<String> {
         Vec::new()
     }

@@ -85,6 +85,16 @@ pub trait System: fmt::Debug + Send + Sync {
     /// How long its nodes wait for a silent node before they consider it dead.
     fn detector(&self) -> Duration;
 
+    /// Whether its nodes report that they stand for election, so that a fault can wait for a view change.
+    fn reports_elections(&self) -> bool {
+        true
+    }
+
+    /// The names of the values that its nodes report, such as `term`. A fault can wait for a change of one.
+    fn value_names(&self) -> Vec<&str> {
+        Vec::new()
+    }
+
     /// How long a real cluster may take to be formed after its processes were started.
     fn forms_within(&self) -> Duration {
         FORMS_WITHIN

@@ -17,6 +17,11 @@ pub trait Witness: std::fmt::Debug {
     /// anything, so the reports of the old process no longer count.
     fn note_death(&mut self, _node: NodeId) {}
 
+    /// The names of the values that have changed since the last call, for faults that wait for that.
+    fn take_changed_values(&mut self) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Whether the cluster is complete and serves requests.
     fn formed(&self) -> bool;
 

@@ -4,6 +4,7 @@
     reason = "events of real processes have the time of the machine's clocks"
 )]
 
+use std::collections::BTreeSet;
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
 use std::path::Path;
@@ -15,6 +16,12 @@ use serde::{Deserialize, Serialize};
 use systems::NodeId;
 use systems::replica::Incarnation;
 use systems::server::EventLine;
+
+use crate::antithesis::Evaluation;
+use crate::report::{Report, VALUE_CHARS_MAX};
+
+/// The most reports of one incarnation.
+const REPORTS_MAX: usize = 200_000;
 
 /// The events of a foreign node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,6 +35,16 @@ pub enum Event {
     BecamePrimary,
     /// It no longer considers itself the primary.
     LostPrimary,
+    /// It logged that it stands for election.
+    StoodForElection,
+    /// It showed values that its manifest names.
+    Reported(Report),
+    /// Its program declared or evaluated an assertion, which did not fail.
+    Assertion(Evaluation),
+    /// An assertion of its program failed.
+    AssertionFailed(Evaluation),
+    /// Some of its values or assertions could not be read.
+    Warning(String),
     /// It logged a line that matches an alarm pattern of its manifest.
     Alarm(String),
     /// It logged another line. Of many at once only the first are here.
@@ -46,6 +63,8 @@ pub struct EventLog {
     incarnation: Incarnation,
     /// The last event about its role.
     role: Event,
+    reports: usize,
+    warnings: BTreeSet<String>,
 }
 
 impl EventLog {
@@ -64,22 +83,45 @@ impl EventLog {
             // An earlier incarnation may have left half a line.
             file.write_all(b"\n")?;
         }
-        Ok(Self { file, node, incarnation, role: Event::LostPrimary })
+        Ok(Self { file, node, incarnation, role: Event::LostPrimary, reports: 0, warnings: BTreeSet::new() })
     }
 
     pub(crate) const fn incarnation(&self) -> Incarnation {
         self.incarnation
     }
 
-    /// Writes `event`, unless it names the role that the node has already.
+    /// Writes `event`, unless it names the role that the node has already, repeats a warning, or exceeds a limit.
     pub(crate) fn write_change(&mut self, event: Event) -> io::Result<()> {
-        if event == self.role {
+        self.write_change_at(machine_ns(), event)
+    }
+
+    /// The same for an `event` that happened when the monotonic clock showed `t`.
+    pub(crate) fn write_change_at(&mut self, t: u64, event: Event) -> io::Result<()> {
+        let event = if let Event::Reported(report) = event { self.within_limits(report) } else { event };
+        if event == self.role || matches!(&event, Event::Warning(text) if !self.warnings.insert(text.clone()))
+        {
             return Ok(());
         }
         if matches!(event, Event::BecamePrimary | Event::LostPrimary) {
             self.role = event.clone();
         }
-        self.write(event)
+        self.write_at(t, event)
+    }
+
+    /// The event of `report`, or a warning instead.
+    fn within_limits(&mut self, report: Report) -> Event {
+        if let Some((name, _)) =
+            report.values.iter().find(|(_, value)| VALUE_CHARS_MAX < value.chars().count())
+        {
+            return Event::Warning(format!(
+                "a report was skipped: its {name} has more than {VALUE_CHARS_MAX} characters"
+            ));
+        }
+        self.reports += 1;
+        if self.reports <= REPORTS_MAX {
+            return Event::Reported(report);
+        }
+        Event::Warning(format!("its values were skipped after {REPORTS_MAX} reports since a start"))
     }
 
     /// Writes `event`.
@@ -91,7 +133,7 @@ impl EventLog {
     }
 
     /// Writes an `event` that happened when the monotonic clock showed `t`.
-    pub(crate) fn write_at(&mut self, t: u64, event: Event) -> io::Result<()> {
+    fn write_at(&mut self, t: u64, event: Event) -> io::Result<()> {
         let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let line = EventLine {
             t,

@@ -7,8 +7,12 @@
 //! which of its log lines are alarms. So the nemesis reads from a file which node is primary, as with our own systems, even while the
 //! network is cut.
 //!
+//! The event log also has the values that the manifest names ([`report`]) and the program's own assertions ([`antithesis`]). They are judged
+//! after the run.
+//!
 //! Clients are programs that answer questions in JSON, one line each ([`client`]). Programs written for Maelstrom need none ([`maelstrom`]).
 
+pub mod antithesis;
 pub mod client;
 pub mod dialogue;
 pub mod event;
@@ -19,6 +23,7 @@ pub mod manifest;
 pub mod node;
 pub mod package;
 mod reply;
+pub mod report;
 mod shell;
 pub mod shipped;
 pub mod starter;

@@ -2,7 +2,10 @@
 //!
 //! `docs/reference/any-system.md` is the reference of its keys; `manifest.schema.json` describes them to editors.
 
-use std::collections::BTreeMap;
+mod invariant;
+mod value_source;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -16,6 +19,8 @@ use serde::de::Error;
 use serde::{Deserialize, Deserializer};
 use systems::NodeId;
 
+pub use self::invariant::{Condition, Invariant, NodeValue, Rule, Survives};
+pub use self::value_source::{ValueCommand, ValueSource};
 use crate::maelstrom::{Settings, check_names};
 use crate::template;
 
@@ -82,6 +87,14 @@ pub struct Manifest {
     /// Shell command that succeeds when a node can serve.
     pub ready: Option<String>,
     pub primary: Option<Primary>,
+    /// Pattern of the log line with which a node stands for election.
+    pub election: Option<Pattern>,
+    /// Where nodes show values such as their term.
+    #[serde(default)]
+    pub values: Vec<ValueSource>,
+    /// What must hold for these values.
+    #[serde(default)]
+    pub invariants: Vec<Invariant>,
     /// Patterns of log lines that report an internal error.
     #[serde(default)]
     pub alarms: Vec<Pattern>,
@@ -205,7 +218,22 @@ impl Manifest {
 
     fn commands(&self) -> impl Iterator<Item = &String> {
         let optional = [&self.setup, &self.ready, &self.version].into_iter().flatten();
-        [&self.run, &self.client].into_iter().chain(optional).chain(self.primary_command())
+        let of_values = self.value_commands().map(|value| &value.command);
+        [&self.run, &self.client].into_iter().chain(optional).chain(self.primary_command()).chain(of_values)
+    }
+
+    /// The names of all values that nodes report.
+    #[must_use]
+    pub fn value_names(&self) -> BTreeSet<&str> {
+        self.values.iter().flat_map(ValueSource::names).collect()
+    }
+
+    pub(crate) fn value_commands(&self) -> impl Iterator<Item = &ValueCommand> {
+        self.values.iter().filter_map(ValueSource::command)
+    }
+
+    pub(crate) fn value_patterns(&self) -> impl Iterator<Item = &Pattern> {
+        self.values.iter().filter_map(ValueSource::log_pattern)
     }
 
     /// The command that succeeds on the primary, if there is one.
@@ -237,6 +265,8 @@ impl Manifest {
             ("client", "the command that runs a client is empty".to_owned())
         } else if let Some(share) = self.availability.filter(|share| !(0.0..=1.0).contains(share)) {
             ("availability", format!("{share} is no share from 0 to 1, such as 0.99"))
+        } else if let Some(mistake) = self.invariants.iter().find_map(|it| it.mistake(&self.values)) {
+            ("invariants", mistake)
         } else if let Err(reason) = check_names(&names) {
             ("names", reason)
         } else if !names.is_empty() && names.len() < nodes {
@@ -318,6 +348,8 @@ fn missing(key: &str) -> String {
         "client" => "the command that runs a client, such as client = \"python3 client.py {ip}\"",
         "gained" => "the log line with which a node becomes the primary, such as gained = \"became leader\"",
         "lost" => "the log line with which it stops being the primary, such as lost = \"became follower\"",
+        "command" => "the command that prints values, such as command = \"redis-cli info\"",
+        "pattern" => r"what to find in the command's output, such as pattern = 'offset:(?<offset>\d+)'",
         _ => "see: tribunal help manifest",
     };
     format!("the key {key:?} is missing: {example}")
@@ -326,7 +358,8 @@ fn missing(key: &str) -> String {
 /// The line of `text` that sets `key`.
 fn line_of_key(text: &str, key: &str) -> Option<usize> {
     let gives = |line: &str| {
-        line.trim_start().strip_prefix(key).is_some_and(|rest| rest.trim_start().starts_with(['=', '.']))
+        let rest = line.trim_start().trim_start_matches("[[").strip_prefix(key);
+        rest.is_some_and(|rest| rest.trim_start().starts_with(['=', '.', ']']))
     };
     text.lines().position(gives).map(|index| index + 1)
 }
@@ -358,8 +391,6 @@ impl<'de> Deserialize<'de> for Time {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
     use super::*;
 
     fn refusal(text: &str) -> String {
@@ -401,6 +432,10 @@ mod tests {
             ("timeout = '90s'", "90s is not possible"),
             ("detects-within = '0s'", "0ns is not possible: it is more than 0, and at most a day"),
             ("alarms = ['(']", "\"(\" is not a regular expression"),
+            ("values = ['(']", "\"(\" is not a regular expression"),
+            ("values = ['term (.)']", "the pattern names no value"),
+            ("values = [{ command = 'c', pattern = '(?<a>.)', every = '1ms' }]", "1ms is not possible"),
+            ("[[invariants]]\nequal = 'a'", "invariants need values"),
             ("primary = 3", "write a command"),
             ("private = ['var']", "\"var\" is not a folder of the machine"),
             ("protocol = 'http'", "unknown variant `http`"),
@@ -410,6 +445,29 @@ mod tests {
             ("availability = 99", "99 is no share from 0 to 1"),
         ] {
             check(&format!("run = 'a'\nclient = 'b'\n{line}"), &format!("x.toml, line 3: {expected}"));
+        }
+    }
+
+    #[test]
+    fn an_invariant_that_could_never_be_judged_is_refused() {
+        let values = r"values = ['term (?<term>\d+)', { command = 'c', pattern = '(?<hash>.+)' }]";
+        for (invariant, expected) in [
+            ("{ equal = 'trem' }", "unknown value \"trem\", did you mean \"term\"?"),
+            ("{ equal = 'term', where = { role = 'leader' } }", "unknown value \"role\""),
+            (
+                "{ equal = 'hash', per = 'term' }",
+                "`hash per term is equal on all nodes` needs hash and term from one",
+            ),
+            ("{ never-decreases = 'term' }", "say what term survives"),
+            ("{ never-changes = 'term', survives = 'kill' }", "unknown variant `kill`"),
+            ("{ never-changes = 'term', survives = 'restart', stored-if.x = 'y' }", "unknown value \"x\""),
+            ("{ equal = 'term', survives = 'restart' }", "`survives` and `stored-if` belong to"),
+            ("{ equal = 'term', one-primary-per = 'term' }", "an invariant has exactly one of the keys"),
+            ("{ one-primary-per = [] }", "`one-primary-per` needs a value"),
+            ("{ grows = 'term' }", "unknown field `grows`"),
+        ] {
+            let told = refusal(&format!("run = 'a'\nclient = 'b'\n{values}\ninvariants = [{invariant}]"));
+            assert!(told.starts_with(&format!("x.toml, line 4: {expected}")), "{told}");
         }
     }
 

@@ -4,8 +4,11 @@
 //! background still belongs to the node, which ends with its last process.
 #![expect(clippy::disallowed_methods, reason = "it watches real processes, with a clock")]
 
+pub(crate) mod assertions;
 pub(crate) mod output;
 mod probe;
+mod query;
+mod wakeup;
 
 use std::fs;
 use std::io::{self, Write};
@@ -23,19 +26,21 @@ use nix::unistd::User;
 use signal_hook::consts::SIGTERM;
 use systems::NodeId;
 
+use self::assertions::Assertions;
 use self::output::{Output, catch_up, shortened};
 use self::probe::{Pace, Probe};
+use self::query::Query;
 use crate::event::{Event, EventLog};
 use crate::maelstrom::carrier::Carrier;
 use crate::manifest::Protocol;
 use crate::package::room_for;
 use crate::template::Template;
-use crate::{Manifest, Package};
+use crate::{Manifest, Package, antithesis};
 
 /// Time between two checks of the server's state.
 const LOOK_AGAIN: Duration = Duration::from_millis(20);
 
-/// Time limit for one run of `ready` or `primary`.
+/// Time limit for one run of `ready`, `primary` or a command of `values`.
 const PROBE_TIME_MAX: Duration = Duration::from_secs(5);
 
 const READY: Pace = Pace { every: Duration::from_millis(100), limit: PROBE_TIME_MAX };
@@ -71,6 +76,7 @@ pub fn run(manifest: &Path, node: NodeId, place: &Place) -> io::Result<u8> {
     let mut server = command(&manifest.run, manifest, &template, data);
     if let Some(user) = &user {
         change_owner(data, user)?;
+        change_owner(&home.join(assertions::FOLDER), user)?;
         server.uid(user.uid.as_raw()).gid(user.gid.as_raw());
     }
     if manifest.protocol.is_some() {
@@ -82,6 +88,10 @@ pub fn run(manifest: &Path, node: NodeId, place: &Place) -> io::Result<u8> {
     catch_up(manifest, node, &events)?;
     let mut log = EventLog::open(&events, node)?;
     let output = Output::open(manifest, home, &records, &log)?;
+    // Only the server gets the file, because another program with the same SDK could empty it.
+    if !manifest.env.contains_key(antithesis::OUTPUT_VARIABLE) {
+        server.env(antithesis::OUTPUT_VARIABLE, Assertions::path(&named, log.incarnation()));
+    }
     log.write(Event::Started)?;
     let without_shell =
         |error: io::Error| io::Error::new(error.kind(), format!("failed to start a shell: {error}"));
@@ -92,6 +102,9 @@ pub fn run(manifest: &Path, node: NodeId, place: &Place) -> io::Result<u8> {
     let probe = |text: Option<&String>, name: &str, pace| {
         text.map(|text| Probe::new(command(text, manifest, &template, data), &records.join(name), pace))
     };
+    let queries = manifest.value_commands().zip(1..).map(|(values, number)| {
+        Query::new(number, values, command(&values.command, manifest, &template, data), &records)
+    });
     // The first node sets the cluster up.
     let is_first = place.addresses.0.keys().next() == Some(&node);
     let setup = manifest.setup.as_ref().filter(|_| is_first && !home.join(SETUP_DONE).exists());
@@ -101,6 +114,7 @@ pub fn run(manifest: &Path, node: NodeId, place: &Place) -> io::Result<u8> {
         ready: probe(manifest.ready.as_ref(), "ready.log", READY),
         primary: probe(manifest.primary_command(), "primary.log", PRIMARY),
         version: probe(manifest.version.as_ref().filter(|_| is_first), VERSION, READY),
+        queries: queries.collect::<io::Result<_>>()?,
         records: &records,
         output,
         is_stopping,
@@ -180,6 +194,8 @@ struct Watch<'a> {
     primary: Option<Probe>,
     /// Runs once.
     version: Option<Probe>,
+    /// Run once the node is ready.
+    queries: Vec<Query<'a>>,
     output: Output<'a>,
     /// Whether the node was asked to end (SIGTERM), like every process in it. This one waits for the others.
     is_stopping: Arc<AtomicBool>,
@@ -214,8 +230,11 @@ impl Watch<'_> {
                 is_silent = false;
             }
             self.probe()?;
+            if !is_silent {
+                self.query()?;
+            }
             self.note_version()?;
-            std::thread::sleep(LOOK_AGAIN);
+            self.output.wait(LOOK_AGAIN);
         }
     }
 
@@ -245,6 +264,14 @@ impl Watch<'_> {
             self.log.write_change(if is_primary { Event::BecamePrimary } else { Event::LostPrimary })?;
         }
         Ok(())
+    }
+
+    /// Logs the values that commands have printed. A server that is still starting may show values that it has not loaded yet.
+    fn query(&mut self) -> io::Result<()> {
+        if self.setup.is_some() || self.ready.is_some() {
+            return Ok(());
+        }
+        self.queries.iter_mut().flat_map(Query::poll).try_for_each(|event| self.log.write_change(event))
     }
 
     /// Logs the first line that the version command prints.

@@ -20,9 +20,10 @@ use systems::claims::{Claims, FaultKind, Promise, Spares, Survival};
 
 use crate::Package;
 use crate::client::{CLIENT_LOGS, ForeignClients, Pool};
-use crate::examiner::Alarms;
+use crate::examiner::ForeignExaminer;
 use crate::maelstrom::{Hub, MaelstromClients, console, counter, message};
 use crate::manifest::Protocol;
+use crate::node::assertions;
 use crate::node::output::catch_up;
 use crate::witness::{Durability, ForeignWitness, Leadership};
 
@@ -67,7 +68,7 @@ impl Foreign {
         Self { package, claims, hub: OnceLock::new() }
     }
 
-    /// A node's view of the machine's files: it can write to its data and to its private folders. Beside its data lie logs, which its servers
+    /// A node's view of the machine's files: it can write to its data, its assertions and its private folders. Beside its data lie logs, which its servers
     /// can only read.
     fn files(&self, place: &Place) -> io::Result<Files> {
         let home = place.data.parent().unwrap_or(&place.data);
@@ -76,6 +77,8 @@ impl Foreign {
         let mut folders: Vec<Folder> = readable.map(|path| folder(path, Access::ReadOnly)).collect();
         folders.push(folder(home.to_owned(), Access::Entrusted));
         folders.push(folder(place.data.clone(), Access::Writable));
+        fs::create_dir_all(home.join(assertions::FOLDER))?;
+        folders.push(folder(home.join(assertions::FOLDER), Access::Writable));
         for path in &self.package.manifest.private {
             let source = home.join("private").join(path.strip_prefix("/").unwrap_or(path));
             fs::create_dir_all(&source)?;
@@ -147,6 +150,14 @@ impl System for Foreign {
 
     fn detector(&self) -> Duration {
         self.package.manifest.detects_within.0
+    }
+
+    fn reports_elections(&self) -> bool {
+        self.package.manifest.election.is_some()
+    }
+
+    fn value_names(&self) -> Vec<&str> {
+        self.package.manifest.value_names().into_iter().collect()
     }
 
     fn forms_within(&self) -> Duration {
@@ -253,7 +264,7 @@ impl System for Foreign {
     }
 
     fn examiner(&self, _: &Roster) -> Option<Box<dyn Examiner>> {
-        Alarms::of(&self.package.manifest).map(|alarms| Box::new(alarms) as Box<dyn Examiner>)
+        Some(Box::new(ForeignExaminer::of(&self.package.manifest)))
     }
 }
 

@@ -1,6 +1,6 @@
 //! Derives the state of a foreign cluster from the event logs of its nodes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use contract::{Health, Observing, Witness};
 use nemesis::{Roster, Standing};
@@ -8,6 +8,7 @@ use systems::NodeId;
 
 use crate::event::Event;
 use crate::manifest::Protocol;
+use crate::report::{Report, Source};
 
 /// Whether the primary of the system can be found.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -39,6 +40,10 @@ pub struct ForeignWitness {
     protocol: Option<Protocol>,
     ready: BTreeSet<NodeId>,
     primaries: BTreeSet<NodeId>,
+    running: BTreeSet<NodeId>,
+    /// The last value of each name. Sources are kept apart, because one may lag behind another.
+    values: BTreeMap<(NodeId, Source, String), String>,
+    changed_values: Vec<String>,
 }
 
 impl ForeignWitness {
@@ -53,12 +58,25 @@ impl ForeignWitness {
             protocol: None,
             ready: BTreeSet::new(),
             primaries: BTreeSet::new(),
+            running: BTreeSet::new(),
+            values: BTreeMap::new(),
+            changed_values: Vec::new(),
         }
     }
 
     /// The same for nodes that are ready when they have answered the first message of `protocol`.
     pub(crate) fn speaking(self, protocol: Option<Protocol>) -> Self {
         Self { protocol, ..self }
+    }
+
+    /// The last lines of a node that was killed are read when it starts again, which is too late for a fault that waits for them.
+    fn note_values(&mut self, node: NodeId, report: &Report) {
+        for (name, value) in &report.values {
+            let before = self.values.insert((node, report.source, name.clone()), value.clone());
+            if before.is_some_and(|before| before != *value) && self.running.contains(&node) {
+                self.changed_values.push(name.clone());
+            }
+        }
     }
 
     /// Whether the system can continue with this many `nodes`.
@@ -72,11 +90,22 @@ impl Observing for ForeignWitness {
 
     fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis::Event> {
         match event {
-            Event::Started => self.note_death(node),
+            Event::Started => {
+                self.note_death(node);
+                self.running.insert(node);
+            }
+            Event::StoodForElection => return Some(nemesis::Event::ViewChange),
+            Event::Reported(report) => self.note_values(node, report),
             Event::Ready => drop(self.ready.insert(node)),
             Event::BecamePrimary => drop(self.primaries.insert(node)),
             Event::LostPrimary => drop(self.primaries.remove(&node)),
-            Event::Alarm(_) | Event::Said(_) | Event::Version(_) | Event::Decided { .. } => {}
+            Event::Assertion(_)
+            | Event::AssertionFailed(_)
+            | Event::Warning(_)
+            | Event::Alarm(_)
+            | Event::Said(_)
+            | Event::Version(_)
+            | Event::Decided { .. } => {}
         }
         (*event == Event::BecamePrimary).then_some(nemesis::Event::NewPrimary)
     }
@@ -86,6 +115,11 @@ impl Witness for ForeignWitness {
     fn note_death(&mut self, node: NodeId) {
         self.ready.remove(&node);
         self.primaries.remove(&node);
+        self.running.remove(&node);
+    }
+
+    fn take_changed_values(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.changed_values)
     }
 
     fn formed(&self) -> bool {
@@ -174,6 +208,29 @@ mod tests {
         assert!(witness.formed() && witness.missing().is_none());
         witness.note_death(NodeId::replica(2));
         assert!(!witness.formed());
+    }
+
+    #[test]
+    fn faults_can_wait_for_an_election_and_for_a_value_of_a_running_node_to_change() {
+        let (mut witness, node) = (witness(Leadership::Known, Durability::Durable), NodeId::replica(1));
+        witness.note(node, &line(node, "\"started\""));
+        assert_eq!(
+            witness.note(node, &line(node, "\"stood-for-election\"")),
+            Some(nemesis::Event::ViewChange)
+        );
+        let changes = |witness: &mut ForeignWitness, source, term: &str| {
+            let values = BTreeMap::from([("term".to_owned(), term.to_owned())]);
+            witness
+                .observe(node, &Event::Reported(Report { values, text: String::new(), source, number: 1 }));
+            witness.take_changed_values() == ["term"]
+        };
+        assert!(!changes(&mut witness, Source::Stderr, "1"), "the first value is no change");
+        assert!(changes(&mut witness, Source::Stderr, "2"));
+        assert!(
+            !changes(&mut witness, Source::Command(1), "1") && !changes(&mut witness, Source::Stderr, "2")
+        );
+        witness.note_death(node);
+        assert!(!changes(&mut witness, Source::Stderr, "3"));
     }
 
     #[test]

@@ -51,7 +51,7 @@ const NODE_FILES: [&str; 11] = [
 ];
 
 /// The directories in that of a node into which its programs write.
-const NODE_TREES: [&str; 2] = ["data", "private"];
+const NODE_TREES: [&str; 4] = ["data", "private", "assertions", "values"];
 
 /// More than the `hosts` file of the largest cluster has.
 const HOSTS_BYTES_MAX: u64 = 16 << 10;

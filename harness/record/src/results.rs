@@ -3,6 +3,7 @@
 mod counts;
 mod decision;
 mod gap;
+mod property;
 mod unjudged;
 
 use std::collections::BTreeMap;
@@ -26,6 +27,7 @@ use crate::{Story, files};
 pub use counts::{DeliveryCounts, OkCount, OpCounts, OutcomeCounts, Refused};
 pub use decision::{Cause, Decision};
 pub use gap::Gap;
+pub use property::{Property, PropertyKind, PropertyStatus};
 
 /// Version of the format.
 pub const FORMAT: u32 = 1;
@@ -67,6 +69,9 @@ pub struct Results {
     pub reason: Option<String>,
     /// What the workload needs to test its promise, and the run did not reach.
     pub not_exercised: Vec<Gap>,
+    /// The invariants of the system's manifest and the assertions of its program.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub properties: Vec<Property>,
     pub ops: OpCounts,
     /// Operations that the system refused, but not because of their condition, and the most frequent reason.
     #[serde(skip_serializing_if = "Option::is_none")]

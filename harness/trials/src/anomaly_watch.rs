@@ -19,6 +19,7 @@ use histories::journal::STOPPED_EARLY;
 use histories::{AnomalyKind, History, Limits, Verdict};
 use record::Traces;
 use record::duration::nanos;
+use record::fault::FaultRecord;
 use record::store::RunFolder;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -63,6 +64,7 @@ struct Prefix {
     /// The time of the last events, by the machine's clock.
     until: Duration,
     shortages: Vec<Shortage>,
+    faults: Vec<FaultRecord>,
 }
 
 struct Checked {
@@ -95,8 +97,13 @@ impl AnomalyWatch {
         Ok(Some(Self { fail_fast, folder, found: BTreeSet::new(), due, requests, replies, is_over }))
     }
 
-    /// Whether the run should stop now, after these `departures`. Starts a check if one is due, and does not wait for it.
-    pub(crate) fn says_stop(&mut self, world: &dyn World, departures: &[Departure]) -> bool {
+    /// Whether the run should stop now, after these `departures` and `faults`. Starts a check if one is due, and does not wait for it.
+    pub(crate) fn says_stop(
+        &mut self,
+        world: &dyn World,
+        departures: &[Departure],
+        faults: &[FaultRecord],
+    ) -> bool {
         if departures.iter().any(|departure| departure.status != OUT_OF_MEMORY) {
             self.found.insert(AnomalyKind::Departed);
         }
@@ -106,12 +113,12 @@ impl AnomalyWatch {
         }
         if self.due.take_if(|due| *due <= machine_time()).is_some() {
             // If the thread has ended, the run goes on to its end and is judged then.
-            drop(self.requests.send(self.prefix(world)));
+            drop(self.requests.send(self.prefix(world, faults)));
         }
         self.fail_fast.stops_at(&self.found)
     }
 
-    fn prefix(&self, world: &dyn World) -> Prefix {
+    fn prefix(&self, world: &dyn World, faults: &[FaultRecord]) -> Prefix {
         let journal_bytes = std::fs::metadata(self.folder.journal()).map_or(0, |file| file.len());
         let (until, mut shortages) = (machine_time(), world.shortages());
         for Shortage { during, .. } in &mut shortages {
@@ -119,7 +126,7 @@ impl AnomalyWatch {
                 during.end = Duration::MAX;
             }
         }
-        Prefix { journal_bytes, until, shortages }
+        Prefix { journal_bytes, until, shortages, faults: faults.to_vec() }
     }
 }
 
@@ -153,7 +160,7 @@ impl Worker {
     fn in_logs(&self, prefix: &Prefix, history: &History) -> io::Result<BTreeSet<AnomalyKind>> {
         let mut traces = Traces::read(self.folder.path())?;
         traces.logs.values_mut().for_each(|log| drop_events_after(prefix.until, log));
-        let Some(mut examiner) = examiner_of(&self.test, &traces, &prefix.shortages) else {
+        let Some(mut examiner) = examiner_of(&self.test, &traces, &prefix.shortages, &prefix.faults) else {
             return Ok(BTreeSet::new());
         };
         let (began_ns, clients) = (self.began_ns, self.test.setting().clients.lifetime());

@@ -8,14 +8,15 @@ use std::time::Duration;
 use std::{io, mem};
 
 use clap::Args;
-use contract::examination::{Examination, RunFacts, Shortage};
+use contract::examination::{Examination, Examiner, RunFacts, Shortage};
 use contract::{MessageTotals, World};
 use histories::History;
 use histories::checker::progress::Window;
 use histories::journal::Journal;
 use record::duration::{milliseconds, nanos};
+use record::fault::FaultRecord;
 use record::net::Net;
-use record::results::Results;
+use record::results::{Property, Results};
 use record::stable_latency::StableLatencies;
 use record::store::RunFolder;
 use record::{Message, Traces, files};
@@ -50,8 +51,9 @@ struct Closed<'a> {
     network: NetworkLog,
     shortages: Vec<Shortage>,
     totals: Option<MessageTotals>,
-    /// What the examiner of the event logs has to say besides its findings.
-    warnings: OnceCell<Vec<String>>,
+    faults: &'a [FaultRecord],
+    /// The examiner of the event logs, which has more to say than its anomalies.
+    examiner: OnceCell<Box<dyn Examiner>>,
 }
 
 impl Engine {
@@ -102,8 +104,16 @@ impl Engine {
         let (network, teardown) = (world.close(), since(ended));
         let record = Record::read(fs_err::read(folder.journal())?)?;
         let traces = Traces::read(folder.path())?;
-        let mut closed =
-            Closed { test, began_ns, traces, network, shortages, totals, warnings: OnceCell::new() };
+        let mut closed = Closed {
+            test,
+            began_ns,
+            traces,
+            network,
+            shortages,
+            totals,
+            faults: &testimony.faults,
+            examiner: OnceCell::new(),
+        };
         let mut judgement = conclude(case, &testimony, record, &mut closed, &interrupted);
         let durations = &mut judgement.results.durations_ms;
         (durations.setup, durations.teardown) = (setup, teardown);
@@ -136,14 +146,19 @@ fn not_kept(results: &Results, error: &io::Error) -> io::Error {
 
 impl Remains for Closed<'_> {
     fn examine(&self, history: &History, quiet: Option<Window>) -> Option<Examination> {
-        let mut examiner = examiner_of(self.test, &self.traces, &self.shortages)?;
-        self.warnings.get_or_init(|| examiner.warnings());
+        let mut examiner = examiner_of(self.test, &self.traces, &self.shortages, self.faults)?;
         let (began_ns, clients) = (self.began_ns, self.test.setting().clients.lifetime());
-        Some(examiner.examine(&RunFacts { history, began_ns, clients, quiet, traffic: None }))
+        let examination = examiner.examine(&RunFacts { history, began_ns, clients, quiet, traffic: None });
+        self.examiner.get_or_init(|| examiner);
+        Some(examination)
     }
 
     fn add_measurements(&self, history: &History, results: &mut Results) {
-        results.notes.extend(self.warnings.get().into_iter().flatten().cloned());
+        if let Some(examiner) = self.examiner.get() {
+            results.notes.extend(examiner.warnings());
+            results.properties = examiner.properties();
+            results.not_exercised.extend(results.properties.iter().filter_map(Property::gap));
+        }
         if let Some(totals) = &self.totals {
             results.notes.extend_from_slice(&totals.warnings);
             results.net = Some(Net::new(totals.servers, totals.clients, results.ops.invoked));

@@ -89,6 +89,11 @@ impl Faults {
         self.agenda.next_due()
     }
 
+    /// The records of the faults that have begun.
+    pub(crate) fn so_far(&self) -> &[FaultRecord] {
+        &self.records
+    }
+
     /// The names of the active faults.
     pub(crate) fn active(&self) -> Vec<String> {
         self.active.values().map(|fault| self.records[fault.record].fault.clone()).collect()

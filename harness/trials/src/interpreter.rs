@@ -176,7 +176,7 @@ impl<'run> Interpreter<'run> {
     fn is_interrupted(&mut self) -> bool {
         self.testimony.interrupted |= self.stage.world.interrupted();
         if let Some(anomalies) = &mut self.anomalies
-            && anomalies.says_stop(self.stage.world, &self.testimony.departures)
+            && anomalies.says_stop(self.stage.world, &self.testimony.departures, self.faults.so_far())
         {
             (self.anomalies, self.testimony.stopped_early) = (None, Some(self.now()));
         }

@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use contract::examination::{Examination, Examiner, Shortage};
 use histories::History;
 use histories::checker::progress::Window;
+use record::fault::FaultRecord;
 use record::results::Results;
 use record::{Message, Traces};
 
@@ -26,10 +27,16 @@ pub(crate) trait Remains {
 }
 
 /// The examiner of the system, after it has read the event logs in `traces`. `None` if the system has none.
-pub(crate) fn examiner_of(test: &Test, traces: &Traces, shortages: &[Shortage]) -> Option<Box<dyn Examiner>> {
+pub(crate) fn examiner_of(
+    test: &Test,
+    traces: &Traces,
+    shortages: &[Shortage],
+    faults: &[FaultRecord],
+) -> Option<Box<dyn Examiner>> {
     let roster = test.roster();
     let mut examiner = test.system.examiner(&roster)?;
     examiner.allow_aborts(shortages);
+    examiner.note_faults(faults);
     for node in roster.all_nodes() {
         // A node without a log has logged nothing; the oracles report what is missing.
         let log = traces.logs.get(node.as_str()).map(|log| String::from_utf8_lossy(log));

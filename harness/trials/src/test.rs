@@ -288,6 +288,17 @@ impl Test {
         let schedule =
             Schedule::parse(name, text, &self.roster()).map_err(|error| TestError(error.to_string()))?;
         let (system, world, possible) = (&self.system, self.world.name(), families(&*self.system));
+        let is_unknown = |trigger: &&nemesis::Trigger| {
+            trigger.event == nemesis::Event::Change
+                && !system.value_names().contains(&trigger.detail.as_str())
+        };
+        let triggers = schedule.episodes().iter().map(|it| [&it.triggers.on, &it.triggers.off]);
+        if let Some(unknown) = triggers.flatten().flatten().find(is_unknown) {
+            let name = &unknown.detail;
+            return Err(TestError(format!(
+                "the schedule waits for a change of {name:?}, but {system} has no such value"
+            )));
+        }
         let impossible = |episode: &&Episode| {
             !possible.contains(&episode.fault.family()) || episode.exists_at(self.world.sight()).is_err()
         };

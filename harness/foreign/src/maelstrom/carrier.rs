@@ -23,7 +23,7 @@ use super::names::{SERVICES, is_client};
 use super::net_log::NetLog;
 use super::sender::{Outward, to_clients, to_node};
 use super::settings::Settings;
-use crate::lock;
+use crate::{antithesis, lock};
 
 /// The name of the clients' host as the sender of the first message of its connection.
 pub(super) const CLIENTS: &str = "clients";
@@ -134,7 +134,7 @@ impl Carrier {
     fn carry(&self, output: &mut impl BufRead) -> Result<(), String> {
         let mut line = Vec::new();
         while let Ok(1..) = output.take(BYTES_MAX as u64 + 1).read_until(b'\n', &mut line) {
-            if !line.trim_ascii().is_empty() {
+            if !line.trim_ascii().is_empty() && !line.starts_with(antithesis::BANNER.as_bytes()) {
                 self.log.sent(&line);
                 let message = self
                     .check(&line)

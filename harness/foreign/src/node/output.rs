@@ -1,23 +1,27 @@
 //! Follows what a server prints, and turns its lines into events.
 //!
 //! The process that does so is killed with the server, perhaps before it has read the last lines. So it records how far it has read, and
-//! [`catch_up`] searches the rest for alarms: at the next start of the node, and at the end of the run.
+//! [`catch_up`] searches the rest for alarms, values and assertions: at the next start of the node, and at the end of the run.
 
 use std::io;
 use std::path::Path;
+use std::time::Duration;
 
 use contract::event_log::EventLog as Tail;
 use serde::{Deserialize, Serialize};
 use systems::NodeId;
 use systems::replica::Incarnation;
 
+use super::assertions::Assertions;
+use super::wakeup::Wakeup;
 use crate::Manifest;
 use crate::event::{Event, EventLog, machine_ns};
 use crate::manifest::Primary;
+use crate::report::{Report, Source};
 use crate::state_file::StateFile;
 
 /// The files in a node's home to which its server prints.
-const LOGS: [&str; 2] = ["stdout.log", "stderr.log"];
+const LOGS: [(&str, Source); 2] = [("stdout.log", Source::Stdout), ("stderr.log", Source::Stderr)];
 
 /// The file in a node's home with the [`Cursor`].
 const CURSOR: &str = "cursor.json";
@@ -36,10 +40,26 @@ const ALARM_CHARS_MAX: usize = 2_000;
 /// The output of one incarnation of a server.
 #[derive(Debug)]
 pub(super) struct Output<'a> {
-    tails: [Tail; 2],
-    /// Only a manifest with alarms needs it.
-    cursor: Option<StateFile>,
+    streams: [Stream; 2],
+    assertions: Assertions,
+    cursor: StateFile,
     reader: Reader<'a>,
+    wakeup: Wakeup,
+}
+
+/// One of the logs of a server.
+#[derive(Debug)]
+struct Stream {
+    tail: Tail,
+    lines: LineCount,
+}
+
+/// Numbers the lines of a log.
+#[derive(Debug)]
+struct LineCount {
+    source: Source,
+    /// Number of complete lines of this incarnation that have been read.
+    read: u64,
 }
 
 /// How far the logs of a server have been read.
@@ -49,6 +69,9 @@ struct Cursor {
     /// When they were last read, by the clock of the event logs.
     t: u64,
     offsets: [u64; 2],
+    lines: [u64; 2],
+    /// The offset in the file with its assertions.
+    assertions: u64,
 }
 
 /// Turns lines into events.
@@ -66,61 +89,119 @@ impl<'a> Output<'a> {
         records: &Path,
         log: &EventLog,
     ) -> io::Result<Self> {
-        let tails = LOGS.map(|name| Tail::at_end(home.join(name), LINE_BYTES_MAX));
-        let cursor =
-            if manifest.alarms.is_empty() { None } else { Some(StateFile::open(&records.join(CURSOR))?) };
-        let output = Self { tails, cursor, reader: Reader { manifest, alarms: 0 } };
+        let streams = LOGS.map(|(name, source)| Stream {
+            tail: Tail::at_end(home.join(name), LINE_BYTES_MAX),
+            lines: LineCount { source, read: 0 },
+        });
+        let has_triggers = matches!(manifest.primary, Some(Primary::Log(_)))
+            || manifest.election.is_some()
+            || manifest.value_patterns().next().is_some();
+        let output = Self {
+            streams,
+            assertions: Assertions::at(home, log.incarnation(), 0),
+            cursor: StateFile::open(&records.join(CURSOR))?,
+            reader: Reader { manifest, alarms: 0 },
+            wakeup: if has_triggers {
+                Wakeup::on_writes_to(&LOGS.map(|(name, _)| home.join(name)))
+            } else {
+                Wakeup::Timer
+            },
+        };
         output.save_cursor(log)?;
         Ok(output)
     }
 
+    /// Waits for `limit`, or less if the server prints something for which a fault may wait.
+    pub(super) fn wait(&self, limit: Duration) {
+        self.wakeup.wait(limit);
+    }
+
     /// Logs the events of the complete lines that were printed since the last call.
     pub(super) fn read(&mut self, log: &mut EventLog) -> io::Result<()> {
-        for tail in &mut self.tails {
+        let mut write = |events: Vec<Event>| events.into_iter().try_for_each(|event| log.write_change(event));
+        for Stream { tail, lines: count } in &mut self.streams {
             // Without a free file descriptor, the lines are read later.
             let lines = tail.fresh_lines().unwrap_or_default();
-            self.reader.log(&lines, log)?;
+            write(self.reader.complete_lines(&lines, count))?;
         }
+        write(self.assertions.read())?;
         self.save_cursor(log)
     }
 
     /// Logs the events of everything that a server has printed before it ended.
     pub(super) fn drain(&mut self, log: &mut EventLog) -> io::Result<()> {
-        for tail in &mut self.tails {
-            tail.drain(|lines| self.reader.log(&lines, log))?;
+        let mut write = |events: Vec<Event>| events.into_iter().try_for_each(|event| log.write_change(event));
+        for stream in &mut self.streams {
+            stream.drain(&mut self.reader, &mut write)?;
         }
+        write(self.assertions.drain())?;
         self.save_cursor(log)
     }
 
     fn save_cursor(&self, log: &EventLog) -> io::Result<()> {
-        let Some(file) = &self.cursor else { return Ok(()) };
-        let offsets = self.tails.each_ref().map(Tail::offset);
-        file.write(&Cursor { incarnation: log.incarnation(), t: machine_ns(), offsets })
+        self.cursor.write(&Cursor {
+            incarnation: log.incarnation(),
+            t: machine_ns(),
+            offsets: self.streams.each_ref().map(|stream| stream.tail.offset()),
+            lines: self.streams.each_ref().map(|stream| stream.lines.read),
+            assertions: self.assertions.offset(),
+        })
     }
 }
 
-/// Appends the alarms that the last incarnation of `node` has not read to the event log at `events`, which lies beside the server's logs.
-/// They get the time at which it last read.
+/// Appends the evidence that the last incarnation of `node` has not read to the event log at `events`, which lies beside the server's logs.
+/// It gets the time at which that incarnation last read.
 pub(crate) fn catch_up(manifest: &Manifest, node: NodeId, events: &Path) -> io::Result<()> {
     let Some(cursor) = StateFile::read::<Cursor>(&events.with_file_name(CURSOR)) else { return Ok(()) };
+    let home = events.parent().unwrap_or(events);
     let mut reader = Reader { manifest, alarms: 0 };
-    let mut alarms = Vec::new();
-    for (name, offset) in LOGS.into_iter().zip(cursor.offsets) {
-        Tail::at(events.with_file_name(name), offset, LINE_BYTES_MAX).drain(|lines| {
-            alarms.extend(reader.events(&lines).into_iter().filter(|event| matches!(event, Event::Alarm(_))));
-            Ok(())
-        })?;
+    let mut evidence = Assertions::at(home, cursor.incarnation, cursor.assertions).drain();
+    if !manifest.alarms.is_empty() || manifest.value_patterns().next().is_some() {
+        for (index, (name, source)) in LOGS.into_iter().enumerate() {
+            let tail = Tail::at(home.join(name), cursor.offsets[index], LINE_BYTES_MAX);
+            Stream { tail, lines: LineCount { source, read: cursor.lines[index] } }.drain(
+                &mut reader,
+                |events| {
+                    evidence.extend(
+                        events
+                            .into_iter()
+                            .filter(|event| matches!(event, Event::Alarm(_) | Event::Reported(_))),
+                    );
+                    Ok(())
+                },
+            )?;
+        }
     }
-    if alarms.is_empty() {
+    if evidence.is_empty() {
         return Ok(());
     }
     let mut log = EventLog::resume(events, node, cursor.incarnation)?;
-    alarms.into_iter().try_for_each(|alarm| log.write_at(cursor.t, alarm))
+    evidence.into_iter().try_for_each(|event| log.write_change_at(cursor.t, event))
+}
+
+impl Stream {
+    /// Passes the events of all remaining lines to `consume`. A last line without a newline has no values: `term 1` may be the beginning of
+    /// `term 12`.
+    fn drain(
+        &mut self,
+        reader: &mut Reader<'_>,
+        mut consume: impl FnMut(Vec<Event>) -> io::Result<()>,
+    ) -> io::Result<()> {
+        self.tail.drain_complete(|lines| consume(reader.complete_lines(&lines, &mut self.lines)))?;
+        consume(reader.events(self.tail.take_rest().as_slice()))
+    }
 }
 
 impl Reader<'_> {
-    fn log(&mut self, lines: &[String], log: &mut EventLog) -> io::Result<()> {
-        self.events(lines).into_iter().try_for_each(|event| log.write_change(event))
+    /// The events of complete `lines` that were printed at once, with their values.
+    fn complete_lines(&mut self, lines: &[String], count: &mut LineCount) -> Vec<Event> {
+        let mut events = self.events(lines);
+        for line in lines {
+            count.read += 1;
+            let report = Report::of_line(self.manifest.value_patterns(), line, count.source, count.read);
+            events.extend(report.map(Event::Reported));
+        }
+        events
     }
 
     /// The events of `lines` that were printed at once.
@@ -128,6 +209,9 @@ impl Reader<'_> {
         let mut events = Vec::new();
         let alarms_max = ALARMS_MAX.max(self.alarms + 1);
         for (index, line) in lines.iter().enumerate() {
+            if self.manifest.election.as_ref().is_some_and(|election| election.0.is_match(line)) {
+                events.push(Event::StoodForElection);
+            }
             events.extend(self.role(line));
             if self.manifest.alarms.iter().any(|alarm| alarm.0.is_match(line)) {
                 if self.alarms < alarms_max {
@@ -165,6 +249,9 @@ mod tests {
     use systems::server::EventLine;
 
     use super::*;
+    use crate::antithesis::AssertionKind;
+    use crate::antithesis::tests::line;
+    use crate::node::assertions;
 
     const MANIFEST: &str =
         "run = 'a'\nclient = 'b'\nalarms = ['PANIC']\nprimary = { gained = 'leads', lost = 'follows' }";
@@ -205,6 +292,44 @@ mod tests {
             alarm("PANIC last"),
         ];
         assert_eq!(logged, expected);
+    }
+
+    #[test]
+    fn a_kill_loses_no_value_or_assertion_and_a_line_that_it_cuts_has_no_value() {
+        let manifest = format!("{MANIFEST}\nelection = 'stands'\nvalues = ['term (?<term>\\d+)']");
+        let manifest = Manifest::parse("x.toml", &manifest).unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        let (home, node) = (directory.path(), NodeId::replica(1));
+        let events = home.join("events.jsonl");
+        let mut stderr = OpenOptions::new().create(true).append(true).open(home.join("stderr.log")).unwrap();
+        fs::create_dir(home.join(assertions::FOLDER)).unwrap();
+
+        let mut log = EventLog::open(&events, node).unwrap();
+        let mut output = Output::open(&manifest, home, home, &log).unwrap();
+        write!(stderr, "stands in term 9\nterm 1").unwrap();
+        output.read(&mut log).unwrap();
+        write!(stderr, "0\nterm {}\nterm 1", "1".repeat(300)).unwrap();
+        fs::write(Assertions::path(home, log.incarnation()), line(AssertionKind::Always, "a", Some(false)))
+            .unwrap();
+        drop(output);
+
+        catch_up(&manifest, node, &events).unwrap();
+        let mut log = EventLog::open(&events, node).unwrap();
+        let mut output = Output::open(&manifest, home, home, &log).unwrap();
+        write!(stderr, "1 is no term\nterm 12\nterm 1").unwrap();
+        output.drain(&mut log).unwrap();
+
+        let text = fs::read_to_string(&events).unwrap();
+        let lines = text.lines().filter_map(|line| serde_json::from_str::<EventLine<Event>>(line).ok());
+        let logged = lines.filter_map(|line| match line.event {
+            Event::Reported(report) => Some(format!("{} in line {}", report.values["term"], report.number)),
+            Event::StoodForElection => Some("election".to_owned()),
+            Event::AssertionFailed(_) => Some("failure".to_owned()),
+            Event::Warning(_) => Some("too long".to_owned()),
+            _ => None,
+        });
+        let expected = ["election", "9 in line 1", "failure", "10 in line 2", "too long", "12 in line 2"];
+        assert_eq!(Vec::from_iter(logged), expected);
     }
 
     #[test]

@@ -260,6 +260,9 @@ impl RealCluster {
                 if let Some(milestone) = self.witness.note(*node, &line) {
                     self.demands.watch.notice(milestone, "", *node);
                 }
+                for name in self.witness.take_changed_values() {
+                    self.demands.watch.notice(Event::Change, &name, *node);
+                }
                 self.demands.watch.notice(Event::Log, &line, *node);
             }
         }

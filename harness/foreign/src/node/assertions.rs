@@ -1,0 +1,170 @@
+//! Follows the file to which the server's Antithesis SDK writes, and turns its lines into events.
+//!
+//! Each incarnation has a file of its own, because some SDKs empty the file when they open it. The folder is not on the node's disk, so
+//! no fault touches it. The server can write anything there.
+
+use std::collections::BTreeSet;
+use std::fs::OpenOptions;
+use std::path::{Path, PathBuf};
+
+use contract::event_log::EventLog as Tail;
+use nemesis::lab::plain;
+use systems::replica::Incarnation;
+
+use crate::antithesis::{self, Assertion, Outcome};
+use crate::event::Event;
+
+/// The folder in a node's home with the files.
+pub(crate) const FOLDER: &str = "assertions";
+
+/// Reading ends when this much of a file has been read. From then on the file is emptied.
+const FILE_BYTES_MAX: u64 = 64 << 20;
+
+/// A longer line may be dropped.
+const LINE_BYTES_MAX: usize = 1 << 20;
+
+/// The most events of one incarnation. Failures have a limit of their own, so that nothing else can hide them.
+const EVENTS_MAX: usize = 20_000;
+const FAILURES_MAX: usize = 1_000;
+
+/// The assertions of one incarnation of a server.
+#[derive(Debug)]
+pub(super) struct Assertions {
+    path: PathBuf,
+    tail: Tail,
+    is_too_long: bool,
+    seen: BTreeSet<(Assertion, Outcome)>,
+    failures: usize,
+}
+
+impl Assertions {
+    /// The file of an `incarnation` of the node with this `home`.
+    pub(super) fn path(home: &Path, Incarnation(number): Incarnation) -> PathBuf {
+        home.join(FOLDER).join(format!("{number}.jsonl"))
+    }
+
+    /// Follows that file from `offset` on.
+    pub(super) fn at(home: &Path, incarnation: Incarnation, offset: u64) -> Self {
+        let path = Self::path(home, incarnation);
+        let tail = Tail::at(path.clone(), offset, LINE_BYTES_MAX);
+        Self { path, tail, is_too_long: FILE_BYTES_MAX <= offset, seen: BTreeSet::new(), failures: 0 }
+    }
+
+    pub(super) fn offset(&self) -> u64 {
+        if self.is_too_long { FILE_BYTES_MAX } else { self.tail.offset() }
+    }
+
+    /// The events of the complete lines that were written since the last call.
+    pub(super) fn read(&mut self) -> Vec<Event> {
+        if self.is_too_long {
+            // This fails only if the server has replaced the file.
+            drop(
+                plain::open_with(&self.path, OpenOptions::new().write(true)).and_then(|file| file.set_len(0)),
+            );
+            return Vec::new();
+        }
+        // Without a free file descriptor, the lines are read later.
+        let lines = self.tail.fresh_lines().unwrap_or_default();
+        let mut events = Vec::new();
+        lines.iter().for_each(|line| self.parse(line, &mut events));
+        if FILE_BYTES_MAX <= self.tail.position() {
+            self.is_too_long = true;
+            let mib = FILE_BYTES_MAX >> 20;
+            events.push(Event::Warning(format!("its assertions were not read beyond {mib} MiB")));
+        }
+        events
+    }
+
+    /// The same for a server that has ended. Its last line may lack the newline, or be cut short.
+    pub(super) fn drain(&mut self) -> Vec<Event> {
+        let mut events = self.read();
+        let rest = self.tail.take_rest().unwrap_or_default();
+        events.extend(antithesis::parse(&rest).flatten().filter_map(|evaluation| self.event(evaluation)));
+        if self.path.symlink_metadata().is_ok_and(|found| !found.is_file()) {
+            events
+                .push(Event::Warning("its assertions were not read: it has replaced their file".to_owned()));
+        }
+        events
+    }
+
+    fn parse(&mut self, line: &str, events: &mut Vec<Event>) {
+        for parsed in antithesis::parse(line) {
+            let event = match parsed {
+                Ok(evaluation) => self.event(evaluation),
+                Err(_) => {
+                    Some(Event::Warning(format!("a malformed line in its folder `{FOLDER}` was skipped")))
+                }
+            };
+            events.extend(event.filter(|event| events.last() != Some(event)));
+        }
+    }
+
+    /// `None` if the assertion has had this outcome before.
+    fn event(&mut self, evaluation: antithesis::Evaluation) -> Option<Event> {
+        let key = (evaluation.assertion.clone(), evaluation.outcome);
+        if self.seen.contains(&key) {
+            return None;
+        }
+        let has_failed = evaluation.outcome == Outcome::Failed;
+        let has_room = if has_failed { self.failures < FAILURES_MAX } else { self.seen.len() < EVENTS_MAX };
+        if !has_room {
+            return Some(Event::Warning(
+                "it has too many different assertions; some were skipped".to_owned(),
+            ));
+        }
+        self.seen.insert(key);
+        self.failures += usize::from(has_failed);
+        Some(if has_failed { Event::AssertionFailed(evaluation) } else { Event::Assertion(evaluation) })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::os::unix::fs::symlink;
+
+    use super::*;
+    use crate::antithesis::AssertionKind::{Always, Sometimes};
+    use crate::antithesis::tests::line;
+
+    /// The events of a file that `write` has made, and its length after one more read.
+    fn read(write: impl FnOnce(&Path)) -> (Vec<Event>, u64) {
+        let home = tempfile::tempdir().unwrap();
+        fs::create_dir(home.path().join(FOLDER)).unwrap();
+        let mut assertions = Assertions::at(home.path(), Incarnation(1), 0);
+        write(&assertions.path);
+        let events = assertions.drain();
+        assert_eq!(assertions.read(), []);
+        (events, fs::metadata(&assertions.path).unwrap().len())
+    }
+
+    #[test]
+    fn an_outcome_is_logged_once_and_only_a_cut_last_line_is_skipped_without_a_warning() {
+        let [passed, failed] = [true, false].map(|condition| line(Always, "a", Some(condition)));
+        let (events, _) =
+            read(|path| fs::write(path, format!("{passed}\n{passed}\n{}", &failed[..40])).unwrap());
+        assert!(matches!(events[..], [Event::Assertion(_)]), "{events:?}");
+        let (events, _) = read(|path| fs::write(path, format!("{{\n[\n{failed}")).unwrap());
+        assert!(matches!(events[..], [Event::Warning(_), Event::AssertionFailed(_)]), "{events:?}");
+    }
+
+    #[test]
+    fn a_flood_of_assertions_hides_no_failure() {
+        let flood: String =
+            (0..EVENTS_MAX + 5).map(|n| line(Sometimes, &n.to_string(), None) + "\n").collect();
+        let (events, _) = read(|path| fs::write(path, flood + &line(Always, "a", Some(false))).unwrap());
+        assert!(matches!(events[EVENTS_MAX..], [Event::Warning(_), Event::AssertionFailed(_)]));
+    }
+
+    #[test]
+    fn a_file_that_is_too_long_is_emptied_and_a_link_is_not_followed() {
+        let (events, bytes) =
+            read(|path| fs::File::create(path).unwrap().set_len(4 * FILE_BYTES_MAX).unwrap());
+        assert!(matches!((&events[..], bytes), ([Event::Warning(_)], 0)), "{events:?}");
+        let (events, _) = read(|path| {
+            fs::write(path.with_file_name("other"), line(Always, "a", Some(false))).unwrap();
+            symlink("other", path).unwrap();
+        });
+        assert!(matches!(events[..], [Event::Warning(_)]), "{events:?}");
+    }
+}

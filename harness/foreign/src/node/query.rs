@@ -1,0 +1,74 @@
+//! A command of the manifest that is run repeatedly for the values in its output.
+//!
+//! One run ends before the next begins, and each has a new file. So its reports are in order however slow it is, and a process that an
+//! earlier run has left behind cannot add to them.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::{fs, io};
+
+use nemesis::lab::plain;
+
+use super::PROBE_TIME_MAX;
+use super::probe::{Pace, Probe};
+use crate::event::Event;
+use crate::manifest::{Pattern, ValueCommand};
+use crate::report::{Report, Source};
+
+/// The folder in a node's home with the last output of each command.
+const FOLDER: &str = "values";
+
+/// Longer output is not searched.
+const OUTPUT_BYTES_MAX: u64 = 1 << 20;
+
+#[derive(Debug)]
+pub(super) struct Query<'a> {
+    /// Of the commands in the manifest, counted from 1.
+    number: usize,
+    pattern: &'a Pattern,
+    probe: Probe,
+    /// Receives the output of the current run.
+    output: PathBuf,
+    reports: u64,
+}
+
+impl<'a> Query<'a> {
+    /// `shell` runs the `command`. `records` is the node's home.
+    pub(super) fn new(
+        number: usize,
+        command: &'a ValueCommand,
+        shell: Command,
+        records: &Path,
+    ) -> io::Result<Self> {
+        fs::create_dir_all(records.join(FOLDER))?;
+        let output = records.join(FOLDER).join(format!("{number}.running"));
+        let probe = Probe::new(shell, &output, Pace { every: command.every.0, limit: PROBE_TIME_MAX });
+        Ok(Self { number, pattern: &command.pattern, probe, output, reports: 0 })
+    }
+
+    /// Starts a run, or checks the current one, without waiting. Returns the events of a run that has succeeded.
+    pub(super) fn poll(&mut self) -> Vec<Event> {
+        // A node that is short of memory or file descriptors tries again later.
+        self.try_poll().unwrap_or_default()
+    }
+
+    fn try_poll(&mut self) -> io::Result<Vec<Event>> {
+        let Some(has_succeeded) = self.probe.poll()? else { return Ok(Vec::new()) };
+        let kept = self.output.with_extension("log");
+        fs::rename(&self.output, &kept)?;
+        if !has_succeeded {
+            return Ok(Vec::new());
+        }
+        let output = plain::read_begin(&kept, OUTPUT_BYTES_MAX + 1)?;
+        if OUTPUT_BYTES_MAX < output.len() as u64 {
+            let (number, mib) = (self.number, OUTPUT_BYTES_MAX >> 20);
+            return Ok(vec![Event::Warning(format!(
+                "command {number} of `values` printed more than {mib} MiB, which was skipped"
+            ))]);
+        }
+        let (output, source) = (String::from_utf8_lossy(&output), Source::Command(self.number));
+        let reports = Report::of_output(self.pattern, &output, source, self.reports + 1);
+        self.reports += reports.len() as u64;
+        Ok(reports.into_iter().map(Event::Reported).collect())
+    }
+}

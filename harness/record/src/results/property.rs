@@ -1,0 +1,85 @@
+//! An invariant of a manifest or an assertion of a program, and what a run showed about it.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::Gap;
+
+/// What a run showed about an invariant or an assertion.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Property {
+    pub kind: PropertyKind,
+    /// What it says, such as `term never decreases`. It is the same in every run.
+    pub name: String,
+    pub status: PropertyStatus,
+    /// What the status rests on, such as `12 comparisons`.
+    pub detail: String,
+}
+
+/// Where a property is stated.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum PropertyKind {
+    /// In the manifest.
+    Invariant,
+    /// In the program, with an Antithesis SDK.
+    Assertion,
+}
+
+/// Whether a property held. The worst comes first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum PropertyStatus {
+    Violated,
+    NotExercised,
+    Held,
+}
+
+impl Property {
+    /// Its name in lists of what was not exercised: ``invariant `term never decreases` ``.
+    #[must_use]
+    pub fn situation(&self) -> String {
+        format!("{} `{}`", self.kind, self.name)
+    }
+
+    /// `None` if it was exercised.
+    #[must_use]
+    pub fn gap(&self) -> Option<Gap> {
+        (self.status == PropertyStatus::NotExercised)
+            .then(|| Gap::minor(self.situation()).because(&self.detail))
+    }
+
+    /// A line for each kind among `properties`: `invariants: 1 violated, 4 held`.
+    #[must_use]
+    pub fn summaries(properties: &[Self]) -> Vec<String> {
+        let summary = |kind| {
+            let mut statuses: Vec<PropertyStatus> =
+                properties.iter().filter(|it| it.kind == kind).map(|it| it.status).collect();
+            statuses.sort();
+            let counts: Vec<String> =
+                statuses.chunk_by(PartialEq::eq).map(|same| format!("{} {}", same.len(), same[0])).collect();
+            (!counts.is_empty()).then(|| format!("{kind}s: {}", counts.join(", ")))
+        };
+        [PropertyKind::Invariant, PropertyKind::Assertion].into_iter().filter_map(summary).collect()
+    }
+}
+
+impl fmt::Display for PropertyKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Invariant => "invariant",
+            Self::Assertion => "assertion",
+        })
+    }
+}
+
+impl fmt::Display for PropertyStatus {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Violated => "violated",
+            Self::NotExercised => "not exercised",
+            Self::Held => "held",
+        })
+    }
+}
