@@ -29,8 +29,9 @@ pub mod tidy;
 pub mod try_system;
 pub mod verify;
 
-use adapters::command::NodeCommand;
 use clap::{Parser, Subcommand};
+use trials::Registry;
+use trials::node_command::NodeCommand;
 use trials::test::VERSION_AND_COMMIT;
 
 use record::duration;
@@ -106,33 +107,39 @@ enum Node {
 }
 
 impl Cli {
-    /// Executes the command. Returns the exit code.
+    /// Executes the command with the systems of this project. Returns the exit code.
     #[must_use]
     pub fn execute(self) -> u8 {
+        self.execute_with(&crate::registry())
+    }
+
+    /// Executes the command with the systems of `registry`. Returns the exit code.
+    #[must_use]
+    pub fn execute_with(self, registry: &Registry) -> u8 {
         let done = match self.command {
-            Command::Run(args) => args.execute(),
-            Command::Campaign(args) => args.execute(),
-            Command::Replay(args) => args.execute(),
-            Command::Shrink(args) => args.execute(),
+            Command::Run(args) => args.execute(registry),
+            Command::Campaign(args) => args.execute(registry),
+            Command::Replay(args) => args.execute(registry),
+            Command::Shrink(args) => args.execute(registry),
             Command::Inspect(args) => args.execute(),
             Command::Serve(args) => args.execute(),
             Command::Tidy(args) => args.execute(),
             Command::Check(args) => args.execute(),
             Command::Verify(args) => args.execute(),
             Command::Convert(args) => args.execute(),
-            Command::List(args) => args.execute(),
+            Command::List(args) => args.execute(registry),
             Command::Doctor(args) => args.execute(),
             Command::Init(args) => args.execute(),
-            Command::Try(args) => args.execute(),
-            Command::Maelstrom(args) => args.execute(),
+            Command::Try(args) => args.execute(registry),
+            Command::Maelstrom(args) => args.execute(registry),
             Command::Help(args) => args.execute(),
             Command::Completions(args) => args.execute(),
             Command::Man(args) => args.execute(),
-            Command::Detect(args) => Ok(args.execute()),
-            Command::TryInside(args) => args.execute(),
-            Command::Node(Node::OfSystem(node)) => Ok(trials::entry::node(node)),
+            Command::Detect(args) => args.execute(registry),
+            Command::TryInside(args) => args.execute(registry),
+            Command::Node(Node::OfSystem(node)) => Ok(trials::entry::node(node, registry)),
             Command::Node(Node::Instances(args)) => args.run(),
-            Command::Worker => ::campaign::jobs::serve(run::template).map(|()| 0),
+            Command::Worker => ::campaign::jobs::serve(registry).map(|()| 0).map_err(Refusal::from),
         };
         done.unwrap_or_else(|refusal| refusal.report())
     }

@@ -10,15 +10,28 @@ use std::process::ExitCode;
 use clap::Parser;
 use cli::{Cli, Refusal};
 use record::exit_code::BAD_ARGUMENTS;
+use trials::Registry;
 
-/// The whole program. Call it before there is a second thread.
+/// The whole program with the systems of this project. Call it before there is a second thread.
 #[must_use]
 pub fn main() -> ExitCode {
-    if let Some(code) = trials::entry() {
+    main_with(&registry())
+}
+
+/// The systems of this project.
+#[must_use]
+pub fn registry() -> Registry {
+    Registry::new(adapters::own_systems())
+}
+
+/// The whole program with the systems of `registry`. Call it before there is a second thread.
+#[must_use]
+pub fn main_with(registry: &Registry) -> ExitCode {
+    if let Some(code) = trials::entry_with(registry) {
         return code;
     }
     match Cli::try_parse() {
-        Ok(cli) => ExitCode::from(cli.execute()),
+        Ok(cli) => ExitCode::from(cli.execute_with(registry)),
         Err(error) => ExitCode::from(refuse(&error)),
     }
 }

@@ -91,8 +91,10 @@ fn system(test: &Test) -> String {
 fn hidden_flaw(test: &Test, results: &Results) -> Option<String> {
     let name = test.flaw.as_ref().filter(|_| results.verdict == Decision::Valid)?;
     let trial = test.system.flaws().into_iter().find(|flaw| flaw.name == name)?.trial?;
-    let mut words = trial.split_whitespace().skip_while(|word| *word != "--workload");
-    let workload = words.nth(1).filter(|workload| *workload != test.workload.name())?;
+    let workload = trial.workload;
+    if workload == test.workload.name() {
+        return None;
+    }
     Some(format!(
         "{name} shows with the workload {workload}, for example: tribunal run --system {} --flaw {name} {trial}",
         test.system

@@ -1,9 +1,10 @@
 //! The nodes of a run.
 
+use serde::{Deserialize, Serialize};
 use systems::NodeId;
 
 /// The nodes of a run. They do not change during the run.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Roster {
     /// The replicas. If members can change, the members of the first group.
     pub replicas: Vec<NodeId>,

@@ -2,7 +2,6 @@
 //!
 //! A new system of our own needs an implementation of [`OwnSystem`], an oracle, and a line in [`own_systems`].
 
-pub mod command;
 mod node;
 pub mod own;
 pub mod paxos;
@@ -16,7 +15,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use contract::System;
 use foreign::{Foreign, ManifestError, Package};
 
-pub use node::OwnNode;
+pub use contract::OwnNode;
 pub use own::Own;
 pub use worlds::own::OwnSystem;
 
@@ -26,11 +25,13 @@ struct Added(fn() -> Box<dyn OwnNode>);
 static ADDED: Mutex<Vec<Added>> = Mutex::new(Vec::new());
 
 /// Adds a system to this program. Call it before anything asks for systems.
+#[deprecated(note = "use `Registry::with`, and pass the registry to `main_with`")]
 pub fn add(system: fn() -> Box<dyn OwnNode>) {
     added().push(Added(system));
 }
 
 /// Whether the system called `name` is one that the program has added.
+#[deprecated(note = "use `Registry::is_added`")]
 #[must_use]
 pub fn is_added(name: &str) -> bool {
     added().iter().any(|Added(system)| system().name() == name)

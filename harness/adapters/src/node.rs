@@ -2,21 +2,12 @@
 
 use std::io;
 
-use contract::{Place, System};
+use contract::{OwnNode, Place, System};
 use nemesis::Roster;
 use systems::NodeId;
 use systems::server::{BootArgs, Listen, serve};
 
 use crate::{Own, OwnSystem};
-
-/// A system whose nodes this program runs.
-pub trait OwnNode: System {
-    /// Runs `node` in this thread until SIGTERM.
-    ///
-    /// # Errors
-    /// If an option is wrong, or the node cannot start, or its disk fails.
-    fn serve(&self, node: NodeId, place: &Place) -> io::Result<()>;
-}
 
 impl<S: OwnSystem> OwnNode for Own<S> {
     fn serve(&self, node: NodeId, place: &Place) -> io::Result<()> {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
-use contract::{ClientsConfig, Health, NodeOptions, Observing, SimConfig, Witness};
+use contract::{ClientsConfig, FlawTrial, Health, NodeOptions, Observing, SimConfig, Witness};
 use histories::Process;
 use nemesis::{Roster, Standing};
 use oracles::paxos::PaxosOracle;
@@ -47,7 +47,7 @@ impl OwnSystem for Paxos {
         message.into()
     }
 
-    fn flaws() -> Vec<(&'static Description, Option<&'static str>)> {
+    fn flaws() -> Vec<(&'static Description, Option<FlawTrial>)> {
         Flaw::ALL.into_iter().map(|flaw| (flaw.description(), trial(flaw))).collect()
     }
 
@@ -137,30 +137,24 @@ impl Witness for PaxosWitness {
     }
 }
 
-/// Options of `tribunal run` with which real processes show `flaw`.
-const fn trial(flaw: Flaw) -> Option<&'static str> {
+/// Settings with which real processes show `flaw`.
+const fn trial(flaw: Flaw) -> Option<FlawTrial> {
     match flaw {
-        Flaw::LeaderLocalRead => Some("--workload register --nemesis primaries"),
-        Flaw::AcceptNotDurable => Some("--workload append --nemesis kill-all"),
-        Flaw::PromiseNotDurable => {
-            Some("--workload append --nemesis kill,primaries --nemesis-interval 1s --time-limit 40s")
-        }
+        Flaw::LeaderLocalRead => Some(FlawTrial::of("register").under("primaries")),
+        Flaw::AcceptNotDurable => Some(FlawTrial::of("append").under("kill-all")),
+        Flaw::PromiseNotDurable => Some(FlawTrial::of("append").under("kill,primaries").every_s(1).for_s(40)),
         Flaw::GatherCommittedOnly | Flaw::NoopWithoutRead | Flaw::OwnValueFirst => {
-            Some("--workload append --nemesis primaries,kill-primaries --time-limit 40s")
+            Some(FlawTrial::of("append").under("primaries,kill-primaries").for_s(40))
         }
         Flaw::CommitWithoutValue => {
-            Some("--workload append --nemesis primaries,pause-primaries --time-limit 40s")
+            Some(FlawTrial::of("append").under("primaries,pause-primaries").for_s(40))
         }
-        Flaw::DuplicateCommand => {
-            Some("--workload append --nemesis partition,kill-primaries --time-limit 40s")
-        }
-        Flaw::QuorumTwoOfFive => Some("--workload append --nemesis majority --time-limit 40s"),
+        Flaw::DuplicateCommand => Some(FlawTrial::of("append").under("partition,kill-primaries").for_s(40)),
+        Flaw::QuorumTwoOfFive => Some(FlawTrial::of("append").under("majority").for_s(40)),
         Flaw::HoleSkipped | Flaw::RoundWithoutQuorum | Flaw::BlockingSend | Flaw::BroadcastSubset => {
-            Some("--workload append --nemesis partition,pause,kill --time-limit 40s")
+            Some(FlawTrial::of("append").under("partition,pause,kill").for_s(40))
         }
-        Flaw::StartNeedsAllPeers => {
-            Some("--workload append --nemesis one,kill --nemesis-interval 2s --time-limit 40s")
-        }
+        Flaw::StartNeedsAllPeers => Some(FlawTrial::of("append").under("one,kill").every_s(2).for_s(40)),
         Flaw::PreferRemote
         | Flaw::AcceptBelowPromise
         | Flaw::StalePromiseCounted

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
-use contract::{ClientsConfig, Health, NodeOptions, Observing, SimConfig, Witness};
+use contract::{ClientsConfig, FlawTrial, Health, NodeOptions, Observing, SimConfig, Witness};
 use histories::Process;
 use nemesis::{Roster, Standing};
 use oracles::pb::PbOracle;
@@ -54,7 +54,7 @@ impl OwnSystem for Pb {
         message.into()
     }
 
-    fn flaws() -> Vec<(&'static Description, Option<&'static str>)> {
+    fn flaws() -> Vec<(&'static Description, Option<FlawTrial>)> {
         Flaw::ALL.into_iter().map(|flaw| (flaw.description(), trial(flaw))).collect()
     }
 
@@ -139,13 +139,13 @@ impl Witness for PbWitness {
     }
 }
 
-/// Options of `tribunal run` with which real processes show `flaw`.
-const fn trial(flaw: Flaw) -> Option<&'static str> {
+/// Settings with which real processes show `flaw`.
+const fn trial(flaw: Flaw) -> Option<FlawTrial> {
     match flaw {
-        Flaw::GetLocalRead => Some("--workload register --nemesis primaries"),
-        Flaw::RestartedBackupNotResynced => Some("--workload append --nemesis kill --nemesis-interval 2s"),
-        Flaw::SolePrimaryRestartServes => Some("--workload append --nemesis kill-all"),
-        Flaw::Volatile => Some("--workload append --nemesis kill-service,partition"),
+        Flaw::GetLocalRead => Some(FlawTrial::of("register").under("primaries")),
+        Flaw::RestartedBackupNotResynced => Some(FlawTrial::of("append").under("kill").every_s(2)),
+        Flaw::SolePrimaryRestartServes => Some(FlawTrial::of("append").under("kill-all")),
+        Flaw::Volatile => Some(FlawTrial::of("append").under("kill-service,partition")),
         Flaw::IgnoreBackupError
         | Flaw::DedupNotSynced
         | Flaw::SyncOutsideLock

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
-use contract::{ClientsConfig, Health, Locks, NodeOptions, Observing, SimConfig, Witness};
+use contract::{ClientsConfig, FlawTrial, Health, Locks, NodeOptions, Observing, SimConfig, Witness};
 use histories::Process;
 use nemesis::{Roster, Standing};
 use oracles::rsm::RsmOracle;
@@ -57,7 +57,7 @@ impl OwnSystem for Rsm {
         message.into()
     }
 
-    fn flaws() -> Vec<(&'static Description, Option<&'static str>)> {
+    fn flaws() -> Vec<(&'static Description, Option<FlawTrial>)> {
         // A run replaces each client that gives up, so it seldom shows that one of them is stuck.
         let is_shown = |flaw: &Flaw| *flaw != Flaw::MembersExhausted;
         Flaw::ALL.into_iter().filter(is_shown).map(|flaw| (flaw.description(), trial(flaw))).collect()
@@ -172,17 +172,17 @@ fn members_up(view: &View, running: &BTreeSet<NodeId>) -> usize {
     view.members.iter().filter(|member| running.contains(member)).count()
 }
 
-/// Options of `tribunal run` with which real processes show `flaw`.
-const fn trial(flaw: Flaw) -> Option<&'static str> {
+/// Settings with which real processes show `flaw`.
+const fn trial(flaw: Flaw) -> Option<FlawTrial> {
     match flaw {
         Flaw::PrimaryExecutesFirst | Flaw::PrimaryNotFromPreviousView => {
-            Some("--workload append --nemesis kill-primaries,primaries --time-limit 40s")
+            Some(FlawTrial::of("append").under("kill-primaries,primaries").for_s(40))
         }
-        Flaw::CommandsNotDurable => Some("--workload append --nemesis kill-all"),
-        Flaw::MinorityView => Some("--workload append --nemesis primaries --time-limit 40s"),
-        Flaw::RpcInHandler | Flaw::RetryLostOnFailover => Some("--workload lock --nemesis primaries"),
+        Flaw::CommandsNotDurable => Some(FlawTrial::of("append").under("kill-all")),
+        Flaw::MinorityView => Some(FlawTrial::of("append").under("primaries").for_s(40)),
+        Flaw::RpcInHandler | Flaw::RetryLostOnFailover => Some(FlawTrial::of("lock").under("primaries")),
         Flaw::NondeterministicWaiter | Flaw::RevokerNullClient => {
-            Some("--workload lock --nemesis kill-primaries --time-limit 40s")
+            Some(FlawTrial::of("lock").under("kill-primaries").for_s(40))
         }
         Flaw::ViewstampBeforeExecution
         | Flaw::SeqnoGapStuck
@@ -193,7 +193,7 @@ const fn trial(flaw: Flaw) -> Option<&'static str> {
         | Flaw::HeartbeatMismatchKills
         | Flaw::MembersExhausted
         | Flaw::AcquireAfterBusyNewNumber => None,
-        Flaw::LockForgottenInUse => Some("--workload lock --keep-locks"),
+        Flaw::LockForgottenInUse => Some(FlawTrial { locks: Locks::Kept, ..FlawTrial::of("lock") }),
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
-use contract::{ClientsConfig, Group, Health, NodeOptions, Observing, SimConfig, Witness};
+use contract::{ClientsConfig, FlawTrial, Group, Health, NodeOptions, Observing, SimConfig, Witness};
 use histories::Process;
 use nemesis::{Roster, Standing};
 use oracles::vr::VrOracle;
@@ -50,7 +50,7 @@ impl OwnSystem for Vr {
         message.into()
     }
 
-    fn flaws() -> Vec<(&'static Description, Option<&'static str>)> {
+    fn flaws() -> Vec<(&'static Description, Option<FlawTrial>)> {
         Flaw::ALL.into_iter().map(|flaw| (flaw.description(), trial(flaw))).collect()
     }
 
@@ -163,30 +163,28 @@ impl Witness for VrWitness {
     }
 }
 
-/// Options of `tribunal run` with which real processes show `flaw`.
-const fn trial(flaw: Flaw) -> Option<&'static str> {
+/// Settings with which real processes show `flaw`.
+const fn trial(flaw: Flaw) -> Option<FlawTrial> {
     match flaw {
-        Flaw::ReadWithoutLease | Flaw::LeaseIgnoresNewView => Some("--workload register --nemesis primaries"),
-        Flaw::QuorumCountsSelfTwice | Flaw::NoSvcQuorum => Some("--workload append --nemesis primaries"),
+        Flaw::ReadWithoutLease | Flaw::LeaseIgnoresNewView => {
+            Some(FlawTrial::of("register").under("primaries"))
+        }
+        Flaw::QuorumCountsSelfTwice | Flaw::NoSvcQuorum => Some(FlawTrial::of("append").under("primaries")),
         Flaw::ClientTablePrimaryOnly => {
-            Some("--workload append --nemesis client-to-node,kill-primaries --nemesis-interval 1s")
+            Some(FlawTrial::of("append").under("client-to-node,kill-primaries").every_s(1))
         }
         Flaw::DvcLongestLog | Flaw::DvcLastEntryViewstamp => {
-            Some("--workload append --nemesis turns --nemesis-interval 2s")
+            Some(FlawTrial::of("append").under("turns").every_s(2))
         }
-        Flaw::OldViewPrepare => {
-            Some("--workload append --nemesis pause-primaries,partition --nemesis-interval 1s")
-        }
+        Flaw::OldViewPrepare => Some(FlawTrial::of("append").under("pause-primaries,partition").every_s(1)),
         Flaw::PrepareGapAccepted
         | Flaw::RecoverySingleResponse
         | Flaw::RecoveryNoNonce
-        | Flaw::RecoveryForgetsView => {
-            Some("--workload append --nemesis kill,partition --nemesis-interval 1s")
-        }
+        | Flaw::RecoveryForgetsView => Some(FlawTrial::of("append").under("kill,partition").every_s(1)),
         Flaw::RecoveringParticipates | Flaw::RecoveryStrictlyGreater => {
-            Some("--workload append --nemesis kill --nemesis-interval 2s")
+            Some(FlawTrial::of("append").under("kill").every_s(2))
         }
-        Flaw::EpochWithoutTransfer => Some("--workload append --nemesis membership"),
+        Flaw::EpochWithoutTransfer => Some(FlawTrial::of("append").under("membership")),
         Flaw::StateTransferTruncates | Flaw::StartViewOlderView | Flaw::PrepareKnownBySender => None,
     }
 }

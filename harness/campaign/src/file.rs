@@ -1,9 +1,10 @@
 //! The file of a campaign: what to run, for how long, and what is known already.
 
+mod source;
+
 use std::fmt::Display;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
-use std::str::FromStr;
 use std::time::Duration;
 
 use contract::FlawNote;
@@ -11,13 +12,15 @@ use record::duration;
 use record::quantity::weight;
 use serde::de::Error;
 use serde::{Deserialize, Deserializer};
-use toml::{Table, Value};
-use trials::is_manifest;
+use toml::Table;
 use trials::mistake::{self, Mistake};
 use trials::own::Chosen;
+use trials::settings::SettingsError;
 use trials::test::{SystemOnTrial, WorldKind};
 use trials::workload::Workload;
+use trials::{Case, Registry, Settings, SystemName, is_manifest};
 
+use self::source::{Source, at_line};
 use crate::canary::Canary;
 use crate::known::Known;
 use crate::plan::{Cell, Goals};
@@ -65,6 +68,9 @@ pub struct CampaignFile {
     cells: Vec<CellEntry>,
     canaries: Vec<Canary>,
     known: Vec<Known>,
+    /// `None` if the campaign was given by options.
+    #[serde(skip)]
+    source: Option<Source>,
 }
 
 /// Combinations to run: every system with every workload.
@@ -135,50 +141,68 @@ impl CampaignFile {
                 *schedule = beside.display().to_string().into();
             }
         }
+        file.source = Some(Source { path: path.to_owned(), text });
         Ok(file)
     }
 
-    /// The options of all cells, each with whether it is written as a flag: with `true` or `false`.
-    pub fn options(&self) -> impl Iterator<Item = (&str, bool)> {
-        self.cells.iter().flat_map(|cell| &cell.options).map(|(name, value)| (name.as_str(), value.is_bool()))
-    }
-
-    /// What the campaign is to do. A file without cells means all of them.
+    /// What the campaign is to do, with the systems of `registry`. A file without cells means all of them.
     ///
     /// # Errors
-    /// When a cell names something unknown.
-    pub fn goals(self) -> Result<Goals, String> {
-        let Self { budget, shrink, fail_fast, cells, canaries, known, .. } = self;
+    /// When a cell names something unknown; the sentence names the line.
+    pub fn goals(&self, registry: &Registry) -> Result<Goals, String> {
+        let Self { budget, shrink, fail_fast, .. } = *self;
         if fail_fast == Some(0) {
-            return Err("\"fail-fast\" must be at least 1".to_owned());
+            let sentence = "\"fail-fast\" must be at least 1";
+            return Err(self
+                .source
+                .as_ref()
+                .map_or(sentence.to_owned(), |source| source.at_key("fail-fast", sentence)));
         }
-        let mut goals = Goals { budget, shrink, fail_fast, canaries, known, ..Goals::default() };
-        for entry in if cells.is_empty() { vec![CellEntry::default()] } else { cells } {
-            entry.add_to(&mut goals)?;
+        let canaries = Goals::of_canaries(self.canaries.clone(), registry);
+        let mut goals = Goals { budget, shrink, fail_fast, known: self.known.clone(), ..canaries };
+        for (number, entry) in self.entries().iter().enumerate() {
+            let systems = entry.systems(registry).map_err(|error| self.refuse(number, &error))?;
+            goals.cells.extend(entry.cells(&systems).map_err(|error| self.refuse(number, &error))?);
+            goals.builds.extend(
+                systems
+                    .into_iter()
+                    .filter_map(|system| Some((String::from(system.clone()), system.build()?))),
+            );
         }
         Ok(goals)
     }
-}
 
-/// `sentence`, which is about a value in the file at `path`, with the line in which the value stands.
-#[must_use]
-pub fn located(path: &Path, sentence: &str) -> String {
-    let text = mistake::read(path).unwrap_or_default();
-    let told = sentence.split([' ', ':', ',', ';']).filter(|word| word.starts_with(['"', '\'', '-']));
-    let mut values = told.map(|word| word.trim_matches(['"', '\'', '-'])).filter(|word| !word.is_empty());
-    let line = values.find_map(|value| text.lines().position(|line| has_word(line, value)));
-    at_line(path, line.map(|line| line + 1), sentence)
-}
+    /// The case of `seed` for each cell. So it shows whether the settings of each go together.
+    ///
+    /// # Errors
+    /// When they do not; the sentence names the line.
+    pub fn cases(&self, seed: u64, registry: &Registry) -> Result<Vec<Case>, String> {
+        let mut cases = Vec::new();
+        for (number, entry) in self.entries().iter().enumerate() {
+            let cells = entry.systems(registry).and_then(|systems| entry.cells(&systems));
+            for cell in cells.map_err(|error| self.refuse(number, &error))? {
+                let refuse = |option: &str, reason: &dyn Display| {
+                    self.refuse(number, &SettingsError::new(option, &format!("{}: {reason}", cell.name())))
+                };
+                let template =
+                    cell.settings.template(registry).map_err(|error| refuse(&error.option, &error))?;
+                cases.push(template.case(seed, 0).map_err(|error| refuse("nemesis", &error))?);
+            }
+        }
+        Ok(cases)
+    }
 
-fn at_line(path: &Path, line: Option<usize>, sentence: &str) -> String {
-    let place = line.map_or_else(String::new, |line| format!(", line {line}"));
-    format!("{}{place}: {sentence}", path.display())
-}
+    fn entries(&self) -> Vec<CellEntry> {
+        if self.cells.is_empty() { vec![CellEntry::default()] } else { self.cells.clone() }
+    }
 
-fn has_word(line: &str, word: &str) -> bool {
-    let is_part = |char: char| char.is_alphanumeric() || matches!(char, '-' | '_');
-    line.match_indices(word)
-        .any(|(at, _)| !line[..at].ends_with(is_part) && !line[at + word.len()..].starts_with(is_part))
+    /// The sentence for an `error` in the entry with this `number`.
+    fn refuse(&self, number: usize, error: &SettingsError) -> String {
+        match &self.source {
+            Some(source) => source.in_cell(number, &error.option, &error.to_string()),
+            None => error.to_string(),
+        }
+    }
 }
 
 impl Default for CellEntry {
@@ -193,7 +217,7 @@ impl CellEntry {
     ///
     /// # Errors
     /// When a system is unknown.
-    pub fn canaries(&self, starts: u64) -> Result<Vec<Canary>, String> {
+    pub fn canaries(&self, starts: u64, registry: &Registry) -> Result<Vec<Canary>, String> {
         let canary = |flaw: FlawNote, start: u64| Canary {
             system: flaw.system.to_owned(),
             flaw: flaw.name.to_owned(),
@@ -201,73 +225,64 @@ impl CellEntry {
             clients_within: CLIENTS_WITHIN,
             start: start * START_STEP,
         };
-        let flaws = self.system.or_all(SystemOnTrial::all)?.into_iter().flat_map(|system| system.flaws());
+        let flaws = self
+            .systems(registry)
+            .map_err(|error| error.to_string())?
+            .into_iter()
+            .flat_map(|system| system.flaws());
         Ok(flaws.flat_map(|flaw| (0..starts).map(move |start| canary(flaw, start))).collect())
     }
 
-    /// Adds a cell for each system with each workload.
-    fn add_to(&self, goals: &mut Goals) -> Result<(), String> {
+    fn systems(&self, registry: &Registry) -> Result<Vec<SystemOnTrial>, SettingsError> {
+        self.system.or_all("system", || registry.systems(), |name| registry.installed(&name.into()))
+    }
+
+    /// A cell for each of the `systems` with each workload.
+    fn cells(&self, systems: &[SystemOnTrial]) -> Result<Vec<Cell>, SettingsError> {
         if !WEIGHTS.contains(&self.weight) {
-            return Err(format!("\"weight\" must be from {} to {}", WEIGHTS.start(), WEIGHTS.end()));
-        }
-        for (key, names) in [("system", &self.system), ("workload", &self.workload)] {
-            if names.0.is_empty() {
-                return Err(format!("{key:?} is an empty list, so the cell has no runs"));
-            }
+            let reason = format!("\"weight\" must be from {} to {}", WEIGHTS.start(), WEIGHTS.end());
+            return Err(SettingsError::new("weight", &reason));
         }
         let mut cells = Vec::new();
-        for system in self.system.or_all(SystemOnTrial::all)? {
-            for workload in
-                self.workload.or_all(|| Workload::offered_by(&*system).map(Chosen::Known).collect())?
-            {
-                cells.push(self.cell(&system, &workload)?);
+        for system in systems {
+            let offered = || Workload::offered_by(&**system).map(Chosen::Known).collect();
+            for workload in self.workload.or_all("workload", offered, str::parse)? {
+                cells.push(Cell {
+                    system: system.name().to_owned(),
+                    workload: workload.to_string(),
+                    weight: self.weight,
+                    runs: self.runs,
+                    settings: self.settings(system, &workload)?,
+                });
             }
-            goals.builds.extend(system.build().map(|build| (String::from(system), build)));
         }
         let weight = self.weight / cells.len() as f64;
-        goals.cells.extend(cells.into_iter().map(|cell| Cell { weight, ..cell }));
-        Ok(())
+        Ok(cells.into_iter().map(|cell| Cell { weight, ..cell }).collect())
     }
 
-    fn cell(&self, system: &SystemOnTrial, workload: &Chosen) -> Result<Cell, String> {
-        let nemesis = self.nemesis.0.join(",");
+    fn settings(&self, system: &SystemOnTrial, workload: &Chosen) -> Result<Settings, SettingsError> {
         // Only the code of this program can be simulated.
         let world = if system.is_external() { WorldKind::Real } else { self.world };
-        // A manifest is named by its absolute path, because other machines may use another working directory.
-        let mut options = vec![
-            ["--system".to_owned(), String::from(system.clone())],
-            ["--workload".to_owned(), workload.argument()],
-            ["--nemesis".to_owned(), nemesis.clone()],
-            ["--world".to_owned(), world.name().to_owned()],
-        ];
-        if world == WorldKind::Sim
-            && !self.options.contains_key("time-limit")
-            && SIMULATED < workload.kind().definition().defaults.time_limit
-        {
-            options.push(["--time-limit".to_owned(), format!("{}s", SIMULATED.as_secs())]);
+        let is_shortened =
+            world == WorldKind::Sim && SIMULATED < workload.kind().definition().defaults.time_limit;
+        let mut settings = Settings {
+            system: SystemName::of(&**system),
+            workload: workload.argument(),
+            nemesis: self.nemesis.0.join(","),
+            world,
+            time_limit: is_shortened.then_some(SIMULATED),
+            ..Settings::default()
+        };
+        for (option, value) in &self.options {
+            if NOT_OF_CELLS.contains(&option.as_str()) {
+                return Err(SettingsError::new(
+                    option,
+                    &format!("{option:?} belongs to the campaign, not to a cell"),
+                ));
+            }
+            settings = settings.with(option, value)?;
         }
-        let mut options = options.concat();
-        for (name, value) in &self.options {
-            options.extend(arguments(name, value)?);
-        }
-        let (system, workload) = (system.name().to_owned(), workload.to_string());
-        let Self { weight, runs, .. } = *self;
-        Ok(Cell { system, workload, nemesis, world, weight, runs, options })
-    }
-}
-
-/// The words on the command line for an option of a cell.
-fn arguments(name: &str, value: &Value) -> Result<Vec<String>, String> {
-    let option = format!("--{name}");
-    match value {
-        _ if NOT_OF_CELLS.contains(&name) => Err(format!("{name:?} belongs to the campaign, not to a cell")),
-        _ if name.is_empty() || name.contains('=') => Err(format!("{name:?} is no option of `tribunal run`")),
-        Value::Boolean(true) => Ok(vec![option]),
-        Value::Boolean(false) => Ok(Vec::new()),
-        Value::String(text) => Ok(vec![option, text.clone()]),
-        Value::Integer(number) => Ok(vec![option, number.to_string()]),
-        Value::Float(number) => Ok(vec![option, number.to_string()]),
-        _ => Err(format!("the option {name:?} of a cell must be a string, a number, true or false")),
+        Ok(settings)
     }
 }
 
@@ -278,12 +293,23 @@ impl Names {
         Self(names.split(',').map(|name| name.trim().to_owned()).collect())
     }
 
-    /// What the names stand for, or what `all` gives.
-    fn or_all<T: FromStr<Err: Display>>(&self, all: impl FnOnce() -> Vec<T>) -> Result<Vec<T>, String> {
+    /// What the names of `option` stand for, or what `all` gives.
+    fn or_all<T, E: Display>(
+        &self,
+        option: &str,
+        all: impl FnOnce() -> Vec<T>,
+        find: impl Fn(&str) -> Result<T, E>,
+    ) -> Result<Vec<T>, SettingsError> {
+        if self.0.is_empty() {
+            return Err(SettingsError::new(
+                option,
+                &format!("{option:?} is an empty list, so the cell has no runs"),
+            ));
+        }
         if self.0 == [ALL] {
             return Ok(all());
         }
-        self.0.iter().map(|name| name.parse().map_err(|error: T::Err| error.to_string())).collect()
+        self.0.iter().map(|name| find(name).map_err(|error| SettingsError::new(option, &error))).collect()
     }
 }
 

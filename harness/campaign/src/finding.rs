@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use record::shard::Finding;
-use trials::test::SystemOnTrial;
 
 use crate::canary::Canary;
 use crate::plan::Plan;
@@ -16,7 +15,7 @@ pub(crate) struct Bug {
     pub system: String,
     pub flaw: String,
     /// Another bug of the campaign that is found for the same reason. Only that one is counted.
-    pub counted_as: Option<&'static str>,
+    pub counted_as: Option<String>,
     pub searches: usize,
     /// The searches in which any checker found the bug.
     pub found: Runs,
@@ -37,7 +36,7 @@ impl Bug {
             let Some(finding) = findings.get(&place) else { continue };
             let known = bugs.iter().position(|bug| bug.system == *system && bug.flaw == *flaw);
             let at = known.unwrap_or_else(|| {
-                let counted_as = counted_as(system, flaw, plan);
+                let counted_as = plan.goals.variants.get(flaw).cloned();
                 bugs.push(Self { system: system.clone(), flaw: flaw.clone(), counted_as, ..Self::default() });
                 bugs.len() - 1
             });
@@ -74,13 +73,6 @@ impl Bug {
         let clients = &self.seen_by_clients;
         (clients.number(), Reverse(clients.median()), Reverse(self.found.median()))
     }
-}
-
-/// The bug in `plan` of which `flaw` is a variant.
-fn counted_as(system: &str, flaw: &str, plan: &Plan) -> Option<&'static str> {
-    let flaws = SystemOnTrial::all().into_iter().find(|known| known.name() == system)?.flaws();
-    let other = flaws.iter().find(|note| note.name == flaw)?.variant_of?;
-    plan.goals.canaries.iter().any(|canary| canary.flaw == other).then_some(other)
 }
 
 impl Runs {

@@ -13,7 +13,7 @@ use record::store::RunFolder;
 use rustix::io::Errno;
 use trials::own::OwnWorkload;
 use trials::test::SystemOnTrial;
-use trials::{Case, is_manifest};
+use trials::{Case, Registry, Settings, SystemName, is_manifest};
 
 use crate::claim::Claim;
 use crate::plan::{Cell, Plan};
@@ -90,7 +90,12 @@ impl CampaignFolder {
     ///
     /// # Errors
     /// When a case cannot be read; the sentence names the file and the line.
-    pub fn copy_regressions(&self, from: &Path, systems: &[SystemOnTrial]) -> io::Result<Vec<String>> {
+    pub fn copy_regressions(
+        &self,
+        from: &Path,
+        systems: &[SystemOnTrial],
+        registry: &Registry,
+    ) -> io::Result<Vec<String>> {
         let mut names = Vec::new();
         for entry in fs_err::read_dir(from)? {
             let entry = entry?;
@@ -99,7 +104,7 @@ impl CampaignFolder {
                 let name = entry.file_name().to_string_lossy().into_owned();
                 let copy = self.regression(&name);
                 fs_err::create_dir_all(copy.path())?;
-                let mut case = Case::read(&case)?;
+                let mut case = Case::load(&case, registry)?;
                 if let Some(system) = systems.iter().find(|system| system.name() == case.test.system.name()) {
                     case.test.take_system(system.clone());
                 }
@@ -120,32 +125,35 @@ impl CampaignFolder {
         for (number, system) in systems.iter().enumerate().filter(|(_, system)| system.manifest().is_some()) {
             let folder = Path::new(SYSTEMS).join(number.to_string());
             let Some(copy) = system.save(&self.path.join(&folder))? else { continue };
-            let copy = folder.join(copy.file_name().unwrap_or_default()).display().to_string();
-            let original = String::from(system.clone());
-            let named = cells.iter_mut().filter_map(|cell| cell.value_of("--system"));
-            named.filter(|option| **option == original).for_each(|option| option.clone_from(&copy));
+            let copy = folder.join(copy.file_name().unwrap_or_default());
+            let original = SystemName::of(&**system);
+            for cell in cells.iter_mut().filter(|cell| cell.settings.system == original) {
+                cell.settings.system = copy.as_path().into();
+            }
         }
         self.copy_workloads(cells)?;
         self.copy_schedules(cells)
     }
 
     fn copy_schedules(&self, cells: &mut [Cell]) -> io::Result<()> {
-        for (number, option) in cells.iter_mut().filter_map(|cell| cell.value_of("--schedule")).enumerate() {
+        for (number, schedule) in
+            cells.iter_mut().filter_map(|cell| cell.settings.schedule.as_mut()).enumerate()
+        {
             let copy = Path::new(SYSTEMS).join(format!("schedule-{number}.toml"));
             fs_err::create_dir_all(self.path.join(SYSTEMS))?;
-            files::write(&self.path.join(&copy), fs_err::read(&option)?)?;
-            *option = copy.display().to_string();
+            files::write(&self.path.join(&copy), fs_err::read(&schedule)?)?;
+            *schedule = copy;
         }
         Ok(())
     }
 
     fn copy_workloads(&self, cells: &mut [Cell]) -> io::Result<()> {
-        let named = cells.iter_mut().filter_map(|cell| cell.value_of("--workload"));
-        for (number, option) in named.filter(|name| is_manifest(name)).enumerate() {
-            let own = OwnWorkload::load(Path::new(option)).map_err(io::Error::other)?;
+        let workloads = cells.iter_mut().map(|cell| &mut cell.settings.workload);
+        for (number, file) in workloads.filter(|name| is_manifest(name)).enumerate() {
+            let own = OwnWorkload::load(Path::new(file)).map_err(io::Error::other)?;
             let folder = Path::new(SYSTEMS).join(format!("workload-{number}"));
             own.save(&self.path.join(&folder))?;
-            *option = folder.join(Path::new(option).file_name().unwrap_or_default()).display().to_string();
+            *file = folder.join(Path::new(file).file_name().unwrap_or_default()).display().to_string();
         }
         Ok(())
     }
@@ -164,9 +172,9 @@ impl CampaignFolder {
     /// When there is none, or it cannot be read.
     pub fn plan(&self) -> io::Result<Plan> {
         let mut plan: Plan = files::read_json(&self.path.join("plan.json"))?;
-        let named = plan.goals.cells.iter_mut().flat_map(|cell| &mut cell.options);
-        for copy in named.filter(|option| Path::new(option).starts_with(SYSTEMS)) {
-            *copy = fs_err::canonicalize(&self.path)?.join(&copy).display().to_string();
+        let here = fs_err::canonicalize(&self.path)?;
+        for cell in &mut plan.goals.cells {
+            find_copies(&mut cell.settings, &here);
         }
         Ok(plan)
     }
@@ -214,6 +222,20 @@ impl CampaignFolder {
 
     fn of_shard(&self, number: u64) -> PathBuf {
         self.path.join(format!("shard-{number}"))
+    }
+}
+
+/// Gives `settings` the whole paths of the files that were copied to the campaign in `folder`.
+fn find_copies(settings: &mut Settings, folder: &Path) {
+    let copy = |path: &Path| path.starts_with(SYSTEMS).then(|| folder.join(path));
+    if let Some(manifest) = settings.system.manifest().and_then(copy) {
+        settings.system = manifest.as_path().into();
+    }
+    if let Some(workload) = copy(Path::new(&settings.workload)) {
+        settings.workload = workload.display().to_string();
+    }
+    if let Some(schedule) = settings.schedule.as_deref().and_then(copy) {
+        settings.schedule = Some(schedule);
     }
 }
 

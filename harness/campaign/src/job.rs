@@ -3,13 +3,13 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use record::duration;
 use record::outcome::Outcome;
 use record::shard::{Finding, Shrunk};
 use record::signature::Signature;
 use record::store::RunFolder;
 use serde::{Deserialize, Serialize};
-use trials::Case;
+use trials::Settings;
+use trials::test_file::TestFile;
 
 use crate::canary::Canary;
 use crate::plan::Candidates;
@@ -17,8 +17,7 @@ use crate::plan::Candidates;
 /// What all jobs of a worker have in common. It is the first line of its input.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Setup {
-    /// The options of `tribunal run` for each cell.
-    pub cells: Vec<Vec<String>>,
+    pub cells: Vec<Settings>,
     /// The signatures that do not count as failures.
     pub known: Vec<Signature>,
     /// Folder in which runs are kept.
@@ -64,7 +63,7 @@ impl Job {
     pub(crate) fn planned(&self, setup: &Setup) -> Duration {
         match self {
             Self::Run { cell, .. } | Self::Keep { cell, .. } => {
-                RUNS_OF_A_JOB * load_of(&setup.cells[*cell]).unwrap_or_default()
+                RUNS_OF_A_JOB * setup.cells[*cell].time_limit.unwrap_or_default()
             }
             // When the time is over, the try under way still ends.
             Self::Shrink { run, within_s } => Duration::try_from_secs_f64(*within_s)
@@ -87,29 +86,23 @@ impl Answer {
     }
 }
 
-/// How long clients send operations, by these options of `tribunal run`.
-fn load_of(options: &[String]) -> Option<Duration> {
-    let given = options.iter().skip_while(|option| *option != "--time-limit").nth(1)?;
-    duration::parse(given).ok()
-}
-
-/// The same for the run or the case in `folder`. Whoever does the job will tell if it cannot be read.
+/// How long clients send operations in the run or the case in `folder`. Whoever does the job will tell if it cannot be read.
 fn recorded_load(folder: &Path) -> Duration {
-    Case::read(&RunFolder::open(folder)).map(|case| case.test.time_limit).unwrap_or_default()
+    TestFile::read(&RunFolder::open(folder)).map(|file| file.test.time_limit).unwrap_or_default()
 }
 
 #[cfg(test)]
 mod tests {
-    use trials::Test;
     use trials::test::WorldKind;
     use trials::workload::Workload;
+    use trials::{Case, Test};
 
     use super::*;
 
     #[test]
     fn a_long_run_is_planned_to_take_long() {
-        let options = ["--system", "kv.toml", "--time-limit", "40m"].map(str::to_owned).to_vec();
-        let setup = Setup { cells: vec![options], known: Vec::new(), store: PathBuf::new() };
+        let settings = Settings { time_limit: Some(Duration::from_mins(40)), ..Settings::default() };
+        let setup = Setup { cells: vec![settings], known: Vec::new(), store: PathBuf::new() };
         let run = Job::Run { cell: 0, seeds: Candidates { first: 1, count: 1 } };
         assert_eq!(run.planned(&setup), Duration::from_mins(120));
         let folder = tempfile::tempdir().expect("there is room for temporary files");

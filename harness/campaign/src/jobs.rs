@@ -20,7 +20,7 @@ use trials::shrink::{Shrinker, Tries};
 use trials::template::CaseTemplate;
 use trials::test::WorldKind;
 use trials::trial::TrialOptions;
-use trials::{Case, Kept, RunOptions};
+use trials::{Case, Kept, Registry, RunOptions, Settings};
 
 use crate::canary::Canary;
 use crate::job::{Answer, Job, Setup};
@@ -40,7 +40,8 @@ const TICKS_PER_S: f64 = 100.0;
 const CANARY_TIME_LIMIT: Duration = Duration::from_secs(10);
 
 /// What a worker needs for its jobs.
-struct Worker {
+struct Worker<'a> {
+    registry: &'a Registry,
     cells: Vec<Cell>,
     known: Vec<Signature>,
     store: Store,
@@ -52,30 +53,29 @@ struct Cell {
     options: RunOptions,
 }
 
-/// Answers all jobs. `template` reads the options of a cell.
+/// Answers all jobs, with the systems of `registry`.
 ///
 /// # Errors
-/// When a line is malformed, or cannot be read or written.
-pub fn serve<E: From<io::Error>>(template: fn(&[String]) -> Result<CaseTemplate, E>) -> Result<(), E> {
+/// When a line is malformed or cannot be read or written, or the settings of a cell cannot be used here.
+pub fn serve(registry: &Registry) -> io::Result<()> {
     // A campaign that is killed leaves no process behind.
-    set_parent_process_death_signal(Some(Signal::KILL)).map_err(io::Error::from)?;
+    set_parent_process_death_signal(Some(Signal::KILL))?;
     let Some(setup) = io::stdin().lines().next() else { return Ok(()) };
-    let Setup { cells, known, store } = serde_json::from_str(&setup?).map_err(io::Error::from)?;
-    let cell = |options: &Vec<String>| {
-        let pcap = options.iter().any(|option| option == "--pcap");
-        template(options)
-            .map(|template| Cell { template, options: RunOptions { pcap, ..RunOptions::SILENT } })
+    let Setup { cells, known, store } = serde_json::from_str(&setup?)?;
+    let cell = |settings: &Settings| {
+        let template = settings.template(registry).map_err(io::Error::other)?;
+        Ok(Cell { template, options: RunOptions { pcap: settings.pcap, ..RunOptions::SILENT } })
     };
-    let cells = cells.iter().map(cell).collect::<Result<_, _>>()?;
-    let worker = Worker { cells, known, store: Store::at(store) };
-    Ok(io::stdin().lines().try_for_each(|line| {
+    let cells = cells.iter().map(cell).collect::<io::Result<_>>()?;
+    let worker = Worker { registry, cells, known, store: Store::at(store) };
+    io::stdin().lines().try_for_each(|line| {
         let answer = worker.answer(&serde_json::from_str(&line?)?);
         let answer = answer.unwrap_or_else(|error| Answer::Failed(error.to_string()));
         writeln!(io::stdout(), "{}", serde_json::to_string(&answer)?)
-    })?)
+    })
 }
 
-impl Worker {
+impl Worker<'_> {
     fn answer(&self, job: &Job) -> io::Result<Answer> {
         match job {
             Job::Run { cell, seeds } => self.run(&self.cells[*cell], *seeds).map(Answer::Ran),
@@ -83,10 +83,10 @@ impl Worker {
             Job::Shrink { run, within_s } => {
                 self.shrink(&RunFolder::open(run), Duration::from_secs_f64(*within_s)).map(Answer::Shrunk)
             }
-            Job::Replay { case } => {
-                self.run_case(&Case::read(&RunFolder::open(case))?, RunOptions::SILENT).map(Answer::Ran)
-            }
-            Job::Find(canary) => find(canary).map(Answer::Searched),
+            Job::Replay { case } => self
+                .run_case(&Case::load(&RunFolder::open(case), self.registry)?, RunOptions::SILENT)
+                .map(Answer::Ran),
+            Job::Find(canary) => find(canary, self.registry).map(Answer::Searched),
         }
     }
 
@@ -150,7 +150,7 @@ impl Worker {
         let signature = Signature::of(&results).filter(|signature| !self.known.contains(signature));
         let mut tries = Tries { signature, ..Tries::new(self.store.clone(), Some(within)) };
         let shrinker = Shrinker::new(&mut tries, failure, SHRINK_TRIES_MAX);
-        let shrunk = shrinker.shrink_failing(Case::read(folder)?, results, |_, _| {})?;
+        let shrunk = shrinker.shrink_failing(Case::load(folder, self.registry)?, results, |_, _| {})?;
         let Kept { folder: smaller, results } = tries.keep(&shrunk, &self.store)?;
         folder.link_shrunk(&smaller)?;
         rewrite_page(&smaller)?;
@@ -161,8 +161,12 @@ impl Worker {
     }
 }
 
-fn find(Canary { system, flaw, within, clients_within, start }: &Canary) -> io::Result<Finding> {
-    let templates = templates(&system.parse().map_err(io::Error::other)?, flaw, CANARY_TIME_LIMIT);
+fn find(
+    Canary { system, flaw, within, clients_within, start }: &Canary,
+    registry: &Registry,
+) -> io::Result<Finding> {
+    let system = registry.installed(&system.as_str().into()).map_err(io::Error::other)?;
+    let templates = templates(&system, flaw, CANARY_TIME_LIMIT);
     Ok(Search { templates, flaw, seeds_max: *within, client_seeds_max: *clients_within }.from(*start)?)
 }
 

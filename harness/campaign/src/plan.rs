@@ -10,6 +10,7 @@ use record::quoting::shell;
 use record::signature::Signature;
 use serde::{Deserialize, Serialize};
 use trials::test::{COMMIT, WorldKind};
+use trials::{Registry, Settings};
 use twox_hash::XxHash64;
 
 use crate::canary::Canary;
@@ -34,6 +35,9 @@ pub struct Goals {
     pub fail_fast: Option<usize>,
     pub cells: Vec<Cell>,
     pub canaries: Vec<Canary>,
+    /// For each bug of the canaries that is a variant of another one, the name of that one.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub variants: BTreeMap<String, String>,
     pub known: Vec<Known>,
     /// Identifies the programs of each system that is not part of this one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -42,17 +46,32 @@ pub struct Goals {
 
 /// Runs that differ in their seed only.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(try_from = "StoredCell", into = "StoredCell")]
 pub struct Cell {
+    /// The name of the system, also if the settings have the path of its manifest.
     pub system: String,
+    /// The same for the workload.
     pub workload: String,
-    pub nemesis: String,
-    pub world: WorldKind,
     /// Share of the time, compared with other cells.
     pub weight: f64,
     /// Maximum number of runs.
     pub runs: Option<u64>,
-    /// The options of `tribunal run`.
-    pub options: Vec<String>,
+    pub settings: Settings,
+}
+
+/// A cell in `plan.json`.
+#[derive(Serialize, Deserialize)]
+struct StoredCell {
+    system: String,
+    workload: String,
+    nemesis: String,
+    world: WorldKind,
+    weight: f64,
+    runs: Option<u64>,
+    /// The settings as options of `tribunal run`, for scripts.
+    options: Vec<String>,
+    /// Earlier versions wrote only the options.
+    settings: Option<Settings>,
 }
 
 /// A campaign as it was planned.
@@ -87,6 +106,22 @@ pub(crate) struct Candidates {
 }
 
 impl Goals {
+    /// Searches for `canaries`, whose bugs are known to the systems of `registry`.
+    #[must_use]
+    pub fn of_canaries(canaries: Vec<Canary>, registry: &Registry) -> Self {
+        let is_searched = |flaw: &str| canaries.iter().any(|canary| canary.flaw == flaw);
+        let mut variants = BTreeMap::new();
+        for flaw in registry.systems().iter().flat_map(|system| system.flaws()) {
+            if let Some(other) = flaw.variant_of
+                && is_searched(flaw.name)
+                && is_searched(other)
+            {
+                variants.insert(flaw.name.to_owned(), other.to_owned());
+            }
+        }
+        Self { canaries, variants, ..Self::default() }
+    }
+
     /// What is known of this failure, unless its last day has passed.
     pub(crate) fn known(&self, signature: &Signature) -> Option<&Known> {
         self.known.iter().find(|known| known.signature == *signature && !known.is_over())
@@ -118,20 +153,44 @@ impl Cell {
     /// `pb append all`, and the world if it is not simulated.
     #[must_use]
     pub fn name(&self) -> String {
-        let world = if self.world == WorldKind::Real { " real" } else { "" };
-        format!("{} {} {}{world}", self.system, self.workload, self.nemesis)
-    }
-
-    /// The value of the option called `name`.
-    pub(crate) fn value_of(&mut self, name: &str) -> Option<&mut String> {
-        let option = self.options.iter().position(|option| option == name)?;
-        self.options.get_mut(option + 1)
+        let world = if self.settings.world == WorldKind::Real { " real" } else { "" };
+        format!("{} {} {}{world}", self.system, self.workload, self.settings.nemesis)
     }
 
     /// The command that runs the case of `seed`.
     pub(crate) fn command(&self, seed: u64) -> String {
-        let options: Vec<String> = self.options.iter().map(shell).collect();
+        let options: Vec<String> = self.settings.arguments().iter().map(shell).collect();
         format!("tribunal run {} --seed {seed}", options.join(" "))
+    }
+}
+
+impl From<Cell> for StoredCell {
+    fn from(Cell { system, workload, weight, runs, settings }: Cell) -> Self {
+        Self {
+            system,
+            workload,
+            nemesis: settings.nemesis.clone(),
+            world: settings.world,
+            weight,
+            runs,
+            options: settings.arguments(),
+            settings: Some(settings),
+        }
+    }
+}
+
+impl TryFrom<StoredCell> for Cell {
+    type Error = String;
+
+    fn try_from(
+        StoredCell { system, workload, weight, runs, options, settings, .. }: StoredCell,
+    ) -> Result<Self, String> {
+        let settings = match settings {
+            Some(settings) => settings,
+            None => Settings::from_arguments(&options)
+                .map_err(|error| format!("the options {options:?}: {}", error.kind()))?,
+        };
+        Ok(Self { system, workload, weight, runs, settings })
     }
 }
 
@@ -165,11 +224,9 @@ mod tests {
         let cell = Cell {
             system: "pb".to_owned(),
             workload: "append".to_owned(),
-            nemesis: "all".to_owned(),
-            world: WorldKind::Sim,
             weight: 1.0,
             runs: Some(100),
-            options: Vec::new(),
+            settings: Settings::default(),
         };
         let seeds = |plan: &Plan, shard: u64| -> BTreeSet<u64> {
             let runs = plan.runs(&cell, shard).unwrap();

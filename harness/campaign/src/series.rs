@@ -12,7 +12,7 @@ use trials::progress::ProgressLine;
 use trials::template::CaseTemplate;
 use trials::test::WorldKind;
 use trials::trial::TrialOptions;
-use trials::{Case, Kept, RunOptions, interrupt, lab};
+use trials::{Case, Kept, RunOptions, Settings, interrupt, lab};
 
 use crate::event::{Event, Reporter};
 pub use crate::totals::Totals;
@@ -21,8 +21,8 @@ pub use crate::totals::Totals;
 #[derive(Debug)]
 pub struct Series {
     pub template: CaseTemplate,
-    /// The options of `tribunal run` from which workers make the same template.
-    pub cell: Vec<String>,
+    /// The settings from which workers make the same template.
+    pub settings: Settings,
     pub count: u64,
     pub store: Store,
     pub options: RunOptions,

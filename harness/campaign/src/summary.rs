@@ -10,6 +10,7 @@ use record::quoting::{path, shell};
 use record::results::{Cause, Decision};
 use record::shard::{Counts, Group, Shard, Shrunk};
 use record::signature::Signature;
+use record::tally::{Tally, Thresholds};
 use serde::Serialize;
 
 use crate::cause::by_cause;
@@ -163,34 +164,54 @@ impl Summary {
     }
 
     fn judge(&mut self) {
-        (self.exit_code, self.reasons) = (VALID, Vec::new());
+        let cells = (0..self.total.cells.len())
+            .map(|cell| self.tally(cell).conclusion(Thresholds::CAMPAIGN).exit_code());
+        let checks = self.regressions.iter().chain(&self.canaries).map(|check| check.exit_code);
+        let shards = if self.unfinished.is_empty() { VALID } else { UNKNOWN };
+        self.exit_code = cells.chain(checks).fold(shards, worse);
+        self.verdict = Decision::of_exit_code(self.exit_code);
+        self.reasons = self.what_is_wrong();
+    }
+
+    /// The runs of `cell`. Known and old failures are accepted.
+    fn tally(&self, cell: usize) -> Tally {
+        let runs_with = |status: Status| {
+            let failures = self.failures.iter().filter(|failure| failure.status == status);
+            failures.flat_map(|failure| &failure.groups).filter_map(|group| group.runs.get(&cell)).sum()
+        };
+        Tally {
+            invalid: runs_with(Status::New),
+            failed: runs_with(Status::Harness),
+            ..self.total.cells[cell].tally()
+        }
+    }
+
+    fn what_is_wrong(&self) -> Vec<String> {
         let count =
             |checks: &[Check], code: u8| checks.iter().filter(|check| check.exit_code == code).count();
-        let (cases, canaries) = (|code| count(&self.regressions, code), |code| count(&self.canaries, code));
+        let cases = |code| count(&self.regressions, code);
         let with = |status: &Status| self.failures.iter().filter(|failure| failure.status == *status).count();
         let cells =
             |is_wrong: fn(&Counts) -> bool| self.total.cells.iter().filter(|cell| is_wrong(cell)).count();
         let findings = [
-            (INVALID, with(&Status::New), "new signature", "new signatures"),
-            (INVALID, cases(INVALID), "regression", "regressions"),
-            (HARNESS_FAILURE, canaries(HARNESS_FAILURE), "missed canary", "missed canaries"),
-            (HARNESS_FAILURE, with(&Status::Harness), "failure of the harness", "failures of the harness"),
+            (with(&Status::New), "new signature", "new signatures"),
+            (cases(INVALID), "regression", "regressions"),
+            (count(&self.canaries, HARNESS_FAILURE), "missed canary", "missed canaries"),
+            (with(&Status::Harness), "failure of the harness", "failures of the harness"),
             (
-                HARNESS_FAILURE,
                 cases(HARNESS_FAILURE),
                 "recorded case that could not be run",
                 "recorded cases that could not be run",
             ),
-            (UNKNOWN, cases(UNKNOWN), "undecided recorded case", "undecided recorded cases"),
-            (UNKNOWN, self.unfinished.len(), "unfinished shard", "unfinished shards"),
-            (UNKNOWN, cells(|counts| counts.runs == 0), "cell without a run", "cells without a run"),
-            (UNKNOWN, cells(Counts::is_undecided), "undecided cell", "undecided cells"),
+            (cases(UNKNOWN), "undecided recorded case", "undecided recorded cases"),
+            (self.unfinished.len(), "unfinished shard", "unfinished shards"),
+            (cells(|counts| counts.runs == 0), "cell without a run", "cells without a run"),
+            (cells(Counts::is_undecided), "undecided cell", "undecided cells"),
         ];
-        for (code, count, one, several) in findings.into_iter().filter(|(_, count, ..)| *count != 0) {
-            self.exit_code = worse(self.exit_code, code);
-            self.reasons.push(format!("{count} {}", if count == 1 { one } else { several }));
-        }
-        self.verdict = Decision::of_exit_code(self.exit_code);
+        let found = findings.into_iter().filter(|(count, ..)| *count != 0);
+        found
+            .map(|(count, one, several)| format!("{count} {}", if count == 1 { one } else { several }))
+            .collect()
     }
 
     /// The failures that make the campaign fail.

@@ -35,8 +35,9 @@ impl Table {
     pub(crate) fn of_bugs(bugs: &[Bug]) -> Vec<Self> {
         let row = |Bug { flaw, counted_as, searches, found, seen_by_clients: clients, .. }: &Bug| {
             let of = |runs: &Runs| format!("{} of {searches}", runs.number());
-            let name =
-                counted_as.map_or_else(|| flaw.clone(), |other| format!("{flaw} (counted as {other})"));
+            let name = counted_as
+                .as_ref()
+                .map_or_else(|| flaw.clone(), |other| format!("{flaw} (counted as {other})"));
             vec![name, of(found), found.to_string(), of(clients), clients.to_string()]
         };
         let table = |system: String| {
@@ -74,7 +75,7 @@ impl Table {
 }
 
 fn row(cell: &Cell) -> String {
-    match cell.world {
+    match cell.settings.world {
         WorldKind::Sim => cell.system.clone(),
         WorldKind::Real => format!("{} (real)", cell.system),
     }

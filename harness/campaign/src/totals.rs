@@ -6,11 +6,12 @@ use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use record::exit_code::{HARNESS_FAILURE, UNKNOWN, worse};
+use record::exit_code::{HARNESS_FAILURE, UNKNOWN, VALID, worse};
 use record::outcome::Outcome;
-use record::results::{Decision, Results};
+use record::results::{Cause, Decision, Results};
 use record::shard::Counts;
 use record::store::RunFolder;
+use record::tally::{Tally, Thresholds};
 use report::terminal::banner;
 use serde_json::{Value, json};
 use trials::fail_fast::FailFast;
@@ -18,8 +19,9 @@ use trials::fail_fast::FailFast;
 /// The runs of a series so far, counted in the order of their seeds.
 #[derive(Debug, Default)]
 pub struct Totals {
-    /// The worst exit code.
-    pub code: u8,
+    tally: Tally,
+    /// Whether the folder of a run could not be written.
+    has_lost_a_run: bool,
     /// Number of requested runs.
     pub(crate) asked: u64,
     pub(crate) counts: Counts,
@@ -41,6 +43,19 @@ struct NotValid {
 }
 
 impl Totals {
+    /// The exit code for all runs together.
+    #[must_use]
+    pub fn exit_code(&self) -> u8 {
+        let of_series = if self.has_lost_a_run {
+            HARNESS_FAILURE
+        } else if self.interrupted {
+            UNKNOWN
+        } else {
+            VALID
+        };
+        worse(self.tally.conclusion(Thresholds::SERIES).exit_code(), of_series)
+    }
+
     /// Whether the series is over, because a run was invalid and it has to fail fast.
     pub(crate) fn ends_by(&self, fail_fast: &FailFast) -> bool {
         !fail_fast.is_never() && 0 < self.counts.invalid
@@ -54,7 +69,7 @@ impl Totals {
         let (last_seed, took_s) = (self.last_seed(), took.as_secs_f64().max(1e-9));
         let only = |is_so: bool, text: String| if is_so { text } else { String::new() };
         [
-            format!("\n{}\n\n", banner(Decision::of_exit_code(self.code))),
+            format!("\n{}\n\n", banner(Decision::of_exit_code(self.exit_code()))),
             only(self.interrupted, format!("  interrupted after {runs} of {asked} runs\n")),
             format!("  runs        {runs} with seeds {first_seed} to {last_seed}: "),
             format!("{valid} valid, {unknown} unknown, {invalid} invalid"),
@@ -106,7 +121,7 @@ impl Totals {
     pub(crate) fn add(&mut self, outcome: &Outcome) {
         self.counts.add(outcome);
         self.redrawn += u64::from(outcome.redrawn);
-        self.code = worse(self.code, outcome.exit_code());
+        self.tally.add(outcome.verdict, outcome.red.as_ref().map(|red| red.cause));
         let (seed, red) = (outcome.seed, outcome.red.clone());
         self.not_valid.extend(red.map(|red| NotValid { seed, failure: red.failure, reason: red.reason }));
     }
@@ -115,18 +130,18 @@ impl Totals {
     pub(crate) fn add_failed(&mut self, reason: String) {
         self.counts.runs += 1;
         self.not_judged += 1;
-        self.code = worse(self.code, HARNESS_FAILURE);
+        self.tally.add(Decision::Unknown, Some(Cause::Harness));
         self.not_valid.push(NotValid { seed: self.last_seed(), failure: "not judged".to_owned(), reason });
     }
 
     /// Notes that a run could not be written. Returns the sentence that says so.
     pub(crate) fn lose(&mut self, seed: u64, reason: &impl Display) -> String {
-        self.code = worse(self.code, HARNESS_FAILURE);
+        self.has_lost_a_run = true;
         format!("the run with seed {seed} was not kept: {reason}")
     }
 
     pub(crate) fn interrupt(&mut self) {
-        (self.interrupted, self.code) = (true, worse(self.code, UNKNOWN));
+        self.interrupted = true;
     }
 
     const fn last_seed(&self) -> u64 {

@@ -83,7 +83,7 @@ pub fn execute(
 impl Work<'_> {
     /// Whether all phases came to their end.
     fn all_phases(&mut self, workers: usize, interrupted: &AtomicBool) -> io::Result<bool> {
-        let cells = self.plan.goals.cells.iter().map(|cell| cell.options.clone()).collect();
+        let cells = self.plan.goals.cells.iter().map(|cell| cell.settings.clone()).collect();
         let known = self.plan.goals.known.iter().filter(|known| !known.is_over());
         let known = known.map(|known| known.signature.clone()).collect();
         let setup = &Setup { cells, known, store: self.folder.runs(self.number) };

@@ -11,6 +11,7 @@ pub use record::Moment;
 pub use record::fault::FaultRecord;
 pub use record::results::{Property, PropertyKind, PropertyStatus};
 pub use record::story::FINDINGS_PER_KIND_MAX;
+use serde::{Deserialize, Serialize};
 use systems::NodeId;
 
 use crate::Lifetime;
@@ -80,7 +81,8 @@ pub struct Traffic {
 }
 
 /// The result of an examination.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Examination {
     /// Number of events that were checked.
     pub events: u64,

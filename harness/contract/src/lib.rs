@@ -3,7 +3,7 @@
 //! A [`System`] says which nodes take part, which command starts each of them, and how clients reach them. A [`Witness`] reads the nodes'
 //! event logs, so that the nemesis knows the primary even while the network is cut. A [`World`] is the place where a trial happens.
 //!
-//! Nothing here imports a simulator or names a system of ours: the registry of systems is in `adapters`.
+//! Nothing here imports a simulator or names a system of ours: ours are in `adapters`.
 
 mod broken;
 pub mod chance;
@@ -13,6 +13,7 @@ pub mod copies;
 pub mod delivery;
 pub mod event_log;
 pub mod examination;
+mod flaw_trial;
 pub mod membership;
 pub mod message;
 pub mod place;
@@ -27,10 +28,11 @@ pub use client::{Client, Clients, ClientsConfig, Lifetime, Locks, MALFORMED_REPL
 pub use conditions::Conditions;
 pub use copies::Copies;
 pub use delivery::Delivery;
+pub use flaw_trial::FlawTrial;
 pub use membership::{Administration, Administrator, Group};
 pub use message::{Framed, Message, MessageTotals};
 pub use place::{NodeOptions, Place};
 pub use simulation::{Recording, SimConfig, Simulation};
-pub use system::{Addresses, FlawNote, NodeProgram, Setting, System};
+pub use system::{Addresses, FlawNote, NodeProgram, OwnNode, Setting, System};
 pub use witness::{Health, LogWitness, Observing, Witness};
 pub use world::World;

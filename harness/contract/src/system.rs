@@ -16,8 +16,8 @@ use systems::claims::{Claims, FaultKind};
 
 use crate::examination::Examiner;
 use crate::{
-    Administration, Clients, ClientsConfig, Delivery, Framed, LogWitness, MessageTotals, NodeOptions, Place,
-    SimConfig, Simulation,
+    Administration, Clients, ClientsConfig, Delivery, FlawTrial, Framed, LogWitness, MessageTotals,
+    NodeOptions, Place, SimConfig, Simulation,
 };
 
 /// File name of a node's event log in the node's folder.
@@ -210,6 +210,15 @@ pub trait System: fmt::Debug + Send + Sync {
     }
 }
 
+/// A system whose nodes this program runs.
+pub trait OwnNode: System {
+    /// Runs `node` in this thread until SIGTERM.
+    ///
+    /// # Errors
+    /// If an option is wrong, or the node cannot start, or its disk fails.
+    fn serve(&self, node: NodeId, place: &Place) -> io::Result<()>;
+}
+
 /// A program to start, with its arguments.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeProgram {
@@ -246,8 +255,8 @@ pub struct FlawNote {
     pub source: &'static str,
     /// The anomaly it leads to.
     pub anomaly: &'static str,
-    /// Options of `tribunal run` with which real processes show it within a minute, if such options are known.
-    pub trial: Option<&'static str>,
+    /// Settings with which real processes show it within a minute, if any are known.
+    pub trial: Option<FlawTrial>,
     /// Another known bug that is part of this one. Runs find both for the same reason, so they count as one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub variant_of: Option<&'static str>,

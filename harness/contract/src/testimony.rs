@@ -1,49 +1,77 @@
 //! What the interpreter recorded apart from the operations: faults, node exits, and the reads after the load.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::time::Duration;
 
 use histories::Key;
-use record::fault::FaultRecord;
+use record::duration::{nanoseconds, optional_nanoseconds};
+use record::fault::{FaultRecord, with_actions};
+use serde::{Deserialize, Serialize};
 use systems::NodeId;
 
 use crate::Copies;
 
 /// A node whose process ended although the nemesis did not kill it.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Departure {
     pub node: NodeId,
-    /// Its exit status, in words.
-    pub status: String,
+    pub status: Exit,
     /// Time since the start of the load.
+    #[serde(with = "nanoseconds")]
     pub at: Duration,
 }
 
+/// How the process of a node ended.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Exit {
+    /// The kernel killed it because the machine had too little memory.
+    OutOfMemory,
+    /// It ended by itself: its exit status or its panic, for people.
+    ByItself(String),
+}
+
+impl fmt::Display for Exit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::OutOfMemory => f.write_str("killed by the kernel for lack of memory"),
+            Self::ByItself(status) => f.write_str(status),
+        }
+    }
+}
+
 /// A time in which a node, or the clients, got too little of the processors. The machine was busy; the system could not help it.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Starvation {
     pub node: NodeId,
     /// Time since the start of the load.
+    #[serde(with = "nanoseconds")]
     pub from: Duration,
     /// Time since the start of the load.
+    #[serde(with = "nanoseconds")]
     pub to: Duration,
     /// How long one of its threads waited for a processor meanwhile.
+    #[serde(with = "nanoseconds")]
     pub waited: Duration,
 }
 
 /// The result of reading every object once.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct LastReads {
     /// Start, as time since the start of the load.
+    #[serde(with = "nanoseconds")]
     pub begin: Duration,
     /// Time until every object had been read, or until the reader gave up.
+    #[serde(with = "nanoseconds")]
     pub took: Duration,
     /// Objects that could not be read within the limit.
     pub unread: Vec<Key>,
 }
 
 /// What happened when the primary was to be killed at the end of the run.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum PrimaryKill {
     /// The run ended before the kill.
     #[default]
@@ -56,19 +84,18 @@ pub enum PrimaryKill {
     Killed(LastReads),
 }
 
-/// The status of a node that the kernel killed because the machine had too little memory.
-pub const OUT_OF_MEMORY: &str = "killed by the kernel for lack of memory";
-
 /// A write that was repeated until the system accepted it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastWrite {
+    #[serde(with = "nanoseconds")]
     pub begin: Duration,
+    #[serde(with = "nanoseconds")]
     pub took: Duration,
     pub accepted: bool,
 }
 
 /// The nodes that did not answer the last operations of a user's workload.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SilentNodes {
     pub nodes: Vec<NodeId>,
     /// Whether operations still failed in the last attempt. Otherwise no client reached these nodes, or others answered for them.
@@ -76,7 +103,8 @@ pub struct SilentNodes {
 }
 
 /// What was done after the load.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Aftermath {
     /// The write after the last fault had ended, if the workload writes.
     pub written: Option<LastWrite>,
@@ -95,11 +123,12 @@ pub struct Aftermath {
 }
 
 /// How much of its log each node had applied.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Level {
     /// Number of applied log positions by node.
     pub applied: BTreeMap<NodeId, u64>,
     /// How long the harness waited for the nodes to catch up.
+    #[serde(with = "nanoseconds")]
     pub waited: Duration,
 }
 
@@ -114,9 +143,11 @@ impl Level {
 }
 
 /// Everything that the interpreter recorded besides the operations.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Testimony {
     /// Faults, in the order in which they began.
+    #[serde(with = "with_actions")]
     pub faults: Vec<FaultRecord>,
     pub departures: Vec<Departure>,
     /// Times in which the machine was too busy, in their order.
@@ -129,14 +160,18 @@ pub struct Testimony {
     /// Whether the run was ended early because a reply did not fit its request.
     pub has_malformed_reply: bool,
     /// When the run was ended early because it had shown an anomaly.
+    #[serde(with = "optional_nanoseconds")]
     pub stopped_early: Option<Duration>,
     /// Why the workload could not draw any more operations.
     pub generator_failure: Option<String>,
     /// How long the workload let clients rest during the load, all clients together.
+    #[serde(with = "nanoseconds")]
     pub rested: Duration,
     /// Length of the load.
+    #[serde(with = "nanoseconds")]
     pub load: Duration,
     /// Length of everything after the load.
+    #[serde(with = "nanoseconds")]
     pub recover: Duration,
 }
 

@@ -42,6 +42,5 @@ pub fn system<P: Protocol>() -> impl System + 'static {
 /// The whole program `tribunal` with `P` as one of its systems, called [`Protocol::NAME`]. Call it first in `main`.
 #[must_use]
 pub fn run<P: Protocol>() -> ExitCode {
-    adapters::add(|| Box::new(Own(Embedded::<P>(PhantomData))));
-    tribunal::main()
+    tribunal::main_with(&tribunal::registry().with(Own(Embedded::<P>(PhantomData))))
 }

@@ -5,7 +5,7 @@ use std::marker::PhantomData;
 use std::time::Duration;
 
 use adapters::own::replicas_in_turn;
-use contract::{ClientsConfig, NodeOptions, SimConfig};
+use contract::{ClientsConfig, FlawTrial, NodeOptions, SimConfig};
 use foreign::witness::{Durability, ForeignWitness, Leadership};
 use histories::Process;
 use nemesis::Roster;
@@ -57,7 +57,7 @@ impl<P: Protocol> OwnSystem for Embedded<P> {
         Self::KINDS[0]
     }
 
-    fn flaws() -> Vec<(&'static Description, Option<&'static str>)> {
+    fn flaws() -> Vec<(&'static Description, Option<FlawTrial>)> {
         Vec::new()
     }
 

@@ -11,6 +11,7 @@ use std::{env, panic};
 use nemesis::Selection;
 use record::quantity::Count;
 use record::results::{Cause, Decision};
+use record::tally::{Conclusion, Tally, Thresholds};
 use trials::Test;
 use trials::swarm::{Choice, Free};
 use trials::template::CaseTemplate;
@@ -70,19 +71,29 @@ impl Trial {
             Err(_) => (self.first_seed, self.runs),
         };
         quiet();
-        let Series { failed, valid, undecided } = run(&template, first, runs);
-        if let Some(seed) = failed {
-            let test = thread::current().name().unwrap_or_default().to_owned();
-            let explained = thread::scope(|scope| worker(scope, || explain(&template, seed, &test)).join());
-            panic!("{}", explained.expect("the run was judged before"));
+        let Series { tally, failed, undecided } = run(&template, first, runs);
+        match tally.conclusion(Thresholds::LIBRARY) {
+            Conclusion::Valid => {}
+            Conclusion::Invalid => {
+                let seed = failed.expect("a run was invalid");
+                let test = thread::current().name().unwrap_or_default().to_owned();
+                let explained =
+                    thread::scope(|scope| worker(scope, || explain(&template, seed, &test)).join());
+                panic!("{}", explained.expect("the run was judged before"));
+            }
+            Conclusion::HarnessFailed | Conclusion::TooManyUnknown => {
+                let (seed, reason) = undecided.first_key_value().expect("a run was unknown");
+                panic!(
+                    "{} of {runs} runs could not be judged, such as {SEED}={seed}: {reason}",
+                    undecided.len()
+                );
+            }
+            Conclusion::NothingTested => {
+                panic!(
+                    "none of {runs} runs showed anything: no operation succeeded under a fault, or something essential was not exercised"
+                );
+            }
         }
-        if let Some((seed, reason)) = undecided.first_key_value() {
-            panic!("{} of {runs} runs could not be judged, such as {SEED}={seed}: {reason}", undecided.len());
-        }
-        assert!(
-            0 < valid,
-            "none of {runs} runs showed anything: no operation succeeded under a fault, or something essential was not exercised"
-        );
     }
 
     fn template<P: Protocol>(&self) -> Result<CaseTemplate, String> {
@@ -108,10 +119,11 @@ impl Trial {
 }
 
 /// What became of all runs.
+#[derive(Default)]
 struct Series {
+    tally: Tally,
     /// The smallest seed of a run that broke a promise.
     failed: Option<u64>,
-    valid: u64,
     /// Why runs could not be judged, by seed.
     undecided: BTreeMap<u64, String>,
 }
@@ -119,7 +131,7 @@ struct Series {
 /// Runs the cases of `runs` seeds on all processors. Ends when one has failed.
 fn run(template: &CaseTemplate, first: u64, runs: u64) -> Series {
     let (next, has_failed) = (AtomicU64::new(0), AtomicBool::new(false));
-    let series = Mutex::new(Series { failed: None, valid: 0, undecided: BTreeMap::new() });
+    let series = Mutex::new(Series::default());
     let work = || {
         while !has_failed.load(Ordering::Relaxed) {
             let number = next.fetch_add(1, Ordering::Relaxed);
@@ -129,8 +141,9 @@ fn run(template: &CaseTemplate, first: u64, runs: u64) -> Series {
             let seed = first.wrapping_add(number);
             let results = simulate(template, seed).judgement.results;
             let mut series = series.lock().expect("no run panics while it holds this");
+            series.tally.add(results.verdict, results.cause);
             match results.verdict {
-                Decision::Valid => series.valid += 1,
+                Decision::Valid => {}
                 Decision::Unknown if results.cause == Some(Cause::Vacuous) => {}
                 Decision::Unknown => drop(series.undecided.insert(seed, results.reason.unwrap_or_default())),
                 Decision::Invalid => {

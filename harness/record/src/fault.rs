@@ -168,6 +168,34 @@ fn listed(names: &[&str]) -> String {
     }
 }
 
+/// Faults with their actions, in files.
+pub mod with_actions {
+    use nemesis::Action;
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    use super::FaultRecord;
+
+    #[derive(Serialize, Deserialize)]
+    struct Stored {
+        #[serde(flatten)]
+        fault: FaultRecord,
+        action: Option<Action>,
+    }
+
+    /// Writes each fault with a further field `action`.
+    pub fn serialize<S: Serializer>(faults: &[FaultRecord], serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(
+            faults.iter().map(|fault| Stored { fault: fault.clone(), action: fault.action.clone() }),
+        )
+    }
+
+    /// Reads them.
+    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<FaultRecord>, D::Error> {
+        let stored = Vec::<Stored>::deserialize(deserializer)?;
+        Ok(stored.into_iter().map(|Stored { fault, action }| FaultRecord { action, ..fault }).collect())
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

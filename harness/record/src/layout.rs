@@ -19,8 +19,9 @@ use crate::written::Written;
 const SETTINGS: [&str; 2] = ["test.toml", "schedule.toml"];
 
 /// The other files at the top.
-const FILES: [&str; 10] = [
+const FILES: [&str; 11] = [
     "journal.jsonl",
+    "run-log.json",
     "results.json",
     "report.html",
     "messages.jsonl",

@@ -26,6 +26,7 @@ pub mod signature;
 pub mod stable_latency;
 pub mod store;
 pub mod story;
+pub mod tally;
 pub mod tidy;
 pub mod traces;
 pub mod written;

@@ -11,8 +11,8 @@ use std::path::Path;
 use std::time::Duration;
 use std::{fmt, io};
 
-use histories::Anomaly;
 use histories::checker::certificate::Certificate;
+use histories::{Anomaly, Verdict};
 use serde::{Deserialize, Serialize};
 use systems::NodeId;
 
@@ -198,6 +198,16 @@ impl Results {
     #[must_use]
     pub fn duration(&self) -> Duration {
         Duration::from_secs_f64((self.durations_ms.load + self.durations_ms.recover) / 1_000.0)
+    }
+
+    /// The verdict with its evidence or its reason.
+    #[must_use]
+    pub fn to_verdict(&self) -> Verdict {
+        match self.verdict {
+            Decision::Valid => Verdict::Valid,
+            Decision::Unknown => Verdict::Unknown(self.reason.clone().unwrap_or_default()),
+            Decision::Invalid => Verdict::Invalid(self.anomalies.clone()),
+        }
     }
 
     /// The exit code of the run.

@@ -13,12 +13,10 @@ use crate::counted;
 use crate::outcome::{Outcome, Red};
 use crate::results::Decision;
 use crate::signature::Signature;
+use crate::tally::{Conclusion, Tally, Thresholds};
 
 /// The most seeds of a signature that are listed.
 const SEEDS_MAX: usize = 20;
-
-/// A cell is undecided if more than one run in N is unknown.
-const UNKNOWN_ONE_IN: u64 = 10;
 
 /// The results of a shard so far.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -190,7 +188,13 @@ impl Counts {
     /// operation succeeded under a fault.
     #[must_use]
     pub fn is_undecided(&self) -> bool {
-        self.runs < self.unknown * UNKNOWN_ONE_IN
+        self.tally().conclusion(Thresholds::CAMPAIGN) == Conclusion::TooManyUnknown
+    }
+
+    /// The runs, with every failure accepted. Whether one counts depends on its signature.
+    #[must_use]
+    pub fn tally(&self) -> Tally {
+        Tally { runs: self.runs, unknown: self.unknown, ..Tally::default() }
     }
 
     /// Adds the counts of other runs.

@@ -146,6 +146,12 @@ impl RunFolder {
         self.path.join("journal.jsonl")
     }
 
+    /// `run-log.json`: what the verdict depends on besides the journal.
+    #[must_use]
+    pub fn run_log(&self) -> PathBuf {
+        self.path.join("run-log.json")
+    }
+
     /// `results.json`: the judgement.
     #[must_use]
     pub fn results(&self) -> PathBuf {

@@ -17,12 +17,17 @@ use record::quantity::Count;
 use record::quoting::{path, shell};
 use report::gauge::{Gauge, ProgressMode};
 use report::terminal;
+use trials::{Registry, SystemName};
 
 use self::engine::EngineArgs;
 use self::results::ResultArgs;
+pub(super) use self::what::STARTS_MAX;
 use self::what::{Machines, What};
+use super::Refusal;
 use super::console::{Console, Form};
-use super::{Refusal, run};
+
+/// Where campaigns are kept by default.
+const STORE: &str = "store/campaigns";
 
 /// The most worker processes.
 const PROCESSORS_MAX: u64 = 4_096;
@@ -48,7 +53,7 @@ pub struct CampaignArgs {
     #[command(flatten)]
     how: How,
     /// Folder in which campaigns are kept
-    #[arg(long, default_value = "store/campaigns")]
+    #[arg(long, default_value = STORE)]
     store: PathBuf,
     #[command(flatten)]
     results: ResultArgs,
@@ -112,47 +117,58 @@ struct How {
 }
 
 impl CampaignArgs {
+    /// A campaign on this machine that searches for the known bugs of `system`, or only for `flaw`.
+    pub(super) fn for_flaws(system: &SystemName, flaw: Option<String>, starts: Count<STARTS_MAX>) -> Self {
+        Self {
+            step: None,
+            what: What::for_flaws(system, flaw, starts),
+            how: How { processors: None, progress: ProgressMode::Auto },
+            store: STORE.into(),
+            results: ResultArgs::default(),
+        }
+    }
+
     /// Runs the campaign, or a part of it.
     ///
     /// # Errors
     /// When the arguments do not go together, or files cannot be read or written.
-    pub fn execute(self) -> Result<u8, Refusal> {
+    pub fn execute(self, registry: &Registry) -> Result<u8, Refusal> {
         match self.step {
-            None => self.whole(),
-            Some(Step::Plan(args)) => args.execute(),
-            Some(Step::Work(args)) => args.execute(),
+            None => self.whole(registry),
+            Some(Step::Plan(args)) => args.execute(registry),
+            Some(Step::Work(args)) => args.execute(registry),
             Some(Step::Merge { folder, results }) => {
-                Ok(results.conclude(&CampaignFolder::at(folder))?.exit_code)
+                Ok(results.conclude(&CampaignFolder::at(folder), registry)?.exit_code)
             }
-            Some(Step::Submit(args)) => args.submit(),
+            Some(Step::Submit(args)) => args.submit(registry),
             Some(Step::Emit(args)) => args.emit(),
         }
     }
 
-    fn whole(self) -> Result<u8, Refusal> {
-        let (folder, plan) = self.unfinished()?.map_or_else(|| self.begin(), Ok)?;
+    fn whole(self, registry: &Registry) -> Result<u8, Refusal> {
+        let (folder, plan) = self.unfinished(registry)?.map_or_else(|| self.begin(registry), Ok)?;
         let is_finished = self.how.work(&folder, &plan, 0)?;
-        let summary = self.results.conclude(&folder)?;
+        let summary = self.results.conclude(&folder, registry)?;
         if is_finished {
             history::add(&self.store, &folder, &summary)?;
         }
         Ok(summary.exit_code)
     }
 
-    fn begin(&self) -> Result<(CampaignFolder, Plan), Refusal> {
+    fn begin(&self, registry: &Registry) -> Result<(CampaignFolder, Plan), Refusal> {
         let folder = CampaignFolder::create_in(&self.store, Timestamp::now())?;
         // Mistakes in the arguments leave no folder behind.
         let plan = self
             .what
-            .plan(&folder, Machines::This)
+            .plan(&folder, Machines::This, registry)
             .inspect_err(|_| drop(fs_err::remove_dir_all(folder.path())))?;
         folder.make_latest()?;
         Ok((folder, plan))
     }
 
     /// The last campaign, if it was planned in the same way by the same program, and interrupted.
-    fn unfinished(&self) -> Result<Option<(CampaignFolder, Plan)>, Refusal> {
-        let goals = self.what.goals()?;
+    fn unfinished(&self, registry: &Registry) -> Result<Option<(CampaignFolder, Plan)>, Refusal> {
+        let goals = self.what.goals(registry)?;
         let Some(folder) = CampaignFolder::latest_in(&self.store) else { return Ok(None) };
         // A folder without a plan was never begun.
         let Some(plan) = folder.plan().ok() else { return Ok(None) };
@@ -176,13 +192,13 @@ impl CampaignArgs {
 }
 
 impl PlanArgs {
-    fn execute(self) -> Result<u8, Refusal> {
+    fn execute(self, registry: &Registry) -> Result<u8, Refusal> {
         if self.folder.join("plan.json").exists() {
             return Err(Refusal::arguments(format!("{} has a campaign already", self.folder.display())));
         }
         fs_err::create_dir_all(&self.folder)?;
         let folder = CampaignFolder::at(&self.folder);
-        let plan = self.what.plan(&folder, Machines::Others { shards: self.shards.get() })?;
+        let plan = self.what.plan(&folder, Machines::Others { shards: self.shards.get() }, registry)?;
         let path = shell(&self.folder);
         terminal::print(&format!(
             "cells     {}, in {} shards\n  next      tribunal campaign work {path} --shard 0\n  at last   tribunal campaign merge {path}\n",
@@ -194,7 +210,7 @@ impl PlanArgs {
 }
 
 impl WorkArgs {
-    fn execute(self) -> Result<u8, Refusal> {
+    fn execute(self, registry: &Registry) -> Result<u8, Refusal> {
         let folder = CampaignFolder::at(&self.folder);
         let plan = folder.plan().map_err(Refusal::arguments)?;
         if plan.shards <= self.shard {
@@ -214,7 +230,7 @@ impl WorkArgs {
         for cell in &plan.goals.cells {
             let missing =
                 |refusal| Refusal::arguments(format!("this machine cannot run {}: {refusal}", cell.name()));
-            run::template(&cell.options).map_err(missing)?;
+            cell.settings.template(registry).map_err(missing)?;
         }
         let is_finished = self.how.work(&folder, &plan, self.shard)?;
         Ok(if is_finished { VALID } else { UNKNOWN })

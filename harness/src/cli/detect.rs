@@ -1,21 +1,23 @@
 //! `tribunal detect`: the earlier name of `tribunal campaign` with a known bug.
 
-use clap::{Args, Parser};
-use trials::test::SystemOnTrial;
+use clap::Args;
+use record::quantity::Count;
+use trials::{Registry, SystemName};
 
-use super::Cli;
+use super::Refusal;
+use super::campaign::{CampaignArgs, STARTS_MAX};
 
 /// Which bugs to search for.
 #[derive(Debug, Args)]
 pub struct DetectArgs {
     #[arg(long)]
-    system: SystemOnTrial,
+    system: SystemName,
     /// [default: all of the system]
     #[arg(long)]
     flaw: Option<String>,
     /// Number of searches for each bug
     #[arg(long, default_value = "1")]
-    starts: u64,
+    starts: Count<STARTS_MAX>,
     /// Has no meaning any more: every search also tries the system without the bug
     #[arg(long)]
     correct: Option<u64>,
@@ -23,12 +25,10 @@ pub struct DetectArgs {
 
 impl DetectArgs {
     /// Runs the campaign.
-    pub fn execute(self) -> u8 {
-        let Self { system, flaw, starts, correct: _ } = self;
-        let (system, starts) = (system.name(), starts.to_string());
-        let mut arguments =
-            vec!["tribunal", "campaign", "--flaws", "--systems", &system, "--starts", &starts];
-        arguments.extend(flaw.iter().flat_map(|flaw| ["--flaw", flaw]));
-        Cli::parse_from(arguments).execute()
+    ///
+    /// # Errors
+    /// When there is no such system or bug.
+    pub fn execute(self, registry: &Registry) -> Result<u8, Refusal> {
+        CampaignArgs::for_flaws(&self.system, self.flaw, self.starts).execute(registry)
     }
 }

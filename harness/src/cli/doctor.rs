@@ -25,7 +25,7 @@ impl DoctorArgs {
         print(&probes.iter().map(row).collect::<String>())?;
         print(&format!(
             "\nSystems that come with a manifest:\n{}",
-            adapters::shipped().iter().map(|system| installed(&**system)).collect::<String>()
+            trials::Registry::shipped().iter().map(|system| installed(&**system)).collect::<String>()
         ))?;
         print(if missing {
             "\nThis machine cannot run trials yet: enable what is missing above.\n"

@@ -1,7 +1,8 @@
 //! The history that a path of the command line stands for, and the run that recorded it.
 #![expect(clippy::disallowed_methods, reason = "a user waits for the thread, and no run is in progress")]
 
-use std::io::{BufRead, BufReader};
+use std::fmt::Display;
+use std::io::{self, BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, sync_channel};
@@ -13,6 +14,8 @@ use histories::journal::{Header, Reader};
 use histories::{History, Recording};
 use record::store::{self, RunFolder};
 use trials::criteria::Criteria;
+use trials::run_log::RunLog;
+use trials::{SystemName, Test};
 
 use super::threads::Threads;
 use super::{Refusal, memory};
@@ -24,6 +27,12 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub(super) struct Found {
     pub(super) path: PathBuf,
     pub(super) recording: Recording,
+}
+
+/// What a run has stored besides its history.
+pub(super) struct StoredRun {
+    pub(super) test: Test<SystemName>,
+    pub(super) log: RunLog,
 }
 
 /// Reads the history at `path`: a file, a pipe, an archive, a directory, or the name of a run. That takes place in threads of its own, so that
@@ -64,9 +73,37 @@ impl Found {
     /// # Errors
     /// When they are unavailable.
     pub(super) fn criteria(&self) -> Result<Option<Criteria>, Refusal> {
-        let Some(history) = self.recording.history() else { return Ok(None) };
+        if self.recording.history().is_none() {
+            return Ok(None);
+        }
         let Some(header) = self.header() else { return Ok(None) };
-        Criteria::recorded(&header, history, self.run().path()).map_err(|error| self.refusal(error))
+        Criteria::recorded(&header, self.run().path()).map_err(|error| self.refusal(error))
+    }
+
+    /// The settings and the log of the run that recorded the history under `criteria`. `None` if no run log is beside the history, or only
+    /// that of another history.
+    ///
+    /// # Errors
+    /// When the run log is damaged.
+    pub(super) fn stored_run(&self, criteria: &Criteria) -> Result<Option<StoredRun>, Refusal> {
+        let Some(header) = self.header() else { return Ok(None) };
+        let path = self.run().run_log();
+        let refuse = |reason: &dyn Display| {
+            self.refusal(format!(
+                "the run log cannot be used: {reason}; with --consistency, only the history is judged"
+            ))
+        };
+        let text = match read_text(&path, |text| io::read_to_string(text)) {
+            Ok(text) => text,
+            Err(error) if path.exists() => return Err(refuse(&error)),
+            Err(_) => return Ok(None),
+        };
+        let log = RunLog::parse(&text).map_err(|error| refuse(&error))?;
+        if !log.belongs_to(header.seed.unwrap_or_default(), self.history()?) {
+            return Ok(None);
+        }
+        let test = Test::of_header(&header, criteria.own.clone()).map_err(|error| refuse(&error))?;
+        Ok(Some(StoredRun { test, log }))
     }
 
     /// The directory in which the history is, which may be in an archive.
@@ -80,7 +117,7 @@ impl Found {
         if self.recording.header.is_some() || self.recording.path != run.edn() {
             return self.recording.header.clone();
         }
-        let first_line = |text: &mut dyn std::io::Read| BufReader::new(text).lines().next().transpose();
+        let first_line = |text: &mut dyn io::Read| BufReader::new(text).lines().next().transpose();
         let line = read_text(&run.journal(), first_line).ok()??;
         Reader::open(line.as_bytes(), "").ok()?.header().cloned()
     }
@@ -96,7 +133,7 @@ impl Found {
     }
 
     /// Refuses the file.
-    pub(super) fn refusal(&self, reason: impl std::fmt::Display) -> Refusal {
+    pub(super) fn refusal(&self, reason: impl Display) -> Refusal {
         Refusal::arguments(format!("{}: {reason}", record::quoting::path(&self.path)))
     }
 }

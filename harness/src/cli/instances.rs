@@ -72,7 +72,7 @@ impl InstanceArgs {
     /// # Errors
     /// If it cannot start, or its disk fails.
     pub(super) fn run(&self) -> Result<u8, Refusal> {
-        adapters::command::log_to_stderr();
+        trials::node_command::log_to_stderr();
         let rank = self.rank;
         let peers = self.peers()?;
         let log = self.folder.join(format!("instancelog{rank}.log"));

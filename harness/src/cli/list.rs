@@ -5,6 +5,7 @@ use contract::{FlawNote, System};
 use nemesis::{Nemesis, catalogue};
 use report::terminal::{print, print_json};
 use serde_json::{Value, json};
+use trials::Registry;
 use trials::workload::Workload;
 
 use super::Refusal;
@@ -40,12 +41,12 @@ impl ListArgs {
     ///
     /// # Errors
     /// When standard output cannot be written.
-    pub fn execute(self) -> Result<u8, Refusal> {
+    pub fn execute(self, registry: &Registry) -> Result<u8, Refusal> {
         let rows = match self.what {
-            What::Systems => systems(),
+            What::Systems => systems(registry),
             What::Workloads => workloads(),
             What::Nemeses => nemeses(),
-            What::Flaws => flaws(),
+            What::Flaws => flaws(registry),
         };
         if self.json {
             print_json(&rows.into_iter().map(|row| row.json).collect::<Value>())?;
@@ -63,17 +64,17 @@ fn table(rows: &[Row]) -> String {
     rows.iter().map(|row| format!("{:width$}  {}\n", name(row), row.lines.join(&next_line))).collect()
 }
 
-fn systems() -> Vec<Row> {
+fn systems(registry: &Registry) -> Vec<Row> {
     // Every third-party system is assumed to claim what a shipped system claims.
     let row = |system: &dyn System, summary: &str, field: &str, more: Value, lines: Vec<String>| Row {
         lines: [vec![summary.to_owned()], lines].concat(),
         json: json!({"name": system.name(), "description": summary, "nodes": system.claims().servers_default, field: more}),
     };
-    let ours = adapters::systems().into_iter().map(|system| {
+    let ours = registry.systems().into_iter().map(|system| {
         let claims: Vec<String> = system.claims().sentences().collect();
         row(&*system, system.claims().summary, "claims", json!(claims), claims)
     });
-    let shipped = adapters::shipped().into_iter().map(|system| {
+    let shipped = Registry::shipped().into_iter().map(|system| {
         let missing = system.missing_program();
         row(&*system, system.summary(), "missing", json!(missing), Vec::from_iter(missing))
     });
@@ -96,7 +97,7 @@ fn nemeses() -> Vec<Row> {
     catalogue().iter().map(row).collect()
 }
 
-fn flaws() -> Vec<Row> {
+fn flaws(registry: &Registry) -> Vec<Row> {
     let row = |flaw: FlawNote| {
         let (system, name) = (flaw.system, flaw.name);
         let trial =
@@ -107,5 +108,5 @@ fn flaws() -> Vec<Row> {
             json: json!(flaw),
         }
     };
-    adapters::systems().iter().flat_map(|system| system.flaws()).map(row).collect()
+    registry.systems().iter().flat_map(|system| system.flaws()).map(row).collect()
 }

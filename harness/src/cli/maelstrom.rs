@@ -5,20 +5,25 @@ mod models;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-use clap::{Args, Parser, Subcommand, ValueEnum};
+use clap::{Args, Subcommand};
 use foreign::maelstrom::check_names;
 use histories::plain;
 use nemesis::profile::SPLITS;
 use record::exit_code::{VALID, worse};
-use record::quantity::Count;
+use record::quantity::{Count, DURATION_MAX, Rate};
 use report::gauge::ProgressMode;
 use toml::{Table, toml};
 use trials::consistency::Consistency;
+use trials::generator::Load;
 use trials::own::SHIPPED;
+use trials::settings::{Concurrency, SettingsError};
 use trials::test::{KEYS_MAX, NODES_MAX, OPS_PER_KEY_MAX, TXN_LENGTH_MAX};
+use trials::{Registry, Settings};
 
-use super::{Cli, Refusal};
+use super::Refusal;
+use super::run::{RUNS_MAX, RunArgs};
 
 /// Where the files of the system and of its workload are, in the store. They lie deeper than runs, so that none is taken for one.
 const FOLDER: &str = "maelstrom/inputs";
@@ -82,19 +87,19 @@ struct TestArgs {
     nodes_file: Option<PathBuf>,
     /// Number of clients at a time, or a multiple of the nodes such as 2n
     #[arg(long, default_value = "1n")]
-    concurrency: String,
+    concurrency: Concurrency,
     /// Operations per second, of all clients together; with 0 the nodes run without load
     #[arg(long, default_value = "5")]
     rate: f64,
     /// How long clients send operations, in seconds
-    #[arg(long, default_value = "20")]
-    time_limit: f64,
+    #[arg(long, default_value = "20", value_parser = parse_seconds)]
+    time_limit: Duration,
     /// Faults to inject, such as partition (see: tribunal list nemeses)
     #[arg(long, default_value = "none")]
     nemesis: String,
     /// Mean time between the beginnings of two faults, in seconds
-    #[arg(long, default_value = "10")]
-    nemesis_interval: f64,
+    #[arg(long, default_value = "10", value_parser = parse_seconds)]
+    nemesis_interval: Duration,
     /// What lin-kv and the transactions have to keep, separated by commas, such as read-committed [default: linearizable, or
     /// strict-serializable]
     #[arg(long, value_delimiter = ',')]
@@ -125,7 +130,7 @@ struct TestArgs {
     seed: Option<u64>,
     /// Number of runs, each with the next seed
     #[arg(long, default_value = "1")]
-    test_count: u64,
+    test_count: Count<RUNS_MAX>,
     /// Print what the nodes write to standard error
     #[arg(long, overrides_with = "log_stderr")]
     log_stderr: bool,
@@ -187,6 +192,12 @@ impl JepsenArgs {
     }
 }
 
+fn parse_seconds(text: &str) -> Result<Duration, &'static str> {
+    let span = text.parse().ok().and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
+    span.filter(|span| !span.is_zero() && *span <= DURATION_MAX)
+        .ok_or("needs a number of seconds above 0, up to 30 days")
+}
+
 fn parse_share(text: &str) -> Result<f64, &'static str> {
     let share = if text == "total" { Some(1.0) } else { text.parse().ok() };
     share.filter(|share| (0.0..=1.0).contains(share)).ok_or("needs total, or a number from 0 to 1")
@@ -197,17 +208,21 @@ impl MaelstromArgs {
     ///
     /// # Errors
     /// When there is no such program, the store cannot be written, or the arguments contradict each other.
-    pub fn execute(self) -> Result<u8, Refusal> {
+    pub fn execute(self, registry: &Registry) -> Result<u8, Refusal> {
         let Command::Test(test) = self.command;
         test.jepsen.refuse()?;
         let files = test.write_files()?;
         test.warn_of_unused_options();
         let mut code = VALID;
         for consistency in test.consistencies()? {
-            // It takes the arguments of `tribunal run`, which checks them.
-            let refusal = |error| Refusal::of_value(&error).unwrap_or_else(|| Refusal::of_first_line(&error));
-            let run = Cli::try_parse_from(test.command(&files, consistency)).map_err(refusal)?;
-            code = worse(code, run.execute());
+            let run = RunArgs {
+                settings: test.settings(&files, consistency)?,
+                test_count: test.test_count,
+                store: test.store.clone(),
+                progress: test.progress,
+                json: false,
+            };
+            code = worse(code, run.execute(registry)?);
         }
         Ok(code)
     }
@@ -261,29 +276,30 @@ impl TestArgs {
         Ok(vec![consistency])
     }
 
-    /// The command that runs the test.
-    fn command(&self, files: &Files, consistency: Consistency) -> Vec<String> {
-        let is_idle = self.rate == 0.0;
-        let progress = self.progress.to_possible_value().expect("no mode is skipped");
-        let options = [
-            ("system", Some(files.system.clone())),
-            ("workload", Some(files.workload.clone())),
-            ("concurrency", Some(self.concurrency.clone())),
-            if is_idle { ("load", Some("idle".to_owned())) } else { ("rate", Some(self.rate.to_string())) },
-            ("time-limit", Some(format!("{}s", self.time_limit))),
-            ("nemesis", Some(self.nemeses())),
-            ("nemesis-interval", Some(format!("{}s", self.nemesis_interval))),
-            ("test-count", Some(self.test_count.to_string())),
-            ("progress", Some(progress.get_name().to_owned())),
-            ("store", Some(self.store.display().to_string())),
-            ("consistency", Some(consistency.to_string())),
-            ("keys", self.key_count.map(|keys| keys.to_string())),
-            ("ops-per-key", self.max_writes_per_key.map(|writes| writes.to_string())),
-            ("max-txn-length", self.max_txn_length.map(|length| length.to_string())),
-            ("seed", self.seed.map(|seed| seed.to_string())),
-        ];
-        let given = options.into_iter().filter_map(|(name, value)| Some(format!("--{name}={}", value?)));
-        ["tribunal", "run"].map(str::to_owned).into_iter().chain(given).collect()
+    fn settings(&self, files: &Files, consistency: Consistency) -> Result<Settings, SettingsError> {
+        let (rate, load) = if self.rate == 0.0 {
+            (None, Some(Load::Idle))
+        } else {
+            let rate = Rate::try_from(self.rate)
+                .map_err(|error| SettingsError::of_value("rate", &self.rate, &error))?;
+            (Some(rate), None)
+        };
+        Ok(Settings {
+            system: files.system.as_str().into(),
+            workload: files.workload.clone(),
+            consistency,
+            nemesis: self.nemeses(),
+            concurrency: Some(self.concurrency),
+            rate,
+            load,
+            time_limit: Some(self.time_limit),
+            nemesis_interval: Some(self.nemesis_interval),
+            seed: self.seed,
+            keys: self.key_count,
+            ops_per_key: self.max_writes_per_key,
+            max_txn_length: self.max_txn_length,
+            ..Settings::default()
+        })
     }
 
     /// Maelstrom's `partition` never cuts clients off, and always cuts both directions.

@@ -31,11 +31,6 @@ pub(super) fn same_with_seed(seed: u64) -> String {
     with_options(&format!("--seed {seed}"), std::env::args().skip(1))
 }
 
-/// The options of the current command, without seed and count.
-pub(super) fn options() -> Vec<String> {
-    without_seed(std::env::args().skip(2))
-}
-
 /// The command with these `arguments`, and with other options for seed and count.
 fn with_options(options: &str, arguments: impl Iterator<Item = String>) -> String {
     let mut words: Vec<String> = without_seed(arguments).iter().map(shell).collect();

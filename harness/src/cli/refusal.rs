@@ -7,6 +7,7 @@ use std::io;
 use clap::error::{ContextKind, ErrorKind};
 use nemesis::UnknownName;
 use record::exit_code::{BAD_ARGUMENTS, HARNESS_FAILURE, UNKNOWN};
+use trials::settings::SettingsError;
 use trials::template::TemplateError;
 use trials::test::TestError;
 
@@ -42,9 +43,7 @@ impl Refusal {
         // Without the placeholder of the value.
         let option = option.split_whitespace().next()?;
         let reason = error.source().filter(|_| error.kind() == ErrorKind::ValueValidation)?.to_string();
-        // A sentence about a file begins with its name.
-        let is_about_file = reason.strip_prefix(&value).is_some_and(|rest| rest.starts_with([',', ':']));
-        Some(Self::arguments(if is_about_file { reason } else { format!("{option} {value}: {reason}") }))
+        Some(Self::arguments(format!("{option} {value}: {reason}")))
     }
 
     /// The refusal of a command line that this program has put together, without the advice on its usage.
@@ -73,6 +72,12 @@ impl From<io::Error> for Refusal {
 
 impl From<TestError> for Refusal {
     fn from(error: TestError) -> Self {
+        Self::arguments(error)
+    }
+}
+
+impl From<SettingsError> for Refusal {
+    fn from(error: SettingsError) -> Self {
         Self::arguments(error)
     }
 }

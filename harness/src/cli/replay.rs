@@ -19,9 +19,10 @@ use record::store::{RunFolder, Store};
 use record::written::Written;
 use report::terminal;
 use trials::progress::NoProgress;
-use trials::test::{COMMIT, SystemOnTrial, WorldKind};
+use trials::settings::SettingsError;
+use trials::test::{COMMIT, WorldKind};
 use trials::trial::{Trial, TrialOptions};
-use trials::{Case, RunOptions, interrupt};
+use trials::{Case, Registry, RunOptions, SystemName, interrupt};
 
 use super::Refusal;
 use crate::screen;
@@ -40,7 +41,7 @@ pub struct ReplayArgs {
     times: Count<TIMES_MAX>,
     /// Manifest of another build of the system, for runs of real processes [default: the one of the run, as it is now]
     #[arg(long)]
-    system: Option<SystemOnTrial>,
+    system: Option<SystemName>,
     /// Run the copy of the system that the run has kept
     #[arg(long, conflicts_with = "system")]
     recorded: bool,
@@ -56,20 +57,22 @@ impl ReplayArgs {
     ///
     /// # Errors
     /// When there is no such run, or it cannot be replayed on this machine.
-    pub fn execute(self) -> Result<u8, Refusal> {
+    pub fn execute(self, registry: &Registry) -> Result<u8, Refusal> {
         let folder = find(&self.store, &self.run)?;
-        let mut case = Case::read(&folder).map_err(Refusal::arguments)?;
+        let mut case = Case::load(&folder, registry).map_err(Refusal::arguments)?;
         if let Some(system) = &self.system {
-            case.test.take_system(system.clone());
+            case.test.take_system(
+                registry.installed(system).map_err(|error| SettingsError::of_system(system, &error))?,
+            );
         }
         match case.test.world {
             WorldKind::Sim if self.system.is_some() => {
                 Err(Refusal::arguments("--system needs a run of real processes; this one was simulated"))
             }
-            WorldKind::Sim => self.simulated(&folder, &case),
+            WorldKind::Sim => self.simulated(&folder, &case, registry),
             WorldKind::Real => {
                 if self.system.is_none() {
-                    self.take_current_system(&mut case)?;
+                    self.take_current_system(&mut case, registry)?;
                 }
                 case.test.system.check_installed().map_err(Refusal::arguments)?;
                 self.real(&folder, &case)
@@ -78,12 +81,12 @@ impl ReplayArgs {
     }
 
     /// Puts the system on trial that stands where it was when the case was recorded. It may have been mended since.
-    fn take_current_system(&self, case: &mut Case) -> Result<(), Refusal> {
+    fn take_current_system(&self, case: &mut Case, registry: &Registry) -> Result<(), Refusal> {
         let Some(origin) = case.test.origin.clone() else { return Ok(()) };
         let which = if self.recorded {
             "the copy that the run has kept".to_owned()
         } else if origin.is_file() {
-            case.test.take_system(origin.display().to_string().parse().map_err(Refusal::arguments)?);
+            case.test.take_system(registry.installed(&origin.as_path().into()).map_err(Refusal::arguments)?);
             format!("{} as it is now; --recorded takes the copy that the run has kept", origin.display())
         } else {
             format!("the copy that the run has kept, because {} is not here", origin.display())
@@ -91,7 +94,7 @@ impl ReplayArgs {
         Ok(terminal::print(&format!("  system      {which}\n"))?)
     }
 
-    fn simulated(&self, folder: &RunFolder, case: &Case) -> Result<u8, Refusal> {
+    fn simulated(&self, folder: &RunFolder, case: &Case, registry: &Registry) -> Result<u8, Refusal> {
         super::run::check_for_simulation(self.engine)?;
         // The cases that a campaign keeps may have no results, and those of very old runs cannot be read.
         let before = Results::read(&folder.results()).ok();
@@ -103,7 +106,7 @@ impl ReplayArgs {
             difference = difference.or(trial.first_difference(folder)?);
             last = Some(trial.judgement.results);
         }
-        let change = change(folder, case);
+        let change = change(folder, case, registry);
         if let (Some(file), None) = (&difference, &change) {
             return unstable(file);
         }
@@ -179,7 +182,7 @@ impl<'a> Endings<'a> {
 }
 
 /// Why a simulated run may differ from the one in `folder`. `None` if it must be the same.
-fn change(folder: &RunFolder, case: &Case) -> Option<String> {
+fn change(folder: &RunFolder, case: &Case, registry: &Registry) -> Option<String> {
     let recorded = &case.test.commit;
     if *recorded != COMMIT || !folder.journal().exists() {
         return Some(format!("by commit {recorded}; this is commit {COMMIT}"));
@@ -193,8 +196,7 @@ fn change(folder: &RunFolder, case: &Case) -> Option<String> {
     }
     // The commit is that of tribunal, and says nothing about the code of a user's protocol.
     let system = case.test.system.name();
-    adapters::is_added(system)
-        .then(|| format!("with another version of {system}, or it is not deterministic"))
+    registry.is_added(system).then(|| format!("with another version of {system}, or it is not deterministic"))
 }
 
 /// How the recorded run failed. Earlier versions called an answer from an old state `two-primaries`, too.

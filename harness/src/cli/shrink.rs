@@ -60,10 +60,10 @@ impl ShrinkArgs {
     ///
     /// # Errors
     /// When there is no such run, or it did not fail.
-    pub fn execute(self) -> Result<u8, Refusal> {
+    pub fn execute(self, registry: &trials::Registry) -> Result<u8, Refusal> {
         // `latest` will soon be another run.
         let folder = RunFolder::open(fs_err::canonicalize(find(&self.store, &self.run)?.path())?);
-        let case = Case::read(&folder).map_err(Refusal::arguments)?;
+        let case = Case::load(&folder, registry).map_err(Refusal::arguments)?;
         case.test.system.check_installed().map_err(Refusal::arguments)?;
         let results = Results::read(&folder.results())?;
         let failure = Failure::of(&results)

@@ -18,6 +18,7 @@ use report::terminal::print;
 use trials::own::OwnWorkload;
 use trials::test::{NODES_MAX, SystemOnTrial};
 use trials::workload::Workload;
+use trials::{Registry, SystemName};
 use worlds::real::{Clocks, Disks, RealConfig, RealWorld, machine_time};
 
 use self::tryout::{KEY, Tryout, objects};
@@ -31,7 +32,7 @@ const AGREE_WITHIN: Duration = Duration::from_secs(5);
 #[command(after_help = "Example: tribunal try etcd.toml")]
 pub struct TryArgs {
     /// A manifest, or the name of a system (see: tribunal list systems)
-    system: SystemOnTrial,
+    system: SystemName,
     /// Number of nodes [default: the system's own]
     #[arg(short, long)]
     nodes: Option<Count<NODES_MAX>>,
@@ -47,7 +48,7 @@ pub struct TryArgs {
 #[derive(Debug, Args)]
 pub struct TryInsideArgs {
     /// The manifest, or a name
-    system: SystemOnTrial,
+    system: SystemName,
     #[arg(long)]
     nodes: usize,
     #[arg(long)]
@@ -64,16 +65,16 @@ impl TryArgs {
     ///
     /// # Errors
     /// When the system cannot be used or started.
-    pub fn execute(self) -> Result<u8, Refusal> {
+    pub fn execute(self, registry: &Registry) -> Result<u8, Refusal> {
+        let system = registry.installed(&self.system).map_err(Refusal::arguments)?;
         lab::check().map_err(Refusal::harness)?;
         let folder = folder::prepare(&self.folder)?;
-        let code = self.start(&folder);
+        let code = self.start(&system, &folder);
         layout::list(&folder)?;
         code
     }
 
-    fn start(&self, folder: &Path) -> Result<u8, Refusal> {
-        let system = &self.system;
+    fn start(&self, system: &SystemOnTrial, folder: &Path) -> Result<u8, Refusal> {
         let manifest = system.save(&folder.join("system"))?;
         let name = manifest.map_or_else(|| system.name().into(), PathBuf::into_os_string);
         let nodes = self.nodes.map_or(system.claims().servers_default, Count::size).to_string();
@@ -89,8 +90,8 @@ impl TryInsideArgs {
     ///
     /// # Errors
     /// When it does not start, or a client fails.
-    pub fn execute(self) -> Result<u8, Refusal> {
-        let system = &self.system;
+    pub fn execute(self, registry: &Registry) -> Result<u8, Refusal> {
+        let system = &registry.installed(&self.system).map_err(Refusal::arguments)?;
         let own = self.workload.as_deref().map(OwnWorkload::load).transpose().map_err(Refusal::arguments)?;
         let objects =
             if own.is_some() { vec![(Object::Own, Vec::new())] } else { objects(|f| system.offers(f)) };

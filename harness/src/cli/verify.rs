@@ -4,7 +4,7 @@
 use std::fs::File;
 use std::io::BufReader;
 use std::path::PathBuf;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use clap::Args;
@@ -17,7 +17,7 @@ use record::{counted, quoting, store};
 use report::terminal;
 use trials::criteria::Criteria;
 use trials::interrupt;
-use trials::judge::of_recorded_copies;
+use trials::judge::{Checking, Finished, Recorded, analyze};
 
 use super::found::{self, Found};
 use super::read_args::ReadArgs;
@@ -73,7 +73,10 @@ impl VerifyArgs {
             Ok(()) => {
                 let claim =
                     format!("{}, verified in {:.1} ms", claim(&found, &proof), milliseconds(begin.elapsed()));
-                match criteria.as_ref().map_or(Ok(Verdict::Valid), |run| rest_of_run(&found, run, &limits))? {
+                match criteria
+                    .as_ref()
+                    .map_or(Ok(Verdict::Valid), |run| rest_of_run(&found, run, limits, &interrupted))?
+                {
                     Verdict::Valid => (Decision::Valid, claim),
                     Verdict::Unknown(reason) => (Decision::Unknown, format!("{claim}, but: {reason}")),
                     Verdict::Invalid(anomalies) => {
@@ -118,10 +121,17 @@ fn claim(found: &Found, proof: &Proof) -> String {
 }
 
 /// The verdict of the run's checkers that no certificate stands for.
-fn rest_of_run(found: &Found, criteria: &Criteria, limits: &Limits<'_>) -> Result<Verdict, Refusal> {
+fn rest_of_run(
+    found: &Found,
+    criteria: &Criteria,
+    limits: Limits<'_>,
+    interrupted: &AtomicBool,
+) -> Result<Verdict, Refusal> {
     let history = found.history()?;
     let first = criteria.checkers().first().map_or("", |checker| checker.name());
-    Ok(criteria.verdict_without(first, history, limits).and(of_recorded_copies(history)))
+    let finished = Some(Finished { checker: first, verdict: &Verdict::Valid });
+    let checking = Checking { interrupted, limits: Some(limits), finished };
+    Ok(analyze(Recorded::HistoryOnly(criteria), history, &checking).to_verdict())
 }
 
 /// Whether `proof` is about the model or the isolation level of the run.

@@ -148,11 +148,10 @@ fn the_folder_of_a_planned_campaign_has_the_systems_on_trial() {
     fs::rename(home.path().join("planned"), &moved).expect("both are temporary folders");
     drop(home);
     let plan = CampaignFolder::at(&moved).plan().expect("it was written");
-    let options = &plan.goals.cells[0].options;
-    let manifest = options.iter().map(Path::new).find(|option| option.ends_with("kv.toml"));
+    let manifest = plan.goals.cells[0].settings.system.manifest();
     let folder = manifest.and_then(Path::parent).expect("the plan names the manifest");
     let is_there = |file: &str| folder.starts_with(&moved) && folder.join(file).is_file();
-    assert!(["kv.toml", "server", "client"].into_iter().all(is_there), "{options:?}");
+    assert!(["kv.toml", "server", "client"].into_iter().all(is_there), "{manifest:?}");
 }
 
 #[test]
@@ -196,12 +195,13 @@ fn a_mistake_is_told_in_a_sentence_and_nothing_is_begun() {
     let home = Home::new();
     let files = [
         ("budget = 7\n", "line 1"),
-        (
-            "cells = [{ sistem = \"pb\" }]\n",
-            "bad.toml, line 1: pb register all: unexpected argument '--sistem'",
-        ),
+        ("cells = [{ sistem = \"pb\" }]\n", "bad.toml, line 1: \"sistem\" is no option of `tribunal run`"),
         ("\n[[cells]]\nsystem = \"pbb\"\n", "bad.toml, line 3: unknown system \"pbb\""),
         ("[[cells]]\nworkload = \"append\"\nrate = \"fast\"\n", "bad.toml, line 3: "),
+        (
+            "# x\n[[cells]]\nrate = 5\n[[cells]]\nrate = 5\nflaw = \"x\"\n",
+            "bad.toml, line 6: pb register all: unknown flaw",
+        ),
         ("[[cells]]\nweight = nan\n", "bad.toml, line 2: "),
         ("cells = [{ system = \"lists.toml\", world = \"real\", workload = \"queue\" }]\n", "enqueue"),
         ("cells = [{ system = \"pb\", seed = 1 }]\n", "seed"),

@@ -131,6 +131,20 @@ fn only_its_adapter_and_its_oracle_know_a_system_of_ours() {
     }
 }
 
+/// So the framework builds without them, and the program decides which systems there are.
+#[test]
+fn the_systems_of_this_project_are_optional_for_the_framework() {
+    assert_eq!(files_with("adapters::own_systems"), ["builtin.rs", "lib.rs"]);
+    for (path, text) in texts("harness/trials").into_iter().filter(|(path, _)| !path.ends_with("builtin.rs"))
+    {
+        assert_eq!(imports(&text, "adapters"), Vec::<String>::new(), "in {}", path.display());
+    }
+    let manifest =
+        fs::read_to_string(root().join("harness/trials/Cargo.toml")).expect("a crate has a manifest");
+    let manifest: toml::Table = manifest.parse().expect("a manifest is TOML");
+    assert_eq!(manifest["dependencies"]["adapters"]["optional"].as_bool(), Some(true));
+}
+
 #[test]
 fn an_import_is_found_and_a_comment_is_not() {
     assert_eq!(imports("use histories::History;\n", "histories").len(), 1);

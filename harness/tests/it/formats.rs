@@ -18,7 +18,7 @@ fn nasty() -> Summary {
     let folder = CampaignFolder::at(home.path());
     let mut plan = folder.plan().expect("it was written");
     plan.goals.cells[0].system = NASTY.to_owned();
-    plan.goals.cells[0].options[1] = NASTY.to_owned();
+    plan.goals.cells[0].settings.system = NASTY.into();
     plan.commits.insert(NASTY.to_owned(), "8ab1".to_owned());
     folder.write_plan(&plan).expect("it can be written");
 

@@ -1,4 +1,4 @@
-//! What a run leaves is enough to judge it again: `tribunal check` gives the verdict of the run's checkers, for every workload and promise.
+//! What a run leaves is enough to judge it again: `tribunal check` gives the verdict of the run, for every workload and promise.
 
 use std::process::Command;
 
@@ -8,15 +8,28 @@ use trials::workload::Workload;
 
 use crate::home::{Ended, Home, items};
 
-/// Makes a run with `options`. Returns the worst verdict of the checkers that judge what clients saw, and the same with what the workload has
-/// to exercise.
-fn run(home: &Home, options: &str) -> [Value; 2] {
+/// The verdicts that the records of a run must have.
+struct Expected {
+    /// With the run log.
+    of_run: Value,
+    /// Of the checkers that judge what clients saw.
+    of_checkers: Value,
+    /// The same with what the workload has to exercise.
+    of_journal: Value,
+}
+
+/// Makes a run with `options`.
+fn run(home: &Home, options: &str) -> Expected {
     let run = home.run(&format!("run --world sim --time-limit 3s --seed 7 --json {options}")).json();
     let checkers = || items(&run["checkers"]).filter(|checker| checker["name"] != record::results::ORACLES);
     let is_given = |verdict: &&str| checkers().any(|checker| checker["verdict"] == *verdict);
     let worst = ["invalid", "unknown", "valid"].into_iter().find(is_given).expect("it was judged");
     let lacks = run["reason"].as_str().is_some_and(|reason| reason.starts_with("not exercised"));
-    [json!(worst), json!(if lacks { "unknown" } else { worst })]
+    Expected {
+        of_run: run["verdict"].clone(),
+        of_checkers: json!(worst),
+        of_journal: json!(if lacks { "unknown" } else { worst }),
+    }
 }
 
 fn check(home: &Home, file: &str) -> Value {
@@ -34,12 +47,14 @@ fn a_record_has_the_verdict_of_its_run_in_every_format() {
     for system in SystemOnTrial::all() {
         for workload in Workload::offered_by(&*system) {
             let what = format!("--system {} --workload {}", system.name(), workload.name());
-            let [of_checkers, of_run] = run(&home, &format!("{what} --nemesis kill --rate 100"));
+            let Expected { of_run, of_checkers, of_journal } =
+                run(&home, &format!("{what} --nemesis kill --rate 100"));
             home.run("convert store/latest --to edn a.edn").prints(0, &[]);
             home.run("convert store/latest/history.edn --to jsonl a.jsonl").prints(0, &[]);
-            for file in ["store/latest", "store/latest/history.edn", "a.jsonl"] {
+            for file in ["store/latest", "store/latest/history.edn"] {
                 assert_eq!(check(&home, file)["verdict"], of_run, "{what}: {file}");
             }
+            assert_eq!(check(&home, "a.jsonl")["verdict"], of_journal, "{what}: it has no run log");
             assert_eq!(check(&home, "a.edn")["verdict"], of_checkers, "{what}: it names no workload");
         }
     }
@@ -48,7 +63,7 @@ fn a_record_has_the_verdict_of_its_run_in_every_format() {
 #[test]
 fn a_record_of_many_megabytes_has_the_verdict_of_its_run() {
     let home = Home::new();
-    let [_, expected] = run(&home, "--system paxos --workload log-high --nemesis kill");
+    let expected = run(&home, "--system paxos --workload log-high --nemesis kill").of_run;
     assert_eq!(check(&home, "store/latest")["verdict"], expected);
 }
 
@@ -58,19 +73,57 @@ fn a_record_is_judged_for_the_consistency_of_its_run_wherever_it_is() {
     for (workload, consistency) in
         [("register", "eventual"), ("append", "sequential"), ("txn-short", "read-committed")]
     {
-        let [_, expected] =
+        let Expected { of_run, of_journal, .. } =
             run(&home, &format!("--system pb --workload {workload} --consistency {consistency} --rate 50"));
         pack(&home, "store/latest");
         home.write("alone.jsonl", &home.read("store/latest/journal.jsonl"));
         for file in ["store/latest", "store/latest/history.edn", "run.tgz", "alone.jsonl"] {
+            let expected = if file == "alone.jsonl" { &of_journal } else { &of_run };
             let checked = check(&home, file);
             assert_eq!(
                 [&checked["verdict"], &checked["consistency"]],
-                [&expected, &json!(consistency)],
+                [expected, &json!(consistency)],
                 "{file}"
             );
         }
     }
+}
+
+/// A run whose history is correct, while its oracles find a violation.
+const FOUND_INSIDE: &str = "--system pb --workload append --rate 50 --flaw pb-get-local-read";
+
+#[test]
+fn what_the_history_does_not_show_is_judged_from_the_run_log() {
+    let never = "[[fault]]\nfrom = '1s'\nuntil = '2s'\nfault = 'kill'\non = '100000 acknowledgement'\n";
+    let home = Home::with(&[("never.toml", never)]);
+    for (options, verdict) in [
+        (FOUND_INSIDE, "invalid"),
+        ("--system vr --workload append --rate 50 --schedule never.toml", "unknown"),
+    ] {
+        assert_eq!(run(&home, options).of_run, verdict, "{options}");
+        let results = home.json("store/latest/results.json");
+        pack(&home, "store/latest");
+        for file in ["store/latest", "store/latest/journal.jsonl", "store/latest/history.edn", "run.tgz"] {
+            let checked = check(&home, file);
+            assert_eq!(checked["verdict"], verdict, "{options}: {file}");
+            assert_eq!(checked["anomalies"], results["anomalies"], "{options}: {file}");
+            assert!(!checked["warnings"].to_string().contains("only"), "{options}: {checked}");
+        }
+        home.write("alone.jsonl", &home.read("store/latest/journal.jsonl"));
+        home.run("check alone.jsonl").prints(0, &["only the history was judged", "run-log.json"]);
+        home.run("check store/latest --consistency linearizable").prints(0, &[]);
+    }
+}
+
+#[test]
+fn a_damaged_run_log_is_refused_and_that_of_another_run_is_not_used() {
+    let home = Home::new();
+    run(&home, FOUND_INSIDE);
+    let log = home.read("store/latest/run-log.json");
+    home.write("store/latest/run-log.json", &log[..log.len() / 2]);
+    home.run("check store/latest").complains(254, &["the run log cannot be used"]);
+    home.write("store/latest/run-log.json", &log.replace("\"seed\":7", "\"seed\":8"));
+    home.run("check store/latest").prints(0, &["only the history was judged", "the run itself was invalid"]);
 }
 
 /// A journal with these `settings`, in which one client does the `operations`: function, key, argument and answer.

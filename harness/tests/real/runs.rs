@@ -60,7 +60,8 @@ fn reduced() {
     let failure = &place.json("store/latest/summary.json")["failures"][0];
     let size = |run: &Value| {
         let path = run.as_str().unwrap_or_else(|| panic!("no run was kept: {failure:#}"));
-        let case = Case::read(&RunFolder::open(Path::new(path))).expect("a run can be repeated");
+        let case = Case::load(&RunFolder::open(Path::new(path)), &tribunal::registry())
+            .expect("a run can be repeated");
         (case.test.time_limit, case.schedule.episodes().len())
     };
     let (smaller, original) = (size(&failure["shrunk"]["record"]), size(&failure["record"]));

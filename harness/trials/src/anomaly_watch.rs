@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use contract::World;
 use contract::examination::{RunFacts, Shortage};
-use contract::testimony::{Departure, OUT_OF_MEMORY};
+use contract::testimony::{Departure, Exit};
 use histories::journal::STOPPED_EARLY;
 use histories::{AnomalyKind, History, Limits, Verdict};
 use record::Traces;
@@ -104,7 +104,7 @@ impl AnomalyWatch {
         departures: &[Departure],
         faults: &[FaultRecord],
     ) -> bool {
-        if departures.iter().any(|departure| departure.status != OUT_OF_MEMORY) {
+        if departures.iter().any(|departure| departure.status != Exit::OutOfMemory) {
             self.found.insert(AnomalyKind::Departed);
         }
         if let Ok(Checked { found, next_due }) = self.replies.try_recv() {

@@ -48,6 +48,7 @@ pub enum Consistency {
     StrongSnapshotIsolation,
     /// Serializable, in the order of time
     #[value(alias = "strong-serializable")]
+    #[serde(alias = "strong-serializable")]
     StrictSerializable,
 }
 

@@ -9,10 +9,11 @@ use crate::anomaly_watch::AnomalyWatch;
 use crate::faults::Stage;
 use crate::generator::Generator;
 use crate::interpreter::Interpreter;
-use crate::judge::judge;
+use crate::judge::{Checking, Recorded, analyze};
 use crate::judgement::Record;
 use crate::progress::Progress;
 use crate::remains::Remains;
+use crate::run_log::RunLog;
 use crate::{Case, Judgement};
 
 /// Lets clients work while the faults happen, heals everything, and reads every object. The watch for `anomalies` may end that early.
@@ -29,14 +30,17 @@ pub(crate) fn play<'a>(
 /// Judges the run, and explains what went wrong.
 pub(crate) fn conclude(
     case: &Case,
-    testimony: &Testimony,
+    testimony: Testimony,
     record: Record,
     remains: &mut impl Remains,
     interrupted: &AtomicBool,
 ) -> Judgement {
-    let mut results = judge(&case.test, &record.history, testimony, remains, interrupted);
+    let log = RunLog::of(&case.test, &record.history, testimony, remains);
+    let recorded = Recorded::Run { test: &case.test.named(), log: &log };
+    let mut results = analyze(recorded, &record.history, &Checking::after_run(interrupted));
     remains.add_measurements(&record.history, &mut results);
     let mut judgement = Judgement::new(case, record, results);
+    judgement.log = Some(log);
     if let Some(traces) = remains.traces() {
         judgement.explain(traces, |times| remains.messages(times));
     }

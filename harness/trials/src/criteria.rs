@@ -1,25 +1,24 @@
 //! What the history of a run is judged by. `run` takes it from its test and `check` from the header of the journal, so both use the same
 //! checkers. Reading it neither looks up the system on trial nor executes a command.
 
+use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
-use contract::Delivery;
+use contract::{Delivery, Object};
 use histories::format::read_text;
 use histories::journal::Header;
 use histories::verify::{Doubt, verify};
-use histories::{Checker, Function, History, Limits, ModelName, Report, Verdict, promise};
+use histories::{Checker, History, Limits, ModelName, Report, Verdict, promise};
 use isolation::Level;
 use record::results::Gap;
 use record::store::RunFolder;
 use serde::Deserialize;
-use serde_json::{Value, json};
 
 use crate::consistency::Consistency;
 use crate::coverage::{self, Coverage};
 use crate::generator::GeneratorVersion;
-use crate::judge::doubtful;
 use crate::own::OwnWorkload;
-use crate::test::{SystemOnTrial, Test, WorldKind};
+use crate::test::Test;
 use crate::workload::Workload;
 
 /// The settings of a run that decide the verdict on its history.
@@ -30,8 +29,6 @@ pub struct Criteria {
     pub own: Option<OwnWorkload>,
     pub consistency: Consistency,
     pub delivery: Delivery,
-    /// Whether the system offers compare-and-set.
-    pub offers_cas: bool,
     /// See [`Test::needs_coverage`].
     pub needs_coverage: bool,
 }
@@ -70,7 +67,6 @@ struct Recorded {
     consistency: Consistency,
     #[serde(default)]
     delivery: Delivery,
-    offers_cas: Option<bool>,
     #[serde(default = "GeneratorVersion::first")]
     generator: GeneratorVersion,
     #[serde(default)]
@@ -80,27 +76,22 @@ struct Recorded {
 impl Criteria {
     /// The criteria of `test`.
     #[must_use]
-    pub fn of(test: &Test) -> Self {
+    pub fn of<S: Display>(test: &Test<S>) -> Self {
         Self {
             workload: test.workload,
             own: test.own.clone(),
             consistency: test.consistency,
             delivery: test.delivery,
-            offers_cas: test.system.offers(Function::Cas),
             needs_coverage: test.needs_coverage(),
         }
     }
 
-    /// The criteria of the run that recorded `history` under `header`. The journal is in `directory`, which may lead into an archive. `None`
+    /// The criteria of the run that wrote `header`. The journal is in `directory`, which may lead into an archive. `None`
     /// if the header names no workload, as in converted histories.
     ///
     /// # Errors
     /// If the header names something unknown, or the rules of the workload are unavailable.
-    pub fn recorded(
-        header: &Header,
-        history: &History,
-        directory: &Path,
-    ) -> Result<Option<Self>, CriteriaError> {
+    pub fn recorded(header: &Header, directory: &Path) -> Result<Option<Self>, CriteriaError> {
         if header.test["workload"].is_null() {
             return Ok(None);
         }
@@ -110,18 +101,8 @@ impl Criteria {
             return Err(CriteriaError::Consistency { workload, consistency });
         }
         let own = if workload == Workload::Own { Some(recorded.own_workload(directory)?) } else { None };
-        let uses_cas = || history.operations().iter().any(|operation| operation.f == Function::Cas);
-        let offers_cas = recorded.offers_cas.unwrap_or_else(uses_cas);
         let needs_coverage = !recorded.shrunk && recorded.generator.seeks_coverage();
-        Ok(Some(Self { workload, own, consistency, delivery, offers_cas, needs_coverage }))
-    }
-
-    /// Adds to the `settings` in a journal's header what [`Self::recorded`] needs beside them.
-    pub(crate) fn record_in(&self, settings: &mut Value) {
-        settings["offers-cas"] = json!(self.offers_cas);
-        if let Some(own) = &self.own {
-            settings["workload-text"] = json!(own.text());
-        }
+        Ok(Some(Self { workload, own, consistency, delivery, needs_coverage }))
     }
 
     /// Every checker that judges the history. The first one decides the consistency itself.
@@ -134,7 +115,7 @@ impl Criteria {
 
     /// The same without [`Coverage`], for a run, which knows more than its history about what it has exercised.
     pub(crate) fn workload_checkers(&self) -> Vec<Box<dyn Checker>> {
-        (self.workload.definition().checkers)(&self.test())
+        (self.workload.definition().checkers)(self)
     }
 
     /// What `history` did not exercise of the workload.
@@ -152,17 +133,6 @@ impl Criteria {
         Checked { report, verified }
     }
 
-    /// The verdict of all checkers but the one with this `name`, which the caller runs itself to show more of its evidence.
-    #[must_use]
-    pub fn verdict_without(&self, name: &str, history: &History, limits: &Limits<'_>) -> Verdict {
-        let others = self.checkers().into_iter().filter(|checker| checker.name() != name);
-        let verdicts = others.map(|checker| match self.check(&*checker, history, limits) {
-            Checked { verified: Some(Err(doubt)), .. } => Verdict::Unknown(doubtful(&doubt)),
-            Checked { report, .. } => report.verdict,
-        });
-        verdicts.fold(Verdict::Valid, Verdict::and)
-    }
-
     /// The same criteria with another `consistency`. `None` if no run of this workload can promise it.
     #[must_use]
     pub fn with_consistency(self, consistency: promise::Consistency) -> Option<Self> {
@@ -172,25 +142,18 @@ impl Criteria {
 
     /// The kind of the objects in the history.
     #[must_use]
-    pub fn model(&self) -> ModelName {
-        self.test().model()
+    pub const fn model(&self) -> ModelName {
+        match self.workload.definition().object {
+            Object::Queue => self.delivery.model(),
+            _ => self.workload.definition().model,
+        }
     }
 
     /// The isolation level that the transactions must keep, if the workload has any.
     #[must_use]
     pub fn level(&self) -> Option<Level> {
-        self.test().level()
-    }
-
-    /// A test with these criteria, for the definition of the workload. No checker depends on the other settings, so any system will do.
-    fn test(&self) -> Test {
-        let system = SystemOnTrial::all().swap_remove(0);
-        Test {
-            own: self.own.clone(),
-            consistency: self.consistency,
-            delivery: self.delivery,
-            ..Test::new(system, self.workload, WorldKind::Real)
-        }
+        let is_database = self.workload.definition().object == Object::Database;
+        is_database.then(|| self.consistency.level().unwrap_or(Level::StrictSerializable))
     }
 }
 

@@ -29,9 +29,9 @@ const ORDERED_FROM: u64 = 200;
 pub fn templates(system: &SystemOnTrial, flaw: &str, time_limit: Duration) -> Vec<CaseTemplate> {
     let flaws = system.flaws();
     let flaw = flaws.iter().find(|known| known.name == flaw);
-    let keeps = flaw.and_then(|flaw| flaw.trial).is_some_and(|trial| trial.contains("--keep-locks"));
+    let locks = flaw.and_then(|flaw| flaw.trial).map_or(Locks::Returned, |trial| trial.locks);
     let test = |workload| Test {
-        locks: if keeps { Locks::Kept } else { Locks::Returned },
+        locks,
         concurrency: Count::new(5),
         rate: Rate::new(100.0),
         time_limit,

@@ -29,7 +29,7 @@ use crate::generator::Generator;
 use crate::judgement::Record;
 use crate::progress::ProgressLine;
 use crate::remains::{Remains, examiner_of};
-use crate::{Case, Judgement, RunOptions, Test, generator, interrupt};
+use crate::{Case, Judgement, Registry, RunOptions, Test, generator, interrupt};
 
 /// The arguments of `tribunal engine`.
 #[derive(Debug, Args)]
@@ -61,9 +61,9 @@ impl Engine {
     ///
     /// # Errors
     /// When the folder has no case, or the results cannot be written.
-    pub(crate) fn run(self) -> io::Result<u8> {
+    pub(crate) fn run(self, registry: &Registry) -> io::Result<u8> {
         let folder = RunFolder::open(&self.folder);
-        let case = Case::read(&folder)?;
+        let case = Case::load(&folder, registry)?;
         let (judgement, network) = match self.attempt(&case, &folder) {
             Ok((judgement, network)) => (judgement, Some(network)),
             Err(error) => {
@@ -114,7 +114,7 @@ impl Engine {
             faults: &testimony.faults,
             examiner: OnceCell::new(),
         };
-        let mut judgement = conclude(case, &testimony, record, &mut closed, &interrupted);
+        let mut judgement = conclude(case, testimony.clone(), record, &mut closed, &interrupted);
         let durations = &mut judgement.results.durations_ms;
         (durations.setup, durations.teardown) = (setup, teardown);
         Ok((judgement, closed.network))

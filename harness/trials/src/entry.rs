@@ -4,12 +4,13 @@ use std::fmt::Display;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
-use adapters::command::{NodeCommand, NodeError};
 use clap::Parser;
 use histories::plain;
 use record::exit_code::{BAD_ARGUMENTS, HARNESS_FAILURE};
 
+use crate::Registry;
 use crate::engine::Engine;
+use crate::node_command::{NodeCommand, NodeError};
 
 #[derive(Parser)]
 enum Role {
@@ -19,21 +20,23 @@ enum Role {
 }
 
 /// Plays the role that the arguments of this process name, if they name one. A program that makes real runs calls it first in `main`:
-/// `if let Some(code) = trials::entry() { return code; }`.
+/// `if let Some(code) = trials::entry_with(&registry) { return code; }`.
 #[must_use]
-pub fn entry() -> Option<ExitCode> {
+pub fn entry_with(registry: &Registry) -> Option<ExitCode> {
     nemesis::lab::entry().or_else(|| {
         Some(ExitCode::from(match Role::try_parse().ok()? {
-            Role::Engine(engine) => engine.run().unwrap_or_else(|error| refuse(HARNESS_FAILURE, &error)),
-            Role::Node(command) => node(command),
+            Role::Engine(engine) => {
+                engine.run(registry).unwrap_or_else(|error| refuse(HARNESS_FAILURE, &error))
+            }
+            Role::Node(command) => node(command, registry),
         }))
     })
 }
 
 /// Runs a node. Returns its exit code.
 #[must_use]
-pub fn node(command: NodeCommand) -> u8 {
-    command.run().unwrap_or_else(|error| match error {
+pub fn node(command: NodeCommand, registry: &Registry) -> u8 {
+    command.run(registry).unwrap_or_else(|error| match error {
         NodeError::System(_) | NodeError::Address(_) => refuse(BAD_ARGUMENTS, &error),
         NodeError::Io(_) => refuse(HARNESS_FAILURE, &error),
     })

@@ -8,6 +8,7 @@ use histories::{Function, History, Outcome};
 use serde_json::Value;
 use systems::NodeId;
 
+use crate::run_log::SystemFacts;
 use crate::test::{Test, WorldKind};
 use crate::workload::Workload;
 
@@ -20,6 +21,13 @@ pub(crate) type Row<'a> = ([u64; 2], u64, Function, &'a str, Value, Outcome);
 /// A real run of `system` with the workload append.
 pub(crate) fn test(system: &str) -> Test {
     Test::new(system.parse().expect("it is one of ours"), Workload::Append, WorldKind::Real)
+}
+
+/// The same as the judge sees it.
+pub(crate) fn judged(system: &str) -> Test<SystemFacts> {
+    let test = test(system);
+    let facts = SystemFacts::of(&test);
+    test.with(facts, None)
 }
 
 pub(crate) fn history<'a>(rows: impl IntoIterator<Item = Row<'a>>) -> History {

@@ -1,4 +1,4 @@
-//! Derives the verdict of a run from its journal.
+//! Derives the verdict of a run from its settings, its history and its run log. [`analyze`] does that for `run` and for `check`.
 //!
 //! The checkers of the workload judge what clients saw, the oracles what the nodes logged. In addition, a run must show something
 //! (operations succeeded under faults, and the faults took effect), and the system must answer as soon as its claims say.
@@ -24,15 +24,54 @@ use std::sync::atomic::AtomicBool;
 use contract::testimony::Testimony;
 use histories::history::Time;
 use histories::verify::Doubt;
-use histories::{Anomaly, AnomalyKind, History, Verdict};
+use histories::{Anomaly, AnomalyKind, History, Limits, Verdict};
 use isolation::Level;
 use record::results::{Cause, Decision, Results};
 
-use self::budget::Budget;
+pub(crate) use self::answers::quiet;
+pub(crate) use self::budget::Budget;
 pub use self::copies::of_recorded_copies;
 use crate::consistency::Consistency;
-use crate::remains::Remains;
-use crate::{Test, malformed};
+use crate::criteria::Criteria;
+use crate::run_log::{RunLog, SystemFacts};
+use crate::test::WorldKind;
+use crate::{SystemName, Test, malformed};
+
+/// What is known of a run besides its history.
+#[derive(Debug, Clone, Copy)]
+pub enum Recorded<'a> {
+    Run {
+        test: &'a Test<SystemName>,
+        log: &'a RunLog,
+    },
+    /// There is no run log. Availability, the effect of the faults and the logs of the nodes are not judged.
+    HistoryOnly(&'a Criteria),
+}
+
+/// How the checkers of the workload are run.
+pub struct Checking<'a> {
+    /// Stops them.
+    pub interrupted: &'a AtomicBool,
+    /// By default each has the budget of its world.
+    pub limits: Option<Limits<'a>>,
+    /// A checker that the caller has run itself, to show more of its evidence. It is not run again.
+    pub finished: Option<Finished<'a>>,
+}
+
+/// The verdict of a checker.
+#[derive(Debug, Clone, Copy)]
+pub struct Finished<'a> {
+    pub checker: &'a str,
+    pub verdict: &'a Verdict,
+}
+
+impl<'a> Checking<'a> {
+    /// Every checker runs within the budget of its world, until `interrupted` is set.
+    #[must_use]
+    pub const fn after_run(interrupted: &'a AtomicBool) -> Self {
+        Self { interrupted, limits: None, finished: None }
+    }
+}
 
 /// A verdict about one aspect of a run, and the cause to report if it is not valid.
 #[derive(Debug)]
@@ -59,21 +98,42 @@ impl Check {
 /// What a run has left for its judge.
 #[derive(Clone, Copy)]
 struct Facts<'a> {
-    test: &'a Test,
+    test: &'a Test<SystemFacts>,
     history: &'a History,
     testimony: &'a Testimony,
 }
 
-/// Judges a run of `test` by its `history`, by what else the interpreter noted, and by what is left of its world. `interrupted` stops the
-/// checkers.
-pub(crate) fn judge(
-    test: &Test,
+/// Judges the run that has `history`. This neither needs its system nor reads a file, except for the programs of a user's workload.
+#[must_use]
+pub fn analyze(recorded: Recorded<'_>, history: &History, checking: &Checking<'_>) -> Results {
+    match recorded {
+        Recorded::Run { test, log } => {
+            let test = test.clone().with(log.system.clone(), test.own.clone());
+            analyze_run(&test, history, log, checking)
+        }
+        Recorded::HistoryOnly(criteria) => analyze_history(criteria, history, checking),
+    }
+}
+
+fn analyze_history(criteria: &Criteria, history: &History, checking: &Checking<'_>) -> Results {
+    let mut results = Results::default();
+    let mut checks =
+        answers::check(criteria, criteria.checkers(), history, WorldKind::Real, checking, &mut results);
+    checks.push(copies::check(of_recorded_copies(history)));
+    results.count(history);
+    conclude(checks, &mut results);
+    results
+}
+
+fn analyze_run(
+    test: &Test<SystemFacts>,
     history: &History,
-    testimony: &Testimony,
-    remains: &impl Remains,
-    interrupted: &AtomicBool,
+    log: &RunLog,
+    checking: &Checking<'_>,
 ) -> Results {
-    let (facts, budget) = (Facts { test, history, testimony }, Budget::of(test.world, interrupted));
+    let testimony = &log.testimony;
+    let facts = Facts { test, history, testimony };
+    let budget = Budget::of(test.world, checking.interrupted);
     let mut results = test.results(testimony);
     // First, because an interruption also stops the checkers: the interruption is the reason, not their result.
     let mut checks = Vec::from_iter(evidence::interruption(testimony));
@@ -82,9 +142,17 @@ pub(crate) fn judge(
     // A run that stopped at a malformed reply has no final reads, and weaker promises are judged by those.
     let needs_final_reads = matches!(test.consistency, Consistency::Sequential | Consistency::Eventual);
     if !(testimony.has_malformed_reply && needs_final_reads) {
-        checks.extend(answers::check(facts, interrupted, &mut results));
+        let criteria = Criteria::of(test);
+        checks.extend(answers::check(
+            &criteria,
+            criteria.workload_checkers(),
+            history,
+            test.world,
+            checking,
+            &mut results,
+        ));
     }
-    checks.extend(answers::run_oracles(facts, &budget, remains, &mut results));
+    checks.extend(answers::of_oracles(log, &mut results));
     checks.push(evidence::progress(facts, &mut results));
     checks.extend(evidence::no_fault(testimony));
     checks.extend(evidence::faults_without_effect(testimony));
@@ -100,12 +168,12 @@ pub(crate) fn judge(
         results.notes.extend(own_writes::warning(history, level.name()));
     }
     checks.extend(testimony.generator_failure.iter().map(|why| Check::unknown(Cause::BrokenProgram, why)));
-    if test.system.manifest().is_some() {
+    if test.system.has_manifest {
         clients::suspect(history, &mut checks);
     }
     availability::excuse_killed_nodes(testimony, &mut checks);
     conclude(checks, &mut results);
-    results.durations_ms.check = budget.ms();
+    results.durations_ms.check = log.oracles_ms + budget.ms();
     results
 }
 
@@ -118,7 +186,7 @@ fn service(facts: Facts<'_>, results: &mut Results) -> Vec<Check> {
     let outages = availability::Outages::of(history);
     availability::measure(facts, &outages, results);
     checks.extend(availability::under_faults(facts, outages, results));
-    match test.system.availability() {
+    match test.system.availability {
         Some(share) => checks.extend(served::share(share, history, testimony)),
         None => checks.push(forgotten::clients(facts)),
     }
@@ -150,11 +218,11 @@ fn conclude(mut checks: Vec<Check>, results: &mut Results) {
 
 /// The first anomaly of each kind, then the second of each, and so on. An anomaly that two checkers found appears once.
 fn in_order(anomalies: impl Iterator<Item = Anomaly>) -> Vec<Anomaly> {
-    let mut sentences: BTreeMap<AnomalyKind, BTreeSet<String>> = BTreeMap::new();
+    let mut sentences: BTreeMap<AnomalyKind, BTreeSet<(Option<String>, String)>> = BTreeMap::new();
     let mut placed: Vec<(usize, Anomaly)> = Vec::new();
     for anomaly in anomalies {
         let alike = sentences.entry(anomaly.kind).or_default();
-        if alike.insert(anomaly.sentence.clone()) {
+        if alike.insert((anomaly.key.clone(), anomaly.sentence.clone())) {
             placed.push((alike.len(), anomaly));
         }
     }

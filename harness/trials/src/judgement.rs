@@ -18,6 +18,7 @@ use report::Run;
 use serde_json::Value;
 
 use crate::case::Case;
+use crate::run_log::RunLog;
 use crate::transactions;
 
 /// If nothing went wrong, the page of a program written for Maelstrom shows the first messages of this time.
@@ -41,6 +42,8 @@ pub struct Judgement {
     /// What was run.
     pub case: Case,
     pub record: Record,
+    /// `None` if the harness failed before the run could be judged.
+    pub log: Option<RunLog>,
     /// The verdict, its evidence, and the faults as they happened.
     pub results: Results,
     /// The same for reports, with what the nodes left behind; see [`Judgement::explain`].
@@ -91,6 +94,7 @@ impl Judgement {
             case: case.clone(),
             results: Results { began_ns: record.began_ns, ..results },
             record,
+            log: None,
             run: None,
         }
     }
@@ -130,7 +134,7 @@ impl Judgement {
         Run::new(self.results.clone(), self.record.history.clone(), self.case.test.concurrency.get(), traces)
     }
 
-    /// Writes everything that is derived from the journal to `folder`: results, page, messages, certificates, and the history in Jepsen's
+    /// Writes the run log and everything that is derived from the journal to `folder`: results, page, messages, certificates, and the history in Jepsen's
     /// form.
     ///
     /// # Errors
@@ -138,6 +142,9 @@ impl Judgement {
     pub fn write(&self, folder: &RunFolder) -> io::Result<()> {
         // First the verdict, so that it is not lost if writing another file fails.
         files::write(&folder.results(), files::json(&self.results)?)?;
+        if let Some(log) = &self.log {
+            files::write(&folder.run_log(), serde_json::to_string(log)? + "\n")?;
+        }
         let Self { case: Case { test, .. }, record: Record { journal, .. }, results, .. } = self;
         if !journal.is_empty() {
             // Warnings about the journal appear where it is judged.

@@ -39,7 +39,7 @@ pub(crate) const OWN: Definition = Definition {
     model: ModelName::MultiRegister,
     functions: &[],
     can_show: |consistency| consistency.is_usual(),
-    checkers: |test| vec![Box::new(Rules(of(test).clone()))],
+    checkers: |criteria| vec![Box::new(Rules(criteria.own.clone().expect("this workload has a file")))],
     generator: |test, rng| Box::new(OwnLoad::new(of(test).clone(), test.seed, rng)),
     situations: &[],
     last_write: None,

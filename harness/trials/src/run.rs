@@ -38,7 +38,7 @@ impl RunOptions {
 
 /// Runs `case` in its world, judges it, and writes the run to a new folder in `store`.
 ///
-/// A real run needs a process that has one thread, and whose `main` begins with [`entry`](crate::entry()).
+/// A real run needs a process that has one thread, and whose `main` begins with [`entry_with`](crate::entry_with).
 ///
 /// # Errors
 /// When the run cannot be written, or the lab cannot be set up. Any other failure of the harness is in the results.

@@ -3,15 +3,14 @@
 use std::fmt;
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
-use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use contract::testimony::Testimony;
 use contract::{ClientsConfig, Conditions, Delivery, Locks, NodeOptions, Object, Setting, System};
-use foreign::ManifestError;
-use histories::ModelName;
+use foreign::{Foreign, ManifestError, Package};
 use histories::journal::Header;
+use histories::{Function, ModelName};
 use isolation::Level;
 use nemesis::{Episode, Family, FaultId, Profile, Roster, Schedule, Sight, UnknownName};
 use record::duration::{milliseconds, nanos};
@@ -28,6 +27,7 @@ use crate::fail_fast::FailFast;
 use crate::generator::{GeneratorVersion, Load};
 use crate::own::OwnWorkload;
 use crate::workload::Workload;
+use crate::{SystemName, fields};
 
 /// The version of this program, as recorded in every run.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -64,10 +64,13 @@ pub const TXN_LENGTH_MAX: u64 = 1_000;
 pub const RECOVERY_MIN: Duration = Duration::from_secs(10);
 
 /// The settings of a trial. Together with a schedule of faults they make a [`crate::case::Case`].
+///
+/// As it is stored, a test only names its system and the file of its workload: reading a `Test<SystemName, PathBuf>` opens no other file
+/// and needs no registry. A plain `Test` has both loaded, and can be run.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
-pub struct Test {
-    pub system: SystemOnTrial,
+pub struct Test<S = SystemOnTrial, W = OwnWorkload> {
+    pub system: S,
     /// Where the manifest was of which a run has a copy.
     #[serde(rename = "manifest", skip_serializing_if = "Option::is_none", default)]
     pub origin: Option<PathBuf>,
@@ -76,8 +79,8 @@ pub struct Test {
     pub system_commit: Option<String>,
     pub workload: Workload,
     /// The file of a workload of the user's own.
-    #[serde(rename = "workload-file", skip_serializing_if = "Option::is_none", default)]
-    pub own: Option<OwnWorkload>,
+    #[serde(rename = "workload-file", skip_serializing_if = "Option::is_none")]
+    pub own: Option<W>,
     /// The consistency that the system has to provide.
     #[serde(skip_serializing_if = "Consistency::is_usual", default)]
     pub consistency: Consistency,
@@ -154,9 +157,9 @@ pub struct Test {
 }
 
 /// The system on trial. Files and options have its name, or the path of its manifest if it is not part of this program.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
-pub struct SystemOnTrial(Arc<dyn System>);
+#[derive(Debug, Clone, Serialize)]
+#[serde(into = "String")]
+pub struct SystemOnTrial(pub(crate) Arc<dyn System>);
 
 /// Where a trial takes place.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, IntoStaticStr, clap::ValueEnum)]
@@ -182,8 +185,12 @@ pub enum SystemError {
 
 /// Settings that do not go together.
 #[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub struct TestError(String);
+#[error("{message}")]
+pub struct TestError {
+    /// The option of `tribunal run` that has to change.
+    pub option: &'static str,
+    message: String,
+}
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]
 const fn is_zero(number: &usize) -> bool {
@@ -252,32 +259,36 @@ impl Test {
     pub fn check(&self) -> Result<(), TestError> {
         let Self { system, workload, consistency, reserve, .. } = self;
         let (flaws, paths) = (system.flaws().into_iter().map(|flaw| flaw.name), system.claims().reads);
-        let mistake = if let Some(flaw) =
+        let (option, message) = if let Some(flaw) =
             self.flaw.as_deref().filter(|_| self.setting().clients.flaw.is_none())
         {
-            UnknownName::new("flaw", flaw, flaws).to_string()
+            ("flaw", UnknownName::new("flaw", flaw, flaws).to_string())
         } else if let Some(name) =
             self.reads.as_deref().filter(|name| paths.iter().all(|path| path.name != *name))
         {
-            format!("{system} {}", UnknownReads::new(name, paths.iter().copied()))
+            ("reads", format!("{system} {}", UnknownReads::new(name, paths.iter().copied())))
         } else if let Some(f) = workload.definition().functions.iter().find(|f| !system.offers(**f)) {
-            format!("{system} does not offer `{f}`, which the workload {workload} needs")
+            ("workload", format!("{system} does not offer `{f}`, which the workload {workload} needs"))
         } else if !(workload.definition().can_show)(*consistency) {
-            format!("a {workload} history cannot be judged for {consistency} consistency")
+            ("consistency", format!("a {workload} history cannot be judged for {consistency} consistency"))
         } else if self.own.is_some() != (*workload == Workload::Own) {
-            "the workload own needs a workload-file, and no other workload has one".to_owned()
+            ("workload", "the workload own needs a workload-file, and no other workload has one".to_owned())
         } else if let Some(own) = self.own.as_ref().filter(|_| !system.is_external()) {
-            format!(
+            let message = format!(
                 "{system} knows only the workloads of this program: the operations of {own} need a system with a manifest"
-            )
+            );
+            ("workload", message)
         } else if !(self.locks.is_usual() || *workload == Workload::Lock && system.keeps_locks()) {
-            format!("clients of {system} cannot keep locks: that needs the workload lock and the system rsm")
+            let message = format!(
+                "clients of {system} cannot keep locks: that needs the workload lock and the system rsm"
+            );
+            ("keep-locks", message)
         } else if RESERVE < *reserve {
-            format!("{reserve} nodes in reserve are too many: the most is {RESERVE}")
+            ("nemesis", format!("{reserve} nodes in reserve are too many: the most is {RESERVE}"))
         } else {
             return Ok(());
         };
-        Err(TestError(mistake))
+        Err(TestError { option, message })
     }
 
     /// Reads the schedule `text`, which errors call `name`.
@@ -285,8 +296,9 @@ impl Test {
     /// # Errors
     /// When it is no schedule for this cluster, or has a fault that is impossible in this world.
     pub fn parse_schedule(&self, name: &str, text: &str) -> Result<Schedule, TestError> {
+        let refuse = |message| TestError { option: "schedule", message };
         let schedule =
-            Schedule::parse(name, text, &self.roster()).map_err(|error| TestError(error.to_string()))?;
+            Schedule::parse(name, text, &self.roster()).map_err(|error| refuse(error.to_string()))?;
         let (system, world, possible) = (&self.system, self.world.name(), families(&*self.system));
         let is_unknown = |trigger: &&nemesis::Trigger| {
             trigger.event == nemesis::Event::Change
@@ -295,7 +307,7 @@ impl Test {
         let triggers = schedule.episodes().iter().map(|it| [&it.triggers.on, &it.triggers.off]);
         if let Some(unknown) = triggers.flatten().flatten().find(is_unknown) {
             let name = &unknown.detail;
-            return Err(TestError(format!(
+            return Err(refuse(format!(
                 "the schedule waits for a change of {name:?}, but {system} has no such value"
             )));
         }
@@ -304,10 +316,16 @@ impl Test {
         };
         match schedule.episodes().iter().find(impossible) {
             None => Ok(schedule),
-            Some(Episode { id: FaultId(id), fault, .. }) => Err(TestError(format!(
+            Some(Episode { id: FaultId(id), fault, .. }) => Err(refuse(format!(
                 "fault {id} of the schedule ({fault}): the {world} world cannot do this to {system}"
             ))),
         }
+    }
+
+    /// The same settings with only the name of the system.
+    #[must_use]
+    pub fn named(&self) -> Test<SystemName> {
+        self.clone().with(SystemName::of(&*self.system), self.own.clone())
     }
 
     /// The nodes of the cluster.
@@ -340,10 +358,55 @@ impl Test {
     #[must_use]
     pub fn header(&self, began_ns: u64) -> Header {
         let mut test = json!(self);
-        Criteria::of(self).record_in(&mut test);
+        test["offers-cas"] = json!(self.system.offers(Function::Cas));
+        if let Some(own) = &self.own {
+            test["workload-text"] = json!(own.text());
+        }
         Header { seed: Some(self.seed), began_ns: Some(began_ns), test }
     }
 
+    /// How long no client may get an answer while a quorum is connected, by the system's own claims.
+    #[must_use]
+    pub fn answers_within(&self) -> Duration {
+        let conditions = self.conditions.unwrap_or_default();
+        conditions.answers_within(self.system.claims().recovers_within)
+    }
+
+    /// Largest size that the log of the system can reach in this test, in bytes.
+    #[must_use]
+    pub fn state_bytes_max(&self) -> u64 {
+        let operations = self.rate.get() * self.load.factor_max() * self.time_limit.as_secs_f64();
+        operations as u64 * self.workload.definition().operation_bytes
+    }
+
+    /// The name of the folder for runs of this kind: system, workload and nemeses.
+    #[must_use]
+    pub fn name(&self) -> String {
+        let nemesis = if self.nemesis.is_empty() { "none".to_owned() } else { self.nemesis.join("+") };
+        let name = format!("{}-{}-{nemesis}", self.system, self.workload_name());
+        match name.floor_char_boundary(NAME_BYTES_MAX) {
+            end if end == name.len() => name,
+            end => format!("{}-and-more", &name[..end]),
+        }
+    }
+}
+
+impl Test<SystemName> {
+    /// The settings in the `header` of a journal, with the user's workload `own` that they name.
+    ///
+    /// # Errors
+    /// When one is missing or has an impossible value.
+    pub fn of_header(header: &Header, own: Option<OwnWorkload>) -> serde_json::Result<Self> {
+        let known = fields::of::<Test<SystemName, PathBuf>>();
+        let mut settings = header.test.as_object().cloned().unwrap_or_default();
+        settings.retain(|name, _| known.contains(&name.as_str()));
+        let stored = Test::<SystemName, PathBuf>::deserialize(settings)?;
+        let system = stored.system.clone();
+        Ok(stored.with(system, own))
+    }
+}
+
+impl<S: fmt::Display> Test<S> {
     /// The results of a run before anything was checked.
     #[must_use]
     pub fn results(&self, testimony: &Testimony) -> Results {
@@ -377,32 +440,14 @@ impl Test {
 
     /// The kind of the objects in its history.
     #[must_use]
-    pub const fn model(&self) -> ModelName {
-        match self.workload.definition().object {
-            Object::Queue => self.delivery.model(),
-            _ => self.workload.definition().model,
-        }
+    pub fn model(&self) -> ModelName {
+        Criteria::of(self).model()
     }
 
     /// The isolation level that its transactions keep, if it has any.
     #[must_use]
     pub fn level(&self) -> Option<Level> {
-        let is_database = self.workload.definition().object == Object::Database;
-        is_database.then(|| self.consistency.level().unwrap_or(Level::StrictSerializable))
-    }
-
-    /// How long no client may get an answer while a quorum is connected, by the system's own claims.
-    #[must_use]
-    pub fn answers_within(&self) -> Duration {
-        let conditions = self.conditions.unwrap_or_default();
-        conditions.answers_within(self.system.claims().recovers_within)
-    }
-
-    /// Largest size that the log of the system can reach in this test, in bytes.
-    #[must_use]
-    pub fn state_bytes_max(&self) -> u64 {
-        let operations = self.rate.get() * self.load.factor_max() * self.time_limit.as_secs_f64();
-        operations as u64 * self.workload.definition().operation_bytes
+        Criteria::of(self).level()
     }
 
     /// The name of its workload.
@@ -410,15 +455,46 @@ impl Test {
     pub fn workload_name(&self) -> String {
         self.own.as_ref().map_or_else(|| self.workload.to_string(), OwnWorkload::name)
     }
+}
 
-    /// The name of the folder for runs of this kind: system, workload and nemeses.
+impl<S, W> Test<S, W> {
+    /// The same settings with another form of the `system` and of the user's `own` workload.
     #[must_use]
-    pub fn name(&self) -> String {
-        let nemesis = if self.nemesis.is_empty() { "none".to_owned() } else { self.nemesis.join("+") };
-        let name = format!("{}-{}-{nemesis}", self.system, self.workload_name());
-        match name.floor_char_boundary(NAME_BYTES_MAX) {
-            end if end == name.len() => name,
-            end => format!("{}-and-more", &name[..end]),
+    pub fn with<T, V>(self, system: T, own: Option<V>) -> Test<T, V> {
+        Test {
+            system,
+            own,
+            origin: self.origin,
+            system_commit: self.system_commit,
+            workload: self.workload,
+            consistency: self.consistency,
+            delivery: self.delivery,
+            nemesis: self.nemesis,
+            flaw: self.flaw,
+            reads: self.reads,
+            world: self.world,
+            nodes: self.nodes,
+            reserve: self.reserve,
+            concurrency: self.concurrency,
+            rate: self.rate,
+            load: self.load,
+            time_limit: self.time_limit,
+            nemesis_interval: self.nemesis_interval,
+            recovery: self.recovery,
+            keys: self.keys,
+            ops_per_key: self.ops_per_key,
+            max_txn_length: self.max_txn_length,
+            lease: self.lease,
+            hold: self.hold,
+            locks: self.locks,
+            tcp_rto_max: self.tcp_rto_max,
+            fail_fast: self.fail_fast,
+            seed: self.seed,
+            generator: self.generator,
+            shrunk: self.shrunk,
+            version: self.version,
+            commit: self.commit,
+            conditions: self.conditions,
         }
     }
 }
@@ -430,17 +506,12 @@ impl SystemOnTrial {
         Self(Arc::new(system))
     }
 
-    /// The system with this name, or with the manifest at this path. This executes no command, and the system need not be installed.
+    /// The system that the manifest at `path` describes. This executes no command, and the system need not be installed.
     ///
     /// # Errors
-    /// When there is no such system, or its manifest has a mistake.
-    pub fn look_up(name: &str) -> Result<Self, SystemError> {
-        let system = if foreign::is_manifest(name) {
-            adapters::described(Path::new(name))?
-        } else {
-            adapters::system(name).ok_or_else(|| unknown(name))?
-        };
-        Ok(Self(system.into()))
+    /// When the manifest cannot be read, or has a mistake.
+    pub fn of_manifest(path: &Path) -> Result<Self, ManifestError> {
+        Ok(Self::of(Foreign::new(Package::load(path)?)))
     }
 
     /// Checks that this machine can start the system. This runs the commands in `needs` of its manifest.
@@ -461,12 +532,6 @@ impl SystemOnTrial {
         let here = std::env::current_dir().unwrap_or_default();
         path.strip_prefix(here).unwrap_or(&path).display().to_string()
     }
-
-    /// Every system that is part of this program.
-    #[must_use]
-    pub fn all() -> Vec<Self> {
-        adapters::systems().into_iter().map(|system| Self(system.into())).collect()
-    }
 }
 
 impl Deref for SystemOnTrial {
@@ -477,33 +542,9 @@ impl Deref for SystemOnTrial {
     }
 }
 
-/// Parses an argument that names a system to start, so the system must be installed. Stored files use [`SystemOnTrial::look_up`].
-impl FromStr for SystemOnTrial {
-    type Err = SystemError;
-
-    fn from_str(name: &str) -> Result<Self, SystemError> {
-        let system = Self::look_up(name)?;
-        system.check_installed()?;
-        Ok(system)
-    }
-}
-
-fn unknown(name: &str) -> UnknownName {
-    let known = adapters::systems().into_iter().chain(adapters::shipped());
-    UnknownName::new("system", name, known.map(|system| system.name().to_owned()))
-}
-
-impl TryFrom<String> for SystemOnTrial {
-    type Error = SystemError;
-
-    fn try_from(name: String) -> Result<Self, SystemError> {
-        Self::look_up(&name)
-    }
-}
-
 impl From<SystemOnTrial> for String {
     fn from(system: SystemOnTrial) -> Self {
-        system.manifest().map_or_else(|| system.name().to_owned(), |path| path.display().to_string())
+        SystemName::of(&*system).to_string()
     }
 }
 

@@ -90,7 +90,7 @@ impl Trial {
         let logs = events.iter().map(|(node, log)| (node.to_string(), log.clone())).collect();
         let traces = (recording == Recording::Events).then(|| Traces { logs, ..Traces::default() });
         let mut ended = Ended { world, traces };
-        let judgement = conclude(case, &testimony, std::mem::take(record), &mut ended, &options.interrupted);
+        let judgement = conclude(case, testimony, std::mem::take(record), &mut ended, &options.interrupted);
         Ok(Self { judgement, events })
     }
 

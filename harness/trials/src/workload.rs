@@ -74,8 +74,9 @@ impl Workload {
     /// The workloads in which clients notice soon that a system has `flaw`, or another one if there is none.
     #[must_use]
     pub fn that_show(flaw: Option<&FlawNote>) -> &'static [Self] {
-        let trial = flaw.and_then(|flaw| flaw.trial).unwrap_or_default();
-        if trial.contains("--workload lock") { &[Self::Lock] } else { &Self::WITH_READS }
+        let needs_locks =
+            flaw.and_then(|flaw| flaw.trial).is_some_and(|trial| trial.workload == Self::Lock.name());
+        if needs_locks { &[Self::Lock] } else { &Self::WITH_READS }
     }
 
     /// The workloads whose operations `system` offers.

@@ -8,7 +8,7 @@ use std::io;
 use std::marker::PhantomData;
 use std::time::Duration;
 
-use contract::{ClientsConfig, NodeOptions, Observing, SimConfig};
+use contract::{ClientsConfig, FlawTrial, NodeOptions, Observing, SimConfig};
 use histories::Process;
 use nemesis::Roster;
 use oracles::Oracle;
@@ -42,8 +42,8 @@ pub trait OwnSystem: Send + Sync + 'static {
     /// Returns one of [`OwnSystem::KINDS`].
     fn kind(message: &<Self::Replica as Replica>::Message) -> &'static str;
 
-    /// The known bugs. Each comes with options of `tribunal run` with which real processes show it within a minute, if there are any.
-    fn flaws() -> Vec<(&'static Description, Option<&'static str>)>;
+    /// The known bugs. Each comes with settings with which real processes show it within a minute, if there are any.
+    fn flaws() -> Vec<(&'static Description, Option<FlawTrial>)>;
 
     /// The known bug that is part of the one of this name, if runs find both for the same reason.
     fn variant_of(_flaw: &str) -> Option<&'static str> {

@@ -31,8 +31,11 @@ struct Sweep<'a> {
 }
 
 pub(super) fn run(series: &Series, totals: &mut Totals, reporter: &mut dyn Reporter) -> io::Result<()> {
-    let setup =
-        Setup { cells: vec![series.cell.clone()], known: Vec::new(), store: series.store.root().to_owned() };
+    let setup = Setup {
+        cells: vec![series.settings.clone()],
+        known: Vec::new(),
+        store: series.store.root().to_owned(),
+    };
     let (finished, to_keep, red) = (InOrder::starting_at(0), VecDeque::new(), BTreeMap::new());
     let mut sweep = Sweep {
         fail_fast: &series.template.test.fail_fast,

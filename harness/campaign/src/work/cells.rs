@@ -62,7 +62,7 @@ impl<'a, 'b> Cells<'a, 'b> {
         };
         let cells = &work.plan.goals.cells;
         let queues: BTreeMap<_, _> =
-            cells.iter().enumerate().filter(|(_, cell)| cell.world == world).map(queue).collect();
+            cells.iter().enumerate().filter(|(_, cell)| cell.settings.world == world).map(queue).collect();
         let capacity = (world == WorldKind::Real && !queues.is_empty()).then(|| Capacity::measured(runs_max));
         // Simulated runs come first, with their share of the time; real ones have the rest.
         let own: f64 = queues.keys().map(|place| cells[*place].weight).sum();
@@ -80,7 +80,7 @@ impl<'a, 'b> Cells<'a, 'b> {
     /// Whether another run of `cell` is likely to end in time. Real runs take as long as their clients send operations, or longer.
     fn is_in_time(&self, cell: usize) -> bool {
         let Counts { runs, length_s, .. } = self.work.shard.cells[cell];
-        self.work.plan.goals.cells[cell].world == WorldKind::Sim
+        self.work.plan.goals.cells[cell].settings.world == WorldKind::Sim
             || runs == 0
             || self.work.spent().as_secs_f64() + length_s / runs as f64
                 <= self.work.limit(self.share).as_secs_f64()

@@ -41,7 +41,7 @@ impl<'a, 'b> Failures<'a, 'b> {
     /// What is to be done next about a `group`. `None` if nothing was recorded, or everything is done.
     fn job(&self, group: &Group) -> Option<Job> {
         let (goals, Found { cell, seed }) = (&self.work.plan.goals, group.first());
-        let within = goals.shrink.unwrap_or(match goals.cells[cell].world {
+        let within = goals.shrink.unwrap_or(match goals.cells[cell].settings.world {
             WorldKind::Sim => SHRINK_SIMULATED,
             WorldKind::Real => SHRINK_REAL,
         });

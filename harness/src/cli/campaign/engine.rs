@@ -14,6 +14,7 @@ use record::quantity::Count;
 use record::quoting::shell;
 use report::terminal;
 use serde_json::json;
+use trials::Registry;
 
 use super::super::Refusal;
 use super::PROCESSORS_MAX;
@@ -78,7 +79,7 @@ impl EngineArgs {
 
     /// Hands the unfinished shards to the engine until all are finished, and returns the exit code of the campaign. The engine may give up
     /// on shards whose machine died, so it gets them several times.
-    pub(super) fn submit(&self) -> Result<u8, Refusal> {
+    pub(super) fn submit(&self, registry: &Registry) -> Result<u8, Refusal> {
         let (path, shards) = self.campaign()?;
         self.check(shards)?;
         for _ in 0..ROUNDS_MAX {
@@ -94,7 +95,7 @@ impl EngineArgs {
             // It also fails if only one task did. What counts is which shards are finished.
             Command::new("bash").args(["-c", &round]).status()?;
         }
-        Ok(self.results.conclude(&CampaignFolder::at(path))?.exit_code)
+        Ok(self.results.conclude(&CampaignFolder::at(path), registry)?.exit_code)
     }
 
     /// Refuses at once what the engine would refuse each time.

@@ -17,6 +17,7 @@ use record::shard::Group;
 use record::signature::Signature;
 use record::store::RunFolder;
 use report::terminal;
+use trials::Registry;
 use trials::test::{SystemOnTrial, WorldKind};
 
 use super::super::Refusal;
@@ -25,7 +26,7 @@ use super::super::Refusal;
 const STEP_SUMMARY_BYTES_MAX: usize = 1 << 20;
 
 /// Options for the results.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub(super) struct ResultArgs {
     /// Write the results as JUnit XML to this file, too
     #[arg(long)]
@@ -49,10 +50,10 @@ const REPLAYS: u64 = 3;
 
 impl ResultArgs {
     /// Merges the shards of a campaign, writes the results, and prints them.
-    pub(super) fn conclude(&self, folder: &CampaignFolder) -> Result<Summary, Refusal> {
+    pub(super) fn conclude(&self, folder: &CampaignFolder, registry: &Registry) -> Result<Summary, Refusal> {
         let mut summary = Summary::of(folder).map_err(Refusal::arguments)?;
         if let Some(base) = &self.base {
-            let base = Base::at(base)?;
+            let base = Base::at(base, registry)?;
             base.announce(&summary)?;
             summary.compare(|group, cell| base.compare(group, cell, folder));
         }
@@ -80,10 +81,10 @@ impl ResultArgs {
 
 impl Base {
     /// Refuses what cannot be started, before it is taken for a base under which nothing fails.
-    fn at(path: &Path) -> Result<Self, Refusal> {
+    fn at(path: &Path, registry: &Registry) -> Result<Self, Refusal> {
         let refused = |reason: String| Refusal::arguments(format!("--base {}: {reason}", path.display()));
         if foreign::is_manifest(path) {
-            let system = path.display().to_string().parse();
+            let system = registry.installed(&path.into());
             return system.map(Self::System).map_err(|error| refused(format!("{error}")));
         }
         let version =
@@ -103,7 +104,7 @@ impl Base {
         }
         let runs = examples * self.repetitions();
         let real = summary.plan.goals.cells.iter().zip(&summary.total.cells);
-        let real = real.filter(|(cell, counts)| cell.world == WorldKind::Real && 0 < counts.runs);
+        let real = real.filter(|(cell, counts)| cell.settings.world == WorldKind::Real && 0 < counts.runs);
         let longest_s = real.map(|(_, counts)| counts.length_s / counts.runs as f64).fold(0.0, f64::max);
         terminal::print(&format!(
             "compares {} with the base: at most {}, {:.0} s\n",
@@ -141,7 +142,7 @@ impl Base {
 /// The results of the same run by another build of this program.
 fn run(program: &Path, cell: &Cell, seed: u64, store: &Path) -> Option<Results> {
     let mut command = Command::new(program);
-    command.arg("run").args(&cell.options).args(["--seed", &seed.to_string()]);
+    command.arg("run").args(cell.settings.arguments()).args(["--seed", &seed.to_string()]);
     let output = command.arg("--store").arg(store).arg("--json").output().ok()?;
     serde_json::from_slice(&output.stdout).ok()
 }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use campaign::canary::Canary;
-use campaign::file::{self, CampaignFile, CellEntry, Names};
+use campaign::file::{CampaignFile, CellEntry, Names};
 use campaign::plan::{Goals, Program};
 use campaign::{CampaignFolder, Plan};
 use clap::Args;
@@ -12,15 +12,15 @@ use jiff::Timestamp;
 use record::quantity::Count;
 use report::terminal;
 use trials::test::{SystemOnTrial, WorldKind};
-use trials::{RunOptions, lab};
+use trials::{Registry, RunOptions, SystemName, lab};
 
-use super::super::{Refusal, duration, run};
+use super::super::{Refusal, duration};
 
 /// The budget of a campaign that would never end otherwise.
 const BUDGET_DEFAULT: Duration = Duration::from_mins(10);
 
 /// The most searches for a known bug.
-const STARTS_MAX: u64 = 1_000;
+pub(in crate::cli) const STARTS_MAX: u64 = 1_000;
 
 /// The most runs of a cell.
 const RUNS_MAX: u64 = 1_000_000_000;
@@ -74,13 +74,29 @@ pub(super) enum Machines {
 }
 
 impl What {
+    /// Searches for the known bugs of `system`, or only for `flaw`.
+    pub(super) fn for_flaws(system: &SystemName, flaw: Option<String>, starts: Count<STARTS_MAX>) -> Self {
+        Self {
+            file: None,
+            systems: Some(system.to_string()),
+            workloads: None,
+            nemeses: None,
+            world: None,
+            runs: None,
+            flaws: true,
+            flaw,
+            starts,
+            budget: None,
+            seed: None,
+        }
+    }
+
     /// What the campaign is to do.
-    pub(super) fn goals(&self) -> Result<Goals, Refusal> {
+    pub(super) fn goals(&self, registry: &Registry) -> Result<Goals, Refusal> {
         let mut goals = if self.flaws {
-            Goals { canaries: self.canaries()?, ..Goals::default() }
+            Goals::of_canaries(self.canaries(registry)?, registry)
         } else {
-            let file = self.file()?;
-            check_flags(&file).and_then(|()| file.goals()).map_err(|sentence| self.refused(&sentence))?
+            self.file()?.goals(registry).map_err(Refusal::arguments)?
         };
         goals.budget = self.budget.or(goals.budget);
         if goals.cells.iter().any(|cell| cell.runs.is_none()) {
@@ -97,16 +113,8 @@ impl What {
         }
     }
 
-    /// The refusal of a value, with its place if it is from a file.
-    fn refused(&self, sentence: &str) -> Refusal {
-        match &self.file {
-            Some(path) => Refusal::arguments(file::located(path, sentence)),
-            None => Refusal::arguments(sentence),
-        }
-    }
-
-    fn canaries(&self) -> Result<Vec<Canary>, Refusal> {
-        let mut canaries = self.entry().canaries(self.starts.get()).map_err(Refusal::arguments)?;
+    fn canaries(&self, registry: &Registry) -> Result<Vec<Canary>, Refusal> {
+        let mut canaries = self.entry().canaries(self.starts.get(), registry).map_err(Refusal::arguments)?;
         let Some(flaw) = &self.flaw else { return Ok(canaries) };
         canaries.retain(|canary| canary.flaw == *flaw);
         if canaries.is_empty() {
@@ -129,28 +137,37 @@ impl What {
     }
 
     /// Plans the campaign in `folder`. The plan is written last, when everything was checked.
-    pub(super) fn plan(&self, folder: &CampaignFolder, machines: Machines) -> Result<Plan, Refusal> {
-        let mut goals = self.goals()?;
+    pub(super) fn plan(
+        &self,
+        folder: &CampaignFolder,
+        machines: Machines,
+        registry: &Registry,
+    ) -> Result<Plan, Refusal> {
+        let mut goals = self.goals(registry)?;
         let first_seed =
             self.seed.unwrap_or_else(|| u64::from(Timestamp::now().subsec_nanosecond().unsigned_abs()));
-        let mut cases = Vec::new();
-        for cell in &goals.cells {
-            let made = run::template(&cell.options).and_then(|template| Ok(template.case(first_seed, 0)?));
-            cases.push(made.map_err(|refusal| self.refused(&format!("{}: {refusal}", cell.name())))?);
-        }
+        let file = self.file()?;
+        let mut cases = if self.flaws {
+            Vec::new()
+        } else {
+            file.cases(first_seed, registry).map_err(Refusal::arguments)?
+        };
         cases.retain(|case| case.test.world == WorldKind::Real);
         lab::check(&cases, RunOptions::SILENT)?;
-        let systems = goals.builds.keys().map(|manifest| manifest.parse().map_err(Refusal::arguments));
+        let systems = goals
+            .builds
+            .keys()
+            .map(|manifest| registry.installed(&manifest.as_str().into()).map_err(Refusal::arguments));
         let systems: Vec<SystemOnTrial> = systems.collect::<Result<_, _>>()?;
         let commits = systems.iter().filter_map(|system| Some((system.name().to_owned(), system.commit()?)));
         let commits = commits.collect();
-        let regressions = match self.file()?.regressions {
+        let regressions = match file.regressions {
             // The usual folder is made when the first case is kept. Any other name is a mistake.
             Some(cases) if cases.ends_with("regressions") && !cases.exists() => {
                 terminal::print(&format!("{} does not exist yet: no recorded cases\n", cases.display()))?;
                 Vec::new()
             }
-            Some(cases) => folder.copy_regressions(&cases, &systems).map_err(Refusal::arguments)?,
+            Some(cases) => folder.copy_regressions(&cases, &systems, registry).map_err(Refusal::arguments)?,
             None => Vec::new(),
         };
         let shards = match machines {
@@ -164,19 +181,4 @@ impl What {
         folder.write_plan(&plan)?;
         Ok(plan)
     }
-}
-
-/// Checks that the flags of `tribunal run`, and only they, are `true` or `false` in the cells of `file`.
-fn check_flags(file: &CampaignFile) -> Result<(), String> {
-    let command = run::RunArgs::augment_args(clap::Command::new("run"));
-    for (name, is_boolean) in file.options() {
-        let option = command.get_arguments().find(|option| option.get_long() == Some(name));
-        match (option.map(|option| !option.get_action().takes_values()), is_boolean) {
-            (Some(true), false) => return Err(format!("{name:?} must be true or false")),
-            (Some(false), true) => return Err(format!("{name:?} needs a value other than true or false")),
-            (None, true) => return Err(format!("{name:?} is no option of `tribunal run`")),
-            _ => {}
-        }
-    }
-    Ok(())
 }

@@ -1,6 +1,7 @@
 //! What a history is judged for: what its run promised, unless the command line says something else.
 #![expect(clippy::disallowed_methods, reason = "the time is limited and reported, and that takes a clock")]
 
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -11,17 +12,19 @@ use histories::checker::delivery::Sequence;
 use histories::format::{Pairs, ReadOptions, Ties};
 use histories::judge::{Evidence, decide};
 use histories::promise::{Consistency, Initial, Subject};
-use histories::{Anomaly, History, Judged, Limits, Promise, Verdict, plain};
+use histories::{Anomaly, Judged, Limits, Promise, Verdict, plain};
 use record::results::{Cause, Decision, Results};
 use record::{files, quoting};
 use trials::criteria::Criteria;
-use trials::judge::of_recorded_copies;
+use trials::judge::{Checking, Finished, Recorded, analyze, of_recorded_copies};
 
 use super::CheckArgs;
 use super::answer::{Answer, Certified};
 use crate::cli::Refusal;
-use crate::cli::found::Found;
+use crate::cli::found::{Found, StoredRun};
 use crate::cli::threads::Threads;
+
+const NO_RUN_LOG: &str = "only the history was judged: availability, the effect of the faults and the logs of the nodes need the run-log.json of its run";
 
 pub(super) struct Question<'a> {
     args: &'a CheckArgs,
@@ -29,6 +32,8 @@ pub(super) struct Question<'a> {
     promise: Promise,
     /// The criteria of the run, if its workload's checkers judge this promise.
     criteria: Option<Criteria>,
+    /// The rest of that run, if the command line leaves its promise as it was.
+    run: Option<StoredRun>,
     warnings: Vec<String>,
 }
 
@@ -50,7 +55,7 @@ impl<'a> Question<'a> {
             negative: if args.negative_balances { Negative::Allowed } else { Negative::Forbidden },
         };
         let warnings = found.recording.warnings.iter().map(ToString::to_string).collect();
-        let mut question = Self { args, found, promise, criteria: None, warnings };
+        let mut question = Self { args, found, promise, criteria: None, run: None, warnings };
         if let Some(delivery) = args.delivery {
             question.promise_delivery(delivery);
         }
@@ -59,6 +64,16 @@ impl<'a> Question<'a> {
             Ok(Some(criteria)) => question.follow(criteria)?,
             Err(refusal) if args.model.is_none() => return Err(refusal),
             Err(_) => question.warn_of_unchecked_workload(),
+        }
+        let is_about_the_run = consistency.is_none()
+            && args.model.is_none()
+            && args.delivery.is_none()
+            && args.initial().is_none();
+        if is_about_the_run && let Some(criteria) = &question.criteria {
+            question.run = found.stored_run(criteria)?;
+            if question.run.is_none() {
+                question.warnings.push(NO_RUN_LOG.to_owned());
+            }
         }
         Ok(question)
     }
@@ -124,15 +139,11 @@ impl<'a> Question<'a> {
         let verifying = Instant::now();
         let verified = decided.verified(&limits);
         let verified_in = verifying.elapsed();
-        let further = recording
-            .history()
-            .map_or(Verdict::Valid, |history| self.further(history, verified.checker, &limits));
+        let verdict = self.whole_verdict(&verified, limits);
+        let further = further_anomalies(&verdict, &verified.verdict);
         let mut judged = verified.with_all_levels(&limits);
-        let anomalies: Vec<Anomaly> =
-            if let Verdict::Invalid(anomalies) = &further { anomalies.clone() } else { Vec::new() };
-        judged.verdict = match judged.verdict.and(further) {
+        judged.verdict = match verdict {
             Verdict::Unknown(_) if args.is_interrupted() => Verdict::Unknown("interrupted".to_owned()),
-            Verdict::Invalid(all) => Verdict::Invalid(distinct(all)),
             verdict => verdict,
         };
         let took = begin.elapsed().saturating_sub(verified_in);
@@ -142,7 +153,7 @@ impl<'a> Question<'a> {
             certificate: self.certified(&judged, verified_in),
             command: self.command(),
             history: recording.history().cloned(),
-            further: anomalies,
+            further,
             warnings: self.warnings,
             judged,
             read,
@@ -176,11 +187,17 @@ impl<'a> Question<'a> {
         }))
     }
 
-    /// The verdict of the run's checkers other than the `first` one, and of the copies that it has recorded.
-    fn further(&self, history: &History, first: &str, limits: &Limits<'_>) -> Verdict {
-        let of_checkers =
-            self.criteria.as_ref().map(|criteria| criteria.verdict_without(first, history, limits));
-        of_checkers.unwrap_or(Verdict::Valid).and(of_recorded_copies(history))
+    /// The verdict of the `first` checker together with everything else that is known of the run.
+    fn whole_verdict(&self, first: &Judged, limits: Limits<'_>) -> Verdict {
+        let Some(history) = self.found.recording.history() else { return first.verdict.clone() };
+        let recorded = match (&self.run, &self.criteria) {
+            (Some(StoredRun { test, log }), _) => Recorded::Run { test, log },
+            (None, Some(criteria)) => Recorded::HistoryOnly(criteria),
+            (None, None) => return first.verdict.clone().and(of_recorded_copies(history)),
+        };
+        let finished = Some(Finished { checker: first.checker, verdict: &first.verdict });
+        let checking = Checking { interrupted: &self.args.interrupted, limits: Some(limits), finished };
+        analyze(recorded, history, &checking).to_verdict()
     }
 
     fn add_warnings(&mut self, judged: &Judged) {
@@ -196,7 +213,7 @@ impl<'a> Question<'a> {
         for (option, _) in idle.iter().filter(|(_, is_idle)| *is_idle) {
             self.warnings.push(format!("{option} has no effect on this kind of history"));
         }
-        if judged.verdict == Verdict::Valid && self.criteria.is_some() {
+        if judged.verdict == Verdict::Valid && self.criteria.is_some() && self.run.is_none() {
             self.warnings.extend(self.failure_of_run());
         }
     }
@@ -229,7 +246,10 @@ impl<'a> Question<'a> {
         let mut command = format!("tribunal check {}", quoting::shell(&self.found.path));
         command.extend(self.args.subject().map(|subject| format!(" --model {subject}")));
         command.extend(self.args.delivery.map(|delivery| format!(" --delivery {delivery}")));
-        command.extend(self.promise.consistency.map(|consistency| format!(" --consistency {consistency}")));
+        // With --consistency the run log would not count.
+        if let (Some(consistency), None) = (self.promise.consistency, &self.run) {
+            command += &format!(" --consistency {consistency}");
+        }
         if let Some(Initial { all, by_key }) = self.args.initial() {
             command += &format!(" --initial {}", quoting::shell(all.to_string()));
             command.extend(
@@ -242,9 +262,10 @@ impl<'a> Question<'a> {
     }
 }
 
-/// An anomaly that two checkers found appears once.
-fn distinct(mut anomalies: Vec<Anomaly>) -> Vec<Anomaly> {
-    let mut seen = std::collections::BTreeSet::new();
-    anomalies.retain(|anomaly| seen.insert((anomaly.kind, anomaly.key.clone(), anomaly.sentence.clone())));
-    anomalies
+/// The anomalies of the `whole` verdict that the `first` checker has not found.
+fn further_anomalies(whole: &Verdict, first: &Verdict) -> Vec<Anomaly> {
+    let Verdict::Invalid(all) = whole else { return Vec::new() };
+    let Verdict::Invalid(first) = first else { return all.clone() };
+    let known: BTreeSet<_> = first.iter().map(|anomaly| (anomaly.kind, &anomaly.ops)).collect();
+    all.iter().filter(|anomaly| !known.contains(&(anomaly.kind, &anomaly.ops))).cloned().collect()
 }

@@ -1,37 +1,45 @@
 //! Checks the answers to clients, and the events that the nodes logged.
 
-use std::sync::atomic::AtomicBool;
-
 use contract::examination::Examination;
 use contract::testimony::{LastReads, Testimony};
-use histories::Verdict;
 use histories::checker::progress::Window;
 use histories::checker::{Checker, Limits};
 use histories::history::Time;
+use histories::{History, Verdict};
 use record::duration::nanos;
 use record::results::{Cause, CheckerResult, Decision, ORACLES, RULES, Results};
 
 use super::budget::Budget;
-use super::{Check, Facts, busy, doubtful};
+use super::{Check, Checking, Finished, busy, doubtful};
 use crate::criteria::{Checked, Criteria};
-use crate::remains::Remains;
+use crate::run_log::RunLog;
+use crate::test::WorldKind;
 
-/// Runs the checkers of the workload. Verifies their certificates and adds them to `results`.
+/// Runs the `checkers` of `criteria`. Verifies their certificates and adds them to `results`.
 pub(super) fn check(
-    Facts { test, history, .. }: Facts<'_>,
-    interrupted: &AtomicBool,
+    criteria: &Criteria,
+    mut checkers: Vec<Box<dyn Checker>>,
+    history: &History,
+    world: WorldKind,
+    checking: &Checking<'_>,
     results: &mut Results,
 ) -> Vec<Check> {
-    let criteria = Criteria::of(test);
-    let mut run = |checker: Box<dyn Checker>| {
-        let budget = Budget::of(test.world, interrupted);
-        let may_go_on = || budget.lasts();
-        let limits = Limits { may_go_on: &may_go_on, ..Limits::default() };
+    let mut checks = Vec::new();
+    if let Some(Finished { checker: name, verdict }) = checking.finished {
+        checkers.retain(|checker| checker.name() != name);
+        let cause =
+            if matches!(verdict, Verdict::Unknown(_)) { Cause::CheckerLimit } else { Cause::Violation };
+        checks.push(Check { verdict: verdict.clone(), cause });
+    }
+    let run = |checker: Box<dyn Checker>| {
+        let budget = Budget::of(world, checking.interrupted);
+        let lasts = || budget.lasts();
+        let limits = checking.limits.unwrap_or(Limits { may_go_on: &lasts, ..Limits::default() });
         let Checked { mut report, verified } = criteria.check(&*checker, history, &limits);
         let certificate = verified == Some(Ok(()));
         let (verdict, cause) = match (verified, report.verdict) {
             (Some(Err(doubt)), _) => (Verdict::Unknown(doubtful(&doubt)), Cause::Harness),
-            (_, Verdict::Unknown(reason)) if report.name == RULES && budget.lasts() => {
+            (_, Verdict::Unknown(reason)) if report.name == RULES && (limits.may_go_on)() => {
                 (Verdict::Unknown(reason), Cause::Workload)
             }
             (_, Verdict::Unknown(reason)) => (Verdict::Unknown(reason), budget.cause()),
@@ -49,19 +57,13 @@ pub(super) fn check(
         });
         Check { verdict, cause }
     };
-    criteria.workload_checkers().into_iter().map(&mut run).collect()
+    checks.extend(checkers.into_iter().map(run));
+    checks
 }
 
-/// Runs the oracles over the nodes' event logs.
-pub(super) fn run_oracles(
-    facts: Facts<'_>,
-    budget: &Budget<'_>,
-    remains: &impl Remains,
-    results: &mut Results,
-) -> Option<Check> {
-    let before_ms = budget.ms();
-    let Examination { events, anomalies, version } =
-        remains.examine(facts.history, quiet(facts.testimony))?;
+/// What the oracles found in the nodes' event logs.
+pub(super) fn of_oracles(log: &RunLog, results: &mut Results) -> Option<Check> {
+    let Examination { events, anomalies, version } = log.oracles.clone()?;
     results.version = version;
     if events == 0 && anomalies.is_empty() {
         return None;
@@ -70,7 +72,7 @@ pub(super) fn run_oracles(
     results.checkers.push(CheckerResult {
         name: ORACLES.to_owned(),
         verdict: Decision::from(&check.verdict),
-        ms: budget.ms() - before_ms,
+        ms: log.oracles_ms,
         checked_keys: events,
         certificate: false,
     });
@@ -79,7 +81,7 @@ pub(super) fn run_oracles(
 
 /// The time from the end of the last fault to the final kill. `None` if processes waited for a processor for half of it or longer, because
 /// late heartbeats look like a fault to the nodes.
-fn quiet(testimony: &Testimony) -> Option<Window> {
+pub(crate) fn quiet(testimony: &Testimony) -> Option<Window> {
     let LastReads { begin, took, .. } = testimony.aftermath.healed;
     let is_quiet = took / 2 <= busy::time_left(&testimony.starvations, [begin, begin + took])
         && !testimony.was_cut_short();

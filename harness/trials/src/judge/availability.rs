@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use contract::testimony::{Departure, LastReads, LastWrite, OUT_OF_MEMORY, PrimaryKill, Testimony};
+use contract::testimony::{Departure, Exit, LastReads, LastWrite, PrimaryKill, Testimony};
 use histories::checker::availability::{self, Outage, Recovery};
 use histories::checker::progress::Window;
 use histories::history::Time;
@@ -15,6 +15,7 @@ use super::forgotten::Kind;
 use super::quorums::{self, QuorumOutage};
 use super::{Check, Facts, anomaly, busy, seconds};
 use crate::interpreter::LAST_KEY;
+use crate::run_log::SystemFacts;
 use crate::test::{Test, WorldKind};
 
 /// Something that was expected after everything had been healed, and how long the harness waited for it.
@@ -45,7 +46,7 @@ impl Outages {
 /// After the last fault has ended, every key can be read, also after the final kill; and no node exited by itself.
 pub(super) fn after_healing(facts: Facts<'_>) -> Vec<Check> {
     let (killed, exits): (Vec<_>, Vec<_>) =
-        facts.testimony.departures.iter().partition(|departure| departure.status == OUT_OF_MEMORY);
+        facts.testimony.departures.iter().partition(|departure| departure.status == Exit::OutOfMemory);
     let killed = killed.first().map(|Departure { node, status, at }| {
         let reason = format!(
             "{node} was {status} at {:.3} s: the machine is too small for this run",
@@ -59,13 +60,14 @@ pub(super) fn after_healing(facts: Facts<'_>) -> Vec<Check> {
 
 /// A node that the kernel has killed for lack of memory is missing from then on. Silence says nothing about the system in such a run.
 pub(super) fn excuse_killed_nodes(testimony: &Testimony, checks: &mut [Check]) {
-    let Some(killed) = testimony.departures.iter().find(|departure| departure.status == OUT_OF_MEMORY) else {
+    let Some(killed) = testimony.departures.iter().find(|departure| departure.status == Exit::OutOfMemory)
+    else {
         return;
     };
     for check in checks.iter_mut().filter(|check| check.cause == Cause::Unavailable) {
         if let Verdict::Invalid(anomalies) = &check.verdict {
             let silence = anomalies.first().map_or("the system did not answer", |first| &first.sentence);
-            *check = busy::undecided(silence, &format!("{} was {OUT_OF_MEMORY}", killed.node));
+            *check = busy::undecided(silence, &format!("{} was {}", killed.node, killed.status));
         }
     }
 }
@@ -91,7 +93,7 @@ fn unanswered(Facts { test, testimony, .. }: Facts<'_>) -> Vec<Missing> {
 /// The verdict on what is missing after everything was healed: unknown if the machine was too busy meanwhile.
 fn unless_busy(missing: Vec<Missing>, Facts { test, testimony, .. }: Facts<'_>, cause: Cause) -> Check {
     let excuse =
-        |missing: &Missing| busy::excuse(&testimony.starvations, missing.waited, test.answers_within());
+        |missing: &Missing| busy::excuse(&testimony.starvations, missing.waited, test.system.answers_within);
     let excuses: Option<Vec<String>> = missing.iter().map(excuse).collect();
     match (missing.first(), excuses.as_deref()) {
         (Some(first), Some([excuse, ..])) => busy::undecided(&first.anomaly.sentence, excuse),
@@ -121,15 +123,14 @@ pub(super) fn under_faults(
     Outages(outages): Outages,
     results: &mut Results,
 ) -> Option<Check> {
-    let (Facts { test, testimony, .. }, nodes) = (facts, facts.test.nodes.size());
-    let quorum = test.system.claims().enough(nodes)?;
+    let Facts { test, testimony, .. } = facts;
+    let quorum = test.system.quorum?;
     let end = Time(nanos(testimony.load + testimony.recover));
-    let roster = test.system.roster(nodes);
-    let connected = quorums::connected(&testimony.faults, &roster, quorum, end);
+    let connected = quorums::connected(&testimony.faults, &test.system.roster, quorum, end);
     let [(_, of_all), ..] = &outages;
     results.longest_silence_in_touch_ns = quorums::longest_outage(of_all, &connected, Outage::length_ns)
         .map(|longest| longest.outage.length_ns());
-    let bound = test.answers_within();
+    let bound = test.system.answers_within;
     let is_too_long = |length_ns| bound < Duration::from_nanos(length_ns);
     // A system that answers nothing also answers no reads and no writes. Report that as one anomaly.
     let long = outages.map(|(kind, outages)| {
@@ -185,7 +186,7 @@ pub(super) fn measure(
 }
 
 /// A client or a key that is never served does not show among all others.
-fn measure_groups(test: &Test, history: &History, results: &mut Results) {
+fn measure_groups(test: &Test<SystemFacts>, history: &History, results: &mut Results) {
     // A lock that another client holds is no outage.
     let others = |operation: &Operation<'_>| operation.f != Function::Acquire && !is_last_write(operation);
     let client = availability::longest_outage_of_a_group(history, |operation| {
@@ -268,7 +269,7 @@ mod tests {
         let check = |waited_ms| {
             let starvations = (0..20).map(|second| starvation(second, waited_ms)).collect();
             let testimony = &Testimony { load: Duration::from_secs(20), starvations, ..Testimony::default() };
-            let facts = Facts { test: &fixtures::test("vr"), history, testimony };
+            let facts = Facts { test: &fixtures::judged("vr"), history, testimony };
             under_faults(facts, Outages::of(history), &mut Results::default()).expect("it is noticed")
         };
         let Verdict::Invalid(anomalies) = check(0).verdict else { panic!("{:?}", check(0)) };
@@ -280,8 +281,10 @@ mod tests {
     fn a_node_that_the_kernel_killed_for_lack_of_memory_excuses_silence_but_no_wrong_answer() {
         let (node, at) = (NodeId::replica(1), Duration::from_secs(3));
         let found = |kind, cause| Check::found(cause, [anomaly(kind, "it".to_owned())]);
-        for (status, is_excused) in [(OUT_OF_MEMORY, true), ("signal: 6", false)] {
-            let departures = vec![Departure { node, status: status.to_owned(), at }];
+        for (status, is_excused) in
+            [(Exit::OutOfMemory, true), (Exit::ByItself("signal: 6".to_owned()), false)]
+        {
+            let departures = vec![Departure { node, status, at }];
             let testimony = Testimony { departures, ..Testimony::default() };
             let mut checks = [
                 found(AnomalyKind::Unavailable, Cause::Unavailable),

@@ -22,7 +22,7 @@ const STEPS_MAX: u64 = 200_000;
 
 /// The limit of one checker.
 #[derive(Debug)]
-pub(super) struct Budget<'a> {
+pub(crate) struct Budget<'a> {
     interrupted: &'a AtomicBool,
     /// `None` after a simulated run.
     begin: Option<Instant>,
@@ -30,7 +30,7 @@ pub(super) struct Budget<'a> {
 }
 
 impl<'a> Budget<'a> {
-    pub(super) fn of(world: WorldKind, interrupted: &'a AtomicBool) -> Self {
+    pub(crate) fn of(world: WorldKind, interrupted: &'a AtomicBool) -> Self {
         Self { interrupted, begin: (world == WorldKind::Real).then(Instant::now), steps: AtomicU64::new(0) }
     }
 
@@ -49,7 +49,7 @@ impl<'a> Budget<'a> {
     }
 
     /// Milliseconds so far; 0 if there is no clock.
-    pub(super) fn ms(&self) -> f64 {
+    pub(crate) fn ms(&self) -> f64 {
         self.begin.map_or(0.0, |begin| milliseconds(begin.elapsed()))
     }
 }

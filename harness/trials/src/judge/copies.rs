@@ -22,9 +22,13 @@ const ITEMS_MAX: usize = 5;
 /// All replicas hold the same data after the last fault has ended. If a replica could not be read, the verdict is unknown.
 pub(super) fn agree(testimony: &Testimony) -> Option<Check> {
     let copies = testimony.aftermath.copies.as_ref().filter(|_| !testimony.interrupted)?;
-    let verdict = judge(copies);
+    Some(check(judge(copies)))
+}
+
+/// The `verdict` on the copies with its cause.
+pub(super) fn check(verdict: Verdict) -> Check {
     let cause = if matches!(verdict, Verdict::Invalid(_)) { Cause::Violation } else { Cause::Unavailable };
-    Some(Check { verdict, cause })
+    Check { verdict, cause }
 }
 
 /// The verdict on the copies that the journal of a run records.

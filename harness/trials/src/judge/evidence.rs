@@ -13,6 +13,7 @@ use systems::NodeId;
 use super::{Check, Facts};
 use crate::Test;
 use crate::generator::Load;
+use crate::run_log::SystemFacts;
 
 /// Counts what succeeded while faults were active, and says whether that shows anything.
 ///
@@ -24,9 +25,9 @@ pub(super) fn progress(Facts { test, history, testimony }: Facts<'_>, results: &
     results.under_fault =
         under_any.iter().map(|(f, tally)| (f.name().to_owned(), OkCount { ok: tally.ok })).collect();
     if verdict != Verdict::Valid {
-        let (replicas, load_ns) = (test.roster().replicas, nanos(testimony.load));
+        let (replicas, load_ns) = (&test.system.roster.replicas, nanos(testimony.load));
         let shown_until = |fault: &FaultRecord| {
-            if stops_all(fault, &replicas) { fault.end_ns.max(load_ns) } else { fault.end_ns }
+            if stops_all(fault, replicas) { fault.end_ns.max(load_ns) } else { fault.end_ns }
         };
         verdict = Progress::of(history, &[windows(testimony, shown_until)]).verdict;
     }
@@ -62,7 +63,7 @@ pub(super) fn faults_without_effect(testimony: &Testimony) -> Option<Check> {
     (!sentences.is_empty()).then(|| Check::unknown(Cause::UnverifiedFault, sentences.join("; ")))
 }
 
-pub(super) fn no_load(test: &Test) -> Option<Check> {
+pub(super) fn no_load(test: &Test<SystemFacts>) -> Option<Check> {
     let reason = "the nodes ran without load, so the workload was not tested";
     (test.load == Load::Idle).then(|| Check::unknown(Cause::Vacuous, reason))
 }

@@ -139,7 +139,7 @@ mod tests {
             ..FaultRecord::default()
         };
         let testimony = &Testimony { faults: Vec::from_iter(pause.map(fault)), ..Testimony::default() };
-        clients(Facts { test: &fixtures::test("pb"), history, testimony }).verdict
+        clients(Facts { test: &fixtures::judged("pb"), history, testimony }).verdict
     }
 
     #[test]

@@ -24,10 +24,11 @@ use super::lie::Mutation;
 use super::wire::{Protocol, Spelling};
 use crate::course::play;
 use crate::faults::Stage;
-use crate::judge::judge;
+use crate::judge::{Checking, Recorded, analyze};
 use crate::own::{OwnWorkload, SHIPPED};
 use crate::progress::NoProgress;
 use crate::remains::Remains;
+use crate::run_log::RunLog;
 use crate::test::{SystemOnTrial, WorldKind};
 use crate::workload::Workload;
 use crate::{Case, Test, generator};
@@ -62,7 +63,7 @@ impl Subject {
         let mut subjects = Vec::new();
         for (protocol, keys) in [(Protocol::Client, CLIENT), (Protocol::Maelstrom, MAELSTROM)] {
             let manifest = write("store.toml", &format!("run = 'none'\nnodes = 3\nspares = 0\n{keys}"));
-            let system = SystemOnTrial::look_up(&manifest.to_string_lossy()).expect("it is a manifest");
+            let system = SystemOnTrial::of_manifest(&manifest).expect("it is a manifest");
             let built_in = Workload::offered_by(&*system).map(|workload| (workload, None));
             let files = shipped
                 .iter()
@@ -110,7 +111,9 @@ impl Subject {
 
     pub(super) fn run(&self, mutation: Option<&Mutation>, spelling: Spelling) -> Results {
         let (history, testimony) = self.record(mutation, spelling);
-        judge(&self.test, &history, &testimony, &NoLogs, &AtomicBool::new(false))
+        let log = RunLog::of(&self.test, &history, testimony, &NoLogs);
+        let recorded = Recorded::Run { test: &self.test.named(), log: &log };
+        analyze(recorded, &history, &Checking::after_run(&AtomicBool::new(false)))
     }
 
     fn record(&self, mutation: Option<&Mutation>, spelling: Spelling) -> (History, Testimony) {

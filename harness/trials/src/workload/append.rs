@@ -15,7 +15,7 @@ pub(super) const APPEND: Definition = Definition {
     model: ModelName::Append,
     functions: &[Function::Read, Function::Append],
     situations: &[Situation::ReadBack],
-    checkers: |test| of_model(test, Some(Box::new(ExactlyOnce))),
+    checkers: |criteria| of_model(criteria, Some(Box::new(ExactlyOnce))),
     generator: |test, rng| OPERATIONS.load(test, rng),
     last_write: Attempt::text(Function::Append),
     ..REGISTER

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use crate::consistency::Consistency;
 use crate::coverage::Situation;
+use crate::criteria::Criteria;
 use crate::generator::Generator;
 use crate::test::Test;
 
@@ -26,7 +27,7 @@ pub struct Definition {
     pub situations: &'static [Situation],
     /// Whether its history can be judged for a consistency.
     pub can_show: fn(Consistency) -> bool,
-    pub checkers: fn(&Test) -> Vec<Box<dyn Checker>>,
+    pub checkers: fn(&Criteria) -> Vec<Box<dyn Checker>>,
     pub generator: fn(&Test, ChaCha12Rng) -> Box<dyn Generator>,
     /// The write that the system has to accept after the last fault.
     pub last_write: Option<Attempt>,
@@ -77,12 +78,12 @@ impl Attempt {
     }
 }
 
-/// The checkers of the model for the consistency of `test`. Linearizable objects are `also` checked for more.
-pub(super) fn of_model(test: &Test, also: Option<Box<dyn Checker>>) -> Vec<Box<dyn Checker>> {
-    let second = match test.consistency {
+/// The checkers of the model for the consistency of `criteria`. Linearizable objects are `also` checked for more.
+pub(super) fn of_model(criteria: &Criteria, also: Option<Box<dyn Checker>>) -> Vec<Box<dyn Checker>> {
+    let second = match criteria.consistency {
         // Alone, it would allow a system to hide acknowledged writes for ever from clients that have not seen them.
-        Consistency::Sequential => Some(Consistency::Eventual.checker(test.model())),
+        Consistency::Sequential => Some(Consistency::Eventual.checker(criteria.model())),
         consistency => also.filter(|_| consistency.is_usual()),
     };
-    [test.consistency.checker(test.model())].into_iter().chain(second).collect()
+    [criteria.consistency.checker(criteria.model())].into_iter().chain(second).collect()
 }

@@ -33,7 +33,7 @@ pub(super) const LOCK: Definition = Definition {
     functions: &[Function::Acquire, Function::Release],
     situations: &[Situation::ContendedLock, Situation::Fences],
     can_show: |consistency| consistency.is_usual(),
-    checkers: |test| of_model(test, Some(Box::new(ProtectedCounter))),
+    checkers: |criteria| of_model(criteria, Some(Box::new(ProtectedCounter))),
     generator: |test, rng| Box::new(LockLoad::new(test, rng)),
     // Locks are taken and given back then.
     last_write: None,

@@ -17,7 +17,7 @@ pub(super) const QUEUE: Definition = Definition {
     functions: &[Function::Enqueue, Function::Dequeue],
     situations: &[Situation::ReadBack],
     can_show: |consistency| consistency.is_usual(),
-    checkers: |test| vec![queue_checker(test.delivery)],
+    checkers: |criteria| vec![queue_checker(criteria.delivery)],
     generator: |test, rng| OPERATIONS.load(test, rng),
     last_write: Attempt::number(Function::Enqueue),
     recovered: Recovered::Answers(Function::Dequeue),

@@ -22,7 +22,7 @@ pub(crate) const REGISTER: Definition = Definition {
     functions: &[Function::Read, Function::Write],
     situations: &[Situation::SuccessIfOffered(Function::Cas), Situation::RefusedCas, Situation::ReadBack],
     can_show: |consistency| consistency.level().is_none(),
-    checkers: |test| of_model(test, None),
+    checkers: |criteria| of_model(criteria, None),
     generator: |test, rng| Box::new(RegisterLoad::new(test, rng)),
     last_write: Attempt::number(Function::Write),
     recovered: Recovered::Answers(Function::Read),

@@ -30,8 +30,8 @@ pub(super) const TXN: Definition = Definition {
     functions: &[Function::Txn],
     situations: &[Situation::ReadBack, Situation::ConcurrentTransactions],
     can_show: |consistency| consistency.is_usual() || consistency.level().is_some(),
-    checkers: |test| {
-        let level = test.level().expect("transactions have a level");
+    checkers: |criteria| {
+        let level = criteria.level().expect("transactions have a level");
         vec![Box::new(Transactions { level, start: Start::Empty })]
     },
     generator: |test, rng| load(test, Length::Mixed, "append", rng),

@@ -5,7 +5,7 @@ use std::io;
 use std::ops::Range;
 use std::time::Duration;
 
-use contract::testimony::{Aftermath, Departure, PrimaryKill, Testimony};
+use contract::testimony::{Aftermath, Departure, Exit, PrimaryKill, Testimony};
 use histories::history::{Operation, Time};
 use histories::journal::{Header, Journal};
 use histories::{Function, History, Outcome, Process};
@@ -363,7 +363,11 @@ fn the_run_waits_for_a_slow_operation() {
 
 #[test]
 fn nodes_that_exit_by_themselves_are_recorded_at_any_time() {
-    let left = |(number, at)| Departure { node: NodeId::replica(number), status: "3".to_owned(), at: ms(at) };
+    let left = |(number, at)| Departure {
+        node: NodeId::replica(number),
+        status: Exit::ByItself("3".to_owned()),
+        at: ms(at),
+    };
     let leaving = [(1, 50), (2, 4_000), (3, 9_500)].map(left);
     let ran = usual(Vec::new(), |stage| {
         (stage.standings, stage.leaving) = (Box::new(|_| standing(&[1], &[])), leaving.to_vec());

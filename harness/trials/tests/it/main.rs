@@ -3,5 +3,6 @@
 mod event_logs;
 mod interpreter;
 mod record;
+mod run_log;
 mod script;
 mod stage;

@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use nemesis::Schedule;
 use record::quantity::{Count, Rate};
 use record::store::{RunFolder, Store};
+use trials::Registry;
 use trials::test::WorldKind;
 use trials::workload::Workload;
 use trials::{Case, Test};
@@ -38,7 +39,10 @@ fn a_case_is_read_back_as_it_was_written() {
     let mut bare = case();
     (bare.test.flaw, bare.test.nemesis, bare.test.seed) = (None, Vec::new(), 1);
     for case in [case(), bare] {
-        assert_eq!(Case::read(&case.create_in(&store).unwrap()).expect("it was just written"), case);
+        assert_eq!(
+            Case::load(&case.create_in(&store).unwrap(), &Registry::builtin()).expect("it was just written"),
+            case
+        );
     }
 }
 
@@ -49,7 +53,7 @@ fn refused(line: &str, by: &str) -> String {
     let text = fs::read_to_string(run.test()).expect("it was just written");
     assert!(text.contains(line), "{line:?} is not in {text}");
     fs::write(run.test(), text.replace(line, by)).expect("the folder can be written");
-    let sentence = Case::read(&run).expect_err(by).to_string();
+    let sentence = Case::load(&run, &Registry::builtin()).expect_err(by).to_string();
     assert_eq!(sentence.lines().count(), 1, "{sentence}");
     assert!(sentence.contains("test.toml"), "{sentence}");
     sentence

@@ -14,7 +14,7 @@ use contract::chance::{Purpose, stream};
 use contract::event_log::EventLog;
 use contract::examination::Shortage;
 use contract::system::EVENT_LOG;
-use contract::testimony::{Departure, OUT_OF_MEMORY};
+use contract::testimony::{self, Departure};
 use contract::{Addresses, BrokenProgram, LogWitness, NodeProgram, Place, System, Witness};
 use nemesis::lab::{
     Capture, Evidence, FileNotice, Impairment, Lab, LabConfig, LabError, NodeCommand, NodeExit, NodeState,
@@ -213,9 +213,12 @@ impl RealCluster {
         }
         let killed = out_of_memory_kills();
         let is_short = std::mem::replace(&mut self.out_of_memory_kills, killed) < killed;
-        let status = |status: Option<ExitStatus>| match in_words(status) {
-            _ if is_short && was_killed(status) => OUT_OF_MEMORY.to_owned(),
-            status => status,
+        let status = |status: Option<ExitStatus>| {
+            if is_short && was_killed(status) {
+                testimony::Exit::OutOfMemory
+            } else {
+                testimony::Exit::ByItself(in_words(status))
+            }
         };
         exits.into_iter().map(|exit| Departure { node: exit.node, status: status(exit.status), at }).collect()
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use std::vec::Drain;
 
 use contract::message::RESPONSE;
-use contract::testimony::Departure;
+use contract::testimony::{Departure, Exit};
 use contract::{Observing, Recording, Witness};
 use histories::Process;
 use nemesis::Event;
@@ -238,7 +238,7 @@ impl<P: OwnSystem> SimWorld<P> {
     fn exit(&mut self, host_id: HostId, status: String) {
         self.outbox = Outbox::new();
         let (node, at) = (self.hosts[host_id.0].node, self.now.since(self.start));
-        self.departures.push(Departure { node, status, at });
+        self.departures.push(Departure { node, status: Exit::ByItself(status), at });
         self.crash(host_id);
     }
 }

@@ -9,6 +9,8 @@ use clap::{Args, Subcommand};
 use contract::{Addresses, NodeOptions, Place};
 use systems::NodeId;
 
+use crate::Registry;
+
 /// The words after `tribunal node`.
 #[derive(Debug, Subcommand)]
 pub enum NodeCommand {
@@ -79,13 +81,14 @@ impl NodeCommand {
     ///
     /// # Errors
     /// If it cannot start, or its disk fails.
-    pub fn run(self) -> Result<u8, NodeError> {
+    pub fn run(self, registry: &Registry) -> Result<u8, NodeError> {
         match self {
-            Self::Vr(place) => Self::Own { system: "vr".to_owned(), place }.run(),
+            Self::Vr(place) => Self::Own { system: "vr".to_owned(), place }.run(registry),
             Self::Own { system: name, place } => {
-                let system = crate::own_systems().into_iter().find(|system| system.name() == name);
+                let system = registry.compiled(&name).ok_or(NodeError::System(name))?;
                 log_to_stderr();
-                Ok(system.ok_or(NodeError::System(name))?.serve(place.name, &place.checked()?).map(|()| 0)?)
+                system.serve(place.name, &place.checked()?)?;
+                Ok(0)
             }
             Self::Foreign { manifest, place } => {
                 Ok(foreign::node::run(&manifest, place.name, &place.checked()?)?)

@@ -1,0 +1,60 @@
+//! The functions for programs that pass no [`Registry`]: they use the systems of this project. No other module knows these systems.
+
+use std::io;
+use std::process::ExitCode;
+use std::str::FromStr;
+
+use record::store::RunFolder;
+use serde::{Deserialize, Deserializer, de};
+
+use crate::test::{SystemError, SystemOnTrial};
+use crate::{Case, Registry, SystemName, entry_with};
+
+/// [`entry_with`] for the systems of this project: `if let Some(code) = trials::entry() { return code; }`.
+#[must_use]
+pub fn entry() -> Option<ExitCode> {
+    entry_with(&Registry::builtin())
+}
+
+impl Registry {
+    /// The systems of this project: `pb`, `vr`, `paxos` and `rsm`.
+    #[must_use]
+    pub fn builtin() -> Self {
+        Self::new(adapters::own_systems())
+    }
+}
+
+impl Case {
+    /// [`Case::load`] for the systems of this project.
+    ///
+    /// # Errors
+    /// When a file cannot be read, or has a mistake.
+    #[deprecated(note = "use `Case::load` with the registry of the program")]
+    pub fn read(folder: &RunFolder) -> io::Result<Self> {
+        Self::load(folder, &Registry::builtin())
+    }
+}
+
+impl SystemOnTrial {
+    /// Every system of this project.
+    #[must_use]
+    pub fn all() -> Vec<Self> {
+        Registry::builtin().systems()
+    }
+}
+
+/// A system of this project or a manifest, as [`Registry::installed`] finds it.
+impl FromStr for SystemOnTrial {
+    type Err = SystemError;
+
+    fn from_str(name: &str) -> Result<Self, SystemError> {
+        Registry::builtin().installed(&name.into())
+    }
+}
+
+/// A system of this project or a manifest, as [`Registry::look_up`] finds it.
+impl<'de> Deserialize<'de> for SystemOnTrial {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Registry::builtin().look_up(&SystemName::deserialize(deserializer)?).map_err(de::Error::custom)
+    }
+}
