@@ -7,6 +7,7 @@ use disks::{Failure, Loss};
 use serde::{Deserialize, Serialize};
 use systems::NodeId;
 
+use crate::Impact;
 use crate::change::Change;
 use crate::disturbance::Disturbance;
 use crate::limit::Limit;
@@ -49,4 +50,6 @@ pub struct Plan {
     pub nodes: BTreeSet<NodeId>,
     /// Which nodes were hit and why, for the journal: `n1 was primary of view 3: cut off from n2, n3`.
     pub words: String,
+    /// The same as data, for partitions and clocks.
+    pub impact: Option<Impact>,
 }

@@ -8,6 +8,7 @@ pub mod agenda;
 pub mod change;
 pub mod cluster;
 pub mod disturbance;
+pub mod effect;
 pub mod episode;
 pub mod fault;
 pub mod grudge;
@@ -32,6 +33,7 @@ pub use clocks::Shift;
 pub use cluster::{Cluster, Verification};
 pub use disks::{Failure, Loss};
 pub use disturbance::{Disturbance, Fate, Release};
+pub use effect::{Effect, Impact};
 pub use episode::{Episode, FaultId, Triggers};
 pub use fault::{
     ClockFault, DiskFault, Family, Fault, PacketFault, Phase, Reconfiguration, ResourceFault, Shape,

@@ -1,6 +1,6 @@
 //! A fault as it was applied, and the words for it.
 
-use nemesis::Action;
+use nemesis::{Action, Effect, Impact};
 use serde::{Deserialize, Serialize};
 use systems::NodeId;
 
@@ -34,6 +34,9 @@ pub struct FaultRecord {
     pub verified: bool,
     /// How the target was resolved, in words.
     pub resolved: String,
+    /// The same as data, for partitions and clocks.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub impact: Option<Impact>,
     /// Why it was not injected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub skipped: Option<String>,
@@ -91,7 +94,7 @@ impl FaultRecord {
     pub fn label(&self) -> String {
         let nodes = self.names().join(" ");
         match self.family.as_str() {
-            "partition" => match done_to_nodes(&self.effect()) {
+            "partition" => match self.impact.as_ref().and_then(|impact| done_to_nodes(&impact.effect)) {
                 Some(done) => format!("{nodes} {done}"),
                 None => format!("partition {}", self.fault),
             },
@@ -127,9 +130,12 @@ impl FaultRecord {
             }
             "pause" => format!("{nodes} {were} paused from {begin} to {end}"),
             "partition" => format!("from {begin} to {end}, {}", self.partition(&format!("{nodes} {were}"))),
-            "clock" => {
-                format!("at {nodes}, {} from {begin} to {end}", self.effect().replace(" is ", " was "))
-            }
+            "clock" => match &self.impact {
+                Some(Impact { effect: Effect::Clock(shift), .. }) => {
+                    format!("at {nodes}, {} from {begin} to {end}", shift.in_the_past())
+                }
+                _ => format!("the clock of {nodes} was wrong from {begin} to {end} ({})", self.resolved),
+            },
             _ => format!("{} of {nodes} from {begin} to {end}", self.fault),
         }
     }
@@ -137,27 +143,25 @@ impl FaultRecord {
     /// What a partition did, and why to these nodes: `n3 was cut off from n1, n2 (n3 was primary of view 3)`. `nodes_were` begins a sentence
     /// about them.
     fn partition(&self, nodes_were: &str) -> String {
-        let effect = self.effect();
-        let told = if done_to_nodes(&effect).is_some() { format!("{nodes_were} {effect}") } else { effect };
-        match self.resolved.rsplit_once(": ") {
-            Some((why, _)) => format!("{told} ({why})"),
-            None => told,
-        }
-    }
-
-    /// What was done to the nodes that were chosen: the last part of `resolved`, where `n1 | n2, n3` are two sides.
-    fn effect(&self) -> String {
-        let effect = self.resolved.rsplit(": ").next().unwrap_or_default();
-        match effect.split_once(" | ") {
-            Some((_, others)) => format!("cut off from {others}"),
-            None => effect.to_owned(),
+        let Some(Impact { why, effect }) = &self.impact else { return self.resolved.clone() };
+        match effect {
+            Effect::Split { others, .. } => {
+                format!("{nodes_were} {} ({why})", Effect::CutOff(others.clone()))
+            }
+            _ if done_to_nodes(effect).is_some() => format!("{nodes_were} {effect} ({why})"),
+            _ => format!("{effect} ({why})"),
         }
     }
 }
 
-/// The beginning of the `effect` of a partition, if it tells what was done to the chosen nodes.
-fn done_to_nodes(effect: &str) -> Option<&'static str> {
-    ["cut off", "deaf", "not heard"].into_iter().find(|begin| effect.starts_with(begin))
+/// What a partition did to the chosen nodes, if that takes two words.
+const fn done_to_nodes(effect: &Effect) -> Option<&'static str> {
+    match effect {
+        Effect::CutOff(_) | Effect::Isolated | Effect::Split { .. } => Some("cut off"),
+        Effect::Deaf(_) => Some("deaf"),
+        Effect::Unheard(_) => Some("not heard"),
+        Effect::Ring(_) | Effect::Bridge { .. } | Effect::Link { .. } | Effect::Clock(_) => None,
+    }
 }
 
 /// `n1, n2 and n3`.
@@ -202,23 +206,24 @@ mod tests {
 
     #[test]
     fn a_partition_is_told_by_what_it_did() {
-        let check = |nodes: &[&str], why: &str, effect: &str, label: &str, told: &str| {
+        let check = |nodes: &[NodeId], effect: Effect, label: &str, told: &str| {
             let fault = FaultRecord {
                 family: "partition".to_owned(),
                 fault: "primaries".to_owned(),
-                nodes: nodes.iter().map(|node| node.parse().unwrap()).collect(),
+                nodes: nodes.to_vec(),
                 end_ns: 1_500_000_000,
-                resolved: format!("{why}: {effect}"),
+                impact: Some(Impact { why: "as named".to_owned(), effect }),
                 ..FaultRecord::default()
             };
             assert_eq!(fault.label(), label);
-            assert_eq!(fault.sentence(), format!("from 0.000 s to 1.500 s, {told} ({why})"));
+            assert_eq!(fault.sentence(), format!("from 0.000 s to 1.500 s, {told} (as named)"));
         };
-        let (primary, both) = ("n3 was primary of view 2", "n1, n2 were named");
-        check(&["n3"], primary, "cut off from n1, n2", "n3 cut off", "n3 was cut off from n1, n2");
-        check(&["n1", "n2"], both, "n1, n2 | n3", "n1 n2 cut off", "n1 and n2 were cut off from n3");
-        check(&["n2"], "n2 was named", "not heard by n1, n3", "n2 not heard", "n2 was not heard by n1, n3");
-        let bridge = "n1 alone joins n2 and n3";
-        check(&["n1"], "n1 was named", bridge, "partition primaries", bridge);
+        let [n1, n2, n3] = [1, 2, 3].map(NodeId::replica);
+        check(&[n3], Effect::CutOff(vec![n1, n2]), "n3 cut off", "n3 was cut off from n1, n2");
+        let split = Effect::Split { chosen: vec![n1, n2], others: vec![n3] };
+        check(&[n1, n2], split, "n1 n2 cut off", "n1 and n2 were cut off from n3");
+        check(&[n2], Effect::Unheard(vec![n1, n3]), "n2 not heard", "n2 was not heard by n1, n3");
+        let bridge = Effect::Bridge { node: n1, left: vec![n2], right: vec![n3] };
+        check(&[n1], bridge, "partition primaries", "n1 alone joins n2 and n3");
     }
 }

@@ -2,6 +2,7 @@
 
 mod counts;
 mod decision;
+mod earlier;
 mod gap;
 mod property;
 mod unjudged;
@@ -12,7 +13,7 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use histories::checker::certificate::Certificate;
-use histories::{Anomaly, Verdict};
+use histories::{Anomaly, AnomalyKind, Verdict};
 use serde::{Deserialize, Serialize};
 use systems::NodeId;
 
@@ -96,6 +97,9 @@ pub struct Results {
     pub stable_latencies: Option<StableLatencies>,
     /// The faults as they happened.
     pub faults: Vec<FaultRecord>,
+    /// The processes of nodes that ended by themselves.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub exits: Vec<NodeExit>,
     /// Time from the end of each fault to the first success of an operation that was sent after it, in the order of `faults`.
     pub recovery_ns: Vec<Option<u64>>,
     /// The longest time without a success while operations were open.
@@ -137,6 +141,27 @@ pub struct Results {
     pub excuse: Option<String>,
     /// Lengths of the parts of the run.
     pub durations_ms: Durations,
+}
+
+/// The end of a node's process that no fault has caused.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeExit {
+    pub node: NodeId,
+    /// Nanoseconds since the start of the load.
+    pub at_ns: u64,
+    /// Its exit status, for people.
+    pub status: String,
+}
+
+impl NodeExit {
+    /// The violation that it is.
+    #[must_use]
+    pub fn anomaly(&self) -> Anomaly {
+        let Self { node, at_ns, status } = self;
+        let at_s = Duration::from_nanos(*at_ns).as_secs_f64();
+        let sentence = format!("{node} exited by itself at {at_s:.3} s ({status}); see {node}/stderr.log");
+        Anomaly { kind: AnomalyKind::Departed, key: None, ops: Vec::new(), sentence, at_ns: Some(*at_ns) }
+    }
 }
 
 /// The outage of a single client or key.
@@ -237,7 +262,11 @@ impl Results {
             Version { format: Some(format) } if FORMAT < format => Err(io::Error::other(format!(
                 "a newer tribunal wrote it, in format {format}; this one reads format {FORMAT}"
             ))),
-            Version { .. } => Ok(serde_json::from_slice(text)?),
+            Version { .. } => {
+                let mut results: Self = serde_json::from_slice(text)?;
+                results.complete_from_sentences();
+                Ok(results)
+            }
         }
     }
 }
@@ -262,7 +291,7 @@ impl fmt::Display for CheckerResult {
 #[cfg(test)]
 impl Results {
     /// An invalid run of `vr` with anomalies of these kinds.
-    pub(crate) fn showing(kinds: &[histories::AnomalyKind]) -> Self {
+    pub(crate) fn showing(kinds: &[AnomalyKind]) -> Self {
         let anomaly =
             |&kind| Anomaly { kind, key: None, ops: Vec::new(), sentence: String::new(), at_ns: None };
         let anomalies = kinds.iter().map(anomaly).collect();

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use histories::history::{Operation, OperationId};
 use histories::journal::{Header, Index};
-use histories::{AnomalyKind, History, Verdict};
+use histories::{History, Verdict};
 use record::Moment;
 use record::files::optional;
 use record::message::Message;
@@ -136,13 +136,10 @@ impl Run {
         proof.iter().filter_map(|index| Some(self.operation(*index)?.completed?.into()))
     }
 
-    /// When the process of the node `name` ended by itself, and how, as the judge tells it.
+    /// When the process of the node `name` ended by itself, and with which status.
     pub(crate) fn exits(&self, name: &str) -> impl Iterator<Item = (Moment, &str)> {
-        let departed = self.results.anomalies.iter().filter(|anomaly| anomaly.kind == AnomalyKind::Departed);
-        departed.filter_map(move |anomaly| {
-            let how = anomaly.sentence.strip_prefix(name)?.strip_prefix(' ')?;
-            Some((Moment::after_begin(anomaly.at_ns?), how))
-        })
+        let exits = self.results.exits.iter().filter(move |exit| exit.node.as_str() == name);
+        exits.map(|exit| (Moment::after_begin(exit.at_ns), exit.status.as_str()))
     }
 
     /// The last line that the node `name` wrote to stderr and that is not only advice.

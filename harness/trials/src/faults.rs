@@ -9,7 +9,8 @@ use contract::{Pause, World};
 use histories::Recorder;
 use histories::journal::{self, FaultEdge};
 use nemesis::{
-    Action, Agenda, Episode, Event, Family, FaultId, Occurrence, Phase, Plan, Schedule, Trigger, Verification,
+    Action, Agenda, Episode, Event, Family, FaultId, Impact, Occurrence, Phase, Plan, Schedule, Trigger,
+    Verification,
 };
 use record::duration::nanos;
 use record::fault::{FINAL_KILL, FaultRecord};
@@ -258,18 +259,20 @@ impl Faults {
     ) -> io::Result<()> {
         let standing = stage.world.cluster().standing();
         let plan = nemesis::resolve(episode, stage.world.cluster().roster(), &standing, that_node);
-        let Plan { action, nodes, words } = match plan {
+        let Plan { action, nodes, words, impact } = match plan {
             Ok(plan) => plan,
             Err(reason) => {
                 self.skip(episode, stage.world.now(), reason);
                 return Ok(());
             }
         };
-        let resolved = match &episode.triggers.on {
+        let with_trigger = |words: String| match &episode.triggers.on {
             Some(trigger) => format!("at {trigger}: {words}"),
             None => words,
         };
-        let record = FaultRecord { nodes: nodes.into_iter().collect(), resolved, ..blank(episode) };
+        let resolved = with_trigger(words);
+        let impact = impact.map(|Impact { why, effect }| Impact { why: with_trigger(why), effect });
+        let record = FaultRecord { nodes: nodes.into_iter().collect(), resolved, impact, ..blank(episode) };
         self.inject(episode.fault.family(), action, record, stage)?;
         if let Some(trigger) = episode.triggers.off.clone() {
             self.wait_for(trigger, Phase::End, episode.clone(), stage);

@@ -180,7 +180,7 @@ fn analyze_run(
 /// Whether the system answered as soon as it claims, and its replicas ended alike.
 fn service(facts: Facts<'_>, results: &mut Results) -> Vec<Check> {
     let Facts { test, history, testimony } = facts;
-    let mut checks = availability::after_healing(facts);
+    let mut checks = availability::after_healing(facts, results);
     checks.extend(availability::level(facts));
     checks.extend(copies::agree(testimony));
     let outages = availability::Outages::of(history);

@@ -123,20 +123,32 @@ impl fmt::Display for Ahead {
     }
 }
 
+impl Shift {
+    /// `the clock was 1.5 s ahead`.
+    #[must_use]
+    pub fn in_the_past(self) -> String {
+        self.sentence("was", "went")
+    }
+
+    fn sentence(self, is: &str, goes: &str) -> String {
+        match self {
+            Self::None => format!("the clock {is} right"),
+            Self::Ahead(ahead) => format!("the clock {is} {ahead}"),
+            Self::Drift(Drift(millionths)) => {
+                let pace = if millionths < 0 { "slow" } else { "fast" };
+                format!("the clock {goes} {} % too {pace}", f64::from(millionths.abs()) / 1e4)
+            }
+            Self::Strobe { swing, half_period } => {
+                format!("the clock {is} {swing} for {} ms, again and again", half_period.as_millis())
+            }
+        }
+    }
+}
+
 impl fmt::Display for Shift {
     /// `the clock is 1.5 s ahead`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::None => f.write_str("the clock is right"),
-            Self::Ahead(ahead) => write!(f, "the clock is {ahead}"),
-            Self::Drift(Drift(millionths)) => {
-                let pace = if *millionths < 0 { "slow" } else { "fast" };
-                write!(f, "the clock goes {} % too {pace}", f64::from(millionths.abs()) / 1e4)
-            }
-            Self::Strobe { swing, half_period } => {
-                write!(f, "the clock is {swing} for {} ms, again and again", half_period.as_millis())
-            }
-        }
+        f.write_str(&self.sentence("is", "goes"))
     }
 }
 

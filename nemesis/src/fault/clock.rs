@@ -11,6 +11,7 @@ use strum::{EnumMessage, IntoStaticStr, VariantArray};
 
 use super::spec::Spec;
 use crate::action::{Action, Plan};
+use crate::effect::{Effect, Impact};
 use crate::target::{Choice, Pool, Situation, Target};
 
 /// What the clock of a node does wrong until the end of the fault, when it is set right.
@@ -60,7 +61,8 @@ impl ClockFault {
         let nodes: BTreeSet<_> = nodes.into_iter().collect();
         let shift = self.shift(now.rng);
         let action = Action::SetClock { nodes: nodes.clone(), shift };
-        Ok(Plan { action, nodes, words: format!("{words}: {shift}") })
+        let impact = Impact { why: words, effect: Effect::Clock(shift) };
+        Ok(Plan { action, nodes, words: impact.to_string(), impact: Some(impact) })
     }
 
     fn shift(self, rng: &mut ChaCha8Rng) -> Shift {

@@ -86,6 +86,7 @@ impl DiskFault {
             action: Action::FailDisk { nodes: nodes.clone(), failure },
             nodes,
             words: format!("{words}: {failure}"),
+            impact: None,
         })
     }
 }

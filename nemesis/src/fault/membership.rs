@@ -45,7 +45,7 @@ impl Reconfiguration {
             Self::Shrink => shrink(target, now)?,
             Self::Replace => replace(target, now)?,
         };
-        Ok(Plan { nodes: change.nodes(), action: Action::Change(change), words })
+        Ok(Plan { nodes: change.nodes(), action: Action::Change(change), words, impact: None })
     }
 }
 

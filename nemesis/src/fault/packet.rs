@@ -79,6 +79,7 @@ impl PacketFault {
             action: Action::Disturb(Disturbance { links, kinds, fate }),
             nodes: nodes.into_iter().collect(),
             words: format!("{words}: of {reach}, {fate}"),
+            impact: None,
         })
     }
 }

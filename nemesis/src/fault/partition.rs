@@ -6,8 +6,9 @@ use systems::NodeId;
 
 use super::spec::Spec;
 use crate::action::{Action, Plan};
+use crate::effect::{Effect, Impact};
 use crate::grudge::{Grudge, sides};
-use crate::target::{Choice, Pool, Situation, Target, list, one_of};
+use crate::target::{Choice, Pool, Situation, Target, one_of};
 
 /// Which links a partition cuts. The names are Jepsen's where it has one. *Members* are the replicas and the services.
 #[derive(
@@ -91,39 +92,46 @@ impl Shape {
             (_, Target::Backups) => target.choose(Pool::Members, now)?.one(now.rng),
             _ => target.choose(Pool::Members, now)?,
         };
-        let Cut { grudge, nodes, words: effect } = self.cut(nodes, target, now);
+        let Cut { grudge, nodes, effect } = self.cut(nodes, target, now);
         if grudge.is_empty() {
             return Err(format!("{words}: this cuts no link"));
         }
         let nodes = nodes.into_iter().collect();
-        Ok(Plan { action: Action::Cut(grudge.links()), nodes, words: format!("{words}: {effect}") })
+        let impact = Impact { why: words, effect };
+        Ok(Plan {
+            action: Action::Cut(grudge.links()),
+            nodes,
+            words: impact.to_string(),
+            impact: Some(impact),
+        })
     }
 
     fn cut(self, nodes: Vec<NodeId>, target: &Target, now: &mut Situation<'_>) -> Cut {
         let members = now.members();
         let others: Vec<NodeId> = members.iter().copied().filter(|node| !nodes.contains(node)).collect();
-        let (grudge, words) = match self {
+        let (grudge, effect) = match self {
             Self::One | Self::Primaries => {
-                (Grudge::isolate(&nodes, &members), format!("cut off from {}", all_others(&nodes, &members)))
+                let effect = if nodes.len() == 1 { Effect::CutOff(others) } else { Effect::Isolated };
+                (Grudge::isolate(&nodes, &members), effect)
             }
             Self::Majority | Self::MinorityThird => {
-                (Grudge::between(&nodes, &others), format!("{} | {}", list(&nodes), list(&others)))
+                (Grudge::between(&nodes, &others), Effect::Split { chosen: nodes.clone(), others })
             }
-            Self::OneWayIn => (Grudge::deaf(&nodes, &others), format!("deaf to {}", list(&others))),
-            Self::OneWayOut => (Grudge::deaf(&others, &nodes), format!("not heard by {}", list(&others))),
+            Self::OneWayIn => (Grudge::deaf(&nodes, &others), Effect::Deaf(others)),
+            Self::OneWayOut => (Grudge::deaf(&others, &nodes), Effect::Unheard(others)),
             Self::ClientToNode => {
                 let clients = now.roster.clients;
-                (Grudge::between(&nodes, &[clients]), format!("cut off from {clients}"))
+                (Grudge::between(&nodes, &[clients]), Effect::CutOff(vec![clients]))
             }
             Self::PrimaryFromService => {
                 let services = &now.roster.services;
-                (Grudge::between(&nodes, services), format!("cut off from {}", list(services)))
+                (Grudge::between(&nodes, services), Effect::CutOff(services.clone()))
             }
             Self::MajoritiesRing => return ring(members, now),
             Self::Bridge => return bridge(&nodes, members, now),
             Self::SingleLink => return single_link(&nodes, target, &members, now),
         };
-        Cut { grudge, nodes, words }
+        Cut { grudge, nodes, effect }
     }
 }
 
@@ -133,14 +141,14 @@ struct Cut {
     /// The nodes it is aimed at in the end.
     nodes: Vec<NodeId>,
     /// What it does to them.
-    words: String,
+    effect: Effect,
 }
 
 fn ring(mut circle: Vec<NodeId>, now: &mut Situation<'_>) -> Cut {
     circle.shuffle(now.rng);
     let grudge = Grudge::ring(&circle);
-    let words = format!("each hears the majority around it in the circle {}", list(&circle));
-    Cut { grudge, nodes: circle, words }
+    let effect = Effect::Ring(circle.clone());
+    Cut { grudge, nodes: circle, effect }
 }
 
 /// Cuts the members without the bridge into two sides. `members` still holds the bridge.
@@ -148,8 +156,8 @@ fn bridge(nodes: &[NodeId], mut members: Vec<NodeId>, now: &mut Situation<'_>) -
     let bridge = one_of(nodes, now.rng);
     members.shuffle(now.rng);
     let [left, right] = sides(bridge, &members);
-    let words = format!("{bridge} alone joins {} and {}", list(&left), list(&right));
-    Cut { grudge: Grudge::bridge(bridge, &members), nodes: vec![bridge], words }
+    let effect = Effect::Bridge { node: bridge, left, right };
+    Cut { grudge: Grudge::bridge(bridge, &members), nodes: vec![bridge], effect }
 }
 
 /// If the target names two nodes, they are sender and receiver. Otherwise one node of the target, its peer and the direction are drawn.
@@ -164,13 +172,6 @@ fn single_link(nodes: &[NodeId], target: &Target, members: &[NodeId], now: &mut 
             ends
         }
     };
-    let words = format!("messages from {from} to {to} are lost");
-    Cut { grudge: Grudge::link(from, to), nodes: vec![from, to], words }
-}
-
-fn all_others(nodes: &[NodeId], members: &[NodeId]) -> String {
-    match nodes {
-        [node] => list(&members.iter().copied().filter(|member| member != node).collect::<Vec<_>>()),
-        _ => "every other node, each alone".to_owned(),
-    }
+    let effect = Effect::Link { from, to };
+    Cut { grudge: Grudge::link(from, to), nodes: vec![from, to], effect }
 }

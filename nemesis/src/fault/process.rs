@@ -148,5 +148,5 @@ fn last_copy(target: &Target, nodes: &[NodeId], now: &mut Situation<'_>) -> Opti
 
 fn plan(action: impl FnOnce(BTreeSet<NodeId>) -> Action, nodes: Vec<NodeId>, words: String) -> Plan {
     let nodes: BTreeSet<NodeId> = nodes.into_iter().collect();
-    Plan { action: action(nodes.clone()), nodes, words }
+    Plan { action: action(nodes.clone()), nodes, words, impact: None }
 }

@@ -53,7 +53,7 @@ impl ResourceFault {
         let nodes: BTreeSet<_> = nodes.into_iter().collect();
         let limit = self.limit(now.rng);
         let action = Action::Limit { nodes: nodes.clone(), limit };
-        Ok(Plan { action, nodes, words: format!("{words}: {limit}") })
+        Ok(Plan { action, nodes, words: format!("{words}: {limit}"), impact: None })
     }
 
     fn limit(self, rng: &mut ChaCha8Rng) -> Limit {

@@ -30,6 +30,7 @@ impl Results {
             faults: faults(history),
             ..Self::of_header(header)
         };
+        results.complete_from_sentences();
         results.count(history);
         results
     }

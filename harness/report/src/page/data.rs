@@ -213,7 +213,9 @@ impl Node {
         let positions = positions.into_iter().map(|(at, is)| Place(micros(at), is.role, is.term, is.op));
         let events = log.notable_around(moment, EVENTS_MAX / run.logs.len().max(1));
         let events = events.map(|event| (micros(event.at), event.words()));
-        let exits = run.exits(&log.name).map(|(at, how)| (micros(at), how.to_owned()));
+        let exits = run.exits(&log.name).map(|(at, status)| {
+            (micros(at), format!("exited by itself at {at} ({status}); see {}/stderr.log", log.name))
+        });
         Self {
             name: log.name.clone(),
             events: events.chain(exits).collect(),

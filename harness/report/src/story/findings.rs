@@ -21,6 +21,8 @@ pub(super) fn nodes_in(finding: &Finding, run: &Run) -> BTreeSet<String> {
 struct Symptom {
     anomaly: Anomaly,
     at: Option<Moment>,
+    /// The node that has stopped by itself, if that is the anomaly.
+    stopped: Option<String>,
 }
 
 /// What was found in `run`.
@@ -43,7 +45,7 @@ pub(super) fn of(run: &Run) -> Vec<Finding> {
 fn folded(run: &Run, seen: Seen, symptoms: &[Symptom]) -> Option<Finding> {
     let keys: BTreeSet<&str> = symptoms.iter().filter_map(|symptom| symptom.anomaly.key.as_deref()).collect();
     let first = symptoms.iter().min_by_key(|symptom| symptom.at.unwrap_or(Moment(i64::MAX)))?;
-    let Symptom { anomaly, at } = first;
+    let Symptom { anomaly, at, .. } = first;
     Some(Finding {
         seen,
         kind: anomaly.kind,
@@ -59,7 +61,9 @@ impl Symptom {
     /// It became visible when it happened inside, or when the last of the operations that prove it was answered.
     fn judged(run: &Run, anomaly: &Anomaly) -> Self {
         let at = anomaly.at_ns.map(Moment::after_begin).or_else(|| run.completions(&anomaly.ops).max());
-        Self { anomaly: anomaly.clone(), at }
+        let is_departure = anomaly.kind == AnomalyKind::Departed;
+        let exit = run.results.exits.iter().find(|exit| is_departure && anomaly.at_ns == Some(exit.at_ns));
+        Self { anomaly: anomaly.clone(), at, stopped: exit.map(|exit| exit.node.to_string()) }
     }
 
     /// A node logged that it has stopped working, though its process went on.
@@ -67,19 +71,22 @@ impl Symptom {
         let before = if at < Moment(0) { ", before the load began" } else { "" };
         let (kind, sentence) =
             (AnomalyKind::Departed, format!("{node} stopped working for good at {at}{before}"));
-        Self { anomaly: Anomaly { kind, key: None, ops: Vec::new(), sentence, at_ns: None }, at: Some(at) }
+        Self {
+            anomaly: Anomaly { kind, key: None, ops: Vec::new(), sentence, at_ns: None },
+            at: Some(at),
+            stopped: Some(node.to_owned()),
+        }
     }
 }
 
-/// What a node that stopped by itself said last: why, if it logged that, and what came before. Its name begins the sentence.
-fn last_words(run: &Run, Symptom { anomaly, at }: &Symptom) -> String {
-    let name = anomaly.sentence.split(' ').next().unwrap_or_default();
-    let log = run.logs.iter().find(|log| anomaly.kind == AnomalyKind::Departed && log.name == name);
+/// What a node that stopped by itself said last: why, if it logged that, and what came before.
+fn last_words(run: &Run, Symptom { at, stopped, .. }: &Symptom) -> String {
+    let log = run.logs.iter().find(|log| stopped.as_ref() == Some(&log.name));
     let Some((log, at)) = log.zip(*at) else { return String::new() };
     let mut events = log.notable_before(at, 2).peekable();
     let why = match events.next_if(|last| last.name == "halted") {
         Some(halted) => halted.reason().map(|why| format!(": {why}")),
-        None => run.last_line(name).map(|line| format!(", which ends with \"{line}\"")),
+        None => run.last_line(&log.name).map(|line| format!(", which ends with \"{line}\"")),
     };
     let before =
         events.next().map(|event| format!("; the last thing it had logged was \"{}\"", event.words()));

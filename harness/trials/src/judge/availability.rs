@@ -8,7 +8,7 @@ use histories::checker::progress::Window;
 use histories::history::Time;
 use histories::{Anomaly, AnomalyKind, Function, History, Operation, Verdict};
 use record::duration::nanos;
-use record::results::{Cause, OutageAlone, Results};
+use record::results::{Cause, NodeExit, OutageAlone, Results};
 use systems::NodeId;
 
 use super::forgotten::Kind;
@@ -44,17 +44,24 @@ impl Outages {
 }
 
 /// After the last fault has ended, every key can be read, also after the final kill; and no node exited by itself.
-pub(super) fn after_healing(facts: Facts<'_>) -> Vec<Check> {
-    let (killed, exits): (Vec<_>, Vec<_>) =
-        facts.testimony.departures.iter().partition(|departure| departure.status == Exit::OutOfMemory);
-    let killed = killed.first().map(|Departure { node, status, at }| {
+pub(super) fn after_healing(facts: Facts<'_>, results: &mut Results) -> Vec<Check> {
+    let mut killed = None;
+    for departure @ Departure { node, status, at } in &facts.testimony.departures {
+        match status {
+            Exit::OutOfMemory => killed = killed.or(Some(departure)),
+            Exit::ByItself(status) => {
+                results.exits.push(NodeExit { node: *node, at_ns: nanos(*at), status: status.clone() })
+            }
+        }
+    }
+    let killed = killed.map(|Departure { node, status, at }| {
         let reason = format!(
             "{node} was {status} at {:.3} s: the machine is too small for this run",
             at.as_secs_f64()
         );
         Check::unknown(Cause::BusyMachine, reason)
     });
-    let exits = Check::found(Cause::Unavailable, exits.into_iter().map(exited));
+    let exits = Check::found(Cause::Unavailable, results.exits.iter().map(NodeExit::anomaly));
     killed.into_iter().chain([exits, unless_busy(unanswered(facts), facts, Cause::Unavailable)]).collect()
 }
 
@@ -222,12 +229,6 @@ fn describe(kind: Kind, longest: &QuorumOutage, bound: Duration) -> String {
     format!(
         "no {noun} was answered from {from:.3} s to {to:.3} s, though {names} were up and connected to each other and to the clients from {begin:.3} s to {end:.3} s; the system claims to answer within {bound:.1} s"
     )
-}
-
-fn exited(Departure { node, status, at }: &Departure) -> Anomaly {
-    let text =
-        format!("{node} exited by itself at {:.3} s ({status}); see {node}/stderr.log", at.as_secs_f64());
-    Anomaly { at_ns: Some(nanos(*at)), ..anomaly(AnomalyKind::Departed, text) }
 }
 
 fn unwritten(LastWrite { begin, took, accepted }: LastWrite) -> Option<Missing> {

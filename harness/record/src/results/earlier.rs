@@ -1,0 +1,73 @@
+//! Results of earlier versions, and journals, have some facts only as sentences. They are turned into data here, once, when a file is read.
+
+use histories::AnomalyKind;
+use nemesis::{Effect, Impact};
+use systems::NodeId;
+
+use super::{NodeExit, Results};
+
+impl Results {
+    pub(super) fn complete_from_sentences(&mut self) {
+        for fault in
+            self.faults.iter_mut().filter(|fault| fault.family == "partition" && fault.impact.is_none())
+        {
+            fault.impact = impact(&fault.resolved);
+        }
+        if self.exits.is_empty() {
+            let departed = self.anomalies.iter().filter(|anomaly| anomaly.kind == AnomalyKind::Departed);
+            self.exits = departed.filter_map(|anomaly| exit(&anomaly.sentence, anomaly.at_ns?)).collect();
+        }
+    }
+}
+
+/// Reads `n3 was primary of view 2: cut off from n1, n2`. Reports show other shapes as they were written.
+fn impact(resolved: &str) -> Option<Impact> {
+    let (why, effect) = resolved.rsplit_once(": ")?;
+    let effect = if effect == Effect::Isolated.to_string() {
+        Effect::Isolated
+    } else if let Some(others) = effect.strip_prefix("cut off from ") {
+        Effect::CutOff(nodes(others)?)
+    } else if let Some(others) = effect.strip_prefix("deaf to ") {
+        Effect::Deaf(nodes(others)?)
+    } else if let Some(others) = effect.strip_prefix("not heard by ") {
+        Effect::Unheard(nodes(others)?)
+    } else {
+        let (chosen, others) = effect.split_once(" | ")?;
+        Effect::Split { chosen: nodes(chosen)?, others: nodes(others)? }
+    };
+    Some(Impact { why: why.to_owned(), effect })
+}
+
+fn nodes(list: &str) -> Option<Vec<NodeId>> {
+    list.split(", ").map(|name| name.parse().ok()).collect()
+}
+
+/// Reads `n1 exited by itself at 1.000 s (signal: 6); see n1/stderr.log`.
+fn exit(sentence: &str, at_ns: u64) -> Option<NodeExit> {
+    let (node, rest) = sentence.split_once(' ')?;
+    let status =
+        rest.split_once('(').and_then(|(_, rest)| rest.rsplit_once(')')).map_or(rest, |(status, _)| status);
+    Some(NodeExit { node: node.parse().ok()?, at_ns, status: status.to_owned() })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_earlier_versions_wrote_as_sentences_is_read_as_data() {
+        let text = r#"{
+            "faults": [{"family": "partition", "nodes": ["n1", "n2"], "resolved": "at sync: n1, n2 were named: n1, n2 | n3"}],
+            "anomalies": [{"kind": "departed", "key": null, "ops": [], "at_ns": 5,
+                "sentence": "n2 exited by itself at 0.000 s (signal: 6 (SIGABRT)); see n2/stderr.log"}]
+        }"#;
+        let results = Results::parse(text.as_bytes()).unwrap();
+        let sentence = results.faults[0].sentence();
+        assert!(
+            sentence.ends_with("n1 and n2 were cut off from n3 (at sync: n1, n2 were named)"),
+            "{sentence}"
+        );
+        let exit = NodeExit { node: NodeId::replica(2), at_ns: 5, status: "signal: 6 (SIGABRT)".to_owned() };
+        assert_eq!(results.exits, [exit]);
+    }
+}
