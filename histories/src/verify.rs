@@ -88,14 +88,24 @@ fn replay<O: Object>(
         .iter()
         .map(|certificate| Follower::of(certificate, fresh(certificate.key.as_ref())))
         .collect();
-    let mut operations = history.operations().iter().peekable();
+    let mut operations = history.operations().iter();
     let mut near = Vec::with_capacity(OPERATIONS_AT_ONCE);
-    while operations.peek().is_some() {
-        let from = history.operations().len() - operations.len();
+    // For each block of operations, the followers whose next operation is in it. Asking all of them for each block would take quadratic time.
+    let mut waiting = vec![Vec::new(); history.operations().len().div_ceil(OPERATIONS_AT_ONCE)];
+    if let Some(first) = waiting.first_mut() {
+        first.extend(0..followers.len());
+    }
+    for block in 0..waiting.len() {
         near.clear();
         near.extend(operations.by_ref().take(OPERATIONS_AT_ONCE));
-        for follower in &mut followers {
-            follower.go_on(history, (from, &near), &mut is_placed)?;
+        for number in std::mem::take(&mut waiting[block]) {
+            let follower = &mut followers[number];
+            follower.go_on(history, (block * OPERATIONS_AT_ONCE, &near), &mut is_placed)?;
+            if let Some(later) =
+                follower.next_operation().and_then(|id| waiting.get_mut(id.0 as usize / OPERATIONS_AT_ONCE))
+            {
+                later.push(number);
+            }
         }
     }
     for follower in &mut followers {

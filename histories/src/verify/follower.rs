@@ -42,6 +42,11 @@ impl<'a, O: Object> Follower<'a, O> {
         Ok(())
     }
 
+    /// The first operation of the order that has not been replayed.
+    pub(super) fn next_operation(&self) -> Option<OperationId> {
+        self.certificate.order.get(self.next).copied()
+    }
+
     fn follow(
         &mut self,
         history: &History,

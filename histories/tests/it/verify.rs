@@ -3,9 +3,9 @@
 use fastrand::Rng;
 use histories::checker::certificate::Certificate;
 use histories::format::certificate::{self, Certified};
-use histories::history::{History, OperationId};
+use histories::history::{History, OperationId, Time};
 use histories::verify::{Doubt, verify};
-use histories::{Key, Limits, Linearizable, ModelName};
+use histories::{Function, Key, Limits, Linearizable, ModelName, Outcome};
 
 use serde_json::Value;
 
@@ -116,6 +116,26 @@ fn every_change_is_found() {
     check(|all| all[0].order.push(OperationId(4)), "operation 8 must not appear there");
     check(|all| all[0].key = None, "operation 0 belongs to another object");
     check(|all| all.push(all[0].clone()), "an object has two certificates");
+}
+
+#[test]
+fn an_order_is_followed_to_its_end_however_far_apart_its_operations_are() {
+    let mut builder = History::builder();
+    let last = 10_000;
+    for number in 0..=last {
+        let key = if number < 2 || last - 2 < number { "rare" } else { "usual" };
+        builder
+            .ask(Time(2 * number + 1), 0, Function::Write, key, number.into())
+            .expect("the client is free");
+        builder.answer(Time(2 * number + 2), 0, Outcome::Ok(number.into())).expect("it has asked");
+    }
+    let history = builder.finish();
+    let mut certificates = certified(&history, ModelName::Register);
+    assert_eq!(verify(&history, ModelName::Register, &certificates), Ok(()));
+    let rare =
+        certificates.iter_mut().find(|certificate| certificate.order.len() == 4).expect("each key has one");
+    rare.order.swap(2, 3);
+    assert!(matches!(verify(&history, ModelName::Register, &certificates), Err(Doubt::TooLate(_))));
 }
 
 #[test]
