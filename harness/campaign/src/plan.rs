@@ -219,6 +219,18 @@ mod tests {
     }
 
     #[test]
+    fn a_cell_of_an_earlier_version_has_its_settings_as_options() {
+        let stored = r#"{"system": "rsm", "workload": "lock", "nemesis": "kill", "world": "sim", "weight": 1.0, "runs": 2,
+            "options": ["--system", "rsm", "--workload", "lock", "--nemesis", "kill", "--world", "sim", "--hold", "20ms"]}"#;
+        let cell: Cell = serde_json::from_str(stored).unwrap();
+        assert_eq!(cell.settings.hold, Some(Duration::from_millis(20)));
+        assert_eq!(
+            cell.command(7),
+            "tribunal run --system rsm --workload lock --nemesis kill --world sim --hold 20ms --seed 7"
+        );
+    }
+
+    #[test]
     fn shards_share_the_runs_of_a_cell_between_them() {
         let (whole, parts) = (plan(1), plan(3));
         let cell = Cell {

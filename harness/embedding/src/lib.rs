@@ -21,7 +21,7 @@ use std::marker::PhantomData;
 use std::process::ExitCode;
 
 use adapters::Own;
-use contract::System;
+use contract::OwnNode;
 
 pub use installed::real;
 pub use io::Io;
@@ -35,12 +35,12 @@ use system::Embedded;
 
 /// The system whose nodes run `P`, for programs that use the harness as a library.
 #[must_use]
-pub fn system<P: Protocol>() -> impl System + 'static {
+pub fn system<P: Protocol>() -> impl OwnNode + 'static {
     Own(Embedded::<P>(PhantomData))
 }
 
 /// The whole program `tribunal` with `P` as one of its systems, called [`Protocol::NAME`]. Call it first in `main`.
 #[must_use]
 pub fn run<P: Protocol>() -> ExitCode {
-    tribunal::main_with(&tribunal::registry().with(Own(Embedded::<P>(PhantomData))))
+    tribunal::main_with(&tribunal::registry().with(system::<P>()))
 }

@@ -147,3 +147,14 @@ fn a_panic_outside_of_a_node_is_shown() {
     let errors = String::from_utf8_lossy(&output.stderr);
     assert!(!output.status.success() && errors.contains("a record cannot be copied"), "{errors}");
 }
+
+#[test]
+fn settings_find_a_protocol_only_in_the_registry_that_has_it() {
+    let settings =
+        trials::Settings { system: "one-leader".into(), workload: "set".to_owned(), ..Default::default() };
+    let with_it = tribunal::registry().with(tribunal_test::system::<OneLeader<NONE>>());
+    assert_eq!(settings.template(&with_it).expect("it was added").test.system.name(), "one-leader");
+    assert!(with_it.is_added("one-leader") && !with_it.is_added("pb"));
+    let refused = settings.template(&tribunal::registry()).expect_err("no registry is global");
+    assert!(refused.to_string().contains("unknown system"), "{refused}");
+}
