@@ -1,10 +1,19 @@
 //! Compares the checkers with the oracle, on many random histories.
 
+use std::fs;
+use std::path::Path;
+
 use fastrand::Rng;
-use histories::ModelName;
+use histories::checker::executor::SingleThread;
+use histories::format::{Format, ReadOptions, write};
+use histories::promise::{Initial, Subject};
+use histories::{Limits, ModelName, Promise, Recording, Verdict};
+use serde_json::{Value, json};
 
 use crate::generate::{Sort, random};
 use crate::jury::{Expected, judge, show};
+use crate::oracle;
+use crate::packed::{gzip, tar, zip};
 use crate::tally::Tally;
 
 /// Histories of each kind in the test suite; the environment variable `HISTORIES_FUZZ` sets another number.
@@ -12,6 +21,62 @@ const HISTORIES: u64 = 4_000;
 
 /// The same for re-entrant locks, which take 30 ms each.
 const REENTRANT_HISTORIES: u64 = 400;
+
+/// Histories of each kind that are also written, and read in every way.
+const WRITTEN_HISTORIES: u64 = 15;
+
+/// `text` as a stream, and in `directory` as a file and as the archive that `seed` chooses.
+fn read_in_every_way(text: &str, seed: u64, directory: &Path) -> Vec<Recording> {
+    let options = ReadOptions::default();
+    let mut recordings = vec![histories::read_from(text.as_bytes(), "stream", options)];
+    let members = [("run/history.edn", text)];
+    let archive = match seed % 3 {
+        0 => gzip(text.as_bytes()),
+        1 => tar(&members),
+        _ => zip(&members),
+    };
+    for (name, bytes) in [("plain", text.into()), ("archive", archive)] {
+        let path = directory.join(name);
+        fs::write(&path, bytes).expect("it can be written");
+        recordings.push(histories::read(&path, options, &SingleThread));
+    }
+    recordings.into_iter().map(|read| read.unwrap_or_else(|error| panic!("{error}\n{text}"))).collect()
+}
+
+#[test]
+fn the_reader_and_the_judge_agree_with_the_oracle_in_every_form() {
+    let directory = tempfile::tempdir().expect("there is room for temporary files");
+    let mut mistakes = Vec::new();
+    for sort in Sort::ALL {
+        let all = if sort == Sort::Semaphore { json!(oracle::PERMITS) } else { Value::Null };
+        let initial = Some(Initial { all, ..Initial::default() });
+        let promise =
+            Promise { subject: Some(Subject::Objects(sort.model())), initial, ..Promise::default() };
+        for seed in 0..WRITTEN_HISTORIES {
+            let history = random(&mut Rng::with_seed(seed), sort);
+            let is_linearizable = oracle::is_linearizable(&history, sort.model(), |_| true);
+            let is_vacuous = history.operations().iter().all(|operation| operation.answer().is_none());
+            for format in [Format::Jsonl, Format::Edn] {
+                let mut text = Vec::new();
+                write(&mut text, &history, format).expect("both formats hold every history");
+                let text = String::from_utf8(text).expect("it is text");
+                for recording in read_in_every_way(&text, seed, directory.path()) {
+                    let verdict =
+                        histories::judge(&recording, &promise, &Limits::default()).map(|it| it.verdict);
+                    match (&verdict, is_linearizable) {
+                        (Ok(Verdict::Valid), true) | (Ok(Verdict::Invalid(_)), false) => {}
+                        (Ok(Verdict::Unknown(_)), true) if is_vacuous => {}
+                        _ => mistakes.push(format!(
+                            "{sort:?} seed {seed} in {:?}: {verdict:?}\n{text}",
+                            recording.path
+                        )),
+                    }
+                }
+            }
+        }
+    }
+    assert!(mistakes.is_empty(), "{}", mistakes.join("\n"));
+}
 
 fn agree(sort: Sort) {
     let usual = if sort.model() == ModelName::ReentrantLock { REENTRANT_HISTORIES } else { HISTORIES };
