@@ -30,6 +30,7 @@ if (ops.count > 0) {
 }
 drawMessages();
 drawPositions();
+drawValues();
 drawEvents();
 drawErrors();
 view.onChange(showRange);

@@ -99,6 +99,12 @@ impl Event {
         }
     }
 
+    /// The values by name that a foreign node has reported with this event.
+    pub(crate) fn values(&self) -> impl Iterator<Item = (&str, &str)> {
+        let values = self.fields.get("line").and_then(|report| report["values"].as_object());
+        values.into_iter().flatten().filter_map(|(name, value)| Some((name.as_str(), value.as_str()?)))
+    }
+
     /// Why the node stopped, if this event says so.
     pub(crate) fn reason(&self) -> Option<&str> {
         self.fields.get("why")?.as_str()
@@ -121,6 +127,10 @@ impl Event {
 
     /// The event in words: `view installed: view 6 (primary n2, backup n1), role backup`.
     pub(crate) fn words(&self) -> String {
+        let values: Vec<String> = self.values().map(|(name, value)| format!("{name} {value}")).collect();
+        if !values.is_empty() {
+            return format!("{}: {}", self.name, values.join(", "));
+        }
         let shown = self.fields.iter().filter(|(name, _)| is_shown(name));
         let told = |(name, value): (&String, _)| {
             if TEXTS.contains(&name.as_str()) { brief(value) } else { named(name, value) }
@@ -284,6 +294,8 @@ mod tests {
         assert_eq!(primary.position("n1").and_then(|position| position.role).as_deref(), Some("primary"));
         assert_eq!(primary.words(), "became primary");
         assert_eq!(event(r#"{"alarm":"PANIC: disk"}"#).words(), "alarm: PANIC: disk");
+        let report = r#"{"reported":{"values":{"role":"leader","term":"5"},"text":"..","source":"stderr","number":9}}"#;
+        assert_eq!(event(report).words(), "reported: role leader, term 5");
     }
 
     #[test]

@@ -13,6 +13,12 @@ const ROUTINE_MIN: usize = 400;
 /// Lines of the server's own log have this name.
 const SAID: &[u8] = b"said";
 
+/// Reports of the values that a manifest names have this name.
+const REPORTED: &[u8] = b"reported";
+
+/// Assertions that did not fail have this name.
+const ASSERTION: &[u8] = b"assertion";
+
 /// At most this many lines are searched for the state of a node.
 const LOOK_BACK_MAX: usize = 4_000;
 
@@ -38,6 +44,8 @@ enum Kind {
     Notable,
     /// What a server says by itself may be the best hint, however much it says. So it is never routine.
     Said,
+    /// A report of values. These are shown apart from the events.
+    Report,
 }
 
 impl NodeLog {
@@ -110,6 +118,25 @@ impl NodeLog {
         events.find(|event| event.name == "started").map(|event| event.at)
     }
 
+    /// All reports of values, in the order of time.
+    pub(crate) fn reports(&self) -> impl Iterator<Item = Event> {
+        self.lines.iter().filter(|line| line.kind == Kind::Report).filter_map(|line| self.parse(line))
+    }
+
+    /// The last value of each name that the node has reported between its last start and `moment`.
+    pub(crate) fn values(&self, moment: Moment) -> BTreeMap<String, String> {
+        let lines =
+            self.until(moment).iter().rev().filter(|line| matches!(line.kind, Kind::Report | Kind::Notable));
+        let events = lines.take(LOOK_BACK_MAX).filter_map(|line| self.parse(line));
+        let mut values = BTreeMap::new();
+        for event in events.take_while(|event| event.name != "started") {
+            for (name, value) in event.values() {
+                values.entry(name.to_owned()).or_insert_with(|| value.to_owned());
+            }
+        }
+        values
+    }
+
     /// About `count` events that are spread evenly over the log.
     pub(crate) fn samples(&self, count: usize) -> impl Iterator<Item = Event> {
         self.lines.iter().step_by((self.lines.len() / count).max(1)).filter_map(|line| self.parse(line))
@@ -117,7 +144,7 @@ impl NodeLog {
 }
 
 fn unusual(lines: &[Line]) -> impl DoubleEndedIterator<Item = &Line> {
-    lines.iter().filter(|line| line.kind != Kind::Routine)
+    lines.iter().filter(|line| matches!(line.kind, Kind::Notable | Kind::Said))
 }
 
 /// The whole lines of `text` that have an event.
@@ -135,6 +162,8 @@ fn lines(text: &[u8]) -> Vec<Line> {
     }
     let kind = |name| match name {
         SAID => Kind::Said,
+        REPORTED => Kind::Report,
+        ASSERTION => Kind::Routine,
         _ if ROUTINE_MIN < counts[name] => Kind::Routine,
         _ => Kind::Notable,
     };

@@ -4,6 +4,7 @@
 mod cycles;
 mod data;
 mod numbers;
+mod properties;
 mod story;
 
 use std::collections::BTreeMap;
@@ -22,7 +23,7 @@ use crate::run::Run;
 const STYLE: &str = concat!(include_str!("../page/vendor/uPlot.min.css"), include_str!("../page/page.css"));
 
 /// The scripts share one scope, in this order.
-const SCRIPTS: [&str; 10] = [
+const SCRIPTS: [&str; 11] = [
     include_str!("../page/data.js"),
     include_str!("../page/view.js"),
     include_str!("../page/lanes.js"),
@@ -30,6 +31,7 @@ const SCRIPTS: [&str; 10] = [
     include_str!("../page/clients.js"),
     include_str!("../page/key.js"),
     include_str!("../page/nodes.js"),
+    include_str!("../page/values.js"),
     include_str!("../page/messages.js"),
     include_str!("../page/main.js"),
     include_str!("../page/print.js"),
@@ -70,12 +72,13 @@ pub fn page(run: &Run, story: &Story, again: &str) -> String {
     let data = data.replace('<', "\\u003c");
     let story = story::html(story, &cycles::html(&results.cycles));
     let (facts, latencies, scripts) = (facts(results, again), latencies(results), SCRIPTS.concat());
+    let properties = properties::html(&results.properties);
     format!(
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
          <meta name=\"viewport\" content=\"width=device-width\">\n<meta name=\"color-scheme\" content=\"light dark\">\n\
          <title>{verdict}: {title}</title>\n<style>\n{STYLE}</style>\n</head>\n<body>\n<header>\n\
          <span class=\"verdict {verdict}\">{verdict}</span> <span class=\"title\">{title}</span>\n</header>\n\
-         <main>\n{story}<dl class=\"facts\">\n{facts}</dl>\n{latencies}{SECTIONS}</main>\n\
+         <main>\n{story}<dl class=\"facts\">\n{facts}</dl>\n{latencies}{properties}{SECTIONS}</main>\n\
          <script type=\"application/json\" id=\"run\">{data}</script>\n<script>{CHARTS}</script>\n\
          <script>\n\"use strict\";\n(() => {{\n{scripts}}})();\n</script>\n</body>\n</html>\n"
     )

@@ -28,6 +28,9 @@ const EXPLAINED_MAX: usize = 12;
 /// Number of positions that are drawn for each node; the charts have fewer points.
 const POSITIONS_MAX: usize = 200;
 
+/// Maximum number of changes that are drawn of each value of a node. More are sampled.
+const CHANGES_MAX: usize = 500;
+
 /// Maximum number of events that are listed, of all nodes together.
 const EVENTS_MAX: usize = 20_000;
 
@@ -104,6 +107,8 @@ struct Node {
     /// Time and words.
     events: Vec<(i64, String)>,
     positions: Vec<Place>,
+    /// For each value that it reported, the time and the text of its changes.
+    values: BTreeMap<String, Vec<(i64, String)>>,
     stderr: Option<String>,
 }
 
@@ -220,9 +225,24 @@ impl Node {
             name: log.name.clone(),
             events: events.chain(exits).collect(),
             positions: positions.collect(),
+            values: changes_of_values(log),
             stderr: run.stderr.get(&log.name).cloned(),
         }
     }
+}
+
+fn changes_of_values(log: &NodeLog) -> BTreeMap<String, Vec<(i64, String)>> {
+    let mut values: BTreeMap<String, Vec<(i64, String)>> = BTreeMap::new();
+    for report in log.reports() {
+        for (name, value) in report.values() {
+            values.entry(name.to_owned()).or_default().push((micros(report.at), value.to_owned()));
+        }
+    }
+    for changes in values.values_mut() {
+        changes.dedup_by(|(_, next), (_, last)| next == last);
+        *changes = changes.iter().step_by(changes.len().div_ceil(CHANGES_MAX)).cloned().collect();
+    }
+    values
 }
 
 fn micros(moment: Moment) -> i64 {

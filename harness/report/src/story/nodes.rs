@@ -21,10 +21,16 @@ const SAME_MOMENT_NS: i64 = 1_000_000;
 pub(crate) fn states(run: &Run, at: Moment) -> Vec<NodeState> {
     let state = |log: &NodeLog| NodeState {
         node: log.name.clone(),
-        state: state(run, log, at),
+        state: state(run, log, at) + &values(log, at),
         events: last_events(log, at),
     };
     run.logs.iter().map(state).collect()
+}
+
+/// What a node had last reported at `at`: `; commit 340, term 5`.
+fn values(log: &NodeLog, at: Moment) -> String {
+    let values: Vec<String> = log.values(at).iter().map(|(name, value)| format!("{name} {value}")).collect();
+    if values.is_empty() { String::new() } else { format!("; {}", histories::plain(&values.join(", "))) }
 }
 
 /// The last things that happened to a node before `at`: `2.500 s  ignored: from n1 (12 times)`.

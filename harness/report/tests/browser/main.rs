@@ -43,6 +43,13 @@ const [first, second] = [...document.querySelectorAll(".txn")].map((box) => box.
 seen.below = first.width > 100 && first.bottom < second.top;
 "##;
 
+const VALUES: &str = r##"
+seen.canvases = document.querySelectorAll("#value-term canvas, #value-leader canvas.lanes").length;
+seen.values = text("values");
+seen.properties = text("properties");
+seen.images = document.querySelectorAll("main img").length;
+"##;
+
 /// The index asks its server for the runs.
 const SERVE: &str = r#"<script>
 const run = (number) => ({
@@ -97,6 +104,12 @@ fn main() -> ExitCode {
             has(&seen["cycle"], "below", "true")?;
             has(&seen["cycle"], "drawn", "T1 read <i>k</i> before T2 appended 8 to it")
         }),
+        test("values_and_properties_are_drawn_with_the_text_of_users", |seen| {
+            has(&seen["values"], "canvases", "2")?;
+            has(&seen["values"], "values", "n1<img src=x>")?;
+            has(&seen["values"], "properties", "assertions: 1 not exercised")?;
+            has(&seen["values"], "images", "0")
+        }),
         test("the_index_finds_runs_among_10000", |seen| {
             has(&seen["index"], "all", "10000 of 10000 runs, the first 300 are shown")?;
             has(&seen["index"], "found", "10 of 10000 runs")?;
@@ -115,6 +128,7 @@ fn visits() -> Result<Vec<Visit>, Box<dyn std::error::Error + Send + Sync>> {
         Visit { name: "valid", page: runs::page(&valid()?), scripts: &[LOOK] },
         Visit { name: "begun", page: runs::page(&begun()?), scripts: &[LOOK] },
         Visit { name: "cycle", page: runs::page(&write_skew()?), scripts: &[CYCLE] },
+        Visit { name: "values", page: runs::page(&with_values()?), scripts: &[VALUES] },
         Visit { name: "index", page: index, scripts: &[SEARCH] },
     ])
 }
@@ -166,4 +180,20 @@ fn valid() -> io::Result<Run> {
 {"i":1,"t":9000,"type":"ok","process":0,"f":"write","key":"k","value":1}
 "#;
     Run::parse(Some(br#"{"verdict":"valid"}"#), journal.as_bytes(), Traces::default())
+}
+
+/// A node that reports a number and a text that change, and a constant. The texts look like HTML.
+fn with_values() -> io::Result<Run> {
+    let journal = r#"{"i":0,"t":1000,"type":"invoke","process":0,"f":"write","key":"k","value":1}
+{"i":1,"t":9000,"type":"ok","process":0,"f":"write","key":"k","value":1}
+"#;
+    let report = |term: u64| {
+        let values =
+            json!({"term": term.to_string(), "leader": format!("<img src={term}>"), "id": "<img src=x>"});
+        format!("{}\n", json!({"t": term * 1000, "event": {"reported": {"values": values}}}))
+    };
+    let logs = [("n1".to_owned(), (1..5).map(report).collect::<String>().into_bytes())].into();
+    let property = json!({"kind": "assertion", "name": "<img src=x>", "status": "not-exercised", "detail": "never true"});
+    let results = json!({"verdict": "valid", "properties": [property]}).to_string();
+    Run::parse(Some(results.as_bytes()), journal.as_bytes(), Traces { logs, ..Traces::default() })
 }
