@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use twox_hash::XxHash64;
 
 use crate::failure::Failure;
-use crate::results::{Cause, Decision, Results};
+use crate::results::{Cause, Decision, Property, Results};
 use crate::signature::Signature;
 
 /// The result of a run.
@@ -31,6 +31,9 @@ pub struct Outcome {
     /// The situations that it did not reach. None are listed for an invalid run.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub not_exercised: BTreeSet<String>,
+    /// The invariants and assertions that it exercised, by the same names.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub exercised: BTreeSet<String>,
 }
 
 /// Why a run is not valid.
@@ -71,7 +74,13 @@ impl Outcome {
             length_s: results.duration().as_secs_f64(),
             cpu_s: 0.0,
             red,
-            not_exercised: results.gaps().iter().map(|gap| gap.situation.clone()).collect(),
+            not_exercised: not_exercised(results),
+            exercised: results
+                .properties
+                .iter()
+                .filter(|it| it.gap().is_none())
+                .map(|it| situation(it, results))
+                .collect(),
         }
     }
 
@@ -99,6 +108,7 @@ impl Outcome {
             cpu_s: 0.0,
             red,
             not_exercised,
+            exercised: BTreeSet::new(),
         }
     }
 
@@ -107,6 +117,21 @@ impl Outcome {
     pub fn exit_code(&self) -> u8 {
         self.verdict.exit_code_with(self.red.as_ref().map(|red| red.cause))
     }
+}
+
+fn not_exercised(results: &Results) -> BTreeSet<String> {
+    let mut situations: BTreeSet<String> = results.gaps().iter().map(|gap| gap.situation.clone()).collect();
+    for property in &results.properties {
+        if situations.remove(&property.situation()) {
+            situations.insert(situation(property, results));
+        }
+    }
+    situations
+}
+
+/// Two systems of a campaign may have properties of the same name.
+fn situation(property: &Property, results: &Results) -> String {
+    format!("{} of {}", property.situation(), results.system)
 }
 
 /// A digest of all operations and their times. Two runs that differ anywhere soon differ in these.

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::counted;
 use crate::outcome::{Outcome, Red};
-use crate::results::Decision;
+use crate::results::{Decision, Gap};
 use crate::signature::Signature;
 use crate::tally::{Conclusion, Tally, Thresholds};
 
@@ -62,6 +62,9 @@ pub struct Counts {
     /// For each situation, the number of runs that did not reach it.
     #[serde(default)]
     pub not_exercised: BTreeMap<String, u64>,
+    /// The invariants and assertions that some run has exercised. That is enough, so they are not in `not_exercised`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub exercised: BTreeSet<String>,
 }
 
 /// The runs with one signature.
@@ -171,6 +174,12 @@ impl Counts {
         for situation in &outcome.not_exercised {
             *self.not_exercised.entry(situation.clone()).or_default() += 1;
         }
+        self.add_exercised(&outcome.exercised);
+    }
+
+    fn add_exercised(&mut self, exercised: &BTreeSet<String>) {
+        self.exercised.extend(exercised.iter().cloned());
+        self.not_exercised.retain(|situation, _| !self.exercised.contains(situation));
     }
 
     /// ``a successful `cas` in 3 of 200 runs``, for each situation that some runs did not reach, the most frequent first.
@@ -181,7 +190,7 @@ impl Counts {
         let all = counted(self.runs, "run");
         let gaps: Vec<String> =
             gaps.iter().map(|(situation, runs)| format!("{} in {runs} of {all}", plain(situation))).collect();
-        (!gaps.is_empty()).then(|| gaps.join("; "))
+        Gap::joined(&gaps)
     }
 
     /// Whether too many runs are unknown to call the cell valid. In a few of thousands of simulated runs nothing can be decided, because no
@@ -210,6 +219,7 @@ impl Counts {
         for (situation, runs) in &other.not_exercised {
             *self.not_exercised.entry(situation.clone()).or_default() += runs;
         }
+        self.add_exercised(&other.exercised);
     }
 }
 
@@ -298,6 +308,28 @@ mod tests {
         total.merge(shard(&[&["a lock", "a cas"]]));
         assert_eq!(total.sum().gaps().as_deref(), Some("a lock in 2 of 3 runs; a cas in 1 of 3 runs"));
         assert_eq!(shard(&[&[]]).sum().gaps(), None);
+    }
+
+    #[test]
+    fn an_assertion_is_exercised_if_any_run_of_its_system_has_reached_it() {
+        use crate::results::PropertyStatus::{Held, NotExercised};
+        use crate::results::{Property, PropertyKind, Results};
+        let counts = |runs: &[(&str, _)]| {
+            let mut counts = Counts::default();
+            for &(system, status) in runs {
+                let (kind, name) = (PropertyKind::Assertion, "sometimes: a".to_owned());
+                let property = Property { kind, name, status, detail: String::new() };
+                let (not_exercised, properties) = (Vec::from_iter(property.gap()), vec![property]);
+                let results =
+                    Results { system: system.to_owned(), not_exercised, properties, ..Results::default() };
+                counts.add(&Outcome::of(&results, None));
+            }
+            counts
+        };
+        assert_eq!(counts(&[("a", NotExercised), ("a", Held), ("a", NotExercised)]).gaps(), None);
+        let mut total = counts(&[("a", NotExercised), ("b", NotExercised)]);
+        total.merge(&counts(&[("a", Held)]));
+        assert_eq!(total.gaps().as_deref(), Some("assertion `sometimes: a` of b in 1 of 3 runs"));
     }
 
     #[test]

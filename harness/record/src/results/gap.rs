@@ -5,6 +5,9 @@ use std::fmt;
 use histories::plain;
 use serde::{Deserialize, Serialize};
 
+/// The most gaps on one line. A program may have hundreds of assertions.
+const SHOWN_MAX: usize = 12;
+
 /// Something that a run did not exercise.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Gap {
@@ -46,7 +49,14 @@ impl Gap {
     /// The `gaps` on one line. `None` if there are none.
     pub fn list<'a>(gaps: impl IntoIterator<Item = &'a Self>) -> Option<String> {
         let gaps: Vec<String> = gaps.into_iter().map(Self::to_string).collect();
-        (!gaps.is_empty()).then(|| gaps.join("; "))
+        Self::joined(&gaps)
+    }
+
+    /// The first of these descriptions of gaps on one line, and the number of the others.
+    pub(crate) fn joined(gaps: &[String]) -> Option<String> {
+        let (shown, others) = gaps.split_at(gaps.len().min(SHOWN_MAX));
+        let others = if others.is_empty() { String::new() } else { format!("; and {} more", others.len()) };
+        (!shown.is_empty()).then(|| shown.join("; ") + &others)
     }
 }
 
