@@ -43,6 +43,9 @@ const CLIENTS_WITHIN: u64 = 60;
 /// Distance between the first seeds of two searches for a known bug, so that no seed is tried twice.
 const START_STEP: u64 = 1_000_000;
 
+/// The most real runs at a time that can be asked for.
+pub const REAL_RUNS_MAX: u64 = 256;
+
 /// The weights of cells. Sums and quotients of them stay finite.
 const WEIGHTS: RangeInclusive<f64> = 1e-9..=1e9;
 
@@ -63,6 +66,8 @@ pub struct CampaignFile {
     shrink: Option<Duration>,
     /// The campaign ends early after this many new signatures.
     fail_fast: Option<usize>,
+    /// Number of real runs at a time on each machine.
+    real_runs: Option<usize>,
     /// Folder of recorded cases that must not fail again.
     pub regressions: Option<PathBuf>,
     cells: Vec<CellEntry>,
@@ -150,7 +155,7 @@ impl CampaignFile {
     /// # Errors
     /// When a cell names something unknown; the sentence names the line.
     pub fn goals(&self, registry: &Registry) -> Result<Goals, String> {
-        let Self { budget, shrink, fail_fast, .. } = *self;
+        let Self { budget, shrink, fail_fast, real_runs, .. } = *self;
         if fail_fast == Some(0) {
             let sentence = "\"fail-fast\" must be at least 1";
             return Err(self
@@ -158,8 +163,15 @@ impl CampaignFile {
                 .as_ref()
                 .map_or(sentence.to_owned(), |source| source.at_key("fail-fast", sentence)));
         }
+        if real_runs.is_some_and(|runs| !(1..=REAL_RUNS_MAX).contains(&(runs as u64))) {
+            let sentence = format!("\"real-runs\" must be from 1 to {REAL_RUNS_MAX}");
+            return Err(self
+                .source
+                .as_ref()
+                .map_or(sentence.clone(), |source| source.at_key("real-runs", &sentence)));
+        }
         let canaries = Goals::of_canaries(self.canaries.clone(), registry);
-        let mut goals = Goals { budget, shrink, fail_fast, known: self.known.clone(), ..canaries };
+        let mut goals = Goals { budget, shrink, fail_fast, real_runs, known: self.known.clone(), ..canaries };
         for (number, entry) in self.entries().iter().enumerate() {
             let systems = entry.systems(registry).map_err(|error| self.refuse(number, &error))?;
             goals.cells.extend(entry.cells(&systems).map_err(|error| self.refuse(number, &error))?);

@@ -33,6 +33,9 @@ pub struct Goals {
     pub shrink: Option<Duration>,
     /// It ends early after this many new signatures.
     pub fail_fast: Option<usize>,
+    /// Number of real runs at a time on each machine. Without it, each machine measures how many it bears.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub real_runs: Option<usize>,
     pub cells: Vec<Cell>,
     pub canaries: Vec<Canary>,
     /// For each bug of the canaries that is a variant of another one, the name of that one.

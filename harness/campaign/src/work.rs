@@ -87,7 +87,7 @@ impl Work<'_> {
         let known = self.plan.goals.known.iter().filter(|known| !known.is_over());
         let known = known.map(|known| known.signature.clone()).collect();
         let setup = &Setup { cells, known, store: self.folder.runs(self.number) };
-        let real = workers * REAL_RUNS_PER_PROCESSOR;
+        let real = self.plan.goals.real_runs.unwrap_or(workers * REAL_RUNS_PER_PROCESSOR);
         Ok(pool::run(workers, setup, interrupted, &mut Checks::new(self))? == End::Done
             && pool::run(workers, setup, interrupted, &mut Cells::new(Sim, workers, self))? == End::Done
             && pool::run(real, setup, interrupted, &mut Cells::new(Real, real, self))? == End::Done

@@ -262,3 +262,14 @@ fn known_bugs_that_are_found_for_the_same_reason_count_as_one() {
     let rows = ["vr: 1 of 1 known bugs caught", "vr-recovery-no-nonce (counted as vr-recovery-forgets-view)"];
     home.run("campaign ci.toml --seed 1").prints(0, &rows);
 }
+
+#[test]
+fn the_number_of_real_runs_at_a_time_comes_from_the_command_line_or_else_the_file() {
+    let home = Home::new();
+    home.write("ci.toml", &format!("real-runs = 3\n{FLAWED}"));
+    for (options, folder, expected) in [("", "file", 3), ("--real-runs 5", "flag", 5)] {
+        home.run(&format!("campaign plan ci.toml --shards 1 --folder {folder} {options}")).prints(0, &[]);
+        let plan = CampaignFolder::at(home.path().join(folder)).plan().expect("it was written");
+        assert_eq!(plan.goals.real_runs, Some(expected));
+    }
+}

@@ -60,6 +60,7 @@ fn extreme_values_of_a_campaign_cause_no_panic() {
         "cells = [{ system = [] }]",
         "cells = [{ workload = [] }]",
         "fail-fast = 0",
+        "real-runs = 0",
         "budget = '2562047788015215h'",
         "shrink = '2562047788015215h'",
     ];

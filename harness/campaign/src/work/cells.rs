@@ -63,7 +63,8 @@ impl<'a, 'b> Cells<'a, 'b> {
         let cells = &work.plan.goals.cells;
         let queues: BTreeMap<_, _> =
             cells.iter().enumerate().filter(|(_, cell)| cell.settings.world == world).map(queue).collect();
-        let capacity = (world == WorldKind::Real && !queues.is_empty()).then(|| Capacity::measured(runs_max));
+        let is_measured = world == WorldKind::Real && work.plan.goals.real_runs.is_none();
+        let capacity = (is_measured && !queues.is_empty()).then(|| Capacity::measured(runs_max));
         // Simulated runs come first, with their share of the time; real ones have the rest.
         let own: f64 = queues.keys().map(|place| cells[*place].weight).sum();
         let all: f64 = cells.iter().map(|cell| cell.weight).sum();

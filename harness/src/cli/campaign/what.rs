@@ -58,6 +58,9 @@ pub(super) struct What {
     /// How long the campaign may take [default: 10m, unless --runs is given]
     #[arg(long, value_parser = duration::parse)]
     budget: Option<Duration>,
+    /// Number of real runs at a time on each machine [default: as many as keep its timers punctual]
+    #[arg(long, value_name = "N")]
+    real_runs: Option<Count<{ campaign::file::REAL_RUNS_MAX }>>,
     /// The first random seed [default: random, and written to the plan]
     #[arg(long)]
     pub(super) seed: Option<u64>,
@@ -87,6 +90,7 @@ impl What {
             flaw,
             starts,
             budget: None,
+            real_runs: None,
             seed: None,
         }
     }
@@ -99,6 +103,7 @@ impl What {
             self.file()?.goals(registry).map_err(Refusal::arguments)?
         };
         goals.budget = self.budget.or(goals.budget);
+        goals.real_runs = self.real_runs.map(Count::size).or(goals.real_runs);
         if goals.cells.iter().any(|cell| cell.runs.is_none()) {
             goals.budget.get_or_insert(BUDGET_DEFAULT);
         }
