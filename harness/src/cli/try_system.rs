@@ -3,6 +3,7 @@
 
 mod folder;
 mod tryout;
+mod values;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -68,6 +69,7 @@ impl TryArgs {
     pub fn execute(self, registry: &Registry) -> Result<u8, Refusal> {
         let system = registry.installed(&self.system).map_err(Refusal::arguments)?;
         lab::check().map_err(Refusal::harness)?;
+        let _lock = folder::lock(&self.folder)?;
         let folder = folder::prepare(&self.folder)?;
         let code = self.start(&system, &folder);
         layout::list(&folder)?;
@@ -118,6 +120,7 @@ impl TryInsideArgs {
         if let Some((own, file)) = own.zip(self.workload.as_ref()) {
             let tried = tryout::of_workload(&own, &**system, &mut world).map_err(refuse)?;
             let next = format!("tribunal run --system {} --workload {}", shell(&self.called), shell(file));
+            let tried = tried + &values::of(&**system, &mut world, &self.folder, begin).map_err(refuse)?;
             print(&format!("{text}{tried}next: {next}\n"))?;
             return Ok(0);
         }
@@ -128,6 +131,7 @@ impl TryInsideArgs {
         tryouts.retain(|tryout| !tryout.known.is_empty());
         text.extend(tryouts.iter().map(|tryout| row(tryout.object.name(), &tryout.said.join(", "))));
         text.extend(copies(object, &mut world).map(|copies| row("replicas", &of_copies(&copies))));
+        text += &values::of(&**system, &mut world, &self.folder, begin).map_err(refuse)?;
         text += &self.next(&tryouts);
         print(&text)?;
         Ok(0)

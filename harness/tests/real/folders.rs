@@ -3,12 +3,15 @@
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use crate::program::Place;
 use crate::runner::Test;
+use crate::wait::await_that;
 
 pub(crate) const TESTS: &[Test] = &[
     ("a_try_removes_only_what_the_try_before_wrote", tried),
+    ("a_second_try_in_the_same_folder_is_refused", tried_twice),
     ("tidy_removes_a_whole_run_of_a_manifest_but_no_added_file", tidied),
     ("shrink_leaves_the_store_as_it_was_but_for_the_smallest_run", shrunk),
     ("a_known_anomaly_hides_no_alarm_and_the_base_may_have_any_name", known),
@@ -36,6 +39,16 @@ fn names(folder: PathBuf) -> Vec<String> {
         entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
     names.sort();
     names
+}
+
+fn tried_twice() {
+    let place = place("calm", 1);
+    place.write("gated.toml", format!("nodes = 1\nrun = 'exec sleep 1000'\nready = 'test -e go'\n{CLIENT}"));
+    let first = place.begin("try gated.toml --workload echo.toml");
+    assert!(await_that(Duration::from_mins(1), || place.path("store/try/n1/ready.log").exists()));
+    place.call("try one.toml --workload echo.toml").exits(254).says(&["another `tribunal try` is using"]);
+    place.write("store/try/n1/data/go", "");
+    first.end().exits(0);
 }
 
 fn tried() {

@@ -1,5 +1,6 @@
 //! The folder of `tribunal try`, which one try after another uses.
 
+use std::fs::{File, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -14,12 +15,28 @@ use crate::cli::Refusal;
 /// A file that shows that a folder is from `tribunal try`.
 const MARK: &str = "tribunal-try.txt";
 
-/// Removes what an earlier try has written into `folder`, or creates it. Returns its absolute path.
+/// Creates `folder`, and keeps other tries out of it while the returned file is open.
+///
+/// # Errors
+/// When another try is using it.
+pub(super) fn lock(folder: &Path) -> Result<File, Refusal> {
+    fs_err::create_dir_all(folder)?;
+    let lock = fs_err::File::open(folder)?.into_file();
+    match lock.try_lock() {
+        Err(TryLockError::WouldBlock) => Err(Refusal::arguments(format!(
+            "another `tribunal try` is using {}; wait for it, or choose another --folder",
+            path(folder)
+        ))),
+        // Some network file systems cannot lock a directory.
+        Ok(()) | Err(TryLockError::Error(_)) => Ok(lock),
+    }
+}
+
+/// Removes what an earlier try has written into `folder`. Returns its absolute path.
 ///
 /// # Errors
 /// When it is not from a try and not empty, or files of the user are where a try writes.
 pub(super) fn prepare(folder: &Path) -> Result<PathBuf, Refusal> {
-    fs_err::create_dir_all(folder)?;
     let mark = folder.join(MARK);
     if mark.symlink_metadata().is_ok_and(|found| found.is_file()) {
         clear(folder)?;

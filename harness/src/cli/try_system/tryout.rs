@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use contract::{BrokenProgram, ClientsConfig, Locks, Object, System, World};
 use foreign::client::{NOT_OFFERED, REFUSED, is_mistake};
-use histories::{Function, Invocation, Key, Outcome, Process};
+use histories::{Completion, Function, Invocation, Key, Outcome, Process};
 use serde_json::{Value, json};
-use trials::generator::Op;
+use trials::generator::{Generator, Next, Op};
 use trials::own::{OwnLoad, OwnWorkload};
 use worlds::real::clients::ClientThread;
 use worlds::real::{RealWorld, machine_time};
@@ -27,6 +27,10 @@ const LOOK_EVERY: Duration = Duration::from_millis(5);
 
 /// Time before an operation that was not answered is repeated.
 const TRY_AGAIN: Duration = Duration::from_millis(250);
+
+/// The most operations that the program of a workload draws, and the longest time for which it may let clients rest meanwhile.
+const DRAWN_MAX: usize = 50;
+const REST_MAX: Duration = Duration::from_secs(5);
 
 /// The operations on each kind of object.
 const OBJECTS: [(Object, &[Function]); 8] = [
@@ -96,10 +100,22 @@ pub(super) fn of_workload(
     world: &mut RealWorld,
 ) -> io::Result<String> {
     let mut stage = Stage::open(Object::Own, system, world)?;
-    let line = |op: &Op| {
-        Ok(format!("  {:<9} {} {}\n", &*op.key.0, op.value, stage.said(op, system.forms_within())?))
+    let (mut text, of_file) = match own.file().program {
+        Some(_) => (stage.drawn(own, system.forms_within())?, OwnLoad::last_samples(own)),
+        None => (String::new(), OwnLoad::samples(own)),
     };
-    OwnLoad::samples(own).iter().map(line).collect()
+    for op in of_file {
+        text += &line(&op, &stage.answer(&op, Process(0), system.forms_within())?);
+    }
+    Ok(text)
+}
+
+fn line(op: &Op, outcome: &Outcome) -> String {
+    let said = match outcome {
+        Outcome::Ok(answer) => format!("= {answer}"),
+        Outcome::Fail { error, .. } | Outcome::Info { error } => format!("failed ({error})"),
+    };
+    format!("  {:<9} {} {said}\n", &*op.key.0, op.value)
 }
 
 impl Tryout {
@@ -156,17 +172,47 @@ impl<'a> Stage<'a> {
         Ok(Self { clients, object, world, last: Value::Null })
     }
 
+    /// Does the operations in `before`, and the first that the program of `own` draws. Returns a line for the first of each name.
+    fn drawn(&mut self, own: &OwnWorkload, limit: Duration) -> io::Result<String> {
+        let mut load = OwnLoad::for_tryout(own);
+        let clients = self.world.cluster().roster().replicas.len() as u64;
+        let (mut text, mut names, mut done) = (String::new(), BTreeSet::new(), 0);
+        // The time that answers take does not count, so that a slow system gets as many operations.
+        let (begin, mut rested) = (machine_time(), Duration::ZERO);
+        for process in (0..clients).map(Process).cycle() {
+            match load.next(machine_time().saturating_sub(begin), process) {
+                Next::Op(op) => {
+                    let outcome = self.answer(&op, process, limit)?;
+                    text.extend(names.insert(op.key.clone()).then(|| line(&op, &outcome)));
+                    load.learn(&op.by(process), &Completion { process, outcome, node: None });
+                    done += 1;
+                }
+                Next::Pending(_) | Next::Rest(_) => {
+                    self.clients.wait(LOOK_EVERY);
+                    rested += LOOK_EVERY;
+                }
+                Next::Done => break,
+            }
+            if done == DRAWN_MAX || REST_MAX <= rested {
+                break;
+            }
+        }
+        match load.failure() {
+            Some(failure) => Err(BrokenProgram::error(failure)),
+            None if done == 0 => Err(BrokenProgram::error("the program of the workload drew no operation")),
+            None => Ok(text),
+        }
+    }
+
     /// The answer to `op`, which is repeated while the node does not serve yet.
-    fn said(&mut self, op: &Op, limit: Duration) -> io::Result<String> {
+    fn answer(&mut self, op: &Op, process: Process, limit: Duration) -> io::Result<Outcome> {
         let give_up = machine_time() + limit;
         loop {
-            self.clients.invoke(op.clone().by(Process(0)));
+            self.clients.invoke(op.clone().by(process));
             let error = match self.outcome()? {
-                Some(Outcome::Ok(answer)) => return Ok(format!("= {answer}")),
-                Some(Outcome::Fail { error, .. }) if error != REFUSED => {
-                    return Ok(format!("failed ({error})"));
-                }
-                Some(Outcome::Fail { error, .. } | Outcome::Info { error }) => error,
+                Some(Outcome::Info { error }) => error,
+                Some(Outcome::Fail { error, .. }) if error == REFUSED => error,
+                Some(answered) => return Ok(answered),
                 None => "no answer".to_owned(),
             };
             if is_mistake(&error) || give_up < machine_time() {

@@ -52,6 +52,14 @@ impl OwnLoad {
         Self { workload, rng, last: 0, begun: 0, is_beginning: false, program: None, failure: None }
     }
 
+    /// The load of `workload` with a fixed seed, after its program has started.
+    #[must_use]
+    pub fn for_tryout(workload: &OwnWorkload) -> Self {
+        let mut load = Self::new(workload.clone(), 1, ChaCha12Rng::seed_from_u64(1));
+        load.prepare(&Arc::default());
+        load
+    }
+
     /// Each operation that the file names, once: those of `before` first, and those of `last` at the end.
     #[must_use]
     pub fn samples(workload: &OwnWorkload) -> Vec<Op> {
@@ -60,6 +68,13 @@ impl OwnLoad {
         let drawn = file.operations.iter().map(|(f, it)| Step { f: f.clone(), value: it.value.clone() });
         let steps = file.before.iter().cloned().chain(drawn).chain(file.last.iter().cloned());
         steps.map(|step| load.op(&step)).collect()
+    }
+
+    /// Only the operations of `last`.
+    #[must_use]
+    pub fn last_samples(workload: &OwnWorkload) -> Vec<Op> {
+        let mut load = Self::without_program(workload.clone(), ChaCha12Rng::seed_from_u64(1));
+        workload.file().last.iter().map(|step| load.op(step)).collect()
     }
 
     fn draw(&mut self) -> Op {
