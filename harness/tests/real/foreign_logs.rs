@@ -47,6 +47,30 @@ pub(crate) const TESTS: &[Test] = &[
         let ended = run(&place, "run = 'exec sleep 1000'", "exec python3 chunks.py;", "").exits(0);
         assert_eq!(results(&place.latest())["ops"]["info"], 0, "{}", ended.said);
     }),
+    ("the_check_before_the_load_sends_only_what_the_manifest_offers", || {
+        let place = Place::new();
+        let client = r#"while read -r line; do case $line in *cas*) echo '{"info": "no"}' ;; *) echo '{"ok": null}' ;; esac; done"#;
+        let manifest =
+            "nodes = 1\nrun = 'exec sleep 1000'\noffers = ['read', 'write']\nstarts-within = '20s'";
+        place.write("one.toml", format!("{manifest}\nclient = '''{client}'''"));
+        let ended = place.run("--system one.toml --workload register --time-limit 1s -c 1 -r 20 --seed 1");
+        assert!(Some(0) < results(&place.latest())["ops"]["ok"].as_u64(), "{}", ended.said);
+    }),
+    ("try_does_the_operations_that_a_program_draws", || {
+        let place = Place::new();
+        let client = r#"while read -r line; do echo '{"ok": 7}'; done"#;
+        place.write("one.toml", format!("nodes = 1\nrun = 'exec sleep 1000'\nclient = '''{client}'''"));
+        let draw = r#"while read -r line; do case $line in *ok*) f=second ;; *) f=first ;; esac; echo "{\"f\": \"$f\"}"; done"#;
+        place.write("draw.sh", draw);
+        place.write("drawn.toml", "program = 'sh draw.sh'\nlast = [{ f = 'end' }]");
+        let tried = "try one.toml --workload drawn.toml";
+        place
+            .call(tried)
+            .exits(0)
+            .says(&["first     null = 7\n  second    null = 7\n  end       null = 7\n"]);
+        place.write("draw.sh", "read -r line; echo nonsense");
+        place.call(tried).exits(254).says(&["printed \"nonsense\""]);
+    }),
     ("a_server_or_a_client_that_cannot_start_is_no_failure_of_the_harness", || {
         let server = "run = 'echo no licence; exit 3'\nready = 'false'";
         run(&Place::new(), server, "", "").exits(2).says(&["no licence"]);

@@ -55,7 +55,7 @@ pub fn is_mistake(error: &str) -> bool {
         || error.starts_with(contract::MALFORMED_REPLY)
 }
 
-/// Lets every client read once, all at the same time, and lets the first one try every operation.
+/// Lets every client read once, all at the same time, and lets the first one try every operation that the manifest offers.
 pub(super) async fn rehearse(
     clients: Vec<ForeignClient>,
     object: Object,
@@ -90,7 +90,10 @@ pub(super) async fn rehearse(
         ready.push(client.await.map_err(|error| format!("rehearsal: {error}"))??);
     }
     if let Some(client) = ready.first_mut() {
-        for operation in operations {
+        let offers = client.all.pool.manifest.offers.clone();
+        for operation in
+            operations.iter().filter(|(f, _)| offers.as_ref().is_none_or(|offers| offers.contains(f)))
+        {
             attempt(client, operation, give_up).await?;
         }
     }
