@@ -3,6 +3,7 @@
 
 import itertools
 import json
+import os
 import sys
 import threading
 import time
@@ -63,6 +64,13 @@ def handle(src, body):
 
 if mistake == "chatty":
     print("hello", flush=True)
+if mistake == "asserts":
+    # What the Antithesis SDK for Python does.
+    path = os.environ["ANTITHESIS_SDK_LOCAL_OUTPUT"]
+    print(f'Assertion output will be sent to: "{path}"\n', flush=True)
+    entry = {"assert_type": "reachability", "must_hit": False, "hit": True, "condition": False, "message": "two leaders"}
+    with open(path, "a") as file:
+        print(json.dumps({"antithesis_assert": entry}), file=file)
 for line in sys.stdin:
     message = json.loads(line)
     if "in_reply_to" not in message["body"]:

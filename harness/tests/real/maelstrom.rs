@@ -20,6 +20,12 @@ pub(crate) const TESTS: &[Test] = &[
         let ended = test("-w unique-ids --nemesis partition --availability total", "ask-n0");
         ended.exits(1).says(&["(error 11: n0 is silent)"]);
     }),
+    ("a_program_for_maelstrom_may_use_an_antithesis_sdk", || {
+        test("-w unique-ids", "asserts")
+            .exits(1)
+            .says(&["`unreachable: two leaders` failed on n"])
+            .omits(&["the program printed"]);
+    }),
     ("a_program_for_maelstrom_that_prints_something_else_is_told_so", || {
         test("-w echo", "chatty").exits(2).says(&["the program printed \"hello\", which is no message"]);
     }),

@@ -15,6 +15,7 @@ mod flaws;
 mod folders;
 mod foreign;
 mod foreign_logs;
+mod invariants;
 mod library;
 mod maelstrom;
 mod maelstrom_protocol;

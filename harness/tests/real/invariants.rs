@@ -1,0 +1,100 @@
+//! The values, invariants and assertions of a user's system.
+
+use serde_json::{Value, json};
+
+use crate::program::Place;
+use crate::results::results;
+use crate::runner::Test;
+
+pub(crate) const TESTS: &[Test] = &[
+    ("an_unsynced_term_survives_a_kill_but_not_a_power_loss_and_both_wait_for_log_lines", unsynced),
+    ("try_shows_the_values_of_logs_and_commands_and_what_they_violate", tried),
+    ("a_failed_assertion_outlasts_a_restart_that_empties_the_file", asserted),
+];
+
+const CLIENT: &str = r#"client = """while read -r line; do echo '{"ok": 1}'; done""""#;
+
+const RUN: &str = "--system kv.toml --workload echo.toml --schedule faults.toml -c 1 -r 20 --seed 1";
+
+/// A place with the system of `manifest`, whose client answers everything correctly.
+fn place(manifest: &str) -> Place {
+    let place = Place::new();
+    place.write("kv.toml", format!("{CLIENT}\n{manifest}"));
+    place.write("echo.toml", "operations.echo.value = 1\nrules = [{ echoes = 'echo' }]");
+    place
+}
+
+/// The status of each property in the last run.
+fn statuses(place: &Place) -> Vec<Value> {
+    let results = results(&place.latest());
+    results["properties"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .map(|property| property["status"].clone())
+        .collect()
+}
+
+/// Writes each term to a file before it logs it, and never syncs.
+const UNSYNCED: &str = r#"
+nodes = 1
+run = 'term=$(cat term); while :; do term=$((term + 1)); echo $term > new; mv new term; echo "candidate in term $term."; sleep 0.05; done'
+ready = 'grep -q term {log}'
+election = 'candidate'
+values = ['term (?<term>\d+)\.', 'id (?<id>\w+)']
+invariants = [
+  { never-decreases = "term", survives = "restart" },
+  { never-decreases = "term", survives = "power-loss" },
+  { never-changes = "id", survives = "restart" },
+]"#;
+
+fn unsynced() {
+    let place = place(UNSYNCED);
+    let faults = "format = 2
+        [[fault]]\nfrom = '0s'\nuntil = '1500ms'\non = '3 change term'\nfault = 'kill'\ntarget = 'that-node'
+        [[fault]]\nfrom = '1600ms'\nuntil = '3500ms'\non = '3 view-change'\nfault = 'power'\ntarget = 'that-node'";
+    place.write("faults.toml", faults.replace("change term", "change trem"));
+    place.run(RUN).exits(254).says(&["waits for a change of \"trem\""]);
+    place.write("faults.toml", faults);
+    let ended = place.run(&format!("{RUN} --time-limit 4s"));
+    if ended.said.contains("nemesis power and disk: ") {
+        return skipped::because("fuse", ended.said);
+    }
+    ended.exits(1).says(&["on n1 after a restart; n1 at ", ": `candidate in term ", "2 faults, 2 verified"]);
+    assert_eq!(statuses(&place), ["held", "violated", "not-exercised"]);
+}
+
+/// The command is slower than the log, and its failing runs print a wrong value.
+const TWO_LEADERS: &str = r#"
+nodes = 2
+run = 'echo leader in term 7; echo commit 9; exec sleep 1000'
+values = [
+  'leader in term (?<term>\d+)',
+  'commit (?<commit>\d+)',
+  { command = 'if mkdir once; then echo 99 x; false; else echo 3 {name}; fi', pattern = '(?m)^(?<commit>\d+) (?<id>\w+)', every = '20ms' },
+]
+invariants = [{ one-primary-per = "term" }, { never-decreases = "commit", survives = "restart" }]"#;
+
+fn tried() {
+    let expected = ["n2: commit 3, id n2, term 7", "invariants: 1 violated", "were both primary for term 7"];
+    place(TWO_LEADERS).call("try kv.toml --workload echo.toml").exits(0).says(&expected).omits(&["back to"]);
+}
+
+fn asserted() {
+    let line = |assert_type: &str, message: &str, condition: bool| {
+        let entry = json!({"assert_type": assert_type, "must_hit": true, "hit": true, "condition": condition, "message": message});
+        format!("{}\n", json!({ "antithesis_assert": entry }))
+    };
+    let server = "[ -e started ] && file=second.jsonl || file=first.jsonl; cat $file > $ANTITHESIS_SDK_LOCAL_OUTPUT; touch started";
+    let place = place(&format!("nodes = 1\nrun = '{server}; exec sleep 1000'\nready = 'test -e started'"));
+    place.write("first.jsonl", line("always", "<no holes>", false) + &line("sometimes", "snapshot", false));
+    place.write("second.jsonl", line("always", "<no holes>", true) + &line("sometimes", "recovery", true));
+    place.write(
+        "faults.toml",
+        "format = 2\n[[fault]]\nfrom = '0s'\nuntil = '300ms'\nfault = 'kill'\ntarget = ['n1']",
+    );
+    place.run(&format!("{RUN} --time-limit 2s")).exits(1).says(&["`always: <no holes>` failed on n1"]);
+    assert_eq!(statuses(&place), ["violated", "held", "not-exercised"]);
+    assert_eq!(results(&place.latest())["not_exercised"][0]["situation"], "assertion `sometimes: snapshot`");
+    assert!(place.read("store/latest/report.html").contains("<td>always: &lt;no holes&gt;</td>"));
+}
