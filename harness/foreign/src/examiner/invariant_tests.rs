@@ -157,6 +157,10 @@ fn an_invariant_with_nothing_to_compare_is_not_exercised() {
     assert_eq!(status("equal = 'id'", "n1 out id a; n1 out id a"), PropertyStatus::NotExercised);
     assert_eq!(status("equal = 'id'", "n1 out id a; n2 out id a"), PropertyStatus::Held);
     assert_eq!(status("equal = 'id'", "n1 out id a; n1 out id b"), PropertyStatus::Violated);
+    let vote = "never-changes = 'id', per = 'term', survives = 'restart'";
+    assert_eq!(status(vote, "n1 out term 1 id a; n2 out term 2 id b"), PropertyStatus::NotExercised);
+    assert_eq!(status(vote, "n1 out term 1 id a; n1 out term 2 id b"), PropertyStatus::Held);
+    assert_eq!(status(vote, "n1 out term 1 id a; n1 kill; n1 out term 1 id b"), PropertyStatus::Violated);
     let (examiner, _) =
         examine("never-decreases = 'term', survives = 'nothing'", "n1 out term b; n1 out term a");
     assert_eq!(examiner.properties()[0].status, PropertyStatus::NotExercised);

@@ -151,6 +151,11 @@ impl<'a> Judge<'a> {
                 past.stored = Some(sample);
             }
         }
+        if !self.is_of_numbers() {
+            // A correct node may report each key only once, as it does with its vote in a term. A further key could have been a repetition.
+            let nodes: BTreeSet<NodeId> = pasts.keys().map(|(node, _)| *node).collect();
+            self.comparisons += (pasts.len() - nodes.len()) as u64;
+        }
     }
 
     fn may_follow(&self, earlier: &'a Sample, later: &'a Sample) -> bool {
