@@ -32,6 +32,7 @@ pub use flaw_trial::FlawTrial;
 pub use membership::{Administration, Administrator, Group};
 pub use message::{Framed, Message, MessageTotals};
 pub use place::{NodeOptions, Place};
+pub use record::crash::error_line;
 pub use simulation::{Recording, SimConfig, Simulation};
 pub use system::{Addresses, FlawNote, NodeProgram, OwnNode, Setting, System};
 pub use witness::{Health, LogWitness, Observing, Witness};

@@ -5,6 +5,7 @@
 
 pub mod copies;
 mod counted;
+pub mod crash;
 pub mod cycle;
 pub mod duration;
 pub mod exit_code;

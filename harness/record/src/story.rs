@@ -28,10 +28,15 @@ pub struct Story {
     /// When it went wrong first.
     #[serde(rename = "at_ns", skip_serializing_if = "Option::is_none")]
     pub at: Option<Moment>,
-    /// What was found, the cause first.
+    /// When the lost write was last seen, and when it was first missed.
+    #[serde(rename = "lost_between_ns", skip_serializing_if = "Option::is_none")]
+    pub lost_between: Option<[Moment; 2]>,
+    /// What was found, the cause first. The findings of [`Self::others`] are among them.
     pub findings: Vec<Finding>,
     /// The faults that can have led to it, in the order of time.
     pub faults: Vec<String>,
+    /// Their numbers in the schedule.
+    pub fault_ids: Vec<u64>,
     /// Number of the other faults.
     pub other_faults: usize,
     /// Who was primary while the operations took place that prove the first finding of clients.
@@ -44,6 +49,9 @@ pub struct Story {
     /// What is drawn there. Pages draw it with colours.
     #[serde(skip)]
     pub scene: Option<Scene>,
+    /// The stories of anomalies that are no symptoms of the first one.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub others: Vec<Self>,
 }
 
 /// Findings of one kind, told by the earliest of them.

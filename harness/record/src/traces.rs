@@ -6,10 +6,14 @@ use std::{fs, io};
 
 use nemesis::lab::plain;
 
+use crate::crash::error_line;
 use crate::message::Message;
 
 /// Only the last bytes of a node's stderr.log are shown.
 const STDERR_BYTES_MAX: u64 = 8 << 10;
+
+/// The error of a crash is looked for in this many bytes at its end, because Go prints the stacks of all goroutines after it.
+const CRASH_BYTES_MAX: u64 = 256 << 10;
 
 /// The rest of a longer event log is not read.
 const EVENTS_BYTES_MAX: u64 = 1 << 30;
@@ -49,9 +53,24 @@ impl Traces {
     }
 }
 
-/// The last lines of a file, if it has any.
+/// The last lines of a file, if it has any. They begin with the error of a crash if its backtrace is longer.
 fn end_of(path: &Path) -> Option<String> {
-    let end = plain::read_end(path, STDERR_BYTES_MAX).ok()?;
-    let end = String::from_utf8_lossy(&end).trim().to_owned();
-    (!end.is_empty()).then_some(end)
+    let read =
+        |bytes_max| Some(String::from_utf8_lossy(&plain::read_end(path, bytes_max).ok()?).trim().to_owned());
+    let end = read(STDERR_BYTES_MAX).filter(|end| !end.is_empty())?;
+    let earlier = error_line(&read(CRASH_BYTES_MAX)?).filter(|_| error_line(&end).is_none());
+    Some(earlier.map_or_else(|| end.clone(), |error| format!("{error}\n  ...\n{end}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_error_of_a_crash_is_kept_above_a_long_backtrace() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let stacks = "\ngoroutine 7 [select]:\nmain.serve()\n\t/src/main.go:4\n".repeat(1_000);
+        fs::write(&file, format!("listening\npanic: no entry 7\n{stacks}")).unwrap();
+        assert_eq!(error_line(&end_of(file.path()).unwrap()).as_deref(), Some("panic: no entry 7"));
+    }
 }

@@ -191,7 +191,7 @@ function drawFaults() {
 
 // When a node was down. Kills that overlap are one span.
 function downSpans(node) {
-  const kills = run.faults.filter(({ family, nodes }) => family === "kill" && nodes.includes(node.name));
+  const kills = run.faults.filter(({ family, nodes }) => ["kill", "power"].includes(family) && nodes.includes(node.name));
   const spans = [];
   for (const { begin_ns, end_ns } of kills.sort((a, b) => a.begin_ns - b.begin_ns)) {
     const [from, to] = [begin_ns / 1000, end_ns / 1000];

@@ -110,6 +110,11 @@ impl Event {
         self.fields.get("why")?.as_str()
     }
 
+    /// The line of a server's own log that this event quotes.
+    pub(crate) fn line(&self) -> Option<&str> {
+        self.fields.get("line")?.as_str()
+    }
+
     /// What `read` makes of the first of the fields `names`.
     fn field<T>(&self, names: &[&str], read: impl Fn(&str, &Value) -> Option<T>) -> Option<T> {
         let places = PLACES.iter().filter_map(|&place| self.fields.get(place)?.as_object());

@@ -66,8 +66,12 @@ pub fn coloured(verdict: Decision, word: &str) -> String {
 /// The story of a run with its verdict. Headings are bold.
 #[must_use]
 pub fn story(verdict: Decision, story: &Story) -> String {
-    let told = story.to_string();
-    let told = told.lines().take(told.lines().count() - story.drawing.len()).map(|line| {
+    story.with_others().map(|story| one_story(verdict, story)).collect::<Vec<_>>().join("\n")
+}
+
+fn one_story(verdict: Decision, story: &Story) -> String {
+    let told = story.above_drawing().to_string();
+    let told = told.lines().map(|line| {
         let is_heading = !line.is_empty() && !line.starts_with(' ');
         let style = if is_heading { Style::new().bold() } else { Style::new() };
         format!("{style}{line}{style:#}\n")

@@ -238,9 +238,12 @@ fn with_those_around<'a>(
         .map(|(id, operation)| Shown { id, operation, part: Part::Around })
         .filter(|shown| shown.operation.call <= to && from <= shown.end())
         .collect();
+    let all = around.len();
+    // A refused operation had no effect and saw nothing, so it proves nothing.
+    around.retain(|shown| !matches!(shown.operation.ending, Ending::Fail { saw: None, .. }));
     around.sort_by_key(|shown| Reverse(shown.end()));
-    let room = ROWS_MAX.saturating_sub(shown.len());
-    let hidden = around.len().saturating_sub(room);
+    let room = ROWS_MAX.saturating_sub(shown.len()).min(around.len());
+    let hidden = all - room;
     shown.extend(around.into_iter().take(room));
     shown.sort_by_key(|shown| (shown.operation.call, shown.id));
     (shown, hidden)

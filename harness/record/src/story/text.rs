@@ -6,29 +6,42 @@ use super::{FINDINGS_PER_KIND_MAX, Finding, Seen, Story};
 
 impl fmt::Display for Story {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{}", self.headline)?;
-        if let Some(cause) = self.findings.first() {
-            writeln!(f, "  {cause}")?;
-        }
-        for (name, text) in [("promised", &self.promise), ("look at", &self.advice)] {
-            if let Some(text) = text {
-                writeln!(f, "  {name:<9} {text}")?;
-            }
-        }
-        for (heading, findings) in self.further_findings() {
-            list(f, heading, findings)?;
-        }
-        self.faults(f)?;
-        if let Some(primaries) = &self.primaries {
-            writeln!(f, "\n{primaries}")?;
-        }
-        self.nodes(f)?;
-        // The last lines, so that a terminal can colour them.
-        list(f, "The operations that prove it", self.drawing.iter().map(|line| format!("  {}", line.text)))
+        write!(f, "{}", self.above_drawing())?;
+        self.drawing.iter().try_for_each(|line| writeln!(f, "    {}", line.text))?;
+        self.others.iter().try_for_each(|other| write!(f, "\n{other}"))
     }
 }
 
 impl Story {
+    /// The text about the first anomaly, up to the lines of its drawing. A terminal colours those.
+    #[must_use]
+    pub fn above_drawing(&self) -> impl fmt::Display {
+        AboveDrawing(self)
+    }
+
+    /// This story, and then the others.
+    pub fn with_others(&self) -> impl Iterator<Item = &Self> {
+        [self].into_iter().chain(&self.others)
+    }
+
+    /// The cause and its symptoms, without the findings of the other stories.
+    pub fn own_findings(&self) -> impl Iterator<Item = &Finding> {
+        self.findings
+            .iter()
+            .filter(|finding| !self.others.iter().any(|other| other.findings.contains(finding)))
+    }
+
+    /// The heading of [`Self::faults`].
+    #[must_use]
+    pub fn faults_heading(&self) -> String {
+        match self.lost_between {
+            Some([from, until]) => {
+                format!("Faults just before the write was lost, between {from} and {until}")
+            }
+            None => "Faults just before".to_owned(),
+        }
+    }
+
     /// What happened and the first evidence of it, in one line.
     #[must_use]
     pub fn summary(&self) -> String {
@@ -36,9 +49,9 @@ impl Story {
         format!("{}{cause}", self.headline)
     }
 
-    /// The findings after the first, under a heading for each place where they were seen.
+    /// The symptoms of the first finding, under a heading for each place where they were seen.
     pub fn further_findings(&self) -> [(&'static str, impl Iterator<Item = &Finding>); 3] {
-        let of = |seen| self.findings.iter().skip(1).filter(move |finding| finding.seen == seen);
+        let of = |seen| self.own_findings().skip(1).filter(move |finding| finding.seen == seen);
         [
             ("Also inside the system", of(Seen::Inside)),
             ("What clients saw", of(Seen::ByClients)),
@@ -47,7 +60,7 @@ impl Story {
     }
 
     fn faults(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        list(f, "Faults just before", self.faults.iter())?;
+        list(f, &self.faults_heading(), self.faults.iter())?;
         match self.other_faults {
             0 => Ok(()),
             _ if self.faults.is_empty() => Ok(()),
@@ -66,6 +79,35 @@ impl Story {
             }
         }
         Ok(())
+    }
+}
+
+struct AboveDrawing<'a>(&'a Story);
+
+impl fmt::Display for AboveDrawing<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self(story) = self;
+        writeln!(f, "{}", story.headline)?;
+        if let Some(cause) = story.findings.first() {
+            writeln!(f, "  {cause}")?;
+        }
+        for (name, text) in [("promised", &story.promise), ("look at", &story.advice)] {
+            if let Some(text) = text {
+                writeln!(f, "  {name:<9} {text}")?;
+            }
+        }
+        for other in &story.others {
+            writeln!(f, "  also      {} (see below)", other.headline)?;
+        }
+        for (heading, findings) in story.further_findings() {
+            list(f, heading, findings)?;
+        }
+        story.faults(f)?;
+        if let Some(primaries) = &story.primaries {
+            writeln!(f, "\n{primaries}")?;
+        }
+        story.nodes(f)?;
+        if story.drawing.is_empty() { Ok(()) } else { writeln!(f, "\nThe operations that prove it") }
     }
 }
 

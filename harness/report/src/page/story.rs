@@ -1,26 +1,45 @@
 //! The story as HTML, readable without scripts and in print.
 
+use std::mem::take;
+
 use histories::report::Scene;
 use histories::report::scene::{Part, Row, Span};
 use record::story::{Finding, NodeState, Story};
 
 use super::{definitions, escaped};
 
-/// The story. `proof` is HTML that explains the first finding.
-pub(super) fn html(story: &Story, proof: &str) -> String {
-    let mut html = format!("<section id=\"story\">\n<h1>{}</h1>\n", escaped(&story.headline));
-    let hints = definitions(&[("Promised", story.promise.clone()), ("Look at", story.advice.clone())]);
+/// A section for each anomaly. `cycles` is HTML that explains the first finding that operations prove.
+pub(super) fn html(story: &Story, mut cycles: &str) -> String {
+    let mut html = String::new();
+    for (number, story) in story.with_others().enumerate() {
+        let proof = if story.scene.is_some() || story.others.is_empty() { take(&mut cycles) } else { "" };
+        let attributes = match number {
+            0 => "id=\"story\"".to_owned(),
+            _ => format!("id=\"story-{}\" class=\"further\"", number + 1),
+        };
+        html += &format!("<section {attributes}>\n{}</section>\n", section(story, proof));
+    }
+    html
+}
+
+fn section(story: &Story, proof: &str) -> String {
+    let mut html = format!("<h1>{}</h1>\n", escaped(&story.headline));
+    let mut hints = definitions(&[("Promised", story.promise.clone()), ("Look at", story.advice.clone())]);
+    for (number, other) in (2..).zip(&story.others) {
+        hints +=
+            &format!("<dt>Also</dt><dd><a href=\"#story-{number}\">{}</a></dd>\n", escaped(&other.headline));
+    }
     html += &match story.findings.first() {
         Some(cause) => format!("<p class=\"cause\">{}</p>\n<dl>\n{hints}</dl>\n", finding(cause)),
         None => hints,
     };
     html += proof;
     html.extend(story.further_findings().map(|(heading, findings)| list(heading, findings.map(finding))));
-    html += &list("Faults just before", story.faults.iter().map(|fault| escaped(fault)));
+    html += &list(&story.faults_heading(), story.faults.iter().map(|fault| escaped(fault)));
     html.extend(story.primaries.iter().map(|primaries| format!("<p>{}</p>\n", escaped(primaries))));
     html += &nodes(story);
     html.extend(story.scene.as_ref().map(drawing));
-    html + "</section>\n"
+    html
 }
 
 /// A finding; a click on it shows its moment in all panels.

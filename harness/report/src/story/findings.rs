@@ -2,11 +2,38 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use histories::{Anomaly, AnomalyKind};
+use histories::{Anomaly, AnomalyKind, plain};
 use record::Moment;
+use record::crash::error_line;
 use record::story::{Finding, Seen};
 
+use super::loss::{Loss, Reads};
+use crate::node_log::NodeLog;
 use crate::run::Run;
+
+/// For this many anomalies of one kind, the time of the loss is looked for.
+const LOSSES_MAX: usize = 200;
+
+/// The error of a crash is looked for among this many lines that the node logged before it.
+const LINES_MAX: usize = 500;
+
+/// A finding, and what else is known of its earliest anomaly.
+pub(super) struct Found {
+    pub finding: Finding,
+    pub anomaly: Anomaly,
+    pub loss: Option<Loss>,
+}
+
+impl Found {
+    /// The first moment at which the record shows it.
+    pub(super) fn at(&self) -> Option<Moment> {
+        self.loss.map(|loss| loss.until).or(self.finding.at)
+    }
+
+    pub(super) const fn is_crash_or_alarm(&self) -> bool {
+        matches!(self.finding.kind, AnomalyKind::Departed | AnomalyKind::Alarm)
+    }
+}
 
 /// The nodes that the sentence of `finding` names.
 pub(super) fn nodes_in(finding: &Finding, run: &Run) -> BTreeSet<String> {
@@ -26,7 +53,7 @@ struct Symptom {
 }
 
 /// What was found in `run`.
-pub(super) fn of(run: &Run) -> Vec<Finding> {
+pub(super) fn of(run: &Run) -> Vec<Found> {
     let mut groups: BTreeMap<(Seen, AnomalyKind), Vec<Symptom>> = BTreeMap::new();
     let judged = run.results.anomalies.iter().map(|anomaly| Symptom::judged(run, anomaly));
     let halted = run.logs.iter().flat_map(|log| {
@@ -39,14 +66,20 @@ pub(super) fn of(run: &Run) -> Vec<Finding> {
     let nearest = |symptoms: &[Symptom]| symptoms.iter().map(|symptom| symptom.anomaly.distance()).min();
     let mut groups: Vec<_> = groups.into_iter().map(|group| (nearest(&group.1), group)).collect();
     groups.sort_by_key(|(nearest, _)| *nearest);
-    groups.into_iter().filter_map(|(_, ((seen, _), symptoms))| folded(run, seen, &symptoms)).collect()
+    let reads = Reads::of(run);
+    groups.into_iter().filter_map(|(_, ((seen, _), symptoms))| folded(run, &reads, seen, &symptoms)).collect()
 }
 
-fn folded(run: &Run, seen: Seen, symptoms: &[Symptom]) -> Option<Finding> {
+fn folded(run: &Run, reads: &Reads<'_>, seen: Seen, symptoms: &[Symptom]) -> Option<Found> {
     let keys: BTreeSet<&str> = symptoms.iter().filter_map(|symptom| symptom.anomaly.key.as_deref()).collect();
-    let first = symptoms.iter().min_by_key(|symptom| symptom.at.unwrap_or(Moment(i64::MAX)))?;
+    let never = Moment(i64::MAX);
+    let mut earliest: Vec<&Symptom> = symptoms.iter().collect();
+    earliest.sort_by_key(|symptom| symptom.at.unwrap_or(never));
+    let losses = earliest.into_iter().take(LOSSES_MAX).map(|symptom| (symptom, reads.loss(&symptom.anomaly)));
+    let (first, loss) =
+        losses.min_by_key(|(symptom, loss)| loss.map(|loss| loss.until).or(symptom.at).unwrap_or(never))?;
     let Symptom { anomaly, at, .. } = first;
-    Some(Finding {
+    let finding = Finding {
         seen,
         kind: anomaly.kind,
         sentence: format!("{}{}", anomaly.sentence, last_words(run, first)),
@@ -54,7 +87,8 @@ fn folded(run: &Run, seen: Seen, symptoms: &[Symptom]) -> Option<Finding> {
         keys: keys.len(),
         at: *at,
         ops: anomaly.ops.clone(),
-    })
+    };
+    Some(Found { finding, anomaly: anomaly.clone(), loss })
 }
 
 impl Symptom {
@@ -86,11 +120,28 @@ fn last_words(run: &Run, Symptom { at, stopped, .. }: &Symptom) -> String {
     let mut events = log.notable_before(at, 2).peekable();
     let why = match events.next_if(|last| last.name == "halted") {
         Some(halted) => halted.reason().map(|why| format!(": {why}")),
-        None => run.last_line(&log.name).map(|line| format!(", which ends with \"{line}\"")),
+        None => match error_of_crash(run, log, at) {
+            Some(error) => return format!("; its error was \"{error}\""),
+            None => run.last_line(&log.name).map(|line| format!(", which ends with \"{}\"", plain(line))),
+        },
     };
     let before =
         events.next().map(|event| format!("; the last thing it had logged was \"{}\"", event.words()));
     why.into_iter().chain(before).collect()
+}
+
+/// The error with which the node of `log` crashed `at` this moment. Its event log has both of its outputs, with times, but only the first
+/// lines of a burst. Its standard error is complete, but may end with a later crash.
+fn error_of_crash(run: &Run, log: &NodeLog, at: Moment) -> Option<String> {
+    let in_events = || {
+        let events = log.notable_before(at, LINES_MAX).take_while(|event| event.name != "started");
+        let mut lines: Vec<String> = events.filter_map(|event| event.line().map(str::to_owned)).collect();
+        lines.reverse();
+        error_line(&lines.join("\n"))
+    };
+    let in_stderr = || error_line(run.stderr.get(&log.name)?);
+    let crashed_again = run.exits(&log.name).any(|(exit, _)| at < exit);
+    if crashed_again { in_events().or_else(in_stderr) } else { in_stderr().or_else(in_events) }
 }
 
 const fn seen(kind: AnomalyKind) -> Seen {

@@ -1,6 +1,7 @@
 //! What each node believed at a moment, by its own log.
 
 use record::Moment;
+use record::crash::is_of_backtrace;
 use record::fault::FaultRecord;
 use record::story::NodeState;
 
@@ -35,8 +36,9 @@ fn values(log: &NodeLog, at: Moment) -> String {
 
 /// The last things that happened to a node before `at`: `2.500 s  ignored: from n1 (12 times)`.
 fn last_events(log: &NodeLog, at: Moment) -> Vec<String> {
-    let events: Vec<_> =
-        log.notable_before(at, LOOK_BACK_MAX).map(|event| (event.at, event.words())).collect();
+    let events =
+        log.notable_before(at, LOOK_BACK_MAX).filter(|event| !event.line().is_some_and(is_of_backtrace));
+    let events: Vec<_> = events.map(|event| (event.at, event.words())).collect();
     let tell = |equal: &[(Moment, String)]| match (&equal[0], equal.len()) {
         ((at, words), 1) => format!("{at}  {words}"),
         ((at, words), count) => format!("{at}  {words} ({count} times)"),

@@ -3,7 +3,7 @@
 use record::Moment;
 use record::story::Seen;
 
-use super::Finding;
+use super::findings::Found;
 use super::nodes::since;
 use crate::node_log::NodeLog;
 use crate::run::Run;
@@ -27,8 +27,11 @@ enum Change {
 
 /// `Primary from 2.303 s to 5.100 s: n1 until it was killed at 3.200 s, n2 from 3.410 s.` `None` if no client saw the finding, or the nodes
 /// do not tell.
-pub(super) fn told(run: &Run, finding: &Finding) -> Option<String> {
-    let (from, to) = (run.calls(&finding.ops).min()?, run.completions(&finding.ops).max()?);
+pub(super) fn told(run: &Run, Found { finding, loss, .. }: &Found) -> Option<String> {
+    let (from, to) = match loss {
+        Some(loss) => (loss.called, loss.until),
+        None => (run.calls(&finding.ops).min()?, run.completions(&finding.ops).max()?),
+    };
     let mut reigns: Vec<Reign<'_>> = run.logs.iter().flat_map(|log| reigns(run, log, from, to)).collect();
     reigns.sort_by_key(|reign| reign.from);
     let others = reigns.len().saturating_sub(REIGNS_MAX);

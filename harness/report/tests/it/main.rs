@@ -1,5 +1,6 @@
 //! Stories of small runs of a system that this crate has never heard of.
 
+mod causes;
 mod index;
 
 use std::collections::BTreeMap;

@@ -540,15 +540,12 @@ impl Cluster for RealCluster {
     }
 }
 
-/// The last line of the file at `path` that is not empty.
+/// The error of a crash at the end of the file at `path`, or else its last line that is not empty.
 fn last_line(path: &Path) -> Option<String> {
     let text = plain::read_end(path, LAST_BYTES).ok()?;
     let text = String::from_utf8_lossy(&text);
-    text.lines()
-        .rev()
-        .map(str::trim)
-        .find(|line| !line.is_empty())
-        .map(|line| line.chars().take(LAST_CHARS).collect())
+    let last = text.lines().rev().map(str::trim).find(|line| !line.is_empty())?;
+    Some(contract::error_line(&text).unwrap_or_else(|| last.chars().take(LAST_CHARS).collect()))
 }
 
 /// Whether a process was ended by SIGKILL, or reports that its child was.

@@ -1,0 +1,150 @@
+//! Finds the error in the output of a program that has crashed. Most runtimes print it first, and a long backtrace after it.
+
+use histories::plain;
+
+/// A longer error is cut.
+const CHARS_MAX: usize = 300;
+
+/// The message of an exception may have this many lines.
+const MESSAGE_LINES_MAX: usize = 20;
+
+/// A program that logs more lines than this after an exception has survived it.
+const LINES_AFTER_MAX: usize = 3;
+
+/// After one of these lines a program of Go, Rust, C++ or Node.js ends.
+const FATAL_PREFIXES: [&str; 5] =
+    ["panic: ", "fatal error: ", "fatal runtime error: ", "memory allocation of ", "FATAL ERROR: "];
+
+/// The same for parts of lines: glog, the sanitizers.
+const FATAL_PARTS: [&str; 2] = ["] Check failed: ", "==ERROR: "];
+
+/// The same, but the message is in the next line: C++, Redis.
+const FATAL_HEADINGS: [&str; 2] = ["terminate called after throwing", "=== ASSERTION FAILED ==="];
+
+/// Lines of a backtrace that are not indented.
+const TRACE_PREFIXES: [&str; 7] =
+    ["note: ", "stack backtrace:", "goroutine ", "Caused by: ", "Node.js v", "[signal ", "exit status "];
+
+/// The last fatal error in `output`, in one line that is safe to print. `None` if it has none in a known form.
+#[must_use]
+pub fn error_line(output: &str) -> Option<String> {
+    let lines: Vec<&str> = output.lines().collect();
+    let (place, error) =
+        (0..lines.len()).rev().find_map(|place| Some((place, fatal(&lines[place..])?))).unzip();
+    let after_fatal = &lines[place.map_or(0, |place| place + 1)..];
+    let error = exception(after_fatal).or(error)?;
+    Some(plain(&error.chars().take(CHARS_MAX).collect::<String>()))
+}
+
+/// Whether `line` looks like a part of a backtrace.
+#[must_use]
+pub fn is_of_backtrace(line: &str) -> bool {
+    line.trim().is_empty()
+        || line.starts_with(char::is_whitespace)
+        || line == "}"
+        || TRACE_PREFIXES.iter().any(|prefix| line.starts_with(prefix))
+}
+
+/// The error that begins in the first of `lines`, if no program survives it.
+fn fatal(lines: &[&str]) -> Option<String> {
+    let line = *lines.first()?;
+    let is_panic = line.starts_with("thread '") && line.contains(" panicked at ");
+    // Rust panics again if the first panic reaches a function that cannot unwind.
+    if is_panic && line.contains("core/src/panicking.rs") {
+        return None;
+    }
+    if is_panic && line.ends_with(':') || FATAL_HEADINGS.iter().any(|heading| line.contains(heading)) {
+        return Some(format!("{} {}", line.trim(), lines.get(1).map_or("", |next| next.trim())));
+    }
+    let is_assertion =
+        line.contains("Assertion failed: ") || line.contains(": Assertion ") && line.ends_with(" failed.");
+    let is_fatal = FATAL_PREFIXES.iter().any(|prefix| line.starts_with(prefix))
+        || FATAL_PARTS.iter().any(|part| line.contains(part));
+    (is_panic || is_assertion || is_fatal).then(|| line.trim().to_owned())
+}
+
+/// The exception of Python, Java or Node.js with which `lines` end.
+fn exception(lines: &[&str]) -> Option<String> {
+    let last_frame = lines.iter().rposition(|line| is_python_frame(line) || is_frame(line))?;
+    let mut after = lines[last_frame..].iter().filter(|line| !is_of_backtrace(line));
+    if is_python_frame(lines[last_frame]) {
+        let error = after.next()?;
+        return (after.count() <= LINES_AFTER_MAX).then(|| (*error).to_owned());
+    }
+    let is_last = after.count() <= LINES_AFTER_MAX;
+    let before = &lines[..last_frame];
+    let message_end = before.iter().rposition(|line| !is_of_backtrace(line)).filter(|_| is_last)?;
+    let mut message = before[..=message_end].iter().rev().take(MESSAGE_LINES_MAX);
+    let names_error =
+        |line: &&&str| !is_of_backtrace(line) && (line.contains("Error") || line.contains("Exception"));
+    let error = message.find(names_error).unwrap_or(&before[message_end]);
+    let root_cause = before[message_end..].iter().rev().find_map(|line| line.strip_prefix("Caused by: "));
+    Some(root_cause.map_or_else(|| (*error).to_owned(), |cause| format!("{error}; caused by {cause}")))
+}
+
+fn is_python_frame(line: &str) -> bool {
+    line.starts_with("  File \"")
+}
+
+/// Whether it is a frame of Java or Node.js.
+fn is_frame(line: &str) -> bool {
+    line.starts_with("\tat ") || line.starts_with("    at ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn check(output: &str, expected: &str) {
+        assert_eq!(error_line(&format!("listening\n{output}")).as_deref(), Some(expected));
+    }
+
+    const RUST: &str = "thread 'main' (7) panicked at src/log.rs:4:5:\nno entry 7\nstack backtrace:\n   0: main\n             at ./src/log.rs:4:5\nnote: Some details are omitted\n";
+    const GO: &str = "panic: tocommit(9) is out of range\n\ngoroutine 1 [running]:\nmain.commit(...)\n\t/src/log.go:8\nmain.main()\n\t/src/main.go:4 +0x25\n";
+    const PYTHON: &str = "Traceback (most recent call last):\n  File \"s.py\", line 3, in <module>\n    log[7]\n    ~~~^^^\nKeyError: 7\n";
+    const JAVA: &str = "Exception in thread \"main\" java.lang.RuntimeException: replay\n\tat Log.open(Log.java:9)\nCaused by: java.io.EOFException\n\tat Log.read(Log.java:4)\n\t... 1 more\n";
+    const NODE: &str = "/app/log.js:2\n    throw new Error('BUG: not locked');\n    ^\n\nError: BUG: not locked\n    at commit (/app/log.js:2:11)\n    at node:internal/main:36:49 {\n  code: 7\n}\n\nNode.js v20.19.2\n";
+
+    #[test]
+    fn the_error_is_quoted_and_not_the_end_of_its_backtrace() {
+        check(RUST, "thread 'main' (7) panicked at src/log.rs:4:5: no entry 7");
+        check(GO, "panic: tocommit(9) is out of range");
+        check(PYTHON, "KeyError: 7");
+        check(
+            JAVA,
+            "Exception in thread \"main\" java.lang.RuntimeException: replay; caused by java.io.EOFException",
+        );
+        check(NODE, "Error: BUG: not locked");
+        check("Error: two\nlines\n    at f (a.js:1:1)\n", "Error: two");
+        for assertion in
+            ["s: log.c:9: put: Assertion `n > 0' failed.", "Assertion failed: n > 0 (log.c: put: 9)"]
+        {
+            check(&format!("{assertion}\nAborted (core dumped)\n"), assertion);
+        }
+    }
+
+    #[test]
+    fn a_panic_about_a_panic_is_skipped() {
+        let second = "thread 'main' panicked at library/core/src/panicking.rs:2:5:\npanic in a function that cannot unwind\n";
+        check(&format!("{RUST}{second}"), "thread 'main' (7) panicked at src/log.rs:4:5: no entry 7");
+    }
+
+    #[test]
+    fn an_exception_that_the_program_survived_is_not_its_error() {
+        for survived in [PYTHON, JAVA, NODE] {
+            assert_eq!(error_line(&format!("{survived}{}", "served\n".repeat(5))), None);
+            check(&format!("{survived}{GO}"), "panic: tocommit(9) is out of range");
+        }
+    }
+
+    #[test]
+    fn any_pair_of_cut_outputs_gives_a_short_line_or_none() {
+        let outputs = [RUST, GO, PYTHON, JAVA, NODE];
+        for (first, second) in outputs.into_iter().flat_map(|first| outputs.map(|second| (first, second))) {
+            for cut in 0..first.len().min(second.len()) {
+                let error = error_line(&format!("{}\u{1b}{}", &first[..cut], &second[cut..]));
+                assert!(error.is_none_or(|error| !error.contains(char::is_control)));
+            }
+        }
+    }
+}

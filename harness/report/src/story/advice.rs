@@ -1,0 +1,125 @@
+//! Where to look for the cause of a finding. The table of anomalies has advice for a cluster that has failed over; other runs need other advice.
+
+use histories::AnomalyKind;
+use record::Moment;
+use record::fault::{CLIENTS, FaultRecord};
+use record::story::{Finding, Seen};
+
+use super::loss::is_permanent;
+use super::nodes;
+use crate::node_log::NodeLog;
+use crate::run::Run;
+
+/// What this run suggests about `finding` and the faults that are its `suspects`, or else what its kind does.
+pub(super) fn on(run: &Run, finding: &Finding, suspects: &[&FaultRecord]) -> String {
+    let special =
+        sleeper(run, finding).or_else(|| rivals(run, finding)).or_else(|| idle_primary(run, finding));
+    // The history of another program does not tell its nodes and faults.
+    let is_known = !run.results.system.is_empty();
+    let fitting = || missing_write(run, finding, suspects).or_else(|| without_failover(run, finding));
+    let general = finding.kind.meaning().advice;
+    special.unwrap_or_else(|| is_known.then(fitting).flatten().unwrap_or(general).to_owned())
+}
+
+/// Where to look for a write that is gone, unless a failover explains it.
+fn missing_write(run: &Run, finding: &Finding, suspects: &[&FaultRecord]) -> Option<&'static str> {
+    let is_stale = finding.kind == AnomalyKind::StaleRead;
+    if !(is_permanent(finding.kind) || is_stale && is_single_node(run)) {
+        return None;
+    }
+    Some(if suspects.iter().any(|fault| fault.family == "power") {
+        "Check that a write is synced to disk before it is acknowledged: the file, and its directory after a rename."
+    } else if may_have_failed_over(run, finding) {
+        return None;
+    } else if suspects.iter().any(|fault| fault.is_kill()) {
+        "Check that a write is in a file before it is acknowledged, and that a node reads all of it back when it starts."
+    } else if suspects.is_empty() {
+        "No fault came before it. Check how concurrent operations on one key are applied, and whether reads use a cache or a copy."
+    } else {
+        "Check what happens to a write that meets an error or a time-out under these faults: is it acknowledged all the same?"
+    })
+}
+
+/// The advice for kinds whose usual one speaks of restarts or of a new primary, if there was none.
+fn without_failover(run: &Run, finding: &Finding) -> Option<&'static str> {
+    let advice = match finding.kind {
+        AnomalyKind::DuplicateAppend | AnomalyKind::AppliedTwice => {
+            "Check how a repeated request is recognised."
+        }
+        AnomalyKind::Reordered => "Check how concurrent operations get their position.",
+        AnomalyKind::Resurrected => {
+            "Check whether reads use a cache or a copy that can be older than an earlier answer."
+        }
+        AnomalyKind::PartlyApplied => {
+            "Check whether a read can see an operation that is still being applied."
+        }
+        AnomalyKind::MutualExclusion | AnomalyKind::LostLock => {
+            "Check who may release or expire a lock, and where its holder is stored."
+        }
+        AnomalyKind::Fencing => {
+            "Check where the last fence is stored, and how concurrent requests increase it."
+        }
+        _ => return None,
+    };
+    (!may_have_failed_over(run, finding)).then_some(advice)
+}
+
+fn is_single_node(run: &Run) -> bool {
+    run.logs.len() == 1
+}
+
+/// Whether a node became primary before `finding`. If the nodes do not tell their roles, any fault may have caused that.
+fn may_have_failed_over(run: &Run, finding: &Finding) -> bool {
+    let at = finding.at.unwrap_or(Moment(i64::MAX));
+    let took_over = |log: &NodeLog| {
+        let mut events = log.notable().filter(|event| Moment(0) < event.at && event.at <= at);
+        events.any(|event| event.position(&log.name).is_some_and(|position| position.leads()))
+    };
+    let tells_roles = run.logs.iter().any(NodeLog::has_led);
+    !is_single_node(run)
+        && run.results.applied_faults().any(|fault| fault.begin() <= at)
+        && (!tells_roles || run.logs.iter().any(took_over))
+}
+
+/// Why a client lost its lock while it was paused.
+fn sleeper(run: &Run, finding: &Finding) -> Option<String> {
+    let is_of_locks = matches!(finding.kind, AnomalyKind::MutualExclusion | AnomalyKind::LostLock);
+    let (from, to) = (run.calls(&finding.ops).min()?, run.calls(&finding.ops).max()?);
+    let is_pause = |fault: &&FaultRecord| fault.hits(CLIENTS) && from <= fault.end() && fault.begin() <= to;
+    let pause = run.results.applied_faults().find(is_pause).filter(|_| is_of_locks)?;
+    let (begin, end) = (pause.begin(), pause.end());
+    Some(format!(
+        "It seems that its lease ended while its client was paused from {begin} to {end}. No lock service can prevent that: what the lock protects has to refuse clients with an old fence."
+    ))
+}
+
+/// Where to look when clients got contradicting answers while several nodes took themselves for primary.
+fn rivals(run: &Run, finding: &Finding) -> Option<String> {
+    let answered = run.completions(&finding.ops).filter(|_| finding.seen == Seen::ByClients);
+    // A sharded system has several from the start.
+    let usual = nodes::primaries(run, Moment(0)).len().max(1);
+    let (at, primaries) =
+        answered.map(|at| (at, nodes::primaries(run, at))).find(|(_, nodes)| usual < nodes.len())?;
+    let (all, primaries) = (if primaries.len() == 2 { "both" } else { "all" }, primaries.join(" and "));
+    Some(format!(
+        "At {at}, {primaries} {all} took themselves for primary. Find out why one that had been replaced still answered, and what became of the data that only it had."
+    ))
+}
+
+/// Where to look when nobody answered: at the node that took itself for primary, or at those that should have taken over.
+fn idle_primary(run: &Run, finding: &Finding) -> Option<String> {
+    // A system without a primary, or whose manifest does not say how to find it, never logs one.
+    if finding.seen != Seen::Silence || is_single_node(run) || !run.logs.iter().any(NodeLog::has_led) {
+        return None;
+    }
+    let at = finding.at?;
+    Some(match &nodes::primaries(run, at)[..] {
+        [] => format!(
+            "At {at}, no node took itself for primary. Find out what kept the others from taking over."
+        ),
+        primaries => format!(
+            "At {at}, {} took itself for primary. Find out what it was waiting for, and why no other node took over.",
+            primaries.join(" and also ")
+        ),
+    })
+}

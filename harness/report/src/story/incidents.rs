@@ -1,0 +1,63 @@
+//! Groups the findings of a run: one that is a symptom of another is told with it, and every other one by itself.
+
+use record::story::Seen;
+
+use super::findings::Found;
+use super::suspects;
+use crate::run::Run;
+
+/// An alarm and a crash that are at most this far apart belong together.
+const TOGETHER_NS: u64 = 2_000_000_000;
+
+/// A finding and its symptoms.
+pub(super) struct Incident<'a> {
+    pub cause: &'a Found,
+    pub symptoms: Vec<&'a Found>,
+}
+
+/// The incidents among `findings`, in their order.
+pub(super) fn of<'a>(run: &Run, findings: &'a [Found]) -> Vec<Incident<'a>> {
+    let mut incidents: Vec<Incident<'a>> = Vec::new();
+    for found in findings {
+        match incidents.iter_mut().find(|incident| explains(run, incident.cause, found)) {
+            Some(incident) => incident.symptoms.push(found),
+            None => incidents.push(Incident { cause: found, symptoms: Vec::new() }),
+        }
+    }
+    incidents
+}
+
+impl<'a> Incident<'a> {
+    /// The cause, then its symptoms.
+    pub(super) fn all(&self) -> impl Iterator<Item = &'a Found> {
+        [self.cause].into_iter().chain(self.symptoms.iter().copied())
+    }
+}
+
+/// Whether `other` is probably a symptom of `cause`.
+fn explains(run: &Run, cause: &Found, other: &Found) -> bool {
+    let times = cause.finding.at.zip(other.finding.at);
+    if other.is_crash_or_alarm() {
+        let is_close = times.is_some_and(|(one, other)| one.0.abs_diff(other.0) <= TOGETHER_NS);
+        return cause.is_crash_or_alarm() && is_close;
+    }
+    let is_later = times.is_none_or(|(cause, other)| cause <= other);
+    match (cause.finding.seen, other.finding.seen) {
+        // Copies that differ at the end of the run have no time.
+        (_, Seen::Inside) if other.finding.at.is_none() => true,
+        (Seen::Inside, Seen::Silence) => is_later,
+        (Seen::Inside, Seen::Inside | Seen::ByClients) => !cause.is_crash_or_alarm(),
+        (Seen::ByClients, Seen::ByClients) => is_same_event(run, cause, other),
+        (Seen::ByClients, Seen::Inside | Seen::Silence) | (Seen::Silence, _) => false,
+    }
+}
+
+/// Whether two checkers have described one event: with the same operations, or on the same key under the same faults.
+fn is_same_event(run: &Run, one: &Found, other: &Found) -> bool {
+    let has_same_faults = || {
+        let faults = suspects::of(run, one);
+        !faults.is_empty() && faults == suspects::of(run, other)
+    };
+    one.finding.ops.iter().any(|index| other.finding.ops.contains(index))
+        || one.anomaly.key == other.anomaly.key && has_same_faults()
+}
