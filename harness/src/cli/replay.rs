@@ -3,32 +3,37 @@
 //! A simulated run gives the same bytes each time, as long as the program is the same. A real run has the same faults and operations but other
 //! timing. So the command reports how many repetitions end in the same way.
 
-use std::io;
+mod endings;
+
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use clap::Args;
 use contract::Recording;
-use histories::AnomalyKind;
 use record::counted;
 use record::exit_code::{HARNESS_FAILURE, UNKNOWN, worse};
-use record::failure::Failure;
 use record::quantity::Count;
 use record::quoting::shell;
 use record::results::{Cause, Results};
 use record::store::{RunFolder, Store};
 use record::written::Written;
 use report::terminal;
+use trials::fail_fast::FailFast;
 use trials::progress::NoProgress;
 use trials::settings::SettingsError;
 use trials::test::{COMMIT, WorldKind};
 use trials::trial::{Trial, TrialOptions};
 use trials::{Case, Registry, RunOptions, SystemName, interrupt};
 
+use self::endings::{Endings, ending};
 use super::Refusal;
 use crate::screen;
 
 /// The most repetitions.
 const TIMES_MAX: u64 = 1_000_000;
+
+/// How long the load goes on after the last fault of a run that had stopped early, or after that stop.
+const AFTER_STOP: Duration = Duration::from_secs(5);
 
 /// Which run to replay, and how often.
 #[derive(Debug, Args)]
@@ -45,6 +50,12 @@ pub struct ReplayArgs {
     /// Run the copy of the system that the run has kept
     #[arg(long, conflicts_with = "system")]
     recorded: bool,
+    /// Stop a real run at its first anomaly [default: when it has shown all anomalies of the recorded run]
+    #[arg(long)]
+    fail_fast: bool,
+    /// Let a real run go to its end, whatever it shows
+    #[arg(long, conflicts_with = "fail_fast")]
+    no_fail_fast: bool,
     /// Folder in which runs are kept
     #[arg(long, default_value = "store")]
     store: PathBuf,
@@ -69,13 +80,16 @@ impl ReplayArgs {
             WorldKind::Sim if self.system.is_some() => {
                 Err(Refusal::arguments("--system needs a run of real processes; this one was simulated"))
             }
+            WorldKind::Sim if self.fail_fast => Err(Refusal::arguments(
+                "--fail-fast needs a run of real processes; a simulated one always goes to its end",
+            )),
             WorldKind::Sim => self.simulated(&folder, &case, registry),
             WorldKind::Real => {
                 if self.system.is_none() {
                     self.take_current_system(&mut case, registry)?;
                 }
                 case.test.system.check_installed().map_err(Refusal::arguments)?;
-                self.real(&folder, &case)
+                self.real(&folder, case)
             }
         }
     }
@@ -120,17 +134,25 @@ impl ReplayArgs {
             }
             Some(change) => {
                 terminal::print(&format!("  recorded    {change}\n"))?;
-                endings.print()?;
+                terminal::print(&endings.to_string())?;
             }
         }
         Ok(endings.code)
     }
 
-    fn real(&self, folder: &RunFolder, case: &Case) -> Result<u8, Refusal> {
+    fn real(&self, folder: &RunFolder, mut case: Case) -> Result<u8, Refusal> {
         let before = Results::read(&folder.results())?;
+        case.test.fail_fast = match (self.fail_fast, self.no_fail_fast) {
+            (true, _) => FailFast::Any,
+            (false, true) => FailFast::Never,
+            (false, false) => FailFast::AllOf(before.anomalies.iter().map(|anomaly| anomaly.kind).collect()),
+        };
+        if let Some(stop) = before.stopped_early_ns.map(Duration::from_nanos).filter(|_| !self.no_fail_fast) {
+            case.test.time_limit = case.test.time_limit.min(stop.max(case.schedule.ends()) + AFTER_STOP);
+        }
         let mut endings = Endings::new(Some(&before));
         for _ in 0..self.times.get() {
-            let results = trials::run(case, &Store::at(&self.store), self.engine)?.results;
+            let results = trials::run(&case, &Store::at(&self.store), self.engine)?.results;
             endings.count(&results);
             terminal::print(&format!("{}\n", ending(&results)))?;
             if results.cause == Some(Cause::Interrupted) || interrupt::came_during_a_real_run() {
@@ -139,45 +161,8 @@ impl ReplayArgs {
             }
         }
         terminal::print("\n")?;
-        endings.print()?;
+        terminal::print(&endings.to_string())?;
         Ok(endings.code)
-    }
-}
-
-/// How the repetitions ended, compared with the recorded run.
-struct Endings<'a> {
-    before: Option<&'a Results>,
-    /// Number of repetitions so far.
-    times: u64,
-    /// How many ended in the same way.
-    alike: u64,
-    /// The worst exit code.
-    code: u8,
-}
-
-impl<'a> Endings<'a> {
-    const fn new(before: Option<&'a Results>) -> Self {
-        Self { before, times: 0, alike: 0, code: 0 }
-    }
-
-    fn count(&mut self, results: &Results) {
-        self.code = worse(self.code, results.exit_code());
-        let is_alike = self.before.is_some_and(|before| match failure_of(before) {
-            Some(failure) => failure.is_that_of(results),
-            None => results.cause.is_none(),
-        });
-        self.times += 1;
-        self.alike += u64::from(is_alike);
-    }
-
-    fn print(&self) -> io::Result<()> {
-        let Some(before) = self.before else { return terminal::print("\n") };
-        let Self { alike, times, .. } = *self;
-        let percent = alike * 100 / times;
-        terminal::print(&format!(
-            "  before      {}\n  reproduced  {alike} of {times} times ({percent} %)\n\n",
-            ending(before)
-        ))
     }
 }
 
@@ -197,15 +182,6 @@ fn change(folder: &RunFolder, case: &Case, registry: &Registry) -> Option<String
     // The commit is that of tribunal, and says nothing about the code of a user's protocol.
     let system = case.test.system.name();
     registry.is_added(system).then(|| format!("with another version of {system}, or it is not deterministic"))
-}
-
-/// How the recorded run failed. Earlier versions called an answer from an old state `two-primaries`, too.
-fn failure_of(before: &Results) -> Option<Failure> {
-    let mut failure = Failure::of(before)?;
-    if before.commit != COMMIT && failure.kinds.contains(&AnomalyKind::TwoPrimaries) {
-        failure.kinds.insert(AnomalyKind::StaleAnswer);
-    }
-    Some(failure)
 }
 
 /// Finds the run called `name`.
@@ -228,10 +204,4 @@ fn unstable(file: &Path) -> Result<u8, Refusal> {
         file.display()
     ))?;
     Ok(HARNESS_FAILURE)
-}
-
-/// The end of a run, in a few words.
-fn ending(results: &Results) -> String {
-    let failure = Failure::of(results).map_or_else(String::new, |failure| format!(" ({failure})"));
-    format!("{}{failure}", results.verdict)
 }

@@ -1,15 +1,19 @@
 //! `tribunal shrink`: finds the smallest case that fails in the same way as a recorded run.
 //!
-//! Each try of a real case takes as long as the run, so the time is limited. The command reports how often the smallest case failed.
+//! Each try of a real case takes seconds, so several run at a time, and the time is limited. The command reports how often the smallest case failed.
 
 mod conditions;
+mod goal;
 
 use std::io::{self, IsTerminal, Write as _};
 use std::path::PathBuf;
+use std::slice;
 use std::time::Duration;
 
+use campaign::pool::processors;
 use clap::Args;
 use conditions::unusual;
+use goal::Goal;
 use jiff::Timestamp;
 use record::counted;
 use record::exit_code::{INVALID, UNKNOWN};
@@ -17,14 +21,14 @@ use record::failure::Failure;
 use record::fault::{FINAL_KILL, FaultRecord};
 use record::quantity::Count;
 use record::quoting::path;
-use record::results::{Durations, Results};
+use record::results::Results;
 use record::store::{RunFolder, Store};
 use record::tidy::remove_store;
 use report::terminal;
 use trials::judgement::rewrite_page;
-use trials::shrink::{End, Reproducer, Shrinker, Shrunk, Tries};
+use trials::shrink::{End, Jobs, Repeated, Reproducer, Shrinker, Shrunk, Tries};
 use trials::test::WorldKind;
-use trials::{Case, Kept, RunOptions, interrupt};
+use trials::{Case, Kept, RunOptions, Test, interrupt, lab};
 
 use super::replay::find;
 use super::{Refusal, duration, next};
@@ -35,13 +39,32 @@ const REPETITIONS_MAX: u64 = 1_000;
 /// How long smaller real cases are tried by default.
 const WITHIN_REAL: Duration = Duration::from_mins(10);
 
+/// This share of the time is kept for the repetitions of the smallest case, up to a limit.
+const REPETITIONS_SHARE: u32 = 6;
+const REPETITIONS_TIME_MAX: Duration = Duration::from_mins(1);
+
+/// How many cases are tried by default.
+const TRIES_SIM: u64 = 4_000;
+const TRIES_REAL: u64 = 400;
+
+/// Real runs mostly wait, so by default there are more of them than processors.
+const JOBS_PER_PROCESSOR: usize = 2;
+const JOBS_DEFAULT_MAX: usize = 8;
+const JOBS_MAX: u64 = 64;
+
 /// Which run to shrink, and for how long.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: tribunal shrink latest")]
 pub struct ShrinkArgs {
     /// Folder of the run, its name in the store, or latest
     run: String,
-    /// Maximum number of cases to try [default: 4000 simulated ones, 60 real ones]
+    /// Kind of anomaly that smaller cases must show, such as alarm [default: the first one of the report]
+    #[arg(long, value_name = "KIND")]
+    anomaly: Option<String>,
+    /// Number of real runs at a time [default: two for each processor, at most 8]
+    #[arg(short, long)]
+    jobs: Option<Count<JOBS_MAX>>,
+    /// Maximum number of cases to try [default: 4000 simulated ones, 400 real ones]
     #[arg(long)]
     tries: Option<u64>,
     /// How often a real case must pass until it counts as one that does not fail
@@ -66,126 +89,146 @@ impl ShrinkArgs {
         let case = Case::load(&folder, registry).map_err(Refusal::arguments)?;
         case.test.system.check_installed().map_err(Refusal::arguments)?;
         let results = Results::read(&folder.results())?;
-        let failure = Failure::of(&results)
-            .ok_or_else(|| Refusal::arguments("the run is valid: there is nothing to shrink"))?;
-        terminal::print(&format!("{}; {failure}\n", faults(&case)))?;
-        let (mut tries, tries_max) = self.tries(case.test.world, &results)?;
-        let scratch = tries.store.clone();
-        let code = Self::search(&case, failure.clone(), &mut tries, self.tries.unwrap_or(tries_max))
-            .and_then(|shrunk| match shrunk {
-                Some(shrunk) => conclude(&folder, &shrunk, &self.keep(&shrunk, tries, &failure)?),
-                None => Ok(UNKNOWN),
-            });
-        if case.test.world == WorldKind::Real {
-            remove_store(&scratch)?;
+        let goal = Goal::of(&results, case.test.world, self.anomaly.as_deref())?;
+        if case.test.world == WorldKind::Sim && self.jobs.is_some() {
+            return Err(Refusal::arguments("--jobs needs a run of real processes; this one was simulated"));
         }
+        let skipped = match results.faults.iter().filter(|fault| fault.skipped.is_some()).count() {
+            0 => String::new(),
+            skipped => format!(", {skipped} of them skipped"),
+        };
+        terminal::print(&format!("{}{skipped}; {goal}\n", faults(&case)))?;
+        let name = format!("shrink-{}-{}", Timestamp::now().as_millisecond(), std::process::id());
+        let scratch = Store::at(self.store.join(name));
+        let original = Original { folder, case, failure: goal.failure };
+        if original.case.test.world == WorldKind::Sim {
+            return Ok(self.simulated(&original, scratch)?);
+        }
+        lab::check(slice::from_ref(&original.case), RunOptions::SILENT)?;
+        fs_err::create_dir_all(&self.store)?;
+        // This fails if it exists, so everything in it is from this command.
+        fs_err::create_dir(scratch.root())?;
+        let code = self.real(&original, results, scratch.clone());
+        remove_store(&scratch)?;
         Ok(code?)
     }
 
-    /// How cases of this world are tried, and how many by default.
-    fn tries(&self, world: WorldKind, results: &Results) -> io::Result<(Tries, u64)> {
-        let name = format!("shrink-{}-{}", Timestamp::now().as_millisecond(), std::process::id());
-        let store = Store::at(self.store.join(name));
-        if world == WorldKind::Sim {
-            return Ok((Tries { interrupted: interrupt::flag()?, ..Tries::new(store, self.within) }, 4_000));
-        }
-        fs_err::create_dir_all(&self.store)?;
-        // This fails if it exists, so everything in it is from this command.
-        fs_err::create_dir(store.root())?;
-        let within = self.within.unwrap_or(WITHIN_REAL);
-        let (each, all) = (length_s(results), within.as_secs_f64() / 60.0);
-        terminal::print(&format!(
-            "each try takes about {each:.0} s; this ends after {all:.0} min at the latest (--within)\n"
-        ))?;
-        Ok((Tries { repetitions: self.repetitions.get(), ..Tries::new(store, Some(within)) }, 60))
-    }
-
-    /// The run of the smallest case, and how often that fails.
-    fn keep(&self, shrunk: &Shrunk, tries: Tries, failure: &Failure) -> io::Result<(Kept, String)> {
-        let confidence = match (shrunk.case.test.world, shrunk.end) {
-            (WorldKind::Sim, _) => "it fails every time",
-            (WorldKind::Real, End::Interrupted | End::OutOfTime) => "it failed once",
-            (WorldKind::Real, End::LocalMinimum | End::OutOfTries) => {
-                return self.repeat(shrunk, tries, failure);
-            }
-        };
-        Ok((tries.keep(shrunk, &Store::at(&self.store))?, confidence.to_owned()))
-    }
-
-    /// The smallest case that fails; `None` if the run does not fail again, which the user is told.
-    fn search(
-        case: &Case,
-        failure: Failure,
-        tries: &mut Tries,
-        tries_max: u64,
-    ) -> io::Result<Option<Shrunk>> {
-        let live = io::stderr().is_terminal();
-        let watch = |smaller: &Case, tried: u64| {
-            let (begin, end) = if live { ("\r", "   ") } else { ("", "\n") };
-            // If the terminal is closed, shrinking continues without a progress line.
-            drop(write!(io::stderr(), "{begin}{}, {tried} cases tried{end}", size(smaller)));
-        };
-        let shrunk = Shrinker::new(&mut *tries, failure, tries_max).shrink(case, watch)?;
-        if shrunk.is_none() {
+    fn simulated(&self, original: &Original, scratch: Store) -> io::Result<u8> {
+        let mut tries = Tries { interrupted: interrupt::flag()?, ..Tries::new(scratch, self.within) };
+        let shrinker = Shrinker::new(&mut tries, original.failure.clone(), self.tries.unwrap_or(TRIES_SIM));
+        let Some(shrunk) = shrinker.shrink(&original.case, show_progress)? else {
             terminal::print(match tries.stop() {
                 Some(End::OutOfTime) => "the time was over before the run had failed again\n",
                 Some(_) => "interrupted before the run had failed again\n",
                 None => "the run did not fail again: there is nothing to shrink\n",
             })?;
-        }
-        Ok(shrunk)
+            return Ok(UNKNOWN);
+        };
+        conclude(original, &shrunk, &tries.keep(&shrunk, &Store::at(&self.store))?, "it fails every time")
     }
 
-    /// Repeats the smallest case to see how often it fails. Keeps the last run that did.
-    fn repeat(&self, shrunk: &Shrunk, tries: Tries, failure: &Failure) -> io::Result<(Kept, String)> {
-        let (store, times) = (Store::at(&self.store), self.repetitions.get());
-        let turns = (0..times).take_while(|_| !interrupt::came_during_a_real_run());
-        let runs = turns.map(|_| trials::run(&shrunk.case, &store, RunOptions::SILENT));
-        let mut failed: Vec<Kept> = runs.collect::<io::Result<_>>()?;
-        let times = failed.len() as u64;
-        failed.retain(|run| failure.is_that_of(&run.results));
-        let confidence = format!("tried {} more, it failed {} of them", counted(times, "time"), failed.len());
-        Ok((failed.pop().map_or_else(|| tries.keep(shrunk, &store), Ok)?, confidence))
+    fn real(&self, original: &Original, results: Results, scratch: Store) -> io::Result<u8> {
+        let within = self.within.unwrap_or(WITHIN_REAL);
+        let jobs =
+            self.jobs.map_or_else(|| (JOBS_PER_PROCESSOR * processors()).min(JOBS_DEFAULT_MAX), Count::size);
+        let (at_a_time, within_s) = (counted(jobs as u64, "run"), within.as_secs_f64());
+        terminal::print(&format!("{at_a_time} at a time (--jobs), for at most {within_s} s (--within)\n"))?;
+        let for_repetitions = (within / REPETITIONS_SHARE).min(REPETITIONS_TIME_MAX);
+        let mut tries = Tries {
+            repetitions: self.repetitions.get(),
+            interrupted: interrupt::flag()?,
+            jobs: Jobs::new(jobs),
+            ..Tries::new(scratch, Some(within - for_repetitions))
+        };
+        let shrinker = Shrinker::new(&mut tries, original.failure.clone(), self.tries.unwrap_or(TRIES_REAL));
+        let shrunk = shrinker.shrink_failing(original.case.clone(), results, show_progress)?;
+        tries.until = tries.until.map(|until| until + for_repetitions);
+        let Repeated { runs, failed } = tries.repeat(&shrunk.case, &original.failure)?;
+        let repeated = format!("{failed} of {}", counted(runs, "repetition"));
+        if tries.failed.is_none() {
+            let (tried, end) = (shrunk.tried, ending(shrunk.end));
+            terminal::print(&format!(
+                "\nNothing was removed: the failure came back in no smaller case, and in {repeated} of the run up to its anomaly.\n{tried} cases tried, {end}.\n\n"
+            ))?;
+            return Ok(UNKNOWN);
+        }
+        let confidence =
+            if runs == 0 { "it failed once".to_owned() } else { format!("it failed again in {repeated}") };
+        conclude(original, &shrunk, &tries.keep(&shrunk, &Store::at(&self.store))?, &confidence)
     }
 }
 
-/// How long the run took, from its start until no process was left.
-fn length_s(results: &Results) -> f64 {
-    let Durations { setup, load, recover, check, teardown } = results.durations_ms;
-    (setup + load + recover + check + teardown) / 1_000.0
+/// The run that is shrunk.
+struct Original {
+    folder: RunFolder,
+    case: Case,
+    failure: Failure,
+}
+
+fn show_progress(smallest: &Case, tried: u64) {
+    let (begin, end) = if io::stderr().is_terminal() { ("\r", "   ") } else { ("", "\n") };
+    // If the terminal is closed, shrinking continues without a progress line.
+    drop(write!(io::stderr(), "{begin}{}, {tried} cases tried{end}", size(smallest)));
 }
 
 /// Links the original with the smallest case, and describes it.
-fn conclude(original: &RunFolder, shrunk: &Shrunk, (kept, confidence): &(Kept, String)) -> io::Result<u8> {
-    original.link_shrunk(&kept.folder)?;
+fn conclude(original: &Original, shrunk: &Shrunk, kept: &Kept, confidence: &str) -> io::Result<u8> {
+    original.folder.link_shrunk(&kept.folder)?;
     rewrite_page(&kept.folder)?;
     // The page of a long run takes seconds.
     if shrunk.end != End::Interrupted {
-        rewrite_page(original)?;
+        rewrite_page(&original.folder)?;
     }
-    terminal::print(&words(shrunk, kept, confidence))?;
+    terminal::print(&format!(
+        "\n{}\n{}",
+        removed(&original.case, &shrunk.case),
+        words(shrunk, kept, confidence)
+    ))?;
     Ok(if shrunk.end == End::Interrupted { UNKNOWN } else { INVALID })
 }
 
-/// Describes the smallest case.
-fn words(shrunk: &Shrunk, Kept { folder, results }: &Kept, confidence: &str) -> String {
-    let Shrunk { case: Case { test, .. }, tried, end, .. } = shrunk;
-    let flaw = test.flaw.as_ref().map_or_else(String::new, |flaw| format!(", with the known bug {flaw},"));
-    let (system, nodes, operations) = (&test.system, test.nodes, counted(results.ops.invoked, "operation"));
-    let (clients, keys) = (counted(test.concurrency.get(), "client"), counted(test.keys.get(), "key"));
-    let mut text = format!(
-        "\nIt is enough that {system} with {nodes} replicas{flaw} is given {operations} by {clients} on {keys}, and that\n"
-    );
-    let faults = results.faults.iter().filter(|fault| fault.skipped.is_none());
-    text.extend(faults.map(|fault| format!("  {}\n", injected(fault))));
-    text.extend(unusual(test).iter().map(|condition| format!("  all the time  {condition}\n")));
-    let reason = results.reason.as_deref().unwrap_or("the reason is unknown");
-    let end = match end {
+/// What `smallest` lacks of the `original` case, in a sentence.
+fn removed(original: &Case, smallest: &Case) -> String {
+    let Test { shrunk, fail_fast, .. } = original.test.clone();
+    let unmarked = Case { test: Test { shrunk, fail_fast, ..smallest.test.clone() }, ..smallest.clone() };
+    let [before, after] = [original, smallest].map(|case| case.schedule.episodes().len());
+    if unmarked == *original {
+        "Nothing was removed: no smaller case failed in the same way.".to_owned()
+    } else if 0 < before && before == after {
+        format!("No fault was removed. From {} to {}.", size(original), size(smallest))
+    } else {
+        format!("From {} to {}.", size(original), size(smallest))
+    }
+}
+
+const fn ending(end: End) -> &'static str {
+    match end {
         End::LocalMinimum => "no smaller case was found that fails",
         End::OutOfTries => "the maximum number of tries was reached",
         End::OutOfTime => "the time was over",
         End::Interrupted => "interrupted",
+    }
+}
+
+/// Describes the smallest case.
+fn words(shrunk: &Shrunk, Kept { folder, results }: &Kept, confidence: &str) -> String {
+    let Shrunk { case: Case { test, schedule }, tried, end, .. } = shrunk;
+    let flaw = test.flaw.as_ref().map_or_else(String::new, |flaw| format!(", with the known bug {flaw},"));
+    let (system, nodes, operations) = (&test.system, test.nodes, counted(results.ops.invoked, "operation"));
+    let (clients, keys) = (counted(test.concurrency.get(), "client"), counted(test.keys.get(), "key"));
+    let mut text = format!(
+        "It is enough that {system} with {nodes} replicas{flaw} is given {operations} by {clients} on {keys}, and that\n"
+    );
+    let shown = results.story.as_ref().and_then(|story| story.at);
+    let is_needed = |fault: &&FaultRecord| {
+        fault.is_final() && shown.is_none_or(|at| fault.begin() <= at)
+            || schedule.episodes().iter().any(|episode| episode.id.0 == fault.id)
     };
+    let faults = results.applied_faults().filter(is_needed);
+    text.extend(faults.map(|fault| format!("  {}\n", injected(fault))));
+    text.extend(unusual(test).iter().map(|condition| format!("  all the time  {condition}\n")));
+    let reason = results.reason.as_deref().unwrap_or("the reason is unknown");
+    let end = ending(*end);
     text += &format!("\nThen: {reason}.\n\n{tried} cases tried, {end}; {confidence}.\n");
     text + &format!(
         "  schedule  {}\n  run again {}\n\n",
@@ -209,5 +252,5 @@ fn faults(case: &Case) -> String {
 
 fn size(case: &Case) -> String {
     let clients = counted(case.test.concurrency.get(), "client");
-    format!("{}, {clients}, {} s", faults(case), case.test.time_limit.as_secs_f64())
+    format!("{}, {clients}, {} s", faults(case), case.test.time_limit.as_millis() as f64 / 1e3)
 }

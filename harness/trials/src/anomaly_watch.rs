@@ -21,6 +21,7 @@ use record::Traces;
 use record::duration::nanos;
 use record::fault::FaultRecord;
 use record::store::RunFolder;
+use rustix::time::{ClockId, clock_gettime};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use worlds::real::machine_time;
@@ -33,7 +34,7 @@ use crate::remains::examiner_of;
 /// The shortest pause between two checks.
 const PAUSE_MIN: Duration = Duration::from_millis(200);
 
-/// A pause is this many times as long as the check before it, so the watch takes at most a tenth of a processor.
+/// A pause is this many times as long as the processor time of the check before it, so the watch takes at most a tenth of a processor.
 const PAUSE_PER_CHECK: u32 = 9;
 
 /// The checkers give up after this time, or after a tenth of the run so far if that is longer.
@@ -138,11 +139,11 @@ impl Drop for AnomalyWatch {
 
 impl Worker {
     fn check(&self, prefix: &Prefix) -> Checked {
-        let begin = machine_time();
+        let begin = thread_time();
         // If a file cannot be read, the judge of the finished run reports that.
         let found = self.anomalies(prefix).unwrap_or_default();
-        let end = machine_time();
-        Checked { found, next_due: end + PAUSE_MIN.max(end.saturating_sub(begin) * PAUSE_PER_CHECK) }
+        let pause = PAUSE_MIN.max(thread_time().saturating_sub(begin) * PAUSE_PER_CHECK);
+        Checked { found, next_due: machine_time() + pause }
     }
 
     fn anomalies(&self, prefix: &Prefix) -> io::Result<BTreeSet<AnomalyKind>> {
@@ -180,6 +181,11 @@ impl Worker {
         });
         anomalies.map(|anomaly| anomaly.kind).collect()
     }
+}
+
+/// The processor time of this thread so far.
+fn thread_time() -> Duration {
+    Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).unwrap_or_default()
 }
 
 /// The history in the complete lines of `journal`, as if the run had stopped `at` this time.

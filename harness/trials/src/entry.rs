@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 use std::io::{self, Write};
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Parser;
@@ -11,10 +12,15 @@ use record::exit_code::{BAD_ARGUMENTS, HARNESS_FAILURE};
 use crate::Registry;
 use crate::engine::Engine;
 use crate::node_command::{NodeCommand, NodeError};
+use crate::shrink::run_folder;
 
 #[derive(Parser)]
 enum Role {
     Engine(Engine),
+    /// Waits for one of several labs.
+    RunFolder {
+        folder: PathBuf,
+    },
     #[command(subcommand)]
     Node(NodeCommand),
 }
@@ -27,6 +33,9 @@ pub fn entry_with(registry: &Registry) -> Option<ExitCode> {
         Some(ExitCode::from(match Role::try_parse().ok()? {
             Role::Engine(engine) => {
                 engine.run(registry).unwrap_or_else(|error| refuse(HARNESS_FAILURE, &error))
+            }
+            Role::RunFolder { folder } => {
+                run_folder(&folder, registry).unwrap_or_else(|error| refuse(HARNESS_FAILURE, &error))
             }
             Role::Node(command) => node(command, registry),
         }))

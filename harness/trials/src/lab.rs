@@ -43,12 +43,7 @@ pub(crate) fn run(case: &Case, store: &Store, options: RunOptions) -> io::Result
     let started = machine_time();
     case.test.system.check_installed().map_err(io::Error::other)?;
     let folder = case.create_in(store)?;
-    // The processes of the lab have working folders of their own.
-    let engine = command(fs_err::canonicalize(folder.path())?, started, options);
-    let results = results(case, &folder, lab::confine(&engine));
-    // The verdict counts, also if the list cannot be written. The run is then treated like one of an earlier version.
-    drop(layout::list(folder.path()));
-    let results = results?;
+    let results = run_in(case, &folder, started, options)?;
     if case.test.system.is_external() {
         // Databases leave a hundred megabytes a run, and after a valid one nobody looks at them.
         if results.verdict == Decision::Valid {
@@ -59,6 +54,21 @@ pub(crate) fn run(case: &Case, store: &Store, options: RunOptions) -> io::Result
         drop(tidy(store.root(), DATA_BYTES_MAX, Extent::Data));
     }
     Ok(Kept { folder, results })
+}
+
+/// Runs `case`, which is in `folder` already. Its setup `started` at this time of the machine's clock.
+pub(crate) fn run_in(
+    case: &Case,
+    folder: &RunFolder,
+    started: Duration,
+    options: RunOptions,
+) -> io::Result<Results> {
+    // The processes of the lab have working folders of their own.
+    let engine = command(fs_err::canonicalize(folder.path())?, started, options);
+    let results = results(case, folder, lab::confine(&engine));
+    // The verdict counts, also if the list cannot be written. The run is then treated like one of an earlier version.
+    drop(layout::list(folder.path()));
+    results
 }
 
 /// What an engine has left that `ended` with an exit code, or could not be started.

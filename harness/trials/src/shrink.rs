@@ -4,6 +4,9 @@
 //! Each reduction proposes smaller cases, the largest steps first. The first case that still fails is kept. When no proposal fails any
 //! more, the case is a local minimum. (After Zeller and Hildebrandt, *Simplifying and isolating failure-inducing input*, 2002.)
 
+mod evidence;
+mod jobs;
+mod real;
 mod reduction;
 mod tries;
 
@@ -13,11 +16,16 @@ use std::time::Duration;
 use record::failure::Failure;
 use record::results::Results;
 
-use self::reduction::smaller_than;
-use crate::Test;
+use self::evidence::Evidence;
+use self::real::Proposals;
+use self::reduction::{smaller_than, with_test};
 use crate::case::Case;
+use crate::fail_fast::FailFast;
+use crate::test::WorldKind;
 
-pub use tries::Tries;
+pub use jobs::Jobs;
+pub(crate) use jobs::run_folder;
+pub use tries::{Repeated, Tries};
 
 /// Runs cases to see whether they fail.
 pub trait Reproducer {
@@ -26,6 +34,24 @@ pub trait Reproducer {
     /// # Errors
     /// When the case cannot be run.
     fn reproduce(&mut self, case: &Case, failure: &Failure) -> io::Result<Option<(Case, Results)>>;
+
+    /// Tries `cases` in their order until one fails like `failure`, or [`Self::stop`] says so. If cases run side by side, the result may also
+    /// be one from an earlier call that has fewer faults than all results since.
+    ///
+    /// # Errors
+    /// When a case cannot be run.
+    fn first_failing(
+        &mut self,
+        cases: &mut dyn Iterator<Item = Case>,
+        failure: &Failure,
+    ) -> io::Result<Option<(Case, Results)>> {
+        one_by_one(self, cases, failure)
+    }
+
+    /// How often a smaller real case is proposed.
+    fn repetitions(&self) -> u64 {
+        1
+    }
 
     /// Why shrinking should stop now and return the smallest case so far.
     fn stop(&self) -> Option<End> {
@@ -71,7 +97,7 @@ impl<'a, C: Reproducer> Shrinker<'a, C> {
         Self { reproducer, failure, tried: 0, tries_max }
     }
 
-    /// Shrinks `case`. Returns `None` if it does not fail. `watch` is called with every smaller case that fails.
+    /// Shrinks `case`. Returns `None` if it does not fail. `watch` is called with every new smallest case.
     ///
     /// # Errors
     /// When a case cannot be run.
@@ -86,27 +112,64 @@ impl<'a, C: Reproducer> Shrinker<'a, C> {
     /// When a case cannot be run.
     pub fn shrink_failing(
         mut self,
+        case: Case,
+        results: Results,
+        watch: impl FnMut(&Case, u64),
+    ) -> io::Result<Shrunk> {
+        let (case, results) = match case.test.world {
+            WorldKind::Sim => self.simulated(case, results, watch)?,
+            WorldKind::Real => self.real(case, results, watch)?,
+        };
+        let out_of_tries = (self.tries_max <= self.tried).then_some(End::OutOfTries);
+        let end = self.reproducer.stop().or(out_of_tries).unwrap_or(End::LocalMinimum);
+        Ok(Shrunk { case, results, tried: self.tried, end })
+    }
+
+    /// Any change can alter the rest of a simulated run, and a try takes milliseconds. So every step is tried.
+    fn simulated(
+        &mut self,
         mut case: Case,
         mut results: Results,
         mut watch: impl FnMut(&Case, u64),
-    ) -> io::Result<Shrunk> {
+    ) -> io::Result<(Case, Results)> {
         let first_shown = results.anomalies.iter().filter_map(|anomaly| anomaly.at_ns).min();
-        let marked = Case { test: Test { shrunk: true, ..case.test.clone() }, ..case.clone() };
-        let mut proposals = smaller_than(marked, first_shown.map(Duration::from_nanos));
-        let end = loop {
-            let Some(smaller) = proposals.next() else { break End::LocalMinimum };
-            if let Some(end) =
-                self.reproducer.stop().or((self.tries_max <= self.tried).then_some(End::OutOfTries))
-            {
-                break end;
-            }
-            if let Some(failing) = self.reproduce(&smaller)? {
-                (case, results) = failing;
-                watch(&case, self.tried);
-                proposals = smaller_than(case.clone(), None);
-            }
-        };
-        Ok(Shrunk { case, results, tried: self.tried, end })
+        let marked = with_test(&case, |test| test.shrunk = true);
+        let trimmed = Evidence { results: &results, failure: &self.failure }.trim(&marked);
+        let first = (trimmed != marked).then_some(trimmed);
+        let mut proposals =
+            first.into_iter().chain(smaller_than(marked, first_shown.map(Duration::from_nanos)));
+        while let Some(failing) = self.first_failing(proposals)? {
+            (case, results) = failing;
+            watch(&case, self.tried);
+            proposals = None.into_iter().chain(smaller_than(case.clone(), None));
+        }
+        Ok((case, results))
+    }
+
+    /// What did not happen before the anomaly of a real run is dropped without a try.
+    fn real(
+        &mut self,
+        mut case: Case,
+        mut results: Results,
+        mut watch: impl FnMut(&Case, u64),
+    ) -> io::Result<(Case, Results)> {
+        let failure = self.failure.clone();
+        (case.test.shrunk, case.test.fail_fast) = (true, FailFast::AnyOf(failure.kinds.clone()));
+        let mut proposals = Proposals::new(self.reproducer.repetitions());
+        loop {
+            let evidence = Evidence { results: &results, failure: &failure };
+            case = evidence.trim(&case);
+            watch(&case, self.tried);
+            let failing = self.first_failing(proposals.smaller_than(&case, evidence))?;
+            let Some(failing) = failing else { return Ok((case, results)) };
+            (case, results) = failing;
+        }
+    }
+
+    fn first_failing(&mut self, cases: impl Iterator<Item = Case>) -> io::Result<Option<(Case, Results)>> {
+        let left = usize::try_from(self.tries_max.saturating_sub(self.tried)).unwrap_or(usize::MAX);
+        let mut cases = cases.take(left).inspect(|_| self.tried += 1);
+        self.reproducer.first_failing(&mut cases, &self.failure)
     }
 
     fn reproduce(&mut self, case: &Case) -> io::Result<Option<(Case, Results)>> {
@@ -115,71 +178,20 @@ impl<'a, C: Reproducer> Shrinker<'a, C> {
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use nemesis::{Episode, Fault, FaultId, Schedule, Triggers};
-    use record::quantity::{Count, Rate};
-    use record::results::Cause;
-
-    use super::*;
-    use crate::generator::Load;
-    use crate::{Test, fixtures};
-
-    const LOAD: Duration = Duration::from_secs(10);
-
-    /// Fails whenever a pause and a kill overlap and there are at least two clients. It is interrupted after this many calls.
-    struct FailsOnOverlap(u64);
-
-    impl Reproducer for FailsOnOverlap {
-        fn reproduce(&mut self, case: &Case, _: &Failure) -> io::Result<Option<(Case, Results)>> {
-            self.0 -= 1;
-            let find = |fault| case.schedule.episodes().iter().find(|episode| episode.fault == fault);
-            let both = find(Fault::Pause).zip(find(Fault::Kill));
-            let overlap = both.is_some_and(|(one, other)| one.from < other.until && other.from < one.until);
-            Ok((overlap && 2 <= case.test.concurrency.get()).then(|| (case.clone(), Results::default())))
-        }
-
-        fn stop(&self) -> Option<End> {
-            (self.0 == 0).then_some(End::Interrupted)
+fn one_by_one(
+    reproducer: &mut (impl Reproducer + ?Sized),
+    cases: &mut dyn Iterator<Item = Case>,
+    failure: &Failure,
+) -> io::Result<Option<(Case, Results)>> {
+    while reproducer.stop().is_none()
+        && let Some(case) = cases.next()
+    {
+        if let Some(failing) = reproducer.reproduce(&case, failure)? {
+            return Ok(Some(failing));
         }
     }
-
-    /// Shrinks a case with `faults` of 2 s, which begin 0.9 s after each other.
-    fn shrink(faults: &[&str], calls_max: u64) -> Option<Shrunk> {
-        let episode = |(id, fault): (u64, &&str)| {
-            let fault: Fault = fault.parse().expect("a fault's name");
-            let [from, until] = [id * 900, id * 900 + 2_000].map(Duration::from_millis);
-            let (target, triggers) = (fault.target_default(), Triggers::default());
-            Episode { id: FaultId(id), from, until, fault, target, seed: id, triggers }
-        };
-        let (concurrency, rate) = (Count::new(9), Rate::new(100.0));
-        let test = Test { concurrency, rate, load: Load::Varied, time_limit: LOAD, ..fixtures::test("pb") };
-        let schedule = Schedule::new((1..).zip(faults).map(episode).collect(), &test.roster()).unwrap();
-        let failure = Failure { cause: Cause::Violation, kinds: [].into() };
-        Shrinker::new(&mut FailsOnOverlap(calls_max), failure, 5_000)
-            .shrink(&Case { test, schedule }, |_, _| {})
-            .unwrap()
-    }
-
-    #[test]
-    fn only_what_the_failure_needs_remains() {
-        let faults = ["one", "pause", "loss", "kill", "hold", "bridge", "pause", "slow"];
-        let Shrunk { case: Case { test, schedule }, end, .. } = shrink(&faults, u64::MAX).unwrap();
-        let left: Vec<Fault> = schedule.episodes().iter().map(|episode| episode.fault).collect();
-        assert_eq!((left, end), (vec![Fault::Pause, Fault::Kill], End::LocalMinimum));
-        assert_eq!((test.concurrency.get(), test.keys.get(), test.load), (2, 1, Load::Steady));
-        assert!(test.time_limit < Duration::from_secs(6), "{:?}", test.time_limit);
-    }
-
-    #[test]
-    fn an_interrupted_search_keeps_the_smallest_case_so_far() {
-        let shrunk = shrink(&["pause", "kill", "one", "loss", "bridge"], 8).unwrap();
-        assert_eq!((shrunk.end, shrunk.tried), (End::Interrupted, 8));
-        assert!(shrunk.case.test.time_limit < LOAD, "{:?}", shrunk.case.test.time_limit);
-    }
-
-    #[test]
-    fn a_case_that_does_not_fail_is_not_shrunk() {
-        assert!(shrink(&[], u64::MAX).is_none());
-    }
+    Ok(None)
 }
+
+#[cfg(test)]
+mod tests;

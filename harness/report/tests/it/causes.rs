@@ -24,12 +24,12 @@ fn run(
         let (t, end) = (second * SECOND, if value.is_null() { "fail" } else { "ok" });
         for (t, edge, value) in [(t, "invoke", asked), (t + 1_000_000, end, value)] {
             let event = json!({"t": t, "type": edge, "process": 0, "f": f, "key": "k", "value": value});
-            writeln!(journal, "{event}").unwrap();
+            writeln!(journal, "{event}").expect("a string can be written");
         }
     }
     let results = json!({"system": "shop", "verdict": "invalid", "began_ns": 500, "faults": faults, "anomalies": anomalies});
     Run::parse(Some(results.to_string().as_bytes()), journal.as_bytes(), Traces { logs, ..Traces::default() })
-        .unwrap()
+        .expect("the files are well formed")
 }
 
 /// A fault of n2 that begins half a second after `second`, which is also its number, and lasts for 0.2 s.

@@ -1,4 +1,4 @@
-//! The ways to make a case smaller. Each proposes smaller cases, the largest steps first. The caller decides whether they still fail.
+//! The ways to make a simulated case smaller. Each proposes smaller cases, the largest steps first. The caller decides whether they still fail.
 
 use std::iter::successors;
 use std::time::Duration;
@@ -27,7 +27,7 @@ const REDUCTIONS: [fn(&Case) -> Vec<Case>; 10] = [
 ];
 
 /// Lower limits of the proposals.
-const AFTER_SHOWN: Duration = Duration::from_millis(250);
+pub(super) const AFTER_SHOWN: Duration = Duration::from_millis(250);
 const LOAD_MIN: Duration = Duration::from_millis(500);
 const FAULT_MIN: Duration = Duration::from_millis(20);
 const RATE_MIN: f64 = 5.0;
@@ -53,7 +53,7 @@ fn shorter_load(case: &Case) -> Vec<Case> {
     load_until(case, [25, 50, 75, 90].map(|percent| case.test.time_limit * percent / 100))
 }
 
-fn load_until(case: &Case, limits: impl IntoIterator<Item = Duration>) -> Vec<Case> {
+pub(super) fn load_until(case: &Case, limits: impl IntoIterator<Item = Duration>) -> Vec<Case> {
     let shorter = |limit: Duration| {
         let within = case.schedule.episodes().iter().filter(|episode| episode.from < limit);
         let cut = |episode: &Episode| Episode { until: episode.until.min(limit), ..episode.clone() };
@@ -158,12 +158,12 @@ fn each_fault(
     places.flat_map(|place| steps.iter().map(move |step| (place, step))).filter_map(changed).collect()
 }
 
-fn with_faults(case: &Case, faults: Vec<Episode>) -> Option<Case> {
+pub(super) fn with_faults(case: &Case, faults: Vec<Episode>) -> Option<Case> {
     let schedule = Schedule::new(faults, &case.test.roster()).ok()?;
     Some(Case { test: case.test.clone(), schedule })
 }
 
-fn with_test(case: &Case, change: impl FnOnce(&mut Test)) -> Case {
+pub(super) fn with_test(case: &Case, change: impl FnOnce(&mut Test)) -> Case {
     let mut case = case.clone();
     change(&mut case.test);
     case

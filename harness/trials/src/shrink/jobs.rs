@@ -1,0 +1,117 @@
+//! Real runs side by side. A process can wait for only one lab, so each run has a process of its own.
+#![expect(clippy::disallowed_methods, reason = "it polls its child processes")]
+
+use std::io;
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+
+use record::results::Results;
+use record::store::{RunFolder, Store};
+use record::tidy::remove_run;
+use rustix::process::{Pid, Signal, kill_process, set_parent_process_death_signal};
+use worlds::real::machine_time;
+
+use crate::{Case, Kept, Registry, RunOptions, lab};
+
+/// The program itself, even if its file was replaced meanwhile.
+const THIS_PROGRAM: &str = "/proc/self/exe";
+
+/// Time between two checks whether a run has ended. The name of a run has milliseconds, so it also separates two starts.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// The real runs that are under way. They are cancelled and removed when this is dropped.
+#[derive(Debug)]
+pub struct Jobs {
+    count_max: usize,
+    running: Vec<Job>,
+    /// Those that were asked to end.
+    cancelled: Vec<Job>,
+}
+
+#[derive(Debug)]
+struct Job {
+    case: Case,
+    folder: RunFolder,
+    process: Child,
+}
+
+impl Jobs {
+    /// Makes at most this many runs at a time.
+    #[must_use]
+    pub const fn new(count_max: usize) -> Self {
+        Self { count_max, running: Vec::new(), cancelled: Vec::new() }
+    }
+
+    pub(super) const fn has_room(&self) -> bool {
+        self.running.len() < self.count_max
+    }
+
+    pub(super) const fn is_idle(&self) -> bool {
+        self.running.is_empty()
+    }
+
+    /// Starts a run of `case` in `store`.
+    pub(super) fn start(&mut self, case: Case, store: &Store) -> io::Result<()> {
+        let folder = case.create_in(store)?;
+        let mut command = Command::new(THIS_PROGRAM);
+        command.arg("run-folder").arg(fs_err::canonicalize(folder.path())?);
+        // In a group of its own, because Ctrl-C is this process's to handle.
+        let process = command.stdin(Stdio::null()).process_group(0).spawn()?;
+        self.running.push(Job { case, folder, process });
+        Ok(())
+    }
+
+    /// Waits for a moment. Returns a run that has ended, if there is one.
+    pub(super) fn poll(&mut self) -> io::Result<Option<(Case, Kept)>> {
+        std::thread::sleep(POLL_INTERVAL);
+        self.cancelled.extract_if(.., Job::has_ended).for_each(Job::remove);
+        let Some(Job { case, folder, .. }) = self.running.extract_if(.., Job::has_ended).next() else {
+            return Ok(None);
+        };
+        let results = Results::read(&folder.results())
+            .map_err(|error| io::Error::other(format!("a run has left no results: {error}")))?;
+        Ok(Some((case, Kept { folder, results })))
+    }
+
+    /// Ends the runs whose case is `obsolete`, without waiting for them.
+    pub(super) fn cancel(&mut self, obsolete: impl Fn(&Case) -> bool) {
+        for job in self.running.extract_if(.., |job| obsolete(&job.case)) {
+            // The process has not been waited for, so this fails only if it has ended.
+            let _ = kill_process(Pid::from_child(&job.process), Signal::TERM);
+            self.cancelled.push(job);
+        }
+    }
+
+    /// Ends all runs, and waits until they are gone.
+    pub(super) fn cancel_all(&mut self) {
+        self.cancel(|_| true);
+        self.cancelled.drain(..).for_each(Job::remove);
+    }
+}
+
+impl Drop for Jobs {
+    fn drop(&mut self) {
+        self.cancel_all();
+    }
+}
+
+impl Job {
+    fn has_ended(&mut self) -> bool {
+        !matches!(self.process.try_wait(), Ok(None))
+    }
+
+    fn remove(mut self) {
+        if self.process.wait().is_ok() {
+            remove_run(&self.folder);
+        }
+    }
+}
+
+/// The process of a job: runs the case in `folder`, and returns its exit code.
+pub(crate) fn run_folder(folder: &Path, registry: &Registry) -> io::Result<u8> {
+    set_parent_process_death_signal(Some(Signal::KILL))?;
+    let folder = RunFolder::open(folder);
+    Ok(lab::run_in(&Case::load(&folder, registry)?, &folder, machine_time(), RunOptions::SILENT)?.exit_code())
+}

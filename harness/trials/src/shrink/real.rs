@@ -1,0 +1,133 @@
+//! The smaller cases to try for a real run. Each try takes seconds and may pass by chance, so the order matters: the proposals that are
+//! short and likely to fail come first, and none is repeated before all have been tried.
+
+mod pauses;
+mod subsets;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use nemesis::{Episode, Family, FaultId, Target};
+use record::quantity::{Count, Rate};
+use systems::NodeId;
+
+use super::evidence::Evidence;
+use super::reduction::{with_faults, with_test};
+use crate::Case;
+use crate::generator::Load;
+
+/// Lower limits of the proposals.
+const FAULT_MIN: Duration = Duration::from_millis(500);
+const RATE_MIN: f64 = 20.0;
+
+/// A case that keeps all faults is worth little if it fails less reliably. It gets a second try because its first may be cancelled.
+const SIMPLER_REPETITIONS_MAX: u64 = 2;
+
+/// Proposes smaller cases, and remembers what it has proposed.
+#[derive(Debug)]
+pub(super) struct Proposals {
+    /// How often a step is tried.
+    repetitions: u64,
+    tried: BTreeMap<Step, u64>,
+}
+
+/// A way to make a case smaller. It is not tried again only because something else of the case has changed.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Step {
+    OnlyFaults(BTreeSet<FaultId>),
+    OnlyNode(FaultId, NodeId),
+    PausesOf(Duration),
+    FaultOf(FaultId, Duration),
+    Clients(u64),
+    OneKey,
+    LowRate,
+    SteadyLoad,
+}
+
+impl Proposals {
+    pub(super) const fn new(repetitions: u64) -> Self {
+        Self { repetitions, tried: BTreeMap::new() }
+    }
+
+    /// Cases that are smaller than `case`: first those with fewer faults. Each counts as tried when it is taken.
+    pub(super) fn smaller_than<'a>(
+        &'a mut self,
+        case: &'a Case,
+        evidence: Evidence<'_>,
+    ) -> impl Iterator<Item = Case> + use<'a> {
+        let fewer_faults =
+            subsets::of(case.schedule.episodes(), evidence).into_iter().map(Step::OnlyFaults).collect();
+        let groups: [(Vec<Step>, u64); 2] = [
+            (fewer_faults, self.repetitions),
+            (simpler(case, evidence), self.repetitions.min(SIMPLER_REPETITIONS_MAX)),
+        ];
+        let rounds = groups.into_iter().flat_map(|(steps, repetitions)| {
+            (0..repetitions).flat_map(move |round| steps.clone().into_iter().map(move |step| (round, step)))
+        });
+        rounds.filter_map(move |(round, step)| {
+            let tried = self.tried.entry(step.clone()).or_default();
+            if round < *tried {
+                return None;
+            }
+            *tried += 1;
+            step.apply(case, round).filter(|smaller| smaller != case)
+        })
+    }
+}
+
+/// The steps that keep all faults.
+fn simpler(case: &Case, evidence: Evidence<'_>) -> Vec<Step> {
+    let episodes = case.schedule.episodes();
+    let mut steps = Vec::new();
+    for Episode { id, fault, .. } in episodes {
+        let nodes = evidence.nodes(*id);
+        if 1 < nodes.len() && fault.family() != Family::Partition {
+            steps.extend(nodes.iter().map(|node| Step::OnlyNode(*id, *node)));
+        }
+    }
+    steps.extend(pauses::shorter(case).map(Step::PausesOf));
+    let clients = case.test.concurrency.get();
+    steps.extend(
+        [1, 2, clients / 2].into_iter().filter(|fewer| (1..clients).contains(fewer)).map(Step::Clients),
+    );
+    steps.extend([Step::OneKey, Step::LowRate, Step::SteadyLoad]);
+    for Episode { id, from, until, triggers, .. } in episodes {
+        let half = Duration::from_millis((*until - *from).as_millis() as u64 / 2);
+        if FAULT_MIN <= half && triggers.on.is_none() {
+            steps.push(Step::FaultOf(*id, half));
+        }
+    }
+    steps
+}
+
+impl Step {
+    /// `case` after this step. `None` if that is no valid case.
+    fn apply(&self, case: &Case, round: u64) -> Option<Case> {
+        match self {
+            Self::OnlyFaults(ids) => {
+                let kept = case.schedule.episodes().iter().filter(|episode| ids.contains(&episode.id));
+                let smaller = with_faults(case, kept.cloned().collect())?;
+                // Some failures need time to pass, for example until a log is compacted. So every second try keeps the times.
+                if round.is_multiple_of(2) { pauses::close_gaps(case, &smaller) } else { Some(smaller) }
+            }
+            Self::OnlyNode(id, node) => {
+                with_fault(case, *id, |fault| fault.target = Target::Named(vec![*node]))
+            }
+            Self::PausesOf(pause) => pauses::limit(case, *pause),
+            Self::FaultOf(id, length) => with_fault(case, *id, |fault| fault.until = fault.from + *length),
+            Self::Clients(clients) => Some(with_test(case, |test| test.concurrency = Count::new(*clients))),
+            Self::OneKey => Some(with_test(case, |test| test.keys = Count::new(1))),
+            Self::LowRate => {
+                Some(with_test(case, |test| test.rate = Rate::new(test.rate.get().min(RATE_MIN))))
+            }
+            Self::SteadyLoad => Some(with_test(case, |test| test.load = Load::Steady))
+                .filter(|_| case.test.load == Load::Varied),
+        }
+    }
+}
+
+fn with_fault(case: &Case, id: FaultId, change: impl FnOnce(&mut Episode)) -> Option<Case> {
+    let mut faults = case.schedule.episodes().to_vec();
+    change(faults.iter_mut().find(|fault| fault.id == id)?);
+    with_faults(case, faults)
+}
