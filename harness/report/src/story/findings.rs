@@ -30,8 +30,13 @@ impl Found {
         self.loss.map(|loss| loss.until).or(self.finding.at)
     }
 
-    pub(super) const fn is_crash_or_alarm(&self) -> bool {
-        matches!(self.finding.kind, AnomalyKind::Departed | AnomalyKind::Alarm)
+    /// Whether it shows that something is wrong at a node, but not what clients will see: a crash, an alarm, or a check that a user wrote.
+    pub(super) const fn is_unspecific(&self) -> bool {
+        use AnomalyKind::{Alarm, Departed, FailedAssertion, ValueChanged, ValueDecreased, ValuesDiffer};
+        matches!(
+            self.finding.kind,
+            Departed | Alarm | FailedAssertion | ValueChanged | ValueDecreased | ValuesDiffer
+        )
     }
 }
 

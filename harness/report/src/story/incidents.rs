@@ -6,7 +6,7 @@ use super::findings::Found;
 use super::suspects;
 use crate::run::Run;
 
-/// An alarm and a crash that are at most this far apart belong together.
+/// Crashes, alarms and failed checks that are at most this far apart belong together.
 const TOGETHER_NS: u64 = 2_000_000_000;
 
 /// A finding and its symptoms.
@@ -37,16 +37,16 @@ impl<'a> Incident<'a> {
 /// Whether `other` is probably a symptom of `cause`.
 fn explains(run: &Run, cause: &Found, other: &Found) -> bool {
     let times = cause.finding.at.zip(other.finding.at);
-    if other.is_crash_or_alarm() {
+    if other.is_unspecific() {
         let is_close = times.is_some_and(|(one, other)| one.0.abs_diff(other.0) <= TOGETHER_NS);
-        return cause.is_crash_or_alarm() && is_close;
+        return cause.is_unspecific() && is_close;
     }
     let is_later = times.is_none_or(|(cause, other)| cause <= other);
     match (cause.finding.seen, other.finding.seen) {
         // Copies that differ at the end of the run have no time.
         (_, Seen::Inside) if other.finding.at.is_none() => true,
         (Seen::Inside, Seen::Silence) => is_later,
-        (Seen::Inside, Seen::Inside | Seen::ByClients) => !cause.is_crash_or_alarm(),
+        (Seen::Inside, Seen::Inside | Seen::ByClients) => !cause.is_unspecific(),
         (Seen::ByClients, Seen::ByClients) => is_same_event(run, cause, other),
         (Seen::ByClients, Seen::Inside | Seen::Silence) | (Seen::Silence, _) => false,
     }

@@ -99,7 +99,7 @@ fn at_its_nodes<'a>(
     at: Moment,
 ) -> Vec<&'a FaultRecord> {
     let mut involved = nodes_in(&found.finding, run);
-    if found.is_crash_or_alarm() || involved.is_empty() {
+    if found.is_unspecific() || involved.is_empty() {
         return earlier.to_vec();
     }
     involved.extend(nodes::active(run, at));
