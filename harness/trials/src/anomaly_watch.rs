@@ -2,7 +2,6 @@
 //!
 //! A thread reads a beginning of the journal and of the event logs, and gives it to the checkers and the examiner that also judge the
 //! finished run. Operations that are still open count as unknown. The watch decides only when the run stops, never its verdict.
-#![expect(clippy::disallowed_methods, reason = "the interpreter must not wait while a checker works")]
 
 use std::collections::BTreeSet;
 use std::io::{self, Read};
