@@ -86,6 +86,7 @@ fn drawing(scene: &Scene) -> String {
     let [from, to] = &scene.times;
     let hidden = match scene.hidden {
         0 => String::new(),
+        1 => "<p class=\"caption\">1 more operation on this key is not shown.</p>\n".to_owned(),
         hidden => format!("<p class=\"caption\">{hidden} more operations on this key are not shown.</p>\n"),
     };
     format!(
