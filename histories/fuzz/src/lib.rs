@@ -2,6 +2,7 @@
 
 use std::io::Cursor;
 
+use histories::checker::executor::SingleThread;
 use histories::format::{Format, Options, ReadOptions, edn, read, read_packed, write};
 use histories::history::Ending;
 use histories::verify::verify;
@@ -50,6 +51,24 @@ fn has_one_verdict(bytes: &[u8]) {
     proof.write(&mut text).expect("memory can be written to");
     let proof = Proof::read(&text[..], "certificate").expect("what was written can be read");
     histories::verify(&recording, &proof, &limits).expect("a certificate of the judge holds");
+}
+
+/// Whatever can be read as a stream has the same verdict as a file, for which there is a parser in threads. Other files may be archives.
+pub fn is_the_same_as_file_and_stream(bytes: &[u8]) {
+    has_one_verdict(bytes);
+    let path = std::env::temp_dir().join(format!("histories-fuzz-{}", std::process::id()));
+    std::fs::write(&path, bytes).expect("there is room for a temporary file");
+    let file = histories::read(&path, ReadOptions::default(), &SingleThread);
+    std::fs::remove_file(&path).expect("it was just written");
+    let Ok(stream) = histories::read_from(bytes, "bytes", ReadOptions::default()) else { return };
+    let file = file.unwrap_or_else(|error| panic!("only the file is refused: {error}"));
+    if bytes.len() <= TEXT_BYTES_MAX {
+        let verdict = |recording| {
+            let judged = histories::judge(recording, &Promise::default(), &Limits::default());
+            judged.ok().map(|judged| (judged.verdict.name(), judged.operations))
+        };
+        assert_eq!(verdict(&file), verdict(&stream));
+    }
 }
 
 /// The bytes are unpacked and parsed, or refused in one sentence with the file's name.
