@@ -52,6 +52,12 @@ impl Evidence<'_> {
         story.into_iter().flat_map(|story| &story.fault_ids).copied().map(FaultId).collect()
     }
 
+    /// When a fault ended. With a trigger, that may be long before its latest end.
+    pub(super) fn end(self, episode: &Episode) -> Duration {
+        let record = self.results.faults.iter().find(|fault| fault.id == episode.id.0);
+        record.map_or(episode.until, |fault| episode.until.min(Duration::from_nanos(fault.end_ns)))
+    }
+
     /// The nodes that a fault hit.
     pub(super) fn nodes(&self, FaultId(id): FaultId) -> &[NodeId] {
         self.results.faults.iter().find(|fault| fault.id == id).map_or(&[], |fault| &fault.nodes)

@@ -114,6 +114,11 @@ impl Reproducer for Needs {
 
 /// Shrinks a real run of 80 s with 20 bursts of three kills. Returns the smallest case and all that were tried.
 fn shrink_bursts(needed: &[u64], tries_max: u64) -> (Case, Vec<Case>) {
+    shrink_bursts_with_slack(needed, tries_max, Duration::ZERO)
+}
+
+/// The same, but the schedule would have let each fault last longer by `slack`.
+fn shrink_bursts_with_slack(needed: &[u64], tries_max: u64, slack: Duration) -> (Case, Vec<Case>) {
     let kill = |id: u64| {
         let from = 1_000 + (id - 1) / 3 * 4_000 + (id - 1) % 3 * 600;
         Episode {
@@ -125,6 +130,12 @@ fn shrink_bursts(needed: &[u64], tries_max: u64) -> (Case, Vec<Case>) {
     let case = Case { schedule: Schedule::new((1..=60).map(kill).collect(), &test.roster()).unwrap(), test };
     let mut system = Needs { needed: needed.iter().copied().collect(), tried: Vec::new() };
     let results = system.run(&case).unwrap();
+    let longer = case
+        .schedule
+        .episodes()
+        .iter()
+        .map(|episode| Episode { until: episode.until + slack, ..episode.clone() });
+    let case = reduction::with_faults(&case, longer.collect()).unwrap();
     let failure = Failure { cause: Cause::Violation, kinds: [AnomalyKind::Alarm].into() };
     let shrunk = Shrinker::new(&mut system, failure, tries_max).shrink_failing(case, results, |_, _| {});
     (shrunk.unwrap().case, system.tried)
@@ -149,6 +160,12 @@ fn the_last_burst_is_tried_early_and_without_the_time_of_the_others() {
     let begins: Vec<Duration> = case.schedule.episodes().iter().map(|episode| episode.from).collect();
     assert_eq!(begins[2] - begins[0], Duration::from_millis(1_200), "a burst moves as a whole");
     assert!(tried.iter().all(|case| case.test.time_limit < LOAD), "{tried:?}");
+}
+
+#[test]
+fn bursts_are_told_apart_by_when_their_faults_ended() {
+    let (case, _) = shrink_bursts_with_slack(&[41, 45], 4, Duration::from_secs(3));
+    assert_eq!(ids(&case), [41, 42, 43, 44, 45]);
 }
 
 #[test]

@@ -15,7 +15,7 @@ const LOOK_BACK: [usize; 4] = [1, 2, 4, 8];
 
 /// Proper subsets of `episodes`, each once.
 pub(super) fn of(episodes: &[Episode], evidence: Evidence<'_>) -> Vec<BTreeSet<FaultId>> {
-    let bursts = bursts(episodes);
+    let bursts = bursts(episodes, evidence);
     let singles: Vec<&[Episode]> = episodes.chunks(1).collect();
     let mut subsets = guesses(episodes, &bursts, evidence);
     subsets.extend(without_parts(&bursts));
@@ -27,8 +27,9 @@ pub(super) fn of(episodes: &[Episode], evidence: Evidence<'_>) -> Vec<BTreeSet<F
 }
 
 /// Splits `episodes` into bursts: faults that overlap or follow each other closely, with a quiet time before and after them.
-fn bursts(episodes: &[Episode]) -> Vec<&[Episode]> {
-    let gaps = gaps(episodes);
+fn bursts<'a>(episodes: &'a [Episode], evidence: Evidence<'_>) -> Vec<&'a [Episode]> {
+    let as_it_happened = |episode: &Episode| Episode { until: evidence.end(episode), ..episode.clone() };
+    let gaps = gaps(&episodes.iter().map(as_it_happened).collect::<Vec<_>>());
     let between: Vec<Duration> = gaps.iter().skip(1).copied().filter(|gap| !gap.is_zero()).collect();
     let quiet = between.iter().sum::<Duration>() / (2 * between.len().max(1)) as u32;
     let starts = (0..episodes.len()).filter(|place| *place == 0 || quiet < gaps[*place]);
