@@ -36,6 +36,11 @@ pub trait Cluster {
     /// Checks whether fault `id` is really in force.
     fn verify(&mut self, id: FaultId, action: &Action) -> Verification;
 
+    /// Whether nodes have sent each other datagrams. Only then can their programs see a message twice, or out of order on one link.
+    fn uses_datagrams(&self) -> bool {
+        false
+    }
+
     /// Replaces the triggers whose events are reported. Each event also wakes the thread that waits for the world.
     fn watch(&mut self, triggers: Vec<Trigger>) {
         let _ = triggers;

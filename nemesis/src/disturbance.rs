@@ -37,6 +37,8 @@ pub enum Fate {
     Corrupted { percent: u32 },
     /// All are lost for `ms`, none for the next `ms`, and so on.
     Interrupted { ms: u64 },
+    /// Each takes `ms` longer.
+    Late { ms: u64 },
 }
 
 /// The order in which held messages arrive when the fault is over.
@@ -80,6 +82,7 @@ impl fmt::Display for Fate {
             }
             Self::Corrupted { percent } => write!(f, "{percent} % arrive with a wrong bit"),
             Self::Interrupted { ms } => write!(f, "all are lost every other {ms} ms"),
+            Self::Late { ms } => write!(f, "each is {ms} ms late"),
         }
     }
 }

@@ -61,8 +61,9 @@ impl Episode {
     /// # Errors
     /// The reason why not.
     pub fn exists_at(&self, sight: Sight) -> Result<(), String> {
-        let needs_files = self.waits_for_file() && sight == Sight::Inside;
-        if needs_files || sight < self.sight() {
+        let Triggers { on, off, .. } = &self.triggers;
+        let needs_real_run = [on, off].into_iter().flatten().any(|trigger| trigger.event.is_real());
+        if (needs_real_run && sight == Sight::Inside) || sight < self.sight() {
             return Err("the event for which it waits does not exist there".to_owned());
         }
         self.fault.exists_at(sight)

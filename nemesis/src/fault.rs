@@ -302,7 +302,7 @@ impl Fault {
     /// What a world must see of the system to inject it.
     #[must_use]
     pub fn sight(self) -> Sight {
-        let is_inside = matches!(self, Self::Packet(PacketFault::Hold | PacketFault::HoldKind));
+        let is_inside = matches!(self, Self::Packet(PacketFault::HoldKind));
         if is_inside { Sight::Inside } else { Sight::Outside }
     }
 

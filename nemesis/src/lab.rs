@@ -79,6 +79,7 @@ mod network;
 mod node;
 mod packet;
 mod pair;
+mod parking;
 mod part;
 pub mod plain;
 mod privilege;
@@ -114,7 +115,7 @@ pub use environment::{is_installed, program_folders};
 pub use error::LabError;
 pub use files::{Access, Files, Folder, can_isolate};
 pub use host::PROBE_PORT;
-pub use links::{Counters, Impairment};
+pub use links::{Counters, Impairment, Sent};
 pub use missing::Missing;
 pub use network::name_hosts;
 pub use node::{NodeCommand, NodeExit};
@@ -467,6 +468,14 @@ impl Lab {
     /// When there is no such link.
     pub fn is_cut(&self, link: Link) -> Result<bool, LabError> {
         self.link_state(link).map(LinkState::is_cut)
+    }
+
+    /// What programs have sent on a link.
+    ///
+    /// # Errors
+    /// When there is no such link.
+    pub fn sent(&self, link: Link) -> Result<Sent, LabError> {
+        self.link_state(link).map(LinkState::sent)
     }
 
     /// Sets what a link does to its packets; [`Impairment::NONE`] removes it. Independent of cutting and mending.

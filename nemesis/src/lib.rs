@@ -7,6 +7,7 @@ pub mod action;
 pub mod agenda;
 pub mod change;
 pub mod cluster;
+mod deck;
 pub mod disturbance;
 pub mod effect;
 pub mod episode;
@@ -17,6 +18,8 @@ pub mod limit;
 pub mod link;
 pub mod mistake;
 pub mod profile;
+pub mod reactive;
+pub mod renaming;
 pub mod resolution;
 pub mod roster;
 pub mod schedule;
@@ -46,6 +49,8 @@ pub use profile::{
     COMMON_NODE, KILL_ONE, LATE_VOTES, Nemesis, Overlap, PAUSE_CLIENTS, PAUSE_ONE, Profile, ROUND, SPLITS,
     STOP, Selection, TURNS, catalogue,
 };
+pub use reactive::Reactive;
+pub use renaming::Renaming;
 pub use resolution::resolve;
 pub use roster::Roster;
 pub use schedule::Schedule;

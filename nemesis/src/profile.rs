@@ -28,7 +28,7 @@ pub struct Profile {
     overlap: Overlap,
 }
 
-/// How often faults overlap.
+/// How often faults overlap. It has no effect: the nemesis of a real run [measures](crate::reactive) how long the system needs to recover.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Overlap {
     /// By chance and on purpose.

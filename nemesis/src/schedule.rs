@@ -1,4 +1,5 @@
-//! The faults of a run: drawn before the run begins, stored in a file, and injected exactly as the file says.
+//! The faults of a run: stored in a file, and injected exactly as the file says. A *reactive* schedule has no faults yet. It names the nemeses
+//! that draw them during the run ([`crate::reactive`]).
 //!
 //! A [`Schedule`] is well formed: ids are unique, episodes end after they begin, and every fault can be done to its target in the system
 //! the schedule was made for. Times are counted from the start of the load.
@@ -9,12 +10,13 @@ use std::time::Duration;
 
 use crate::episode::{Episode, FaultId, Triggers};
 use crate::fault::Family;
+use crate::profile::{Rhythm, Selection};
 use crate::resolution::resolve;
 use crate::roster::Roster;
 use crate::span::Span;
 use crate::standing::Standing;
 use crate::target::{Target, list};
-use crate::trigger::Spot;
+use crate::trigger::{Sight, Spot};
 
 mod draw;
 mod file;
@@ -27,6 +29,8 @@ pub use file::{ScheduleError, kills_expendable};
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Schedule {
     episodes: Vec<Episode>,
+    /// Empty unless `episodes` is.
+    reactive: Selection,
 }
 
 /// An episode that cannot be part of a schedule, and why.
@@ -74,7 +78,32 @@ impl Schedule {
             }
         }
         episodes.sort_by_key(|episode| (episode.from, episode.id));
-        Ok(Self { episodes })
+        Ok(Self { episodes, reactive: Selection::default() })
+    }
+
+    /// A schedule whose faults `nemeses` draw during a real run. `None` if one of them has a rhythm of its own, and draws before the run.
+    ///
+    /// # Errors
+    /// When one of them cannot affect a system of these nodes.
+    pub fn reactive(nemeses: &Selection, roster: &Roster) -> Result<Option<Self>, DrawError> {
+        for nemesis in nemeses.nemeses() {
+            nemesis.attacks_on(roster, Sight::Outside).map_err(|reason| DrawError::new(nemesis, reason))?;
+        }
+        let can_react = nemeses.nemeses().iter().all(|nemesis| nemesis.rhythm == Rhythm::Apart);
+        Ok(can_react.then(|| Self { episodes: Vec::new(), reactive: nemeses.clone() }))
+    }
+
+    /// The nemeses that draw its faults during the run, if it is reactive.
+    #[must_use]
+    pub fn reactive_nemeses(&self) -> Option<&Selection> {
+        Some(&self.reactive).filter(|selection| !selection.nemeses().is_empty())
+    }
+
+    /// The families of its faults, or of those that will be drawn.
+    #[must_use]
+    pub fn families(&self) -> BTreeSet<Family> {
+        let drawn = self.reactive.nemeses().iter().map(|nemesis| nemesis.family);
+        self.episodes.iter().map(|episode| episode.fault.family()).chain(drawn).collect()
     }
 
     /// The episodes, in the order in which they begin.
@@ -86,16 +115,15 @@ impl Schedule {
     /// Whether a real run needs disks that lose power and fail.
     #[must_use]
     pub fn needs_disks(&self) -> bool {
-        let needs = |episode: &Episode| {
-            episode.waits_for_file() || matches!(episode.fault.family(), Family::Power | Family::Disk)
-        };
-        self.episodes.iter().any(needs)
+        let has_disk_faults =
+            self.families().iter().any(|family| matches!(family, Family::Power | Family::Disk));
+        has_disk_faults || self.episodes.iter().any(Episode::waits_for_file)
     }
 
     /// Whether the nodes of a real run need clocks of their own.
     #[must_use]
     pub fn needs_clocks(&self) -> bool {
-        self.episodes.iter().any(|episode| episode.fault.family() == Family::Clock)
+        self.families().contains(&Family::Clock)
     }
 
     /// When the last fault is over, since the start of the load; zero without faults.
@@ -140,7 +168,7 @@ impl Episode {
     }
 
     fn names_twice(&self) -> bool {
-        matches!(&self.target, Target::Named(nodes) if nodes.iter().collect::<BTreeSet<_>>().len() < nodes.len())
+        self.target.nodes().is_some_and(|nodes| nodes.iter().collect::<BTreeSet<_>>().len() < nodes.len())
     }
 
     /// Refuses a fault on named nodes that would do nothing. Its result does not depend on the moment, so this is known in advance.

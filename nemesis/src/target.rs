@@ -38,6 +38,12 @@ pub enum Target {
     /// These nodes, in this order.
     #[strum(disabled)]
     Named(Vec<NodeId>),
+    /// These nodes if `primary` was the last node to become primary. Otherwise the nodes that have their roles: see [`crate::Renaming`].
+    #[strum(disabled)]
+    Relative {
+        nodes: Vec<NodeId>,
+        primary: NodeId,
+    },
 }
 
 /// The most nodes of `count` that can fail while more than half remain.
@@ -59,6 +65,15 @@ pub const fn minority_third(count: usize) -> usize {
 }
 
 impl Target {
+    /// Its nodes, if it names them.
+    #[must_use]
+    pub fn nodes(&self) -> Option<&[NodeId]> {
+        match self {
+            Self::Named(nodes) | Self::Relative { nodes, .. } => Some(nodes),
+            _ => None,
+        }
+    }
+
     /// Reads a target's word, or the name of a single node of `roster`.
     ///
     /// # Errors
@@ -94,7 +109,7 @@ impl fmt::Display for Target {
     /// The word, or the names of the nodes.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Named(nodes) => f.write_str(&list(nodes)),
+            Self::Named(nodes) | Self::Relative { nodes, .. } => f.write_str(&list(nodes)),
             word => f.write_str(word.into()),
         }
     }

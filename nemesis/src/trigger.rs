@@ -19,7 +19,7 @@ pub enum Event {
     NewPrimary,
     /// A node begins to change the view or the leader.
     ViewChange,
-    /// An operation of a client succeeds. No node belongs to this event.
+    /// An operation of a client succeeds; with the detail [`WRITE`], one that is not a read. No node belongs to this event.
     Acknowledgement,
     /// A line with the given text appears in a node's log.
     Log,
@@ -39,6 +39,10 @@ pub enum Event {
     FileSync,
     /// A program is about to give a file a name that matches a pattern. Only in real runs.
     FileRename,
+    /// A node that was started is ready to serve. Only in real runs.
+    Ready,
+    /// A node that was started sends data to another node for the first time. Only in real runs.
+    FirstMessage,
 }
 
 /// What a world can see of the system, and can hold back.
@@ -83,7 +87,16 @@ pub struct Occurrence {
 /// Stands for a random kind of message. Schedules are drawn before the kinds are known.
 pub const RANDOM: &str = "random";
 
+/// The detail of an acknowledgement of an operation that is not a read.
+pub const WRITE: &str = "write";
+
 impl Trigger {
+    /// The next acknowledgement of a write.
+    #[must_use]
+    pub fn next_write() -> Self {
+        Self { detail: WRITE.to_owned(), ..Self::next(Event::Acknowledgement) }
+    }
+
     /// The same trigger with the kind of message chosen by `seed`, if it is random.
     #[must_use]
     pub fn decided(self, kinds: &[&'static str], seed: u64) -> Self {
@@ -135,7 +148,9 @@ impl Event {
             | Self::Change
             | Self::FileWrite
             | Self::FileSync
-            | Self::FileRename => Sight::Outside,
+            | Self::FileRename
+            | Self::Ready
+            | Self::FirstMessage => Sight::Outside,
             Self::BeforeSend | Self::AfterSend | Self::BeforeWrite | Self::AfterWrite => Sight::Inside,
         }
     }
@@ -146,14 +161,20 @@ impl Event {
         matches!(self, Self::FileWrite | Self::FileSync | Self::FileRename)
     }
 
+    /// Whether only real runs have it.
+    pub(crate) const fn is_real(self) -> bool {
+        self.is_of_file() || matches!(self, Self::Ready | Self::FirstMessage)
+    }
+
     pub(crate) const fn has_node(self) -> bool {
         !matches!(self, Self::Acknowledgement)
     }
 
     const fn takes_detail(self) -> bool {
         match self {
-            Self::NewPrimary | Self::ViewChange | Self::Acknowledgement => false,
-            Self::Log
+            Self::NewPrimary | Self::ViewChange | Self::Ready | Self::FirstMessage => false,
+            Self::Acknowledgement
+            | Self::Log
             | Self::Change
             | Self::BeforeSend
             | Self::AfterSend
@@ -186,7 +207,8 @@ impl FromStr for Trigger {
             _ => place(detail.trim())?,
         };
         let detail = detail.to_owned();
-        if !event.takes_detail() && !detail.is_empty() {
+        let is_known = event.takes_detail() && (event != Event::Acknowledgement || detail == WRITE);
+        if !is_known && !detail.is_empty() {
             return Err(format!("the event {name} takes no {detail:?}"));
         }
         if event == Event::Log && detail.is_empty() {
@@ -264,6 +286,8 @@ mod tests {
         for text in [
             "new-primary",
             "3 acknowledgement",
+            "2 acknowledgement write",
+            "first-message at n2",
             "before-send Forward",
             "2 log became leader of 7 at n1",
             "5 new-primary at target",

@@ -149,6 +149,9 @@ pub struct Testimony {
     /// Faults, in the order in which they began.
     #[serde(with = "with_actions")]
     pub faults: Vec<FaultRecord>,
+    /// A schedule that repeats them, if they were drawn during the run.
+    #[serde(skip)]
+    pub drawn: Option<nemesis::Schedule>,
     pub departures: Vec<Departure>,
     /// Times in which the machine was too busy, in their order.
     pub starvations: Vec<Starvation>,

@@ -107,6 +107,9 @@ impl Observing for ForeignWitness {
             | Event::Version(_)
             | Event::Decided { .. } => {}
         }
+        if *event == Event::Ready {
+            return Some(nemesis::Event::Ready);
+        }
         (*event == Event::BecamePrimary).then_some(nemesis::Event::NewPrimary)
     }
 }

@@ -197,6 +197,26 @@ pub mod seconds {
     }
 }
 
+/// The same for a duration that may be zero.
+pub mod seconds_or_zero {
+    use std::time::Duration;
+
+    use serde::de::IntoDeserializer;
+    use serde::{Deserialize, Deserializer};
+
+    pub use super::seconds::serialize;
+
+    /// Reads the seconds, and checks their bounds.
+    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Duration, D::Error> {
+        let seconds = f64::deserialize(deserializer)?;
+        if seconds == 0.0 {
+            Ok(Duration::ZERO)
+        } else {
+            super::seconds::deserialize(seconds.into_deserializer())
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::{Count, Rate};

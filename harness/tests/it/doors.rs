@@ -10,6 +10,7 @@ const CRATES: &[(&str, &str, &str)] = &[
     ("histories", "histories", ""),
     ("isolation", "histories/isolation", "histories"),
     ("systems", "systems", ""),
+    ("buggy-raft", "harness/buggy-raft", ""),
     ("calls", "nemesis/calls", ""),
     ("clocks", "nemesis/clocks", "calls"),
     ("disks", "nemesis/disks", ""),

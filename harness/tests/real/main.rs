@@ -23,6 +23,7 @@ mod maelstrom_protocol;
 mod marks;
 mod partitions;
 mod program;
+mod reactive;
 mod results;
 mod runner;
 mod runs;
@@ -39,7 +40,7 @@ pub(crate) const ENGINE: &str = "scenario-engine";
 pub(crate) const DOCTOR: &str = "scenario-doctor";
 
 fn main() -> ExitCode {
-    if let Some(code) = trials::entry() {
+    if let Some(code) = trials::entry().or_else(buggy_raft::entry) {
         return code;
     }
     let args: Vec<String> = std::env::args().skip(1).collect();

@@ -96,6 +96,13 @@ impl Engine {
         let testimony =
             play(case, &mut load, Stage { world: &mut world, recorder }, &mut progress, anomalies)?;
 
+        let case = &match &testimony.drawn {
+            Some(schedule) => {
+                files::write(&folder.schedule(), schedule.to_string())?;
+                Case { test: test.clone(), schedule: schedule.clone() }
+            }
+            None => case.clone(),
+        };
         test.system.flush_logs(&test.roster(), folder.path())?;
         let totals = test.system.message_totals(&test.roster(), folder.path());
         let shortages = world.shortages();

@@ -1,21 +1,27 @@
 //! Injects the faults of a schedule. When a fault is due, its target is resolved; then it is recorded, injected, verified and
-//! healed.
+//! healed. The faults of a reactive schedule take the same way, when its nemesis asks for them.
 
 use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
 use contract::{Pause, World};
-use histories::Recorder;
 use histories::journal::{self, FaultEdge};
+use histories::{Function, Recorder};
+use nemesis::reactive::{Command, LastCopy, ReactiveConfig, Snapshot};
+use nemesis::trigger::WRITE;
 use nemesis::{
-    Action, Agenda, Episode, Event, Family, FaultId, Impact, Occurrence, Phase, Plan, Schedule, Trigger,
-    Verification,
+    Action, Agenda, Episode, Event, Family, FaultId, Impact, Occurrence, Phase, Plan, Reactive, Renaming,
+    Schedule, Selection, Standing, Target, Trigger, Verification,
 };
 use record::duration::nanos;
 use record::fault::{FINAL_KILL, FaultRecord};
 use serde_json::{Value, json};
 use systems::NodeId;
+
+use crate::latest_primary::LatestPrimary;
+use crate::test::WorldKind;
+use crate::{Case, Test};
 
 /// Why a fault was skipped that had not begun when the load ended.
 const NOT_DUE: &str = "the load was over before it was due";
@@ -33,6 +39,16 @@ pub struct Stage<'run> {
 #[derive(Debug)]
 pub struct Faults {
     agenda: Agenda,
+    /// `None` unless the schedule is reactive and the load is under way.
+    reactive: Option<Reactive>,
+    /// What `reactive` has drawn, once the load is over.
+    drawn: Option<Schedule>,
+    /// `None` in runs that do not need to know it.
+    primary: Option<LatestPrimary>,
+    renaming: Renaming,
+    world: WorldKind,
+    /// The triggers that the world was given last.
+    watched: Vec<Trigger>,
     active: BTreeMap<FaultId, Active>,
     records: Vec<FaultRecord>,
     last_id: FaultId,
@@ -71,23 +87,42 @@ enum Place {
 }
 
 impl Faults {
-    /// The faults of `schedule` for a run with this many `clients`, before the first one.
-    pub(crate) fn new(schedule: &Schedule, clients: u64) -> Self {
+    /// The faults of a case, before the first one.
+    pub(crate) fn new(Case { test, schedule }: &Case) -> Self {
         let last_id = schedule.episodes().iter().map(|episode| episode.id).max().unwrap_or(FaultId(0));
+        let has_roles =
+            schedule.episodes().iter().any(|episode| matches!(episode.target, Target::Relative { .. }));
+        let is_real_with_faults = test.world == WorldKind::Real && !schedule.families().is_empty();
         Self {
             agenda: Agenda::new(schedule),
+            reactive: schedule.reactive_nemeses().map(|nemeses| reactive(test, nemeses)),
+            drawn: None,
+            primary: (has_roles || is_real_with_faults).then(LatestPrimary::default),
+            renaming: Renaming::default(),
+            world: test.world,
+            watched: Vec::new(),
             active: BTreeMap::new(),
             records: Vec::new(),
             last_id,
             waiting: Vec::new(),
             acknowledgements: Vec::new(),
-            clients,
+            clients: test.concurrency.get(),
         }
     }
 
     /// When the next fault begins or ends.
     pub(crate) fn next_due(&self) -> Option<Duration> {
-        self.agenda.next_due()
+        self.reactive.as_ref().map_or_else(|| self.agenda.next_due(), Reactive::next_due)
+    }
+
+    /// Number of active faults.
+    pub(crate) fn active_count(&self) -> usize {
+        self.active.len()
+    }
+
+    /// What is known of the primary in a real run with faults.
+    pub(crate) fn primary(&mut self) -> Option<&mut LatestPrimary> {
+        self.primary.as_mut().filter(|_| self.world == WorldKind::Real)
     }
 
     /// The records of the faults that have begun.
@@ -108,6 +143,9 @@ impl Faults {
 
     /// Begins and ends the faults that are due.
     pub(crate) fn due(&mut self, stage: &mut Stage<'_>) -> io::Result<()> {
+        if self.primary.is_some() && self.watched.is_empty() {
+            self.watch(stage);
+        }
         while let Some(edge) = self.agenda.take_due(stage.world.now()) {
             match edge.phase {
                 Phase::Begin => match edge.episode.triggers.on.clone() {
@@ -122,14 +160,61 @@ impl Faults {
         }
         let mut occurrences = std::mem::take(&mut self.acknowledgements);
         occurrences.extend(stage.world.cluster().occurrences());
-        occurrences.iter().try_for_each(|occurrence| self.react(occurrence, stage))
+        occurrences.iter().try_for_each(|occurrence| self.react(occurrence, stage))?;
+        self.obey_reactive_nemesis(stage)
     }
 
-    /// Records that a client's operation has succeeded. Faults may wait for that.
-    pub(crate) fn acknowledged(&mut self) {
-        if self.waiting.iter().any(|waiting| waiting.trigger.event == Event::Acknowledgement) {
-            let (event, detail) = (Event::Acknowledgement, String::new());
-            self.acknowledgements.push(Occurrence { event, detail, node: None });
+    /// Records that a client's operation has succeeded at `now`. Faults may wait for that.
+    pub(crate) fn acknowledged(&mut self, f: Function, now: Duration) {
+        let is_write = !matches!(f, Function::Read | Function::Get | Function::Contains);
+        if let Some(primary) = self.primary.as_mut().filter(|_| is_write) {
+            primary.note_write(now);
+        }
+        let is_awaited = self.waiting.iter().any(|waiting| waiting.trigger.event == Event::Acknowledgement);
+        if is_awaited || self.reactive.is_some() {
+            let detail = if is_write { WRITE } else { "" }.to_owned();
+            self.acknowledgements.push(Occurrence { event: Event::Acknowledgement, detail, node: None });
+        }
+    }
+
+    /// Records that the system has refused an operation, or not answered it.
+    pub(crate) fn not_served(&mut self) {
+        self.reactive.iter_mut().for_each(Reactive::note_failure);
+    }
+
+    /// Begins and ends the faults that a reactive nemesis asks for now.
+    fn obey_reactive_nemesis(&mut self, stage: &mut Stage<'_>) -> io::Result<()> {
+        if self.reactive.as_ref().and_then(Reactive::next_due).is_none_or(|due| stage.world.now() < due) {
+            return Ok(());
+        }
+        loop {
+            let snapshot = self.snapshot(stage);
+            let standing = snapshot.standing.clone();
+            match self.reactive.as_mut().and_then(|reactive| reactive.step(snapshot)) {
+                Some(Command::Begin { episode, that_node }) => {
+                    self.last_id = episode.id;
+                    self.begin_in(&episode, &standing, that_node, stage)?;
+                }
+                Some(Command::End(id)) => self.end(id, stage)?,
+                None => break,
+            }
+        }
+        self.watch(stage);
+        Ok(())
+    }
+
+    fn snapshot(&self, stage: &mut Stage<'_>) -> Snapshot {
+        let cluster = stage.world.cluster();
+        let is_pending = |(id, fault): &(&FaultId, &Active)| {
+            matches!(fault.action, Action::Stop(_) | Action::Change(_))
+                && matches!(cluster.verify(**id, &fault.action), Verification::NotYet(_))
+        };
+        let pending = self.active.iter().filter(is_pending).map(|(id, _)| *id).collect();
+        Snapshot {
+            standing: cluster.standing(),
+            pending,
+            uses_datagrams: cluster.uses_datagrams(),
+            now: stage.world.now(),
         }
     }
 
@@ -140,12 +225,24 @@ impl Faults {
         self.watch(stage);
     }
 
-    fn watch(&self, stage: &mut Stage<'_>) {
-        stage.world.cluster().watch(self.waiting.iter().map(|waiting| waiting.trigger.clone()).collect());
+    fn watch(&mut self, stage: &mut Stage<'_>) {
+        let mut triggers: Vec<Trigger> = self.waiting.iter().map(|waiting| waiting.trigger.clone()).collect();
+        triggers.extend(self.primary.as_ref().map(|_| Trigger::next(Event::NewPrimary)));
+        triggers.extend(self.reactive.iter().flat_map(Reactive::triggers));
+        if self.reactive.is_none() || triggers != self.watched {
+            self.watched.clone_from(&triggers);
+            stage.world.cluster().watch(triggers);
+        }
     }
 
     /// Begins and ends the faults whose event has happened.
     fn react(&mut self, occurrence: &Occurrence, stage: &mut Stage<'_>) -> io::Result<()> {
+        if let Some(primary) = self.primary.as_mut().filter(|_| occurrence.event == Event::NewPrimary) {
+            primary.note_election(occurrence.node);
+        }
+        if let Some(reactive) = &mut self.reactive {
+            reactive.note(occurrence);
+        }
         let (active, records) = (&self.active, &self.records);
         let hit = |id: FaultId| active.get(&id).map_or(&[][..], |fault| &records[fault.record].nodes);
         let concerned = |waiting: &&mut Waiting| {
@@ -199,6 +296,7 @@ impl Faults {
     /// Heals all active faults.
     pub(crate) fn heal_all(&mut self, stage: &mut Stage<'_>) -> io::Result<()> {
         self.waiting.clear();
+        self.primary = None;
         self.watch(stage);
         for id in self.active.keys().copied().collect::<Vec<_>>() {
             self.end(id, stage)?;
@@ -208,6 +306,7 @@ impl Faults {
 
     /// Records the faults that have not begun as skipped, because the load is over at `now`.
     pub(crate) fn skip_remaining(&mut self, now: Duration) {
+        self.drawn = self.reactive.take().map(|reactive| reactive.schedule(now));
         while let Some(edge) = self.agenda.take_due(Duration::MAX) {
             if edge.phase == Phase::Begin {
                 self.skip(&edge.episode, now, NOT_DUE.to_owned());
@@ -246,6 +345,11 @@ impl Faults {
         }
     }
 
+    /// A schedule that repeats the faults, if they were drawn during the load.
+    pub(crate) fn take_drawn(&mut self) -> Option<Schedule> {
+        self.drawn.take()
+    }
+
     /// The faults as they happened.
     pub(crate) fn into_records(self) -> Vec<FaultRecord> {
         self.records
@@ -258,7 +362,30 @@ impl Faults {
         stage: &mut Stage<'_>,
     ) -> io::Result<()> {
         let standing = stage.world.cluster().standing();
-        let plan = nemesis::resolve(episode, stage.world.cluster().roster(), &standing, that_node);
+        let needs_primary = matches!(episode.target, Target::Primaries | Target::Backups);
+        // Recorded simulations depend on such a fault being skipped.
+        if needs_primary && standing.primaries.is_empty() && self.world == WorldKind::Real {
+            self.wait_for(Trigger::next(Event::NewPrimary), Phase::Begin, episode.clone(), stage);
+            return Ok(());
+        }
+        let primary = self.primary.as_mut().and_then(|primary| primary.node(&standing));
+        let episode = Episode { target: self.renaming.apply(&episode.target, primary), ..episode.clone() };
+        self.begin_in(&episode, &standing, that_node, stage)?;
+        if let Some(trigger) = episode.triggers.off.clone().filter(|_| self.active.contains_key(&episode.id))
+        {
+            self.wait_for(trigger, Phase::End, episode, stage);
+        }
+        Ok(())
+    }
+
+    fn begin_in(
+        &mut self,
+        episode: &Episode,
+        standing: &Standing,
+        that_node: Option<NodeId>,
+        stage: &mut Stage<'_>,
+    ) -> io::Result<()> {
+        let plan = nemesis::resolve(episode, stage.world.cluster().roster(), standing, that_node);
         let Plan { action, nodes, words, impact } = match plan {
             Ok(plan) => plan,
             Err(reason) => {
@@ -270,14 +397,12 @@ impl Faults {
             Some(trigger) => format!("at {trigger}: {words}"),
             None => words,
         };
-        let resolved = with_trigger(words);
-        let impact = impact.map(|Impact { why, effect }| Impact { why: with_trigger(why), effect });
-        let record = FaultRecord { nodes: nodes.into_iter().collect(), resolved, impact, ..blank(episode) };
-        self.inject(episode.fault.family(), action, record, stage)?;
-        if let Some(trigger) = episode.triggers.off.clone() {
-            self.wait_for(trigger, Phase::End, episode.clone(), stage);
+        let record = FaultRecord { nodes: nodes.into_iter().collect(), resolved, ..blank(episode) };
+        if let Some(primary) = &mut self.primary {
+            primary.node(standing);
+            primary.note_fault(episode.id, &action, &record.nodes, stage.world.now());
         }
-        Ok(())
+        self.inject(episode.fault.family(), action, record, stage)
     }
 
     fn inject(
@@ -312,6 +437,7 @@ impl Faults {
         let Some(Active { action, place, family, record }) = self.active.remove(&id) else {
             return Ok(());
         };
+        self.primary.iter_mut().for_each(|primary| primary.note_end(id));
         let pause = self.pause();
         let record = &mut self.records[record];
         match place.verify(id, &action, stage) {
@@ -337,6 +463,21 @@ impl Place {
             Self::Clients => stage.world.verify_pause(),
         }
     }
+}
+
+fn reactive(test: &Test, nemeses: &Selection) -> Reactive {
+    let config = ReactiveConfig {
+        nemeses: nemeses.clone(),
+        roster: test.roster(),
+        seed: test.seed,
+        time_limit: test.time_limit,
+        interval: test.nemesis_interval,
+        detector: test.system.detector(),
+        recovery: test.recovery,
+        // A manifest with `durable = false` is promised that.
+        last_copy: if test.system.manifest().is_some() { LastCopy::Spared } else { LastCopy::Risked },
+    };
+    Reactive::new(config).expect("the nemeses of a reactive schedule can affect the system of its test")
 }
 
 fn blank(Episode { id, fault, target, .. }: &Episode) -> FaultRecord {

@@ -11,6 +11,8 @@ use std::time::Duration;
 use contract::copies::COPIES;
 use contract::testimony::{Aftermath, LastReads, LastWrite, Level, PrimaryKill, SilentNodes, Testimony};
 use contract::{Copies, MALFORMED_REPLY};
+use foreign::client::REFUSED;
+use histories::history::PRECONDITION_FAILED;
 use histories::journal::STOPPED_EARLY;
 use histories::{Completion, Function, Invocation, Key, Outcome, Process};
 use record::duration::nanos;
@@ -19,10 +21,12 @@ use serde_json::Value;
 use systems::NodeId;
 
 use crate::anomaly_watch::AnomalyWatch;
+use crate::displaced::Displaced;
 use crate::faults::{Faults, Stage};
 use crate::final_answers::FinalAnswers;
 use crate::generator::{Generator, Load, Next, Op};
 use crate::last_reads::Reads;
+use crate::latest_primary::LatestPrimary;
 use crate::own::File;
 use crate::primary_watch::PrimaryWatch;
 use crate::process_pool::ProcessPool;
@@ -50,6 +54,9 @@ const RETRY_PAUSE_MAX: Duration = Duration::from_secs(2);
 /// The object that is written after the last fault.
 pub const LAST_KEY: &str = "after-faults";
 
+/// Clients wait for a new primary for at most this multiple of the time in which the system claims to notice a silent node.
+const STANDBY_DETECTORS: u32 = 3;
+
 /// Number of keys that are read after a change of primary.
 const RECENT_KEYS: usize = 5;
 
@@ -65,6 +72,12 @@ pub struct Interpreter<'run> {
     touched: UsedKeys,
     /// `None` if the clients of this workload do not read.
     primaries: Option<PrimaryWatch>,
+    /// `None` unless each client talks to one node.
+    displaced: Option<Displaced>,
+    /// The processes that may hold a lock, which a successor could not release.
+    lock_holders: BTreeSet<Process>,
+    /// The key of the last successful write. Only in real runs, because recorded simulations read other keys.
+    last_written: Option<Key>,
     testimony: Testimony,
     /// Outcomes that clients have not received, because they are paused.
     unnoticed: Vec<Completion>,
@@ -77,7 +90,7 @@ pub struct Interpreter<'run> {
 impl<'run> Interpreter<'run> {
     /// An interpreter with the clients and the faults of a case.
     pub fn new(
-        Case { test, schedule }: &'run Case,
+        case @ Case { test, .. }: &'run Case,
         stage: Stage<'run>,
         progress: &'run mut dyn Progress,
     ) -> Self {
@@ -87,11 +100,14 @@ impl<'run> Interpreter<'run> {
             stage,
             progress,
             processes: ProcessPool::new(test.concurrency.get()),
-            faults: Faults::new(schedule, test.concurrency.get()),
+            faults: Faults::new(case),
             tally: OpCounts::default(),
             phase: Phase::Load,
             touched: UsedKeys::default(),
             primaries: reads.then(PrimaryWatch::default),
+            displaced: test.system.manifest().map(|_| Displaced::default()),
+            lock_holders: BTreeSet::new(),
+            last_written: None,
             testimony: Testimony::default(),
             unnoticed: Vec::new(),
             final_answers: None,
@@ -125,6 +141,7 @@ impl<'run> Interpreter<'run> {
         self.testimony.departures.extend(self.stage.world.departures());
         self.testimony.starvations = self.stage.world.starvations();
         self.testimony.notes = self.stage.world.notes();
+        self.testimony.drawn = self.faults.take_drawn();
         self.testimony.faults = self.faults.into_records();
         self.stage.recorder.flush()?;
         Ok(self.testimony)
@@ -142,6 +159,9 @@ impl<'run> Interpreter<'run> {
         loop {
             self.faults.due(&mut self.stage)?;
             if let Some(primaries) = &mut self.primaries {
+                if self.faults.primary().is_some_and(LatestPrimary::take_change) {
+                    primaries.look_at_once();
+                }
                 primaries.look(self.stage.world, self.processes.size());
             }
             let draw = if self.must_stop() { Draw::Done } else { self.draw(load)? };
@@ -199,8 +219,11 @@ impl<'run> Interpreter<'run> {
             let rested = self.processes.next_rested().unwrap_or(Duration::MAX);
             return Ok(Draw::Later(rested.min(now + TICK)));
         };
-        if self.faults.pause().includes(process) {
+        if self.faults.pause().includes(process) || self.awaits_failover(process) {
             self.processes.rest(process, now + GLANCE);
+        } else if self.returns_to_its_node(process) {
+            self.stage.world.retire(process);
+            self.processes.restart(process, self.test.nodes.get());
         } else if let Some(read) = self.read_by_new_client(process) {
             self.invoke(read)?;
         } else {
@@ -217,13 +240,28 @@ impl<'run> Interpreter<'run> {
         Ok(Draw::Drawn)
     }
 
+    /// Whether `process` holds back its next operation until there is a new primary. Every fourth client does. Otherwise all of them
+    /// would wait for a timeout at the old primary, and nobody would ask the new one while it is still catching up.
+    fn awaits_failover(&mut self, process: Process) -> bool {
+        let since = self.faults.primary().and_then(|primary| primary.failing_over_since());
+        self.processes.place(process) % 4 == 1
+            && since.is_some_and(|since| self.since(since) < STANDBY_DETECTORS * self.test.system.detector())
+    }
+
+    fn returns_to_its_node(&mut self, process: Process) -> bool {
+        let (place, now, active_faults) =
+            (self.processes.place(process), self.now(), self.faults.active_count());
+        !self.lock_holders.contains(&process)
+            && self.displaced.as_mut().is_some_and(|displaced| displaced.returns(place, now, active_faults))
+    }
+
     /// After a change of primary: the first read of the client that replaces `process`.
     fn read_by_new_client(&mut self, process: Process) -> Option<Invocation> {
         let place = self.processes.place(process);
         if !self.primaries.as_mut()?.replaces(place) {
             return None;
         }
-        let key = self.touched.recent(place)?.clone();
+        let key = self.last_written.as_ref().or_else(|| self.touched.recent(place))?.clone();
         self.stage.world.retire(process);
         let op = Op { f: Function::Read, key, value: Value::Null };
         Some(op.by(self.processes.replace(process)))
@@ -262,14 +300,39 @@ impl<'run> Interpreter<'run> {
             answers.note(invocation, completion);
         }
         match &completion.outcome {
-            Outcome::Ok(_) => self.faults.acknowledged(),
-            Outcome::Fail { .. } => {}
+            Outcome::Ok(_) => self.note_success(invocation),
+            Outcome::Fail { error, .. } if error == PRECONDITION_FAILED => {}
+            Outcome::Fail { error, .. } => {
+                self.faults.not_served();
+                if error == REFUSED {
+                    self.note_move(completion.process);
+                }
+            }
             Outcome::Info { error } => {
+                self.faults.not_served();
+                self.note_move(completion.process);
+                self.lock_holders.remove(&completion.process);
                 self.testimony.has_malformed_reply |= error.starts_with(MALFORMED_REPLY);
                 self.stage.world.retire(completion.process);
             }
         }
         Ok(())
+    }
+
+    fn note_success(&mut self, Invocation { process, f, key, .. }: &Invocation) {
+        self.faults.acknowledged(*f, self.now());
+        match f {
+            Function::Acquire => drop(self.lock_holders.insert(*process)),
+            Function::Release => drop(self.lock_holders.remove(process)),
+            Function::Read => {}
+            _ if self.test.world == WorldKind::Real => self.last_written = Some(key.clone()),
+            _ => {}
+        }
+    }
+
+    fn note_move(&mut self, process: Process) {
+        let (place, now) = (self.processes.place(process), self.now());
+        self.displaced.iter_mut().for_each(|displaced| displaced.note_move(place, now));
     }
 
     fn check_open_operations(&self) -> io::Result<()> {

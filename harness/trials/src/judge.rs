@@ -13,6 +13,7 @@ mod copies;
 mod coverage;
 mod evidence;
 mod forgotten;
+mod nemeses;
 mod own_writes;
 mod quorums;
 mod served;

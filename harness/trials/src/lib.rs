@@ -15,6 +15,7 @@ mod course;
 pub mod coverage;
 pub mod criteria;
 pub mod detection;
+mod displaced;
 mod engine;
 pub mod entry;
 pub mod fail_fast;
@@ -31,6 +32,7 @@ pub mod judge;
 pub mod judgement;
 pub mod lab;
 mod last_reads;
+mod latest_primary;
 mod limited;
 pub mod malformed;
 #[cfg(test)]

@@ -14,7 +14,8 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 /// The primaries, and the clients that have not yet been replaced since they changed.
 #[derive(Debug, Default)]
 pub(crate) struct PrimaryWatch {
-    looked: Duration,
+    /// When to look next; `None` before the first look.
+    due: Option<Duration>,
     primaries: BTreeSet<NodeId>,
     /// By their place among the clients.
     to_replace: BTreeSet<u64>,
@@ -24,11 +25,16 @@ impl PrimaryWatch {
     /// Looks who is primary, if it is time. There are `clients` at a time.
     pub(crate) fn look(&mut self, world: &mut dyn World, clients: u64) {
         let now = world.now();
-        if now < self.looked + LOOK_INTERVAL {
+        if now < self.due.unwrap_or(LOOK_INTERVAL) {
             return;
         }
-        self.looked = now;
+        self.due = Some(now + LOOK_INTERVAL);
         self.note(world.cluster().standing().primaries.into_keys().collect(), clients);
+    }
+
+    /// Makes the next look due, because a node has just become primary.
+    pub(crate) fn look_at_once(&mut self) {
+        self.due = Some(Duration::ZERO);
     }
 
     fn note(&mut self, primaries: BTreeSet<NodeId>, clients: u64) {

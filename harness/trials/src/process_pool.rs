@@ -76,6 +76,13 @@ impl ProcessPool {
         successor
     }
 
+    /// Retires a free process. Its successor talks to the same of so many `nodes` as the first process in its place did.
+    pub(crate) fn restart(&mut self, process: Process, nodes: u64) {
+        self.free.retain(|free| *free != process);
+        let life = (process.0 / self.size + 1).next_multiple_of(nodes);
+        self.free.push_front(Process(life * self.size + self.place(process)));
+    }
+
     /// Number of busy processes.
     pub(crate) fn busy(&self) -> usize {
         self.busy.len()

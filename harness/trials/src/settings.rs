@@ -12,7 +12,7 @@ use clap::{Args, Command, FromArgMatches, ValueEnum};
 use contract::{Delivery, Locks};
 use jiff::Timestamp;
 use nemesis::profile::SelectionError;
-use nemesis::{Episode, Family, Schedule, Selection};
+use nemesis::{Family, Schedule, Selection};
 use record::duration;
 use record::quantity::{Count, Rate};
 use serde::{Deserialize, Serialize};
@@ -78,7 +78,8 @@ pub struct Settings {
     #[arg(long, value_parser = duration::parse)]
     #[serde(serialize_with = "value::write_duration", deserialize_with = "value::duration")]
     pub time_limit: Option<Duration>,
-    /// Mean time between the beginnings of two faults of one family [default: 5s]
+    /// Mean time between the beginnings of two faults of one family [default: as soon as the system has recovered; 5s in a
+    /// simulation]
     #[arg(long, value_parser = duration::parse)]
     #[serde(serialize_with = "value::write_duration", deserialize_with = "value::duration")]
     pub nemesis_interval: Option<Duration>,
@@ -371,8 +372,7 @@ fn read_schedule(path: &Path, test: &mut Test) -> Result<Schedule, SettingsError
     // The schedule may name nodes in reserve.
     test.reserve = if test.system.can_change_members() { RESERVE } else { 0 };
     let schedule = test.parse_schedule(&name, &text)?;
-    let changes = |episode: &Episode| episode.fault.family() == Family::Membership;
-    if !schedule.episodes().iter().any(changes) {
+    if !schedule.families().contains(&Family::Membership) {
         test.reserve = 0;
     }
     Ok(schedule)

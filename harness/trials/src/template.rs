@@ -5,13 +5,13 @@ use std::iter::once;
 
 use nemesis::profile::ProfileError;
 use nemesis::schedule::DrawError;
-use nemesis::{Overlap, Profile, Schedule, Selection};
+use nemesis::{Profile, Schedule, Selection};
 use record::results::Cause;
 
 use crate::case::Case;
 use crate::progress::Progress;
 use crate::swarm::{Free, draw};
-use crate::test::Test;
+use crate::test::{Test, WorldKind};
 use crate::trial::{Trial, TrialOptions};
 
 /// How many times a seed draws new settings because the previous ones gave vacuous runs.
@@ -111,15 +111,17 @@ impl CaseTemplate {
 
 fn draw_schedule(test: &Test, nemeses: Selection) -> Result<Schedule, TemplateError> {
     let detector = test.conditions.unwrap_or_default().timeout(test.system.detector());
-    let profile =
-        Profile::new(nemeses, test.nemesis_interval, test.time_limit, detector, test.world.sight())?;
-    Ok(Schedule::draw(&profile.with_overlap(overlap(test)), test.seed, &test.roster())?)
-}
-
-/// Other people's systems need seconds to recover. Who asks for many faults gets them.
-fn overlap(test: &Test) -> Overlap {
-    let is_ours = !test.system.is_external();
-    if is_ours || test.nemesis_interval < Profile::INTERVAL_DEFAULT { Overlap::Usual } else { Overlap::Rare }
+    let is_real = test.world == WorldKind::Real;
+    let interval = if is_real && test.nemesis_interval.is_zero() {
+        Profile::INTERVAL_DEFAULT
+    } else {
+        test.nemesis_interval
+    };
+    let profile = Profile::new(nemeses, interval, test.time_limit, detector, test.world.sight())?;
+    if is_real && let Some(reactive) = Schedule::reactive(profile.nemeses(), &test.roster())? {
+        return Ok(reactive);
+    }
+    Ok(Schedule::draw(&profile, test.seed, &test.roster())?)
 }
 
 impl From<TemplateError> for io::Error {

@@ -111,8 +111,8 @@ pub struct Test<S = SystemOnTrial, W = OwnWorkload> {
     /// How long clients send operations before everything is healed.
     #[serde(rename = "time-limit-s", with = "seconds")]
     pub time_limit: Duration,
-    /// Mean time between the beginnings of two faults of one family.
-    #[serde(rename = "nemesis-interval-s", with = "seconds")]
+    /// Mean time between the beginnings of two faults of one family. Zero in a real run: as soon as the system has recovered.
+    #[serde(rename = "nemesis-interval-s", with = "record::quantity::seconds_or_zero")]
     pub nemesis_interval: Duration,
     /// How long the system may take to answer all clients after all faults were healed.
     #[serde(rename = "recovery-s", with = "seconds")]
@@ -227,7 +227,10 @@ impl Test {
             rate: Rate::new(defaults.rate),
             load: Load::Steady,
             time_limit: defaults.time_limit,
-            nemesis_interval: Profile::INTERVAL_DEFAULT,
+            nemesis_interval: match world {
+                WorldKind::Real => Duration::ZERO,
+                WorldKind::Sim => Profile::INTERVAL_DEFAULT,
+            },
             recovery,
             keys: Count::new(5),
             ops_per_key: Count::new(200),
@@ -314,6 +317,13 @@ impl Test {
         let impossible = |episode: &&Episode| {
             !possible.contains(&episode.fault.family()) || episode.exists_at(self.world.sight()).is_err()
         };
+        let is_possible =
+            self.world == WorldKind::Real && schedule.families().iter().all(|it| possible.contains(it));
+        if let Some(nemeses) = schedule.reactive_nemeses().filter(|_| !is_possible) {
+            return Err(refuse(format!(
+                "{name}: the {world} world cannot draw {nemeses} for {system} during a run"
+            )));
+        }
         match schedule.episodes().iter().find(impossible) {
             None => Ok(schedule),
             Some(Episode { id: FaultId(id), fault, .. }) => Err(refuse(format!(

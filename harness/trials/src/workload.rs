@@ -9,6 +9,7 @@ pub mod lock;
 mod log;
 mod protected;
 mod queue;
+mod readers;
 pub(crate) mod register;
 mod set;
 mod text;
@@ -17,22 +18,12 @@ mod txn;
 use std::str::FromStr;
 
 use contract::{FlawNote, System};
-use histories::Process;
 use nemesis::UnknownName;
 use serde::{Deserialize, Serialize};
 use strum::{Display, IntoStaticStr, VariantArray};
 
 pub use definition::{Attempt, Defaults, Definition, Recovered};
 use keys::Keys;
-
-/// One process in N only reads. It never waits for a write, so it stays connected to a server that the others have already left. Such a
-/// process can see stale reads.
-const READER_ONE_IN: u64 = 3;
-
-/// Whether `process` only reads.
-fn only_reads(process: Process) -> bool {
-    process.0 % READER_ONE_IN == READER_ONE_IN - 1
-}
 
 macro_rules! workloads {
     ($($name:ident: $definition:path,)*) => {

@@ -13,6 +13,7 @@ mod packets;
 mod pcap;
 mod runtime_thread;
 mod shortages;
+mod starts;
 mod starvation;
 
 use std::collections::BTreeMap;

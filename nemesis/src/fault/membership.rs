@@ -52,7 +52,9 @@ impl Reconfiguration {
 fn grow(target: &Target, now: &mut Situation<'_>) -> Result<(Change, String), String> {
     let idle = idle(now)?;
     let joins = match target {
-        Target::Named(nodes) => nodes.iter().copied().filter(|node| idle.contains(node)).collect(),
+        Target::Named(nodes) | Target::Relative { nodes, .. } => {
+            nodes.iter().copied().filter(|node| idle.contains(node)).collect()
+        }
         Target::All => idle,
         _ => sample(&idle, 1, now.rng),
     };

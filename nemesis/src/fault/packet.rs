@@ -46,6 +46,12 @@ pub enum PacketFault {
     Jitter,
     /// A link goes down and up again, every 0.1 to 1 s.
     Flapping,
+    /// Every message between the target and other members takes 30 ms longer.
+    Latency,
+    /// Messages from other members to the target are held until the fault is over.
+    HoldIn,
+    /// The messages of one member to another are held until the fault is over.
+    HoldLink,
 }
 
 impl PacketFault {
@@ -58,8 +64,12 @@ impl PacketFault {
             Self::Corrupt | Self::Jitter | Self::Flapping => &[&[One, Primaries, All]],
             // Half of the times, `hold` does the same.
             Self::HoldKind => &[],
+            // They are steps of the scenarios of real runs.
+            Self::Latency | Self::HoldIn | Self::HoldLink => &[],
         };
-        Spec { targets: &[One, Primaries, Backups, Services, Minority, All], drawn, ..Spec::UNBOUND }
+        let spec =
+            Spec { targets: &[One, Primaries, Backups, Services, Minority, All], drawn, ..Spec::UNBOUND };
+        if self == Self::HoldLink { Spec { named_max: 2, members_min: 2, ..spec } } else { spec }
     }
 
     /// Whether the random schedules of its family draw it in a world with this `sight`. In simulated runs the later faults happen only if
@@ -70,7 +80,7 @@ impl PacketFault {
 
     pub(super) fn plan(self, target: &Target, now: &mut Situation<'_>) -> Result<Plan, String> {
         let Choice { nodes, words } = target.choose(Pool::Members, now)?;
-        let Reach { links, kinds, words: reach } = reach(self, &nodes, now);
+        let Reach { links, kinds, words: reach } = reach(self, target, &nodes, now);
         if links.is_empty() {
             return Err(format!("{words}: no link is affected"));
         }
@@ -93,6 +103,9 @@ const SLOW_BYTES_PER_SECOND: [u64; 4] = [1_000, 8_000, 64_000, 512_000];
 /// How long a flapping link is down, and then up; one is drawn.
 const FLAPS_MS: [u64; 4] = [100, 250, 500, 1_000];
 
+/// What `latency` adds to each message. The nemesis of a real run reacts to a line of a log in less than that.
+const LATENCY_MS: u64 = 30;
+
 /// One packet fault in N affects a single kind of message, if the world can tell kinds apart.
 const ONE_KIND_ONE_IN: u32 = 2;
 
@@ -103,16 +116,28 @@ struct Reach {
     words: String,
 }
 
-fn reach(fault: PacketFault, nodes: &[NodeId], now: &mut Situation<'_>) -> Reach {
-    let clients = now.roster.clients;
+fn reach(fault: PacketFault, aim: &Target, nodes: &[NodeId], now: &mut Situation<'_>) -> Reach {
+    let (clients, members) = (now.roster.clients, now.members());
     let target = if nodes.len() == 1 { "it" } else { "them" };
-    if fault == PacketFault::ReplyLoss {
-        return whole(links(nodes, &[clients]), format!("answers from {target} to clients"));
-    }
-    let members = now.members();
-    if fault == PacketFault::Flapping {
-        let all: Vec<NodeId> = members.iter().copied().chain([clients]).collect();
-        return cable(nodes, &all, now.rng);
+    match (fault, aim.nodes()) {
+        (PacketFault::ReplyLoss, _) => {
+            return whole(links(nodes, &[clients]), format!("answers from {target} to clients"));
+        }
+        (PacketFault::Flapping, _) => {
+            let all: Vec<NodeId> = members.iter().copied().chain([clients]).collect();
+            return cable(nodes, &all, now.rng);
+        }
+        (PacketFault::Latency, _) => {
+            return whole(both_ways(nodes, &members), format!("messages between {target} and members"));
+        }
+        (PacketFault::HoldIn, _) => {
+            return whole(links(&members, nodes), format!("messages from members to {target}"));
+        }
+        (PacketFault::HoldLink, Some(&[from, to])) => {
+            return whole(links(&[from], &[to]), format!("messages on {}", Link { from, to }));
+        }
+        (PacketFault::HoldLink, _) => return one_link(nodes, &members, now.rng),
+        _ => {}
     }
     if let Some(kind) = one_kind(fault, now) {
         return Reach {
@@ -189,6 +214,8 @@ fn fate(fault: PacketFault, rng: &mut ChaCha8Rng) -> Fate {
         PacketFault::Hold | PacketFault::HoldKind => {
             Fate::Held { release: [Release::InOrder, Release::Reversed][rng.random_range(0..2)] }
         }
+        PacketFault::HoldIn | PacketFault::HoldLink => Fate::Held { release: Release::InOrder },
+        PacketFault::Latency => Fate::Late { ms: LATENCY_MS },
         PacketFault::Slow => Fate::Slowed {
             bytes_per_second: SLOW_BYTES_PER_SECOND[rng.random_range(0..SLOW_BYTES_PER_SECOND.len())],
         },

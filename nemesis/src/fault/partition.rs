@@ -162,8 +162,8 @@ fn bridge(nodes: &[NodeId], mut members: Vec<NodeId>, now: &mut Situation<'_>) -
 
 /// If the target names two nodes, they are sender and receiver. Otherwise one node of the target, its peer and the direction are drawn.
 fn single_link(nodes: &[NodeId], target: &Target, members: &[NodeId], now: &mut Situation<'_>) -> Cut {
-    let [from, to] = match (target, nodes) {
-        (Target::Named(_), &[from, to]) => [from, to],
+    let [from, to] = match target.nodes() {
+        Some(&[from, to]) => [from, to],
         _ => {
             let node = one_of(nodes, now.rng);
             let peers: Vec<NodeId> = members.iter().copied().filter(|peer| *peer != node).collect();

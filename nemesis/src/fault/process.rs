@@ -122,7 +122,7 @@ pub(super) fn kill_without_sparing(target: &Target, now: &mut Situation<'_>) -> 
 
 pub(super) fn kill_expendable(target: &Target, now: &mut Situation<'_>) -> Result<Plan, String> {
     let all = match target {
-        Target::Named(_) => return kill_without_sparing(target, now),
+        Target::Named(_) | Target::Relative { .. } => return kill_without_sparing(target, now),
         One | Minority | Majority | MinorityThird | All => now.replicas(),
         Primaries | Backups | Services | Clients | Target::ThatNode => {
             target.choose(Pool::Replicas, now)?.nodes
@@ -139,7 +139,7 @@ pub(super) fn kill_expendable(target: &Target, now: &mut Situation<'_>) -> Resul
 }
 
 /// The node to spare because `nodes` hold all copies of the data: killing them all would lose it for good, and the rest of the run would
-/// show nothing. Nodes that the schedule names are never spared.
+/// show nothing. Nodes that the schedule names regardless of their roles are never spared.
 fn last_copy(target: &Target, nodes: &[NodeId], now: &mut Situation<'_>) -> Option<NodeId> {
     let copies: Vec<NodeId> = now.standing.copies.iter().copied().collect();
     let is_lost = !copies.is_empty() && copies.iter().all(|copy| nodes.contains(copy));

@@ -51,12 +51,16 @@ impl Spec {
     /// Whether it takes `target` at all; if not, what it takes instead.
     pub(crate) fn takes(&self, target: &Target) -> Result<(), String> {
         match target {
-            Target::Named(nodes) if 0 < self.named_max && self.named_max < nodes.len() => Err(format!(
-                "takes a list of nodes no longer than {}; this one has {}",
-                self.named_max,
-                nodes.len()
-            )),
-            Target::Named(_) if 0 < self.named_max => Ok(()),
+            Target::Named(nodes) | Target::Relative { nodes, .. }
+                if 0 < self.named_max && self.named_max < nodes.len() =>
+            {
+                Err(format!(
+                    "takes a list of nodes no longer than {}; this one has {}",
+                    self.named_max,
+                    nodes.len()
+                ))
+            }
+            Target::Named(_) | Target::Relative { .. } if 0 < self.named_max => Ok(()),
             Target::ThatNode if self.targets.contains(&Target::One) => Ok(()),
             word if self.targets.contains(word) => Ok(()),
             other => {

@@ -3,11 +3,12 @@
 //! The controlling thread stores and the switch thread loads; neither waits for the other. One atomic store cuts or mends a link, from the
 //! next packet on. Setting an [`Impairment`] takes several stores, so a packet in between may meet parts of the old and the new one.
 
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 
 use super::address::HostIndex;
 use super::switch_time::SwitchTime;
+use crate::disturbance::Release;
 
 /// What a link does to its packets, apart from being cut. They overtake each other only if `reorder_ppm` is not 0.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -30,6 +31,8 @@ pub struct Impairment {
     pub corrupt_ppm: u32,
     /// The link is down for this long, then up for as long, and so on; zero for a link that stays up.
     pub flap: Duration,
+    /// No packet arrives until this is `None` again. Then all do, in this order.
+    pub hold: Option<Release>,
 }
 
 impl Impairment {
@@ -44,6 +47,7 @@ impl Impairment {
         spread: Duration::ZERO,
         corrupt_ppm: 0,
         flap: Duration::ZERO,
+        hold: None,
     };
 
     /// Whether it treats packets one by one, so that segmentation offload must not pass 64 KiB as a single packet.
@@ -67,6 +71,17 @@ pub struct Counters {
     pub dropped: u64,
 }
 
+/// What programs have sent on a link since the lab was opened, whether it arrived or not.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Sent {
+    /// TCP segments with data.
+    pub segments: u64,
+    /// UDP datagrams.
+    pub datagrams: u64,
+}
+
+const HOLDS: [Option<Release>; 3] = [None, Some(Release::InOrder), Some(Release::Reversed)];
+
 /// The state of one link, in cache lines of its own.
 #[derive(Debug, Default)]
 #[repr(align(64))]
@@ -82,6 +97,10 @@ pub(super) struct LinkState {
     spread_ns: AtomicU64,
     corrupt_ppm: AtomicU32,
     flap_ns: AtomicU64,
+    /// An index of [`HOLDS`].
+    hold: AtomicU8,
+    segments: AtomicU64,
+    datagrams: AtomicU64,
     forwarded: AtomicU64,
     dropped: AtomicU64,
 }
@@ -110,6 +129,8 @@ impl LinkState {
         self.spread_ns.store(nanoseconds(impairment.spread), Ordering::Relaxed);
         self.corrupt_ppm.store(impairment.corrupt_ppm, Ordering::Relaxed);
         self.flap_ns.store(nanoseconds(impairment.flap), Ordering::Relaxed);
+        let hold = (0..).zip(HOLDS).find(|(_, hold)| *hold == impairment.hold);
+        self.hold.store(hold.map_or(0, |(index, _)| index), Ordering::Relaxed);
         self.impaired.store(*impairment != Impairment::NONE, Ordering::Release);
     }
 
@@ -125,7 +146,30 @@ impl LinkState {
             spread: Duration::from_nanos(self.spread_ns.load(Ordering::Relaxed)),
             corrupt_ppm: self.corrupt_ppm.load(Ordering::Relaxed),
             flap: Duration::from_nanos(self.flap_ns.load(Ordering::Relaxed)),
+            hold: HOLDS[usize::from(self.hold.load(Ordering::Relaxed))],
         })
+    }
+
+    /// Whether it is neither cut nor holds packets.
+    pub(super) fn is_open(&self) -> bool {
+        !self.is_cut() && self.impairment().is_none_or(|impairment| impairment.hold.is_none())
+    }
+
+    pub(super) fn sent(&self) -> Sent {
+        Sent {
+            segments: self.segments.load(Ordering::Acquire),
+            datagrams: self.datagrams.load(Ordering::Acquire),
+        }
+    }
+
+    /// For the switch thread only.
+    pub(super) fn count_segment(&self) {
+        add_one(&self.segments);
+    }
+
+    /// For the switch thread only.
+    pub(super) fn count_datagram(&self) {
+        add_one(&self.datagrams);
     }
 
     pub(super) fn counters(&self) -> Counters {

@@ -19,9 +19,12 @@ use super::backlog::Backlog;
 use super::capture::{Entry, Recorder};
 use super::card::Card;
 use super::chance::{Chance, Question};
+use super::host::PROBE_PORT;
 use super::links::{Impairment, LinkState, Links};
-use super::packet::{FRAME_BYTES_MAX, VNET_HEADER_BYTES, bits, destination, flip};
+use super::packet::{FRAME_BYTES_MAX, VNET_HEADER_BYTES, bits, destination, flip, has_tcp_payload, udp_port};
+use super::parking::{Parked, Parking};
 use super::switch_time::SwitchTime;
+use crate::disturbance::Release;
 
 /// The longest time a packet waits for its turn on a link of limited bandwidth. A packet that would wait longer is dropped.
 pub const QUEUE_DELAY_MAX: Duration = Duration::from_millis(250);
@@ -31,6 +34,9 @@ const BURST_PACKETS_MAX: usize = 64;
 
 /// The most events of one `epoll_wait`.
 const EVENTS_MAX: usize = 64;
+
+/// Time between two checks whether a link with parked packets has opened, in milliseconds.
+const PARKING_CHECK_MS: u8 = 2;
 
 /// Epoll tokens. A host's token is its index.
 const TOKEN_STOP: u64 = u64::MAX;
@@ -84,6 +90,8 @@ enum Fate {
     Hold(SwitchTime),
     /// Held, but later packets need not wait for it.
     Overtaken(SwitchTime),
+    /// Parked until the link holds packets no longer.
+    Park(Release),
 }
 
 /// The state that the switch keeps for a link.
@@ -106,6 +114,7 @@ struct Fabric {
     links: Arc<Links>,
     queues: Box<[LinkQueue]>,
     backlog: Backlog,
+    parking: Parking,
     recorder: Recorder,
     epoll: Epoll,
     /// Kept open, because closing it would remove it from the epoll instance.
@@ -138,6 +147,7 @@ impl Fabric {
             cards,
             links,
             backlog: Backlog::default(),
+            parking: Parking::default(),
             recorder: Recorder::default(),
             epoll,
             _stop: stop,
@@ -152,7 +162,9 @@ impl Fabric {
         let mut events = [EpollEvent::empty(); EVENTS_MAX];
         loop {
             // The call fails only when a signal interrupts it. Then there are no events to handle.
-            let count = self.epoll.wait(&mut events, EpollTimeout::NONE).unwrap_or(0);
+            let timeout = if self.parking.is_empty() { EpollTimeout::NONE } else { PARKING_CHECK_MS.into() };
+            let count = self.epoll.wait(&mut events, timeout).unwrap_or(0);
+            self.release_parked();
             for event in &events[..count] {
                 match event.data() {
                     TOKEN_STOP => return self.recorder,
@@ -186,6 +198,12 @@ impl Fabric {
         let queue = &mut self.queues[number];
         let now = instant_since(self.started);
         let mut entry = self.recorder.note(now, number, frame);
+        match udp_port(frame) {
+            Some(PROBE_PORT) => {}
+            Some(_) => link.count_datagram(),
+            None if has_tcp_payload(frame) => link.count_segment(),
+            None => {}
+        }
         let fate = queue.decide(link, length, now);
         if let Some(bit) = queue.wrong_bit(link, frame) {
             flip(frame, bit);
@@ -207,6 +225,19 @@ impl Fabric {
                 queue.held += 1;
                 self.backlog.hold(due, number, to, entry, frame);
             }
+            Fate::Park(release) => {
+                if !self.parking.hold(
+                    number,
+                    release,
+                    Parked { to, entry: Some(entry), frame: frame.to_vec() },
+                ) {
+                    link.count_dropped();
+                }
+            }
+            Fate::Drop if link.is_cut() => {
+                link.count_dropped();
+                self.parking.keep_last_segment(number, to, frame);
+            }
             Fate::Hold(_) | Fate::Overtaken(_) | Fate::Drop => link.count_dropped(),
         }
         if let Some(due) = queue.second_arrival(link, now)
@@ -227,13 +258,33 @@ impl Fabric {
         while let Some(held) = self.backlog.release(now) {
             self.queues[held.link].held -= 1;
             let link = self.links.link(held.link);
-            if link.is_cut() || link.impairment().is_some_and(|impairment| impairment.is_down(now)) {
+            if link.is_cut() {
+                link.count_dropped();
+                self.parking.keep_last_segment(held.link, held.to, &held.frame);
+            } else if link.impairment().is_some_and(|impairment| impairment.is_down(now)) {
                 link.count_dropped();
             } else if forward(link, &self.cards[held.to.0], &held.frame) {
                 self.recorder.note_arrival(held.entry, now);
             }
         }
         self.arm(now);
+    }
+
+    /// Forwards the parked packets of the links that have opened.
+    fn release_parked(&mut self) {
+        for number in self.parking.links() {
+            let link = self.links.link(number);
+            if !link.is_open() {
+                continue;
+            }
+            let now = instant_since(self.started);
+            for Parked { to, entry, frame } in self.parking.take(number) {
+                let entry = entry.unwrap_or_else(|| self.recorder.note(now, number, &frame));
+                if forward(link, &self.cards[to.0], &frame) {
+                    self.recorder.note_arrival(entry, now);
+                }
+            }
+        }
     }
 
     fn arm(&mut self, now: SwitchTime) {
@@ -269,6 +320,9 @@ impl LinkQueue {
 
     /// What happens to the packet just counted, on a link that is not cut.
     fn fate(&mut self, impairment: &Impairment, frame_bytes: usize, now: SwitchTime) -> Fate {
+        if let Some(release) = impairment.hold {
+            return Fate::Park(release);
+        }
         if impairment.is_down(now) || self.happens(impairment.loss_ppm, Question::Loss) {
             return Fate::Drop;
         }
@@ -287,7 +341,7 @@ impl LinkQueue {
 
     /// When the packet just counted arrives a second time, if it does.
     fn second_arrival(&self, link: &LinkState, now: SwitchTime) -> Option<SwitchTime> {
-        let impairment = link.impairment().filter(|it| !link.is_cut() && !it.is_down(now))?;
+        let impairment = link.impairment().filter(|it| link.is_open() && !it.is_down(now))?;
         self.happens(impairment.duplicate_ppm, Question::Duplicate).then(|| self.later(&impairment, now))
     }
 

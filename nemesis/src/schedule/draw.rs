@@ -3,8 +3,6 @@
 //! Each nemesis draws its faults from its own random stream, so that adding another nemesis does not change them. Faults of different
 //! nemeses overlap by chance. With two nemeses or more, *compositions* also put a fault of one deliberately into, or right behind, a fault
 //! of another, and some runs have a [`staged`] fault. Times are whole milliseconds.
-//!
-//! For systems that need seconds to recover, faults seldom overlap ([`patient`]).
 
 use std::fmt;
 use std::time::Duration;
@@ -14,23 +12,22 @@ use rand::{Rng as _, RngExt as _, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 use super::Schedule;
+use crate::deck::Deck;
 use crate::episode::{Episode, FaultId, Triggers};
 use crate::fault::{Family, Fault};
-use crate::profile::{Nemesis, Overlap, Profile, Rhythm};
+use crate::profile::{Nemesis, Profile, Rhythm};
 use crate::roster::Roster;
 use crate::target::Target;
 use crate::trigger::{Event, RANDOM, Sight, Trigger};
 
 mod common_node;
 mod outages;
-mod patient;
 mod restarts;
 mod round;
 mod staged;
 
 use common_node::common_node;
 use outages::outages;
-use patient::{patient, shorten_total_kills};
 use restarts::restarts;
 use round::round;
 use staged::staged;
@@ -76,24 +73,15 @@ impl Schedule {
         let pace = Pace::of(profile);
         let stream_of = |nemesis: &&'static Nemesis| FaultStream::new(nemesis, roster, profile.sight());
         let streams: Vec<FaultStream> = nemeses.iter().map(stream_of).collect::<Result<_, _>>()?;
-        // Some nemeses say themselves how their faults follow each other.
-        let is_free = nemeses.iter().all(|nemesis| nemesis.rhythm == Rhythm::Apart);
-        let overlap = if is_free { profile.overlap() } else { Overlap::Usual };
-        let mut draws = match overlap {
-            Overlap::Usual => overlapping(streams, nemeses, &pace, roster, seed),
-            Overlap::Rare => patient(streams, &pace, &mut stream(seed, "patient")),
-        };
+        let mut draws = overlapping(streams, nemeses, &pace, roster, seed);
         if nemeses.iter().any(|nemesis| nemesis.name == Family::Kill.name()) {
             risk_the_last_copy(&mut draws, &pace, &mut stream(seed, "kill-all-at-last"));
-            match overlap {
-                // Simulated runs are so many that chance combines these faults.
-                Overlap::Usual if pace.sight == Sight::Inside => {}
-                Overlap::Usual => draws.extend(restarts(nemeses, &pace, &mut stream(seed, "restarts"))),
-                Overlap::Rare => shorten_total_kills(&mut draws, &pace),
+            // Simulated runs are so many that chance combines these faults.
+            if pace.sight == Sight::Outside {
+                draws.extend(restarts(nemeses, &pace, &mut stream(seed, "restarts")));
             }
         }
-        let loses_power = nemeses.iter().any(|nemesis| nemesis.name == Family::Power.name());
-        if loses_power && overlap == Overlap::Usual {
+        if nemeses.iter().any(|nemesis| nemesis.name == Family::Power.name()) {
             draws.extend(outages(&pace, &mut stream(seed, "outages")));
         }
         draws.sort_by_key(|draw| (draw.from_ms, draw.until_ms, draw.seed));
@@ -208,28 +196,6 @@ enum Band {
     Above,
 }
 
-/// Values that are drawn in random order, each once before any comes again.
-#[derive(Clone)]
-struct Deck<T> {
-    cards: Vec<T>,
-    undealt: Vec<T>,
-}
-
-impl<T: Clone> Deck<T> {
-    fn new(cards: Vec<T>) -> Self {
-        assert!(!cards.is_empty(), "an empty deck has no card to draw");
-        Self { cards, undealt: Vec::new() }
-    }
-
-    fn deal(&mut self, rng: &mut ChaCha8Rng) -> T {
-        if self.undealt.is_empty() {
-            self.undealt.clone_from(&self.cards);
-            self.undealt.shuffle(rng);
-        }
-        self.undealt.pop().expect("the deck was just filled")
-    }
-}
-
 /// A random fault without a number.
 struct Draw {
     from_ms: u64,
@@ -308,9 +274,7 @@ struct FaultStream {
 
 impl FaultStream {
     fn new(nemesis: &'static Nemesis, roster: &Roster, sight: Sight) -> Result<Self, DrawError> {
-        let attacks = nemesis
-            .attacks_on(roster, sight)
-            .map_err(|reason| DrawError { nemesis: nemesis.name, reason })?;
+        let attacks = nemesis.attacks_on(roster, sight).map_err(|reason| DrawError::new(nemesis, reason))?;
         Ok(Self {
             name: nemesis.name,
             family: nemesis.family,
@@ -439,6 +403,12 @@ fn composition(
         Pattern::Within | Pattern::Behind => inner,
     });
     std::iter::once(outer).chain(inner).collect()
+}
+
+impl DrawError {
+    pub(crate) const fn new(nemesis: &Nemesis, reason: String) -> Self {
+        Self { nemesis: nemesis.name, reason }
+    }
 }
 
 impl fmt::Display for DrawError {

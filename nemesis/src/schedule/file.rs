@@ -11,13 +11,18 @@ use super::{EpisodeError, Problem, Schedule};
 use crate::episode::{Episode, FaultId, Triggers};
 use crate::fault::Fault;
 use crate::mistake::Mistake;
+use crate::profile::{Selection, SelectionError};
 use crate::roster::Roster;
 use crate::span::Span;
 use crate::target::Target;
 use crate::trigger::Trigger;
 
-/// The version of the file format. In the first version, `kill` hits only nodes that the system claims to go on without.
-const FORMAT: i64 = 2;
+/// The version of the file format. In the first version, `kill` hits only nodes that the system claims to go on without. The third has
+/// `reactive` and `primary`.
+const FORMAT: i64 = 3;
+
+/// The version of files that need nothing of the third, so that earlier builds can read them.
+const FORMAT_WITHOUT_ROLES: i64 = 2;
 
 /// How files of the first version begin in which `kill` already means what it means now.
 const KILLS_ANY: &str = "# The faults of one run. Times are counted from the start of the load.";
@@ -29,6 +34,10 @@ const HEADER: &str = "\
 # The faults of one run. Times are counted from the start of the load.
 # `target` is resolved when the fault begins; `seed` decides random choices, such as which node `one` is.
 # Run exactly this with: tribunal run --schedule FILE
+";
+
+const REACTIVE_HEADER: &str = "\
+# These nemeses draw their faults during the run. When the load is over, the faults replace this file.
 ";
 
 /// The error for a file that is not a schedule.
@@ -44,6 +53,7 @@ pub struct ScheduleError {
 #[serde(deny_unknown_fields)]
 struct RawFile {
     format: Option<Spanned<i64>>,
+    reactive: Option<Spanned<String>>,
     #[serde(default)]
     fault: Vec<Spanned<RawEpisode>>,
 }
@@ -56,6 +66,7 @@ struct RawEpisode {
     until: RawTime,
     fault: String,
     target: Option<RawTarget>,
+    primary: Option<String>,
     seed: Option<u64>,
     every: Option<RawTime>,
     on: Option<String>,
@@ -97,6 +108,10 @@ impl Schedule {
         }
         let raw: RawFile = toml::from_str(text).map_err(|error| at.syntax(&error))?;
         check_format(raw.format.as_ref(), &at)?;
+        if let Some(names) = &raw.reactive {
+            let wrong = |problem| at.error(Some(names.span().start), None, format!("`reactive`: {problem}"));
+            return reactive(names.get_ref(), raw.fault.len(), roster).map_err(wrong);
+        }
         let kill = if kills_expendable(text) { Fault::KillExpendable } else { Fault::Kill };
         let entries: Vec<Entry> = (1..)
             .zip(raw.fault)
@@ -112,7 +127,13 @@ impl Schedule {
 impl fmt::Display for Schedule {
     /// The file that [`Schedule::parse`] reads back.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{HEADER}\nformat = {FORMAT}\n")?;
+        if let Some(nemeses) = self.reactive_nemeses() {
+            return write!(f, "{REACTIVE_HEADER}\nformat = {FORMAT}\nreactive = \"{nemeses}\"\n");
+        }
+        let has_roles =
+            self.episodes().iter().any(|episode| matches!(episode.target, Target::Relative { .. }));
+        let format = if has_roles { FORMAT } else { FORMAT_WITHOUT_ROLES };
+        write!(f, "{HEADER}\nformat = {format}\n")?;
         self.episodes().iter().try_for_each(|episode| write!(f, "\n{}", Written(episode)))
     }
 }
@@ -132,13 +153,17 @@ impl fmt::Display for Written<'_> {
         if let Some(off) = &triggers.off {
             writeln!(f, "off = \"{off}\"")?;
         }
-        writeln!(f, "fault = \"{fault}\"\ntarget = {}\nseed = {seed}", quoted(target))
+        writeln!(f, "fault = \"{fault}\"\ntarget = {}", quoted(target))?;
+        if let Target::Relative { primary, .. } = target {
+            writeln!(f, "primary = \"{primary}\"")?;
+        }
+        writeln!(f, "seed = {seed}")
     }
 }
 
 /// Neither target words nor names of nodes contain characters that TOML escapes.
 fn quoted(target: &Target) -> String {
-    let Target::Named(nodes) = target else {
+    let Some(nodes) = target.nodes() else {
         return format!("\"{target}\"");
     };
     let mut list = String::from("[");
@@ -216,7 +241,8 @@ fn entry(
     at: &Place<'_>,
 ) -> Result<Entry, ScheduleError> {
     let start = raw.span().start;
-    let RawEpisode { id, from, until, fault, target, seed, every, on, lasts, off } = raw.into_inner();
+    let RawEpisode { id, from, until, fault, target, primary, seed, every, on, lasts, off } =
+        raw.into_inner();
     let id = FaultId(id.unwrap_or(number));
     let wrong = |problem: String| at.error(Some(start), Some(id), problem);
     let time = |field: &str, RawTime::Text(text): RawTime| {
@@ -242,7 +268,9 @@ fn entry(
         from: time("from", from)?,
         until: time("until", until)?,
         fault,
-        target: read_target(target, fault, roster).map_err(wrong)?,
+        target: read_target(target, fault, roster)
+            .and_then(|target| relative(target, primary, roster))
+            .map_err(wrong)?,
         seed: seed.unwrap_or(id.0),
         triggers: Triggers {
             on: trigger("on", on)?,
@@ -261,6 +289,26 @@ fn read_target(raw: Option<RawTarget>, fault: Fault, roster: &Roster) -> Result<
             Target::parse_nodes(&names, roster).map_err(|error| error.to_string())
         }
     }
+}
+
+/// `target` with the `primary` to which its nodes refer, if the file names one.
+fn relative(target: Target, primary: Option<String>, roster: &Roster) -> Result<Target, String> {
+    let Some(name) = primary else { return Ok(target) };
+    let primary = Target::parse_nodes(&[name], roster).map_err(|error| format!("`primary`: {error}"))?;
+    match (target, primary.nodes()) {
+        (Target::Named(nodes), Some(&[primary])) => Ok(Target::Relative { nodes, primary }),
+        _ => Err("`primary` needs a list of nodes as `target`".to_owned()),
+    }
+}
+
+/// The schedule of a file with these `names` of reactive nemeses, and so many `faults` besides.
+fn reactive(names: &str, faults: usize, roster: &Roster) -> Result<Schedule, String> {
+    if 0 < faults {
+        return Err("a file has either this or faults".to_owned());
+    }
+    let nemeses: Selection = names.parse().map_err(|error: SelectionError| error.to_string())?;
+    let schedule = Schedule::reactive(&nemeses, roster).map_err(|error| error.to_string())?;
+    schedule.ok_or_else(|| format!("not all of {nemeses} can draw their faults during a run"))
 }
 
 /// The file being read, for error messages.

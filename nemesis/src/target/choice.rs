@@ -58,6 +58,9 @@ impl Target {
             Self::Backups => backups(now),
             Self::ThatNode => that_node(now),
             Self::Named(nodes) => named(nodes, now.roster),
+            Self::Relative { nodes, .. } => {
+                Ok(Choice { words: roles(nodes, now.standing), ..named(nodes, now.roster)? })
+            }
         }
     }
 }
@@ -175,6 +178,17 @@ pub(crate) fn one_of(nodes: &[NodeId], rng: &mut ChaCha8Rng) -> NodeId {
 fn as_primaries(nodes: &[NodeId], standing: &Standing) -> String {
     let words = |node: &NodeId| standing.primaries.get(node).map_or("a primary", String::as_str);
     nodes.iter().map(|node| format!("{node} was {}", words(node))).collect::<Vec<_>>().join(", ")
+}
+
+/// `n1 was primary and n2, n3 were not`.
+fn roles(nodes: &[NodeId], standing: &Standing) -> String {
+    let (primaries, others): (Vec<NodeId>, Vec<NodeId>) =
+        nodes.iter().partition(|node| standing.primaries.contains_key(node));
+    match (primaries.is_empty(), others.is_empty()) {
+        (true, _) => were(&others, "not primary"),
+        (false, true) => as_primaries(&primaries, standing),
+        (false, false) => format!("{} and {}", as_primaries(&primaries, standing), were(&others, "not")),
+    }
 }
 
 /// `n1 was drawn`, `n1, n2 were drawn`.

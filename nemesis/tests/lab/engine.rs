@@ -26,6 +26,8 @@ pub(crate) const SCENARIOS: &[(&str, fn())] = &[
     ("a_connection_begins_when_its_link_is_mended", faults::new_connections),
     ("two_nodes_use_the_same_port", faults::same_port),
     ("a_cut_drops_packets_on_their_way", faults::cut_of_what_is_on_its_way),
+    ("held_packets_arrive_when_the_hold_ends", faults::holding),
+    ("tcp_resumes_without_a_retransmission_when_a_cut_ends", faults::last_segment_after_a_cut),
     ("probes_and_counters_show_what_a_link_does", faults::probes_and_counters),
     ("each_packet_is_recorded_with_its_fate", faults::capture),
     ("delays_are_as_long_as_requested", faults::delays),

@@ -4,6 +4,7 @@ use std::io::{self, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream, UdpSocket};
 use std::time::{Duration, Instant};
 
+use nemesis::Release;
 use nemesis::lab::{Counters, Impairment, Lab, ProbeResult};
 use systems::NodeId;
 
@@ -154,6 +155,32 @@ pub(crate) fn cut_of_what_is_on_its_way() {
     lab.cut(there).unwrap();
     assert!(await_that(RECOVERY, || lab.counters(there).unwrap().dropped == 1));
     assert_eq!(lab.counters(there).unwrap().forwarded, 0);
+}
+
+pub(crate) fn holding() {
+    let lab = lab_of(1);
+    let there = link(clients(), N1());
+    lab.set_impairment(there, &Impairment { hold: Some(Release::InOrder), ..Impairment::NONE }).unwrap();
+    let socket = UdpSocket::bind((lab.address(clients()).unwrap(), 0)).unwrap();
+    for _ in 0..3 {
+        socket.send_to(&[0], (lab.address(N1()).unwrap(), PORT)).unwrap();
+    }
+    assert!(await_that(RECOVERY, || lab.sent(there).unwrap().datagrams == 3));
+    assert_eq!(lab.counters(there).unwrap(), Counters { forwarded: 0, dropped: 0 });
+    lab.set_impairment(there, &Impairment::NONE).unwrap();
+    assert!(await_that(RECOVERY, || lab.counters(there).unwrap().forwarded == 3));
+}
+
+/// The sender has given up, so only the switch can deliver its segment.
+pub(crate) fn last_segment_after_a_cut() {
+    let lab = lab_of(1);
+    let there = link(clients(), N1());
+    lab.cut(there).unwrap();
+    let address = SocketAddr::from((lab.address(N1()).unwrap(), PORT));
+    TcpStream::connect_timeout(&address, STALL).expect_err("the link is cut");
+    assert!(await_that(RECOVERY, || 0 < lab.counters(there).unwrap().dropped));
+    lab.reconnect(there).unwrap();
+    assert!(await_that(RECOVERY, || lab.counters(there).unwrap().forwarded == 1));
 }
 
 pub(crate) fn bandwidth() {

@@ -5,7 +5,8 @@ use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
 use serde_json::Value;
 
-use super::{Keys, only_reads};
+use super::Keys;
+use super::readers::Readers;
 use crate::Test;
 use crate::generator::{Generator, Op};
 
@@ -29,11 +30,12 @@ impl Elements {
     /// Draws these operations for the keys of `test`.
     pub(super) fn load(self, test: &Test, mut rng: ChaCha12Rng) -> Box<dyn Generator> {
         let (mut keys, mut added) = (Keys::of(test), 0);
+        let readers = Readers::of(test);
         Box::new(move |process| {
             let key = keys.draw(&mut rng);
             // A process that only takes elements from a queue would empty it.
             if let Some(Look { f, percent }) = self.look
-                && (f == Function::Read && only_reads(process) || rng.random_range(0..100) < percent)
+                && (f == Function::Read && readers.includes(process) || rng.random_range(0..100) < percent)
             {
                 return Op { f, key, value: Value::Null };
             }

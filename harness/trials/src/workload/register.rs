@@ -9,8 +9,9 @@ use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
 use serde_json::{Value, json};
 
+use super::Keys;
 use super::definition::{Attempt, Defaults, Definition, Recovered, of_model};
-use super::{Keys, only_reads};
+use super::readers::Readers;
 use crate::Test;
 use crate::coverage::Situation;
 use crate::generator::{Generator, Next, Op};
@@ -40,6 +41,7 @@ const MISMATCH_ONE_IN: u64 = 4;
 /// Draws reads, unique writes, and compare-and-sets. Most of these expect the last seen value.
 struct RegisterLoad {
     keys: Keys,
+    readers: Readers,
     offers_cas: bool,
     rng: ChaCha12Rng,
     written: u64,
@@ -55,6 +57,7 @@ impl RegisterLoad {
         let offers_cas = test.system.offers(Function::Cas);
         Self {
             keys: Keys::of(test),
+            readers: Readers::of(test),
             offers_cas,
             rng,
             written: 0,
@@ -72,7 +75,7 @@ impl RegisterLoad {
     fn draw(&mut self, process: Process) -> Op {
         let key = self.keys.draw(&mut self.rng);
         let die = self.rng.random_range(0..100);
-        if only_reads(process) || die < READS_PERCENT {
+        if self.readers.includes(process) || die < READS_PERCENT {
             return Op { f: Function::Read, key, value: Value::Null };
         }
         match self.seen.get(&key).cloned() {

@@ -6,9 +6,10 @@ use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
 use serde_json::{Value, json};
 
+use super::Keys;
 use super::definition::{Attempt, Definition, Recovered};
+use super::readers::Readers;
 use super::register::REGISTER;
-use super::{Keys, only_reads};
 use crate::Test;
 use crate::coverage::Situation;
 use crate::generator::{Generator, Op};
@@ -33,9 +34,10 @@ const PUTS_PERCENT: u32 = 10;
 /// Draws gets, puts of unique texts, and appends of unique texts.
 fn load(test: &Test, mut rng: ChaCha12Rng) -> Box<dyn Generator> {
     let (mut keys, mut written) = (Keys::of(test), 0_u64);
+    let readers = Readers::of(test);
     Box::new(move |process| {
         let (key, die) = (keys.draw(&mut rng), rng.random_range(0..100));
-        if only_reads(process) || die < GETS_PERCENT {
+        if readers.includes(process) || die < GETS_PERCENT {
             return Op { f: Function::Get, key, value: Value::Null };
         }
         written += 1;

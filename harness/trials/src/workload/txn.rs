@@ -15,9 +15,10 @@ use rand_chacha::ChaCha12Rng;
 use record::quantity::Count;
 use serde_json::{Value, json};
 
+use super::Keys;
 use super::definition::{Attempt, Defaults, Definition, Recovered};
+use super::readers::Readers;
 use super::register::REGISTER;
-use super::{Keys, only_reads};
 use crate::Test;
 use crate::coverage::Situation;
 use crate::generator::{Generator, Next, Op};
@@ -81,6 +82,7 @@ enum Length {
 /// Draws transactions.
 struct TxnLoad {
     keys: Keys,
+    readers: Readers,
     length: Length,
     accesses_max: usize,
     /// The access by which transactions change an object.
@@ -104,6 +106,7 @@ struct Rival {
 fn load(test: &Test, length: Length, change: &'static str, rng: ChaCha12Rng) -> Box<dyn Generator> {
     Box::new(TxnLoad {
         keys: Keys::of(test),
+        readers: Readers::of(test),
         length,
         accesses_max: test.max_txn_length.map_or(ACCESSES_MAX, Count::size),
         change,
@@ -139,7 +142,7 @@ impl TxnLoad {
         let mut accesses = Vec::new();
         for _ in 0..self.rng.random_range(1..=self.accesses_max) {
             let key = self.keys.draw_skewed(&mut self.rng);
-            let is_read = only_reads(process) || self.rng.random_range(0..2) == 0;
+            let is_read = self.readers.includes(process) || self.rng.random_range(0..2) == 0;
             accesses.push(if is_read { Self::read(&key) } else { self.change(&key) });
         }
         accesses

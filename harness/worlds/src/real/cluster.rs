@@ -31,6 +31,7 @@ use super::admin::AdminThread;
 use super::log_limit::LogLimit;
 use super::packets::impairment;
 use super::shortages::Shortages;
+use super::starts::{Readiness, Starts};
 use super::{Clocks, Disks, POLL_INTERVAL, RealConfig, go_on_unless, machine_time};
 use crate::active_faults::LinkState;
 use crate::cluster::{self, Demands, Machine};
@@ -64,6 +65,7 @@ pub(super) struct RealCluster {
     /// What the nodes print. Read only while a fault waits for a line of it.
     outputs: Vec<(NodeId, EventLog)>,
     witness: Box<dyn LogWitness>,
+    starts: Starts,
     /// What programs are about to do to files, until a fault could begin at that moment. They are held.
     held: Vec<FileNotice>,
     /// Those of which the nemesis was told last.
@@ -119,6 +121,10 @@ impl RealCluster {
             outputs: Vec::new(),
             logs: nodes.iter().map(log).collect(),
             witness: system.witness(&roster),
+            starts: Starts::new(
+                nodes.clone(),
+                system.manifest().map_or(Readiness::AtFirstLine, |_| Readiness::Reported),
+            ),
             out_of_memory_kills: out_of_memory_kills(),
             lab,
             roster,
@@ -247,6 +253,7 @@ impl RealCluster {
     }
 
     fn start(&mut self, node: NodeId) -> io::Result<()> {
+        self.starts.note_start(node, &self.lab);
         self.lab.start(node, &self.commands[&node]).map_err(io::Error::other)
     }
 
@@ -266,8 +273,14 @@ impl RealCluster {
                 for name in self.witness.take_changed_values() {
                     self.demands.watch.notice(Event::Change, &name, *node);
                 }
+                if self.starts.is_ready_by_line(*node) {
+                    self.demands.watch.notice(Event::Ready, "", *node);
+                }
                 self.demands.watch.notice(Event::Log, &line, *node);
             }
+        }
+        for node in self.starts.take_first_messages(&self.lab) {
+            self.demands.watch.notice(Event::FirstMessage, "", node);
         }
         for notice in self.lab.file_notices() {
             self.demands.watch.notice(notice.event, &notice.name, notice.node);
@@ -510,6 +523,12 @@ impl Cluster for RealCluster {
 
     fn verify(&mut self, id: FaultId, action: &Action) -> Verification {
         cluster::verify(self, id, action)
+    }
+
+    fn uses_datagrams(&self) -> bool {
+        let replicas = &self.roster.replicas;
+        let mut links = replicas.iter().flat_map(|&from| replicas.iter().map(move |&to| Link { from, to }));
+        links.any(|link| self.lab.sent(link).is_ok_and(|sent| 0 < sent.datagrams))
     }
 
     fn watch(&mut self, triggers: Vec<Trigger>) {

@@ -30,8 +30,8 @@ fn with(mut all: Impairment, fate: Fate) -> Impairment {
             all.bytes_per_second = least([all.bytes_per_second, bytes_per_second])
         }
         Fate::Interrupted { ms } => all.flap = least([all.flap, Duration::from_millis(ms)]),
-        // Only the simulated world can hold messages; schedules with this fault are refused for this one.
-        Fate::Held { .. } => all.loss_ppm = 1_000_000,
+        Fate::Held { release } => all.hold = Some(release),
+        Fate::Late { ms } => all.delay += Duration::from_millis(ms),
     }
     all
 }

@@ -268,6 +268,7 @@ impl<C: Payload> Network<C> {
                 }
                 Fate::Interrupted { ms } if is_down(now, ms) => return Treatment::Lost,
                 Fate::Delayed { ms_max } => transit.delay += line.up_to_ms(ms_max),
+                Fate::Late { ms } => transit.delay += std::time::Duration::from_millis(ms),
                 Fate::Doubled { percent, ms_max } if line.happens(percent) => {
                     transit.again = Some(line.up_to_ms(ms_max))
                 }

@@ -80,7 +80,7 @@ impl Gates {
     pub(super) fn passes(&self, link: &LinkState) -> bool {
         let now = SwitchTime(u64::try_from(self.began.elapsed().as_nanos()).unwrap_or(u64::MAX));
         let impairment = link.impairment();
-        !link.is_cut() && impairment.is_none_or(|it| it.loss_ppm < ALL_PPM && !it.is_down(now))
+        link.is_open() && impairment.is_none_or(|it| it.loss_ppm < ALL_PPM && !it.is_down(now))
     }
 
     /// Waits until `is_so`, or until the lab is closed.

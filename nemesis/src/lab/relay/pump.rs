@@ -49,6 +49,7 @@ async fn read(mut from: impl AsyncRead + Unpin, link: &LinkState, mut pace: Pace
         if from.read_buf(&mut bytes).await.unwrap_or(0) == 0 {
             return;
         }
+        link.count_segment();
         let due = pace.due(link.impairment().as_ref(), bytes.len(), Instant::now());
         if hold.send((due, bytes)).await.is_err() {
             return;

@@ -31,7 +31,7 @@ pub(super) fn restarts(nemeses: &[&'static Nemesis], pace: &Pace, rng: &mut ChaC
 
 /// The backups are back before they are missed. The primary fails for long enough to be replaced: either while they are down, so that they
 /// cannot ask it, or when they had time to catch up.
-pub(super) fn restart(failure: Fault, from_ms: u64, pace: &Pace, rng: &mut ChaCha8Rng) -> Vec<Draw> {
+fn restart(failure: Fault, from_ms: u64, pace: &Pace, rng: &mut ChaCha8Rng) -> Vec<Draw> {
     let detector_ms = pace.detector_ms;
     let back_ms = from_ms + (detector_ms * 2 / 10).max(1);
     let fails_ms = match rng.random_range(0..2) {

@@ -9,7 +9,7 @@ use systems::NodeId;
 use super::{draw, profile, roster};
 use crate::episode::Episode;
 use crate::fault::{Family, Fault, PacketFault, Reconfiguration, Shape};
-use crate::profile::{Overlap, Profile, ProfileError, catalogue};
+use crate::profile::{Profile, ProfileError, catalogue};
 use crate::roster::Roster;
 use crate::schedule::Schedule;
 use crate::target::Target;
@@ -370,48 +370,6 @@ fn the_node_that_two_majorities_have_in_common_is_killed_at_one_of_its_steps() {
     }
 }
 
-/// The schedule of a system whose nodes replace a silent one after a second.
-fn patient(nemeses: &str, time_limit_s: u64, seed: u64) -> Schedule {
-    let (interval, limit) = (Duration::from_secs(5), Duration::from_secs(time_limit_s));
-    let detector = Duration::from_secs(1);
-    let profile = Profile::new(nemeses.parse().unwrap(), interval, limit, detector, Sight::Outside);
-    Schedule::draw(&profile.unwrap().with_overlap(Overlap::Rare), seed, &roster()).unwrap()
-}
-
-#[test]
-fn a_system_that_needs_seconds_to_recover_has_time_to_serve_under_faults() {
-    for seed in 0..SEEDS {
-        let schedule = patient("partition,pause,kill", 30, seed);
-        let episodes = schedule.episodes();
-        let families: BTreeSet<Family> = episodes.iter().map(|it| it.fault.family()).collect();
-        assert_eq!(families.len(), 3, "seed {seed}: {schedule}");
-        assert!(episodes.iter().any(|it| Duration::from_secs(4) <= length(it)), "seed {seed}: {schedule}");
-        let active_at = |ms: u64| {
-            let now = Duration::from_millis(ms);
-            episodes.iter().filter(|it| (it.from..it.from + length(it)).contains(&now)).count()
-        };
-        let overlaps = (0..30_000).step_by(100).filter(|ms| 1 < active_at(*ms)).count();
-        assert!(overlaps < 60, "seed {seed}: {overlaps} of 300 moments have several faults: {schedule}");
-    }
-}
-
-#[test]
-fn such_a_system_has_faults_in_runs_of_any_length() {
-    for (limit_s, seed) in
-        [1, 3, 5, 10, 300].into_iter().flat_map(|limit| (0..20).map(move |seed| (limit, seed)))
-    {
-        let schedule = patient("all", limit_s, seed);
-        assert!(!schedule.episodes().is_empty() && schedule.ends() < Duration::from_secs(limit_s));
-    }
-}
-
-#[test]
-fn partitions_in_turn_follow_each_other_without_a_break_in_such_a_system_too() {
-    let schedule = patient("turns", 30, 1);
-    let mut pairs = schedule.episodes().windows(2);
-    assert!(5 < schedule.episodes().len() && pairs.all(|pair| pair[1].from < pair[0].until), "{schedule}");
-}
-
 #[test]
 fn no_nemesis_draws_no_fault() {
     assert_eq!(draw("none", 30, 1), Schedule::default());
@@ -451,10 +409,8 @@ fn faults_that_need_more_nodes_are_not_drawn_and_refused_when_named() {
         Schedule::draw(&profile, 1, &roster())
     };
     assert!(outside("packet").unwrap().episodes().iter().all(|episode| episode.sight() == Sight::Outside));
-    assert_eq!(
-        outside("hold").unwrap_err().to_string(),
-        "nemesis \"hold\" cannot affect this system: packet.hold exists only in the simulated world"
-    );
+    assert!(outside("hold").is_ok());
+    assert!(outside("round").unwrap_err().to_string().ends_with("exists only in the simulated world"));
     let fixed = Roster { reserve: Vec::new(), ..two };
     assert_eq!(
         Schedule::draw(&profile("membership", 5, 30), 1, &fixed).unwrap_err().to_string(),

@@ -364,3 +364,24 @@ fn the_guide_names_every_nemesis_and_its_example_is_a_schedule() {
     let example = GUIDE.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
     assert!(2 <= parse(example).unwrap().episodes().len());
 }
+
+#[test]
+fn reactive_nemeses_and_roles_are_read_back_and_their_mistakes_are_named() {
+    let parse = |text: &str| Schedule::parse("f", text, &roster()).map_err(|error| error.to_string());
+    let kill = "[[fault]]\nfrom = '1s'\nuntil = '2s'\nfault = 'kill'\n";
+    for text in ["reactive = 'kill,power'".to_owned(), format!("{kill}target = ['n1', 'n2']\nprimary = 'n2'")]
+    {
+        let schedule = parse(&text).unwrap();
+        assert!(schedule.to_string().contains("format = 3"));
+        assert_eq!(parse(&schedule.to_string()), Ok(schedule));
+    }
+    assert!(parse("reactive = 'power'").unwrap().needs_disks());
+    for (text, problem) in [
+        (format!("reactive = 'kill'\n{kill}"), "a file has either this or faults"),
+        ("reactive = 'turns'".to_owned(), "not all of turns can draw"),
+        (format!("{kill}target = 'one'\nprimary = 'n2'"), "`primary` needs a list of nodes"),
+        (format!("{kill}target = ['n1']\nprimary = 'n9'"), "unknown node \"n9\""),
+    ] {
+        assert!(parse(&text).unwrap_err().contains(problem), "{text}");
+    }
+}

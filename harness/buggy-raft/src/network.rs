@@ -1,0 +1,138 @@
+//! Carries messages between nodes, over TCP or UDP, and requests from clients.
+
+use std::io::{self, BufRead, BufReader, Write};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream, ToSocketAddrs, UdpSocket};
+use std::sync::mpsc::{Receiver, Sender, SyncSender, channel, sync_channel};
+use std::thread;
+use std::time::Duration;
+
+use serde::Serialize;
+
+use crate::message::{CLIENT_PORT, Message, PEER_PORT, Reply, Request};
+
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(200);
+
+/// Further messages to a peer are dropped while this many wait.
+const QUEUE_MAX: usize = 256;
+
+const DATAGRAM_BYTES_MAX: usize = 64 << 10;
+
+#[derive(Debug)]
+pub(crate) enum Input {
+    Message(Message),
+    Request(Request, Sender<Reply>),
+}
+
+#[derive(Debug)]
+pub(crate) enum Network {
+    /// A queue for each peer's connection.
+    Tcp(Vec<SyncSender<Vec<u8>>>),
+    Udp(UdpSocket, Vec<SocketAddr>),
+}
+
+impl Network {
+    pub(crate) fn tcp(names: &[&str], inputs: &Sender<Input>) -> io::Result<Self> {
+        listen(PEER_PORT, inputs.clone(), read_messages)?;
+        let queue = |address| {
+            let (queue, lines) = sync_channel(QUEUE_MAX);
+            thread::spawn(move || write_lines(address, &lines));
+            queue
+        };
+        Ok(Self::Tcp(addresses(names, PEER_PORT)?.into_iter().map(queue).collect()))
+    }
+
+    pub(crate) fn udp(names: &[&str], inputs: &Sender<Input>) -> io::Result<Self> {
+        let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, PEER_PORT))?;
+        let (receiver, inputs) = (socket.try_clone()?, inputs.clone());
+        thread::spawn(move || {
+            let mut bytes = vec![0; DATAGRAM_BYTES_MAX];
+            loop {
+                let message =
+                    receiver.recv(&mut bytes).ok().map(|length| serde_json::from_slice(&bytes[..length]));
+                if let Some(Ok(message)) = message {
+                    let _ = inputs.send(Input::Message(message));
+                }
+            }
+        });
+        Ok(Self::Udp(socket, addresses(names, PEER_PORT)?))
+    }
+
+    /// The message may be lost.
+    pub(crate) fn send(&self, to: usize, message: &Message) {
+        match self {
+            Self::Tcp(queues) => drop(queues[to].try_send(line(message))),
+            Self::Udp(socket, addresses) => drop(socket.send_to(&line(message), addresses[to])),
+        }
+    }
+}
+
+pub(crate) fn listen_for_clients(inputs: &Sender<Input>) -> io::Result<()> {
+    listen(CLIENT_PORT, inputs.clone(), answer_requests)
+}
+
+pub(crate) fn addresses(names: &[&str], port: u16) -> io::Result<Vec<SocketAddr>> {
+    let address = |name: &&str| {
+        (*name, port)
+            .to_socket_addrs()?
+            .next()
+            .ok_or_else(|| io::Error::other(format!("{name} has no address")))
+    };
+    names.iter().map(address).collect()
+}
+
+pub(crate) fn connect(address: SocketAddr) -> io::Result<TcpStream> {
+    let stream = TcpStream::connect_timeout(&address, CONNECT_TIMEOUT)?;
+    stream.set_nodelay(true)?;
+    Ok(stream)
+}
+
+pub(crate) fn line(value: &impl Serialize) -> Vec<u8> {
+    let mut bytes = serde_json::to_vec(value).expect("all keys are strings");
+    bytes.push(b'\n');
+    bytes
+}
+
+/// Serves each connection in a thread of its own.
+fn listen(
+    port: u16,
+    inputs: Sender<Input>,
+    serve: fn(&TcpStream, &Sender<Input>) -> Option<()>,
+) -> io::Result<()> {
+    let listener = TcpListener::bind((Ipv4Addr::UNSPECIFIED, port))?;
+    thread::spawn(move || {
+        for stream in listener.incoming().flatten() {
+            let inputs = inputs.clone();
+            thread::spawn(move || serve(&stream, &inputs));
+        }
+    });
+    Ok(())
+}
+
+fn read_messages(stream: &TcpStream, inputs: &Sender<Input>) -> Option<()> {
+    for line in BufReader::new(stream).lines() {
+        inputs.send(Input::Message(serde_json::from_str(&line.ok()?).ok()?)).ok()?;
+    }
+    Some(())
+}
+
+fn answer_requests(mut stream: &TcpStream, inputs: &Sender<Input>) -> Option<()> {
+    stream.set_nodelay(true).ok()?;
+    for request in BufReader::new(stream).lines() {
+        let (client, reply) = channel();
+        inputs.send(Input::Request(serde_json::from_str(&request.ok()?).ok()?, client)).ok()?;
+        stream.write_all(&line(&reply.recv().ok()?)).ok()?;
+    }
+    Some(())
+}
+
+/// A line is lost if its connection has broken or cannot be made.
+fn write_lines(address: SocketAddr, lines: &Receiver<Vec<u8>>) {
+    let mut connection = None;
+    for line in lines {
+        connection = connection.or_else(|| connect(address).ok());
+        if connection.as_ref().is_none_or(|mut stream| stream.write_all(&line).is_err()) {
+            connection = None;
+            lines.try_iter().for_each(drop);
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! The nemesis that reacts to the system, against a Raft server that tribunal knows only through a manifest.
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use buggy_raft::Bug;
+use serde_json::Value;
+
+use crate::program::Place;
+use crate::results::{list, results};
+use crate::runner::Test;
+
+pub(crate) const TESTS: &[Test] = &[
+    ("a_real_run_draws_every_family_in_reaction_to_the_system_and_records_it", || {
+        let place = raft(None);
+        place.run("-s raft.toml -w append -r 100 --nemesis all --time-limit 12s --seed 1").exits(0);
+        let results = results(&place.latest());
+        let faults: Vec<&Value> =
+            list(&results["faults"]).iter().filter(|it| it["fault"] != "final-kill").collect();
+        assert!(faults.iter().all(|fault| fault["skipped"].is_null()), "{faults:?}");
+        let families: BTreeSet<&str> = faults.iter().filter_map(|fault| fault["family"].as_str()).collect();
+        assert_eq!(families, ["kill", "packet", "partition", "pause"].into());
+        let schedule = place.read("store/latest/schedule.toml");
+        assert_eq!(schedule.matches("[[fault]]").count(), faults.len(), "{schedule}");
+    }),
+    ("a_stale_read_from_a_deposed_leader_is_found_and_replays_from_the_record", || {
+        let place = raft(Some(Bug::ReadWithoutQuorum));
+        place.run("-s raft.toml -w append -r 100 --nemesis primaries --time-limit 80s --fail-fast").exits(1);
+        place.call("replay latest").exits(1);
+    }),
+    ("a_fault_on_the_primary_waits_until_there_is_one", || {
+        let place = raft(None);
+        let total_kill = "[[fault]]\nfrom = '500ms'\nuntil = '1s'\nfault = 'kill'\ntarget = 'all'";
+        let cut = "[[fault]]\nfrom = '600ms'\nuntil = '6s'\nfault = 'primaries'";
+        place.write("faults.toml", format!("{total_kill}\n{cut}"));
+        place.run("-s raft.toml -w append -r 50 --schedule faults.toml --time-limit 7s").exits(0);
+        let cut = &results(&place.latest())["faults"][1];
+        assert!(cut["verified"] == true && cut["begin_ns"].as_u64() > Some(1_000_000_000), "{cut}");
+    }),
+    ("clients_return_to_nodes_that_were_down", || {
+        let place = Place::new();
+        // These nodes store nothing, so the verdict is of no interest.
+        place.write("client.py", CLIENT);
+        place.write("three.toml", MANIFEST);
+        place.write(
+            "faults.toml",
+            "[[fault]]\nfrom = '500ms'\nuntil = '1s'\nfault = 'kill'\ntarget = ['n2', 'n3']",
+        );
+        place.run("-s three.toml -w register -r 100 --schedule faults.toml --time-limit 6s");
+        let journal = fs::read_to_string(place.latest().join("journal.jsonl")).expect("there is a journal");
+        let events = journal.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+        let is_late = |event: &Value| (2e9..6e9).contains(&event["t"].as_f64().unwrap_or(0.0));
+        let asked: BTreeSet<String> =
+            events.filter(is_late).filter_map(|it| Some(it["node"].as_str()?.to_owned())).collect();
+        assert_eq!(Vec::from_iter(asked), ["n1", "n2", "n3"]);
+    }),
+];
+
+/// Nodes that only accept connections.
+const MANIFEST: &str = r#"
+spares = 0
+run = "exec python3 -S -m http.server 7000"
+ready = "python3 -S -c 'import socket; socket.create_connection((\"{name}\", 7000))'"
+client = "exec python3 -S client.py"
+offers = ["read", "write"]
+"#;
+
+const CLIENT: &str = r#"
+import json, socket, sys
+for line in sys.stdin:
+    try:
+        socket.create_connection((json.loads(line)["ip"], 7000), timeout=1).close()
+        print('{"ok": null}', flush=True)
+    except OSError:
+        print('{"fail": "connection-refused"}', flush=True)
+"#;
+
+fn raft(bug: Option<Bug>) -> Place {
+    let place = Place::new();
+    let program = std::env::current_exe().expect("this binary has a path");
+    place.write("raft.toml", buggy_raft::manifest(&program, bug));
+    place
+}

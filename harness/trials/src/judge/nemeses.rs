@@ -1,0 +1,60 @@
+//! The names of `--nemesis` of which no fault happened in a real run.
+
+use nemesis::{Nemesis, catalogue};
+use record::fault::FaultRecord;
+use record::results::Gap;
+
+use super::Facts;
+use crate::test::WorldKind;
+
+/// A gap for each. Simulated runs have none, because each of them draws only some of the names on purpose.
+pub(super) fn without_faults(Facts { test, testimony, .. }: Facts<'_>) -> Vec<Gap> {
+    if test.world == WorldKind::Sim || test.shrunk {
+        return Vec::new();
+    }
+    let happened = || testimony.faults.iter().filter(|fault| fault.skipped.is_none() && !fault.is_final());
+    let requested = catalogue().iter().filter(|nemesis| test.nemesis.iter().any(|name| name == nemesis.name));
+    let missing = requested.filter(|nemesis| !happened().any(|fault| belongs_to(fault, nemesis)));
+    missing.map(|nemesis| Gap::minor(format!("the nemesis `{}`", nemesis.name))).collect()
+}
+
+fn belongs_to(fault: &FaultRecord, nemesis: &Nemesis) -> bool {
+    if nemesis.is_family() {
+        fault.family == nemesis.name
+    } else {
+        nemesis.attacks.iter().any(|attack| attack.fault.name() == fault.fault)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use contract::testimony::Testimony;
+    use histories::History;
+
+    use super::*;
+    use crate::Test;
+
+    #[test]
+    fn a_name_without_a_fault_is_a_gap() {
+        let fault = |family: &str, fault: &str, skipped: Option<&str>| FaultRecord {
+            family: family.to_owned(),
+            fault: fault.to_owned(),
+            skipped: skipped.map(str::to_owned),
+            ..FaultRecord::default()
+        };
+        let faults = vec![
+            fault("partition", "one", None),
+            fault("pause", "pause", Some("late")),
+            fault("kill", "final-kill", None),
+        ];
+        let nemesis = ["partition", "pause", "kill", "one", "bridge"].map(str::to_owned).into();
+        let test = &Test { nemesis, world: WorldKind::Real, ..crate::fixtures::judged("pb") };
+        let (history, testimony) =
+            (&History::builder().finish(), &Testimony { faults, ..Testimony::default() });
+        let gaps = without_faults(Facts { test, history, testimony });
+        assert_eq!(
+            Gap::list(&gaps).unwrap(),
+            "the nemesis `pause`; the nemesis `kill`; the nemesis `bridge`"
+        );
+    }
+}

@@ -1,0 +1,49 @@
+//! The processes that only read. They never wait for a write, so they stay connected to a server that the others have already left, and
+//! can see stale reads.
+
+use histories::Process;
+
+use crate::Test;
+use crate::test::WorldKind;
+
+/// One process in N only reads.
+const READER_ONE_IN: u64 = 3;
+
+/// Says which processes only read.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Readers {
+    /// A successor has the role of the process that it replaces, so some clients always write.
+    ByPlace { clients: u64 },
+    /// The number of the process decides. Recorded simulations depend on that.
+    ByNumber,
+}
+
+impl Readers {
+    pub(super) fn of(test: &Test) -> Self {
+        match test.world {
+            WorldKind::Real => Self::ByPlace { clients: test.concurrency.get() },
+            WorldKind::Sim => Self::ByNumber,
+        }
+    }
+
+    pub(super) const fn includes(self, Process(number): Process) -> bool {
+        let number = match self {
+            Self::ByPlace { clients } => number % clients,
+            Self::ByNumber => number,
+        };
+        number % READER_ONE_IN == READER_ONE_IN - 1
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn timeouts_do_not_turn_all_clients_of_a_real_run_into_readers() {
+        for clients in 1..=10 {
+            let mut successors_of_the_first = (0..20).map(|life| Process(life * clients));
+            assert!(!successors_of_the_first.any(|process| Readers::ByPlace { clients }.includes(process)));
+        }
+    }
+}

@@ -1,0 +1,75 @@
+//! Scenarios that test what nodes keep across a restart, and how they catch up. Each returns `None` if it cannot go on.
+
+use std::time::Duration;
+
+use super::script::Script;
+use crate::fault::Fault;
+use crate::target::Target;
+use crate::trigger::{Event, Trigger};
+
+/// All nodes crash just after a write was acknowledged. Half of the times the backups restart first and elect one of them, so that the
+/// primary's disk cannot make up for theirs.
+pub(super) async fn total_crash(script: &Script) -> Option<()> {
+    script.writes(script.number(1..=5)).await;
+    let late = script.primary().filter(|_| script.can_fail_over() && script.one_in(2));
+    let crash = script.crash(&script.replicas()).await?;
+    if let Some(primary) = late {
+        script.crash(&[primary]).await;
+        script.end([crash]).await;
+        // A start takes time of its own, so this says nothing about the time of a failover.
+        let timeout = script.failover_time().timeout();
+        script.until(timeout, |observed| observed.starting.len() <= 1).await;
+        if script.primary() == Some(primary) {
+            script.new_primary(&[primary], timeout).await?;
+        }
+        script.let_clients_work().await;
+    }
+    Some(())
+}
+
+/// Backups miss many writes. When they return and begin to catch up, the primary fails, or they crash again.
+pub(super) async fn catch_up(script: &Script) -> Option<()> {
+    let primary = Vec::from_iter(script.primary());
+    let lagging = script.minority_with(script.pick(&script.replicas_except(&primary))?, &primary);
+    script.add_disorder().await;
+    let removal = script.remove(&lagging).await;
+    removal.first()?;
+    let absence = if script.one_in(4) { 3.0..=6.0 } else { 0.5..=2.0 };
+    script.sleep(script.failovers(absence)).await;
+    script.end(removal).await;
+    let have_restarted = !script.observed().starting.is_empty();
+    if have_restarted {
+        let timeout = script.failover_time().timeout();
+        script.event(Trigger::next(Event::FirstMessage), timeout).await?;
+    } else if script.one_in(2) {
+        script.writes(script.number(1..=3)).await;
+    }
+    if !script.can_fail_over() || script.one_in(3) {
+        script.crash(&lagging).await?;
+        script.sleep(script.scaled(Duration::from_millis(50), 0.0..=1.0)).await;
+        return Some(());
+    }
+    let deposed = script.minority_with(script.primary()?, &lagging);
+    script.remove(&deposed).await.first()?;
+    script.failover(&deposed).await?;
+    script.let_clients_work().await;
+    Some(())
+}
+
+/// Kills every node that holds the data: all at once, or each primary in turn. A system that keeps its data in memory must not answer
+/// afterwards.
+pub(super) async fn last_copy(script: &Script) -> Option<()> {
+    if script.one_in(2) {
+        script.begin(Fault::KillAll, Target::All).await?;
+        script.sleep(script.failovers(0.1..=2.0)).await;
+        return Some(());
+    }
+    for _ in 0..script.replicas().len() {
+        let kill = script.begin(Fault::KillLastCopy, Target::Primaries).await?;
+        let timeout = script.failovers(0.1..=3.0);
+        script.new_primary(&[], timeout).await;
+        script.end([kill]).await;
+        script.until(timeout, |observed| !observed.primaries().is_empty()).await;
+    }
+    Some(())
+}

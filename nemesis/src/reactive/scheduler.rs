@@ -1,0 +1,234 @@
+//! Chooses the next scenario, and when it begins.
+//!
+//! Scenarios share the time of a run by weight: the next one is that which will then have used the least of its share. So a system with slow
+//! failovers gets few scenarios that wait for one, and as many of the others as a fast system.
+
+use std::time::Duration;
+
+use rand::seq::SliceRandom;
+
+use super::script::Script;
+use super::single::{Attacks, Length};
+use super::{LastCopy, elections, restarts};
+use crate::episode::Episode;
+use crate::fault::Family;
+use crate::schedule::DrawError;
+use crate::trigger::{Event, Trigger};
+
+/// The families that can take a node out of the cluster.
+const REMOVING: &[Family] = &[Family::Partition, Family::Pause, Family::Kill, Family::Power];
+const CRASHING: &[Family] = &[Family::Kill, Family::Power];
+
+/// The weight of the single faults of all names together.
+const BRIEF_WEIGHT: f64 = 8.0;
+const NOTICED_WEIGHT: f64 = 18.0;
+
+/// The other scenarios, with their weights.
+const COMBINED: [(Scenario, f64); 8] = [
+    (Scenario::Succession, 28.0),
+    (Scenario::SameTerm, 14.0),
+    (Scenario::LateVotes, 8.0),
+    (Scenario::TotalCrash, 6.0),
+    (Scenario::CatchUp, 8.0),
+    (Scenario::SimultaneousCandidates, 5.0),
+    (Scenario::HeldLink, 4.0),
+    (Scenario::Pair, 4.0),
+];
+
+/// The shortest time without faults between two scenarios.
+const GAP_MIN: Duration = Duration::from_millis(50);
+
+/// The nemesis pauses while fewer operations have succeeded than this share of those that succeed without faults.
+const SUCCESS_RATE_MIN: f64 = 0.8;
+
+/// The most faults of one scenario, with a margin.
+const SCENARIO_FAULTS_MAX: usize = 50;
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Scenario {
+    /// A fault of the nemesis with this index.
+    Single(usize, Length),
+    Pair,
+    Succession,
+    SameTerm,
+    SimultaneousCandidates,
+    LateVotes,
+    HeldLink,
+    TotalCrash,
+    CatchUp,
+    LastCopy,
+}
+
+/// A scenario and its share of the time.
+#[derive(Debug)]
+struct Share {
+    scenario: Scenario,
+    weight: f64,
+    used: Duration,
+}
+
+/// Runs one scenario after another.
+#[derive(Debug)]
+pub(super) struct Scheduler {
+    script: Script,
+    attacks: Vec<Attacks>,
+    shares: Vec<Share>,
+    /// The share of operations that succeeded before the first fault.
+    usual_success_rate: f64,
+}
+
+impl Scheduler {
+    pub(super) fn new(script: Script) -> Result<Self, DrawError> {
+        let nemeses = script.config().nemeses.nemeses();
+        let attacks = nemeses.iter().map(|nemesis| Attacks::new(nemesis, &script));
+        let attacks = attacks.collect::<Result<Vec<_>, _>>()?;
+        let names = attacks.len() as f64;
+        let singles = (0..attacks.len()).flat_map(|index| {
+            [(Length::Brief, BRIEF_WEIGHT), (Length::Noticed, NOTICED_WEIGHT)]
+                .map(|(length, weight)| (Scenario::Single(index, length), weight / names))
+        });
+        let share = |(scenario, weight)| Share { scenario, weight, used: Duration::ZERO };
+        let mut shares: Vec<Share> = singles.chain(COMBINED).map(share).collect();
+        shares.shuffle(&mut *script.rng());
+        Ok(Self { script, attacks, shares, usual_success_rate: 0.0 })
+    }
+
+    /// Returns when a schedule could not hold further faults. Usually the run ends before.
+    pub(super) async fn run(mut self) {
+        let script = self.script.clone();
+        let (begin, end) = script.window();
+        script.sleep(begin.saturating_sub(script.now())).await;
+        self.usual_success_rate = script.observed().success_rate();
+        for scenario in self.first_round() {
+            self.play(scenario).await;
+        }
+        // After this scenario a run may show nothing else, so it comes late, and not in every run.
+        let is_risked = script.config().last_copy == LastCopy::Risked && script.allows(Family::Kill);
+        let mut last_copy_at = (is_risked && !script.one_in(3)).then(|| end - (end - begin) / 5);
+        while script.fault_count() + SCENARIO_FAULTS_MAX < Episode::COUNT_MAX {
+            match (last_copy_at.take_if(|at| *at <= script.now()), self.next()) {
+                (Some(_), _) => self.play(Scenario::LastCopy).await,
+                (None, Some(scenario)) => self.play(scenario).await,
+                (None, None) => return,
+            }
+        }
+    }
+
+    /// One fault of each name, so that even a short run has all of them.
+    fn first_round(&self) -> Vec<Scenario> {
+        let (begin, end) = self.script.window();
+        let names = u32::try_from(self.attacks.len()).unwrap_or(u32::MAX);
+        let has_time = self.script.config().detector * 4 * names <= end - begin;
+        let length = if names == 1 || (has_time && names <= 3) { Length::Noticed } else { Length::Brief };
+        let mut round: Vec<Scenario> =
+            (0..self.attacks.len()).map(|index| Scenario::Single(index, length)).collect();
+        round.shuffle(&mut *self.script.rng());
+        round
+    }
+
+    fn next(&self) -> Option<Scenario> {
+        let failover = self.script.failover_time().typical();
+        let cost = |scenario| match scenario {
+            Scenario::Single(_, Length::Brief) => GAP_MIN,
+            _ => 2 * failover,
+        };
+        let used = |share: &Share| (share.used + cost(share.scenario)).as_secs_f64() / share.weight;
+        let possible = self.shares.iter().filter(|share| self.is_possible(share.scenario));
+        possible.min_by(|a, b| used(a).total_cmp(&used(b))).map(|share| share.scenario)
+    }
+
+    fn is_possible(&self, scenario: Scenario) -> bool {
+        let script = &self.script;
+        let can_depose = script.can_fail_over() && script.allows_any(REMOVING);
+        let has_quorums = 3 <= script.replicas().len();
+        let is_durable = script.observed().snapshot.standing.copies.is_empty();
+        let can_delay = script.allows_any(&[Family::Packet, Family::Partition]);
+        match scenario {
+            Scenario::Single(..) | Scenario::LastCopy => true,
+            Scenario::Pair => 2 <= self.attacks.len(),
+            Scenario::Succession => can_depose,
+            Scenario::SameTerm => can_depose && has_quorums && script.allows_any(CRASHING),
+            Scenario::SimultaneousCandidates => {
+                can_depose && has_quorums && script.allows_any(&[Family::Pause, Family::Partition])
+            }
+            Scenario::LateVotes | Scenario::HeldLink => can_depose && has_quorums && can_delay,
+            Scenario::TotalCrash => is_durable && script.allows_any(CRASHING),
+            Scenario::CatchUp => 0 < script.config().roster.spares && script.allows_any(REMOVING),
+        }
+    }
+
+    /// Plays a scenario, heals its faults, and waits until the next one may begin.
+    async fn play(&mut self, scenario: Scenario) {
+        let script = self.script.clone();
+        let begin = script.now();
+        script.begin_scenario();
+        // A scenario that cannot go on ends early. Its faults so far still count.
+        let _ = self.steps(scenario).await;
+        script.end_all().await;
+        let took = script.now() - begin;
+        self.await_recovery().await;
+        let rate_min = SUCCESS_RATE_MIN * self.usual_success_rate;
+        script.until(2 * took, |observed| rate_min <= observed.success_rate()).await;
+        script.sleep(self.next_begin(begin).saturating_sub(script.now()).max(GAP_MIN)).await;
+        if let Some(share) = self.shares.iter_mut().find(|share| share.scenario == scenario) {
+            share.used += script.now() - begin;
+        }
+    }
+
+    async fn steps(&self, scenario: Scenario) -> Option<()> {
+        let script = &self.script;
+        match scenario {
+            Scenario::Single(index, length) => {
+                let length_min = script.scaled(self.spacing(), 0.3..=1.0);
+                self.attacks[index].single(script, length, length_min).await
+            }
+            Scenario::Pair => {
+                let mut order: Vec<&Attacks> = self.attacks.iter().collect();
+                order.shuffle(&mut *script.rng());
+                order.first()?.followed_by(order.get(1)?, script).await
+            }
+            Scenario::Succession => elections::succession(script).await,
+            Scenario::SameTerm => elections::same_term(script).await,
+            Scenario::SimultaneousCandidates => elections::simultaneous_candidates(script).await,
+            Scenario::LateVotes => elections::late_votes(script).await,
+            Scenario::HeldLink => elections::held_link(script).await,
+            Scenario::TotalCrash => restarts::total_crash(script).await,
+            Scenario::CatchUp => restarts::catch_up(script).await,
+            Scenario::LastCopy => restarts::last_copy(script).await,
+        }
+    }
+
+    /// Waits until restarted nodes are ready, deposed primaries have stepped down, and a write succeeds.
+    async fn await_recovery(&self) {
+        let (script, recovery) = (&self.script, self.script.config().recovery);
+        script.until(recovery, |observed| observed.starting.is_empty()).await;
+        script.forget_starting_nodes();
+        if script.primary().is_some() {
+            let timeout = script.failover_time().timeout();
+            script.until(timeout, |observed| !observed.primaries().is_empty()).await;
+            script.until(script.failovers(1.0..=1.0), |observed| observed.primaries().len() == 1).await;
+        }
+        let writes = script.observed().counts.writes;
+        let timeout = script.failover_time().timeout();
+        script.writes_within(1, timeout).await;
+        // A workload may have no write that can succeed now, such as when all locks are taken.
+        if script.observed().counts.writes == writes && 0 < script.observed().counts.acknowledgements {
+            script.event(Trigger::next(Event::Acknowledgement), recovery).await;
+        }
+    }
+
+    /// The earliest time for the scenario after one that began at `begin`. In a long run, the faults that a schedule can hold are spread
+    /// over all of it.
+    fn next_begin(&self, begin: Duration) -> Duration {
+        let share_of_faults = self.script.fault_count() as f64 / Episode::COUNT_MAX as f64;
+        let spaced = begin + self.script.scaled(self.spacing(), 0.6..=1.4);
+        spaced.max(self.script.window().1.mul_f64(share_of_faults))
+    }
+
+    /// The mean time between two scenarios that the user has asked for; less if the run is too short for two faults of each name.
+    fn spacing(&self) -> Duration {
+        let (begin, end) = self.script.window();
+        let interval = self.script.config().interval.min((end - begin).div_f64(2.2));
+        interval.div_f64(self.attacks.len() as f64)
+    }
+}
