@@ -225,7 +225,7 @@ fn errors_name_file_line_and_fault() {
          partition.majority, partition.minority-third, partition.majorities-ring, partition.bridge, partition.one-way-in, \
          partition.one-way-out, partition.single-link, partition.client-to-node, partition.primary-from-service, \
          partition.primaries, pause, pause.one, freeze, kill, kill.one, kill-expendable, kill-last-copy, kill-all, stop, packet.loss, packet.delay, packet.duplicate, \
-         packet.reorder, packet.hold, packet.hold-kind, packet.reply-loss, packet.slow, packet.corrupt, packet.jitter, packet.flapping, membership.grow, \
+         packet.reorder, packet.hold, packet.hold-kind, packet.reply-loss, packet.slow, packet.corrupt, packet.jitter, packet.flapping, packet.latency, packet.hold-in, packet.hold-link, membership.grow, \
          membership.shrink, membership.replace, power, disk.slow-sync, disk.failed-sync, disk.disk-full, disk.read-only, disk.lying-sync, disk.flipped-bits, disk.old-state, disk.truncation, \
          clock.skew, clock.jump, clock.strobe, clock.drift, resource.cpu, resource.memory, resource.descriptors)",
     );
@@ -337,8 +337,8 @@ fn the_second_of_two_equal_ids_is_refused() {
 #[test]
 fn syntax_errors_name_the_line() {
     check_refused(
-        "format = 3",
-        "faults.toml, line 1: it has format 3, written by a newer tribunal; this one reads formats up to 2",
+        "format = 4",
+        "faults.toml, line 1: it has format 4, written by a newer tribunal; this one reads formats up to 3",
     );
     check_refused(
         &with("from = 5"),
@@ -350,7 +350,7 @@ fn syntax_errors_name_the_line() {
     );
     check_refused(
         &with("wen = 5"),
-        "faults.toml, line 7: unknown field `wen`, expected one of `id`, `from`, `until`, `fault`, `target`, `seed`, `every`, `on`, `lasts`, `off`",
+        "faults.toml, line 7: unknown field `wen`, expected one of `id`, `from`, `until`, `fault`, `target`, `primary`, `seed`, `every`, `on`, `lasts`, `off`",
     );
     check_refused("[[fault]]\nid = 1", "faults.toml, line 1: missing field `from`");
     check_refused("[[fault]\n", "faults.toml, line 1: unclosed array table, expected `]`");
