@@ -19,7 +19,9 @@ pub(crate) const TESTS: &[Test] = &[
             let ended = run(&place, &format!("{wait}; {server}"), "--consistency eventual").exits(1);
             let anomalies = &results(&place.latest())["anomalies"];
             assert!(anomalies[0]["kind"] == kind && anomalies[1].is_null(), "{}", ended.said);
-            place.call("check store/latest").exits(2).says(&["stopped before its final reads"]);
+            place.call("check store/latest").exits(1);
+            place.write("alone.jsonl", place.read("store/latest/journal.jsonl"));
+            place.call("check alone.jsonl").exits(2).says(&["stopped before its final reads"]);
         }
     }),
     ("fail_fast_lets_a_correct_system_run_to_its_end", || {

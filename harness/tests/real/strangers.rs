@@ -27,7 +27,10 @@ pub(crate) const TESTS: &[Test] = &[
         let (ended, results) =
             run("read-only", "plain", "--workload register --nemesis none --time-limit 5s");
         assert_eq!(results["cause"], "unavailable", "{}", ended.said);
-        ended.says(&["no write was accepted", "longest outage of writes"]);
+        let is_last_write =
+            |it: &Value| it["sentence"].as_str().is_some_and(|it| it.contains("no write was accepted"));
+        assert!(list(&results["anomalies"]).iter().any(is_last_write), "{}", ended.said);
+        ended.says(&["no write was answered", "longest outage of writes"]);
     }),
     ("a_system_that_refuses_nearly_everything_gets_a_warning", || {
         let (ended, results) = run("strict", "plain", "--workload register --nemesis none --time-limit 3s");

@@ -397,7 +397,9 @@ impl Faults {
             Some(trigger) => format!("at {trigger}: {words}"),
             None => words,
         };
-        let record = FaultRecord { nodes: nodes.into_iter().collect(), resolved, ..blank(episode) };
+        let resolved = with_trigger(words);
+        let impact = impact.map(|Impact { why, effect }| Impact { why: with_trigger(why), effect });
+        let record = FaultRecord { nodes: nodes.into_iter().collect(), resolved, impact, ..blank(episode) };
         if let Some(primary) = &mut self.primary {
             primary.node(standing);
             primary.note_fault(episode.id, &action, &record.nodes, stage.world.now());
