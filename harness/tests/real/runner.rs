@@ -53,7 +53,8 @@ pub(crate) fn run() -> ExitCode {
         [runs::TESTS, flaws::TESTS, foreign::TESTS, strangers::TESTS, maelstrom::TESTS, library::TESTS];
     let of_users =
         [crate::foreign_logs::TESTS, crate::maelstrom_protocol::TESTS, folders::TESTS, coverage::TESTS];
-    let of_failures = [crate::invariants::TESTS, crate::fail_fast::TESTS, crate::cases::TESTS];
+    let of_failures =
+        [crate::reactive::TESTS, crate::invariants::TESTS, crate::fail_fast::TESTS, crate::cases::TESTS];
     let whole = whole
         .into_iter()
         .chain(of_users)

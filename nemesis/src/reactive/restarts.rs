@@ -34,7 +34,7 @@ pub(super) async fn catch_up(script: &Script) -> Option<()> {
     script.add_disorder().await;
     let removal = script.remove(&lagging).await;
     removal.first()?;
-    let absence = if script.one_in(4) { 3.0..=6.0 } else { 0.5..=2.0 };
+    let absence = if script.one_in(4) { 3.0..=6.0 } else { 1.0..=2.5 };
     script.sleep(script.failovers(absence)).await;
     script.end(removal).await;
     let have_restarted = !script.observed().starting.is_empty();

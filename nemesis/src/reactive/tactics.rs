@@ -158,12 +158,21 @@ impl Script {
         }
     }
 
-    /// Mostly duplicates or reorders many messages on all links, if the nodes use datagrams. TCP would hide it.
+    /// Mostly duplicates many messages on all links, and often reorders them, if the nodes use datagrams. TCP would hide both.
     pub(super) async fn add_disorder(&self) {
-        if !self.allows(Family::Packet) || !self.observed().snapshot.uses_datagrams || self.one_in(4) {
+        if !self.allows(Family::Packet) || !self.observed().snapshot.uses_datagrams {
             return;
         }
-        let fault = Fault::Packet(if self.one_in(2) { PacketFault::Duplicate } else { PacketFault::Reorder });
+        if !self.one_in(4) {
+            self.disturb_all_links(Fault::Packet(PacketFault::Duplicate)).await;
+        }
+        if self.one_in(2) {
+            self.disturb_all_links(Fault::Packet(PacketFault::Reorder)).await;
+        }
+    }
+
+    /// Injects `fault` with a seed that affects many messages, and delays them by less than a failover.
+    async fn disturb_all_links(&self, fault: Fault) {
         let (typical, nodes) = (self.failover_time().typical(), self.replicas().len());
         let is_strong = |Plan { action, .. }| match action {
             Action::Disturb(Disturbance {
