@@ -38,7 +38,10 @@ impl Packing {
         match head {
             [0x1f, 0x8b, ..] => Self::Gzip,
             [b'P', b'K', 3, 4, ..] | [b'P', b'K', 5, 6, ..] => Self::Zip,
-            _ if head.get(257..262) == Some(b"ustar") => Self::Tar,
+            // The marks of POSIX and of GNU tar. Both end with a null byte, which no text has.
+            _ if head.get(257..263) == Some(b"ustar\0") || head.get(257..265) == Some(b"ustar  \0") => {
+                Self::Tar
+            }
             _ => Self::Plain,
         }
     }

@@ -199,3 +199,11 @@ fn a_damaged_archive_gives_the_same_history_or_one_sentence() {
         }
     }
 }
+
+#[test]
+fn a_word_at_the_place_of_the_mark_of_tar_makes_no_archive() {
+    let begin = r#"{:type :invoke, :process 0, :f :write, :value ""#;
+    let text = format!("{begin}{}ustard\"}}\n", "m".repeat(257 - begin.len()));
+    let parsed = histories::format::read_packed(std::io::Cursor::new(text), "pipe", Default::default());
+    assert_eq!(parsed.expect("it is a history").history.operations().len(), 1);
+}
