@@ -40,7 +40,7 @@ pub(crate) const TESTS: &[Test] = &[
     }),
 ];
 
-/// Runs a system with this fault once, whose clients have this habit.
+/// Runs a system with this fault once, whose clients have this habit. `check` must give the same verdict.
 fn run(fault: &str, habit: &str, options: &str) -> (Ended, Value) {
     let place = Place::new();
     let manifest = format!(
@@ -50,5 +50,10 @@ fn run(fault: &str, habit: &str, options: &str) -> (Ended, Value) {
     let manifest = place.write("system/faulty.toml", manifest);
     place.write("system/faulty.py", include_str!("faulty.py"));
     place.write("system/faulty_client.py", include_str!("faulty_client.py"));
-    (place.run(&format!("--system {manifest:?} --seed 1 {options}")), results(&place.latest()))
+    let ended = place.run(&format!("--system {manifest:?} --seed 1 {options}"));
+    let results = results(&place.latest());
+    let verdict = results["verdict"].as_str().expect("it was judged").to_uppercase();
+    let checked = place.call(&format!("check {:?} --certificate none", place.latest()));
+    assert!(checked.said.starts_with(&verdict), "the run was {verdict}, but: {}", checked.said);
+    (ended, results)
 }
