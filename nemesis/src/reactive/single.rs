@@ -3,6 +3,8 @@
 use std::cell::RefCell;
 use std::time::Duration;
 
+use systems::NodeId;
+
 use super::script::{Injected, Script};
 use crate::deck::Deck;
 use crate::fault::{Family, Fault, Shape};
@@ -51,10 +53,10 @@ impl Attacks {
     /// One fault. It lasts at least for `length_min`, unless it is a brief pause or crash.
     pub(super) async fn single(&self, script: &Script, length: Length, length_min: Duration) -> Option<()> {
         let (fault, injected) = if self.stops_nodes() && script.one_in(2) {
-            let has_node = self.await_moment(script).await;
-            self.inject(script, has_node).await?
+            let that_node = self.await_moment(script).await;
+            self.inject(script, that_node).await?
         } else {
-            self.inject(script, false).await?
+            self.inject(script, None).await?
         };
         let earliest_end = script.now() + length_min;
         match length {
@@ -70,11 +72,11 @@ impl Attacks {
 
     /// A fault, and one of `second` while the system reacts to it.
     pub(super) async fn followed_by(&self, second: &Self, script: &Script) -> Option<()> {
-        let (_, first) = self.inject(script, false).await?;
+        let (_, first) = self.inject(script, None).await?;
         let reports_elections = 0 < script.observed().counts.view_changes;
         let event = if reports_elections && script.one_in(2) { Event::ViewChange } else { Event::NewPrimary };
-        let has_node = script.event(Trigger::next(event), script.failovers(0.2..=2.0)).await.is_some();
-        let (_, other) = second.inject(script, has_node).await?;
+        let cue = script.event(Trigger::next(event), script.failovers(0.2..=2.0)).await;
+        let (_, other) = second.inject(script, cue.and_then(|cue| cue.node)).await?;
         script.sleep(second.brief(script)).await;
         await_completion(script, &other).await;
         script.end([other]).await;
@@ -83,13 +85,13 @@ impl Attacks {
         Some(())
     }
 
-    /// Injects the next fault of the deck that has an effect now. If `has_node`, a fault on one node hits that of the last event.
-    async fn inject(&self, script: &Script, has_node: bool) -> Option<(Fault, Injected)> {
+    /// Injects the next fault of the deck that has an effect now. A fault on one node hits `that_node`, the node of the last event.
+    async fn inject(&self, script: &Script, that_node: Option<NodeId>) -> Option<(Fault, Injected)> {
         let cards = self.deck.borrow().len();
         for _ in 0..2 * cards {
             let (fault, targets) = self.deck.borrow_mut().deal(&mut script.rng());
             let target = match script.pick(&targets)? {
-                Target::One if has_node && fault.takes(&Target::ThatNode) => Target::ThatNode,
+                Target::One if that_node.is_some() && fault.takes(&Target::ThatNode) => Target::ThatNode,
                 target => by_role(script, fault, target),
             };
             if let Some(injected) = script.begin(fault, target).await {
@@ -99,18 +101,18 @@ impl Attacks {
         None
     }
 
-    /// Waits for an acknowledgement, or until a program is about to change a file. Returns whether the event has a node.
-    async fn await_moment(&self, script: &Script) -> bool {
+    /// Waits for an acknowledgement, or until a program is about to change a file. Returns the node of the event.
+    async fn await_moment(&self, script: &Script) -> Option<NodeId> {
         let file_event = script.pick(&self.file_events.borrow()).filter(|_| script.one_in(2));
         let Some(event) = file_event else {
             script.writes(script.number(1..=5)).await;
-            return false;
+            return None;
         };
-        let has_happened = script.event(Trigger::next(event), FILE_EVENT_TIMEOUT).await.is_some();
-        if !has_happened {
+        let cue = script.event(Trigger::next(event), FILE_EVENT_TIMEOUT).await;
+        if cue.is_none() {
             self.file_events.borrow_mut().retain(|other| *other != event);
         }
-        has_happened
+        cue?.node
     }
 
     fn brief(&self, script: &Script) -> Duration {
