@@ -7,7 +7,7 @@ use buggy_raft::Bug;
 use crate::built_in::{self, Flaw};
 
 /// The bugs of the Raft server with which the scenarios of the nemesis were tuned. With the other bugs they were only measured.
-const TUNED: [Bug; 7] = [
+const TUNED: [Bug; 9] = [
     Bug::VoteNotPersisted,
     Bug::VoteByLength,
     Bug::AckBeforeSync,
@@ -15,6 +15,8 @@ const TUNED: [Bug; 7] = [
     Bug::StaleVote,
     Bug::CommitOldTerm,
     Bug::DuplicateVote,
+    Bug::VoteResetInTerm,
+    Bug::AlwaysTruncate,
 ];
 
 /// A server, with a bug or without.

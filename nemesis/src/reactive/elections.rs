@@ -41,22 +41,30 @@ pub(super) async fn succession(script: &Script) -> Option<()> {
 /// Makes two nodes stand for election in the same term, one after the other. The old primary is down during the first election, so when it
 /// restarts it asks for votes in the term that has just been won. Mostly the voters have restarted in between.
 pub(super) async fn same_term(script: &Script) -> Option<()> {
-    if !script.one_in(4) {
+    // Otherwise the voters hear the winner's first heartbeat. It has no entries, because clients are cut off until then.
+    let voters_restart = !script.one_in(4);
+    if voters_restart {
         script.add_latency().await;
     }
     let old = script.minority_with(script.primary()?, &[]);
     let no_writes = script.stop_writes().await;
     let crash = script.crash(&old).await?;
-    script.end(no_writes).await;
+    if voters_restart {
+        script.end(no_writes.clone()).await;
+    }
     let before = script.observed().candidacies.clone();
     let winners = script.minority_with(script.failover(&old).await?, &old);
     let since = |(node, count): (&NodeId, &u32)| count - before.get(node).unwrap_or(&0);
     let terms = script.observed().candidacies.iter().map(since).max().unwrap_or(0);
+    if !voters_restart {
+        script.sleep(script.failovers(0.05..=0.2)).await;
+    }
     if script.cut_off(&winners).await.is_none() {
         script.inject(Fault::Pause, &winners).await;
     }
+    script.end(no_writes).await;
     let voters = script.replicas_except(&[&old[..], &winners].concat());
-    let restart = if script.one_in(4) { None } else { script.crash(&voters).await };
+    let restart = if voters_restart { script.crash(&voters).await } else { None };
     script.end([crash]).await;
     // The old primary passes the terms without a winner while nobody can tell it of a later one.
     if restart.is_some() && 1 < terms {
@@ -120,6 +128,24 @@ pub(super) async fn late_votes(script: &Script) -> Option<()> {
     script.writes(script.number(2..=8)).await;
     // The candidate stands again meanwhile, so its term is the highest when the votes arrive.
     script.sleep(script.failovers(0.3..=1.2)).await;
+    Some(())
+}
+
+/// The primary stops while its messages are duplicated and reordered. So the last ones that the backups get from it are outdated.
+pub(super) async fn outdated_messages(script: &Script) -> Option<()> {
+    if script.observed().snapshot.uses_datagrams {
+        script.disturb_all_links(Fault::Packet(PacketFault::Duplicate)).await;
+    }
+    // Messages on different TCP connections can overtake each other, too.
+    script.disturb_all_links(Fault::Packet(PacketFault::Reorder)).await;
+    script.writes(script.number(5..=20)).await;
+    let primary = [script.primary()?];
+    // A partition would drop the messages that are under way.
+    if script.crash(&primary).await.is_none() {
+        script.inject(Fault::Pause, &primary).await?;
+    }
+    script.failover(&primary).await?;
+    script.let_clients_work().await;
     Some(())
 }
 

@@ -24,13 +24,14 @@ const BRIEF_WEIGHT: f64 = 8.0;
 const NOTICED_WEIGHT: f64 = 18.0;
 
 /// The other scenarios, with their weights.
-const COMBINED: [(Scenario, f64); 8] = [
+const COMBINED: [(Scenario, f64); 9] = [
     (Scenario::Succession, 28.0),
-    (Scenario::SameTerm, 14.0),
+    (Scenario::SameTerm, 18.0),
     (Scenario::LateVotes, 8.0),
     (Scenario::TotalCrash, 6.0),
     (Scenario::CatchUp, 8.0),
     (Scenario::SimultaneousCandidates, 5.0),
+    (Scenario::OutdatedMessages, 5.0),
     (Scenario::HeldLink, 4.0),
     (Scenario::Pair, 4.0),
 ];
@@ -53,6 +54,7 @@ enum Scenario {
     SameTerm,
     SimultaneousCandidates,
     LateVotes,
+    OutdatedMessages,
     HeldLink,
     TotalCrash,
     CatchUp,
@@ -152,6 +154,10 @@ impl Scheduler {
                 can_depose && has_quorums && script.allows_any(&[Family::Pause, Family::Partition])
             }
             Scenario::LateVotes | Scenario::HeldLink => can_depose && has_quorums && can_delay,
+            Scenario::OutdatedMessages => {
+                let can_stop = script.allows_any(&[Family::Pause, Family::Kill, Family::Power]);
+                script.can_fail_over() && can_stop && script.allows(Family::Packet)
+            }
             Scenario::TotalCrash => is_durable && script.allows_any(CRASHING),
             Scenario::CatchUp => 0 < script.config().roster.spares && script.allows_any(REMOVING),
         }
@@ -191,6 +197,7 @@ impl Scheduler {
             Scenario::SameTerm => elections::same_term(script).await,
             Scenario::SimultaneousCandidates => elections::simultaneous_candidates(script).await,
             Scenario::LateVotes => elections::late_votes(script).await,
+            Scenario::OutdatedMessages => elections::outdated_messages(script).await,
             Scenario::HeldLink => elections::held_link(script).await,
             Scenario::TotalCrash => restarts::total_crash(script).await,
             Scenario::CatchUp => restarts::catch_up(script).await,

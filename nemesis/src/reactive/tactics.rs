@@ -172,7 +172,7 @@ impl Script {
     }
 
     /// Injects `fault` with a seed that affects many messages, and delays them by less than a failover.
-    async fn disturb_all_links(&self, fault: Fault) {
+    pub(super) async fn disturb_all_links(&self, fault: Fault) {
         let (typical, nodes) = (self.failover_time().typical(), self.replicas().len());
         let is_strong = |Plan { action, .. }| match action {
             Action::Disturb(Disturbance {
