@@ -7,6 +7,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use record::layout;
 use record::results::Results;
 use record::store::{RunFolder, Store};
 use record::tidy::remove_run;
@@ -103,7 +104,8 @@ impl Job {
     }
 
     fn remove(mut self) {
-        if self.process.wait().is_ok() {
+        // A run that is cancelled at its very start has not listed its files.
+        if self.process.wait().is_ok() && layout::list(self.folder.path()).is_ok() {
             remove_run(&self.folder);
         }
     }
@@ -114,4 +116,23 @@ pub(crate) fn run_folder(folder: &Path, registry: &Registry) -> io::Result<u8> {
     set_parent_process_death_signal(Some(Signal::KILL))?;
     let folder = RunFolder::open(folder);
     Ok(lab::run_in(&Case::load(&folder, registry)?, &folder, machine_time(), RunOptions::SILENT)?.exit_code())
+}
+
+#[cfg(test)]
+mod tests {
+    use nemesis::Schedule;
+
+    use super::*;
+    use crate::fixtures;
+
+    #[test]
+    fn a_run_that_is_cancelled_at_its_start_leaves_nothing() {
+        let store = tempfile::tempdir().unwrap();
+        let case = Case { test: fixtures::test("pb"), schedule: Schedule::default() };
+        let folder = case.create_in(&Store::at(store.path())).unwrap();
+        fs_err::create_dir_all(folder.system()).unwrap();
+        fs_err::write(folder.system().join("client.py"), "").unwrap();
+        Job { case, folder: folder.clone(), process: Command::new("true").spawn().unwrap() }.remove();
+        assert!(!folder.path().exists());
+    }
 }
