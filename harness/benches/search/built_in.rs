@@ -14,6 +14,9 @@ use serde_json::{Value, json};
 /// The first argument that selects the client.
 const CLIENT: &str = "built-in-client";
 
+/// The event log of a node. It is not on the disk that loses power, and only its lines about roles are printed.
+const EVENTS: &str = "/dev/shm/events";
+
 const PORT: u16 = 7000;
 const NODES: usize = 5;
 
@@ -51,8 +54,9 @@ pub(crate) fn manifest(benchmark: &Path, tribunal: &Path, Flaw { system, name }:
         r#"nodes = {NODES}
 lists.peers = "--peer {{name}}={{ip}}:{PORT} "
 run = """
-'{tribunal}' node own {system} --flaw {name} --name {{name}} {{peers}} --seed {{number}} --data {{data}} --events /dev/stdout |
-    grep --line-buffered -E '{gained}|{lost}|{election}'
+: > {EVENTS}
+tail -n +1 -f {EVENTS} | grep --line-buffered -E '{gained}|{lost}|{election}' &
+exec '{tribunal}' node own {system} --flaw {name} --name {{name}} {{peers}} --seed {{number}} --data {{data}} --events {EVENTS}
 """
 client = "exec '{benchmark}' {CLIENT} {system}"
 primary = {{ gained = "{gained}", lost = "{lost}" }}

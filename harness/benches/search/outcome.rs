@@ -89,6 +89,9 @@ fn cells(runs: &[&Outcome]) -> [String; 5] {
     let median =
         times.get(runs.len() / 2).map_or_else(|| "-".to_owned(), |seconds| format!("{seconds:.0} s"));
     let minutes = sum(|run| run.minutes);
+    if runs.iter().any(|run| run.minutes == 0.0) {
+        return ["a run did not start", "-", "-", "-", "-"].map(str::to_owned);
+    }
     [
         format!("{} of {}", times.len(), runs.len()),
         median,
