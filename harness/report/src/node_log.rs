@@ -160,9 +160,11 @@ fn lines(text: &[u8]) -> Vec<Line> {
         }
         begin = end + 1;
     }
+    // `vr` has an event of that name, too.
+    let has_values = memmem::find(text, b"\"event\":{\"reported\":").is_some();
     let kind = |name| match name {
         SAID => Kind::Said,
-        REPORTED => Kind::Report,
+        REPORTED if has_values => Kind::Report,
         ASSERTION => Kind::Routine,
         _ if ROUTINE_MIN < counts[name] => Kind::Routine,
         _ => Kind::Notable,

@@ -238,7 +238,7 @@ impl<'a> Lists<'a> {
             self.examine_elements(txn, key, list);
             return NONE;
         }
-        let longest = self.longest[key.0 as usize];
+        let (longest, own) = (self.longest[key.0 as usize], &list[others.len()..]);
         if !is_beginning(others, longest) {
             let differs = others.iter().zip(longest).position(|(one, other)| one != other).unwrap_or(0);
             let other = self.readers[key.0 as usize];
@@ -258,6 +258,9 @@ impl<'a> Lists<'a> {
         }
         let Some(last) = others.last() else { return self.bases[key.0 as usize] };
         let slot = self.made[last.0 as usize];
+        if let Some(repeated) = own.iter().find(|element| self.made[element.0 as usize] <= slot) {
+            self.note(Phenomenon::Duplicate, txn, *repeated, Some(txn));
+        }
         if 0 < before.appended && before.made <= slot {
             // Its own element is there a second time.
             self.note(Phenomenon::FutureRead, txn, *last, None);

@@ -122,3 +122,32 @@ fn counted(trigger: &Trigger, since: Mark, now: Mark) -> Option<Trigger> {
 fn whole_ms(time: Duration) -> Duration {
     Duration::new(time.as_secs(), time.subsec_millis() * 1_000_000)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::trigger::Event;
+
+    #[test]
+    fn a_beginning_counts_events_from_the_start_of_the_scenario_and_an_end_from_the_beginning() {
+        let mark = |seconds, new_primaries| Mark {
+            time: Duration::from_secs(seconds),
+            counts: Counts { new_primaries, ..Counts::default() },
+        };
+        let cue =
+            Cue { trigger: Trigger::next(Event::NewPrimary), since: Duration::from_secs(11), node: None };
+        let mut recording = Recording::default();
+        recording.begin_scenario(mark(10, 5));
+        recording
+            .begin(recording.draft(Fault::Kill, Target::ThatNode, 0, mark(12, 7), Some(&cue)), mark(12, 7));
+        recording.end(FaultId(1), mark(13, 8), Some(&cue), Duration::from_secs(2));
+        let [Episode { from, until, triggers, .. }] = &recording.episodes(Duration::MAX)[..] else {
+            panic!()
+        };
+        assert_eq!((from.as_secs(), until.as_secs()), (10, 15));
+        assert_eq!(
+            (triggers.on.clone(), triggers.off.clone()),
+            ("2 new-primary".parse().ok(), "new-primary".parse().ok())
+        );
+    }
+}

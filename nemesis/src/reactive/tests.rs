@@ -202,7 +202,7 @@ fn the_record_is_a_schedule_file_with_the_events_and_roles_of_the_run() {
         let text = schedule.to_string();
         assert_eq!(Schedule::parse("record", &text, &model.config.roster), Ok(schedule));
         assert!(text.contains("acknowledgement write\"") && text.contains("primary = \"n"), "{text}");
-        assert!(nodes < 3 || text.contains("on = \"2 new-primary\""), "{text}");
+        assert!(nodes < 3 || text.contains("on = \"new-primary\""), "{text}");
     }
 }
 

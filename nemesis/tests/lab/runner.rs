@@ -56,6 +56,7 @@ fn trials(user: User) -> Vec<Trial> {
     }
     let scenarios = engine::SCENARIOS.iter().map(|(name, _)| {
         let is_ignored = missing.is_some()
+            || lacks_fuse(user, name)
             || engine::needs(name).is_some_and(|(need, file)| skipped::unless(file.exists(), need, name));
         let test = move || confined(user, name);
         Trial::test(format!("{}{name}", user.prefix()), test).with_ignored_flag(is_ignored)
@@ -65,6 +66,14 @@ fn trials(user: User) -> Vec<Trial> {
         trial.with_ignored_flag(missing.is_some())
     });
     scenarios.chain(chains).collect()
+}
+
+/// Whether this scenario needs /dev/fuse, and only root may open it.
+fn lacks_fuse(user: User, scenario: &str) -> bool {
+    let is_open = fs::metadata("/dev/fuse").is_ok_and(|device| device.permissions().mode() & 0o006 == 0o006);
+    let needs_fuse =
+        user == User::Unprivileged && scenario == "a_node_loses_with_its_power_what_it_had_not_synced";
+    needs_fuse && skipped::unless(is_open, "unprivileged-lab", scenario)
 }
 
 /// What this user lacks for a lab, according to the doctor; `None` when nothing is missing.
