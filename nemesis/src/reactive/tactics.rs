@@ -243,5 +243,7 @@ impl Script {
     pub(super) async fn let_clients_work(&self) {
         self.writes(self.number(2..=8)).await;
         self.sleep(self.failovers(0.05..=0.3).min(CLIENTS_FOLLOW_WITHIN)).await;
+        // Faults that end now are recorded with this event, so in a replay they also outlast a slower election.
+        self.writes(1).await;
     }
 }
