@@ -17,9 +17,7 @@ pub(crate) const TESTS: &[Test] = &[
         found("pb-sole-primary-restart-serves", options);
     }),
     ("a_view_service_that_forgets_is_found", || {
-        let options =
-            "--workload append --nemesis kill-service,partition --time-limit 6s --nemesis-interval 1s";
-        found("vs-volatile", options);
+        found("vs-volatile", "--workload append --schedule service.toml --time-limit 6s");
     }),
     ("a_primary_that_reads_locally_is_found", || {
         let options = "--workload register --nemesis primaries --time-limit 5s --nemesis-interval 1s";
@@ -49,6 +47,7 @@ target = ["n1"]
 fn found(flaw: &str, options: &str) {
     let place = Place::new();
     place.write("restarts.toml", RESTARTS);
+    place.write("service.toml", include_str!("service.toml"));
     let flaws = serde_json::from_str(&place.call("list flaws --json").printed).expect("--json gives JSON");
     assert!(list(&flaws).iter().any(|note| note["name"] == flaw), "{flaw} is not listed: {flaws}");
     let seeded = SEEDS.map(|seed| format!("{options} --seed {seed}"));

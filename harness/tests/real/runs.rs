@@ -46,8 +46,7 @@ world = "real"
 system = "pb"
 workload = "append"
 flaw = "vs-volatile"
-nemesis = "kill-service,kill"
-nemesis-interval = "500ms"
+schedule = "service.toml"
 time-limit = "6s"
 recovery = "2s"
 runs = 1
@@ -56,6 +55,7 @@ runs = 1
 fn reduced() {
     let place = Place::new();
     place.write("campaign.toml", FORGETFUL);
+    place.write("service.toml", include_str!("service.toml"));
     place.start("campaign campaign.toml", "").end().exits(1);
     let failure = &place.json("store/latest/summary.json")["failures"][0];
     let size = |run: &Value| {
