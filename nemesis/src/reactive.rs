@@ -97,6 +97,12 @@ impl Reactive {
         Ok(Self { script, scenarios: Some(Box::pin(scheduler.run())) })
     }
 
+    /// The nemeses whose faults it draws.
+    #[must_use]
+    pub fn nemeses(&self) -> &Selection {
+        &self.script.config().nemeses
+    }
+
     /// The events that [`Reactive::note`] has to get from now on.
     #[must_use]
     pub fn triggers(&self) -> Vec<Trigger> {

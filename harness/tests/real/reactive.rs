@@ -32,6 +32,13 @@ pub(crate) const TESTS: &[Test] = &[
         assert!(place.latest() != original && place.read("store/latest/schedule.toml") == schedule);
         assert_eq!(results(&place.latest())["faults"][0]["verified"], true);
     }),
+    ("a_run_whose_nemesis_finds_nothing_to_affect_is_not_valid", || {
+        let place = raft(None);
+        // Its only node holds the last copy of the data, which no kill may hit.
+        place.write("raft.toml", format!("durable = false\n{}", place.read("raft.toml")));
+        let ended = place.run("-s raft.toml -w append -r 100 --nodes 1 --nemesis kill --time-limit 2s");
+        ended.exits(2).says(&["No fault took place"]);
+    }),
     ("a_fault_on_the_primary_waits_until_there_is_one", || {
         let place = raft(None);
         let total_kill = "[[fault]]\nfrom = '500ms'\nuntil = '1s'\nfault = 'kill'\ntarget = 'all'";

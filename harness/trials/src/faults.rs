@@ -26,6 +26,9 @@ use crate::{Case, Test};
 /// Why a fault was skipped that had not begun when the load ended.
 const NOT_DUE: &str = "the load was over before it was due";
 
+/// Why a reactive nemesis has no fault in a run.
+const NO_TARGET: &str = "the nemesis found nothing to affect before the load was over";
+
 /// Time between two checks whether the primary may be killed.
 const RETRY: Duration = Duration::from_millis(20);
 
@@ -293,6 +296,22 @@ impl Faults {
         self.records.push(FaultRecord { begin_ns, end_ns, skipped: Some(reason), ..blank(episode) });
     }
 
+    /// Records a skipped fault for each of `nemeses`, none of which has drawn one. Otherwise the run would pass for one without a nemesis.
+    fn skip_nemeses(&mut self, nemeses: &Selection, now: Duration) {
+        for nemesis in nemeses.nemeses() {
+            self.last_id.0 += 1;
+            self.records.push(FaultRecord {
+                id: self.last_id.0,
+                family: nemesis.family.name().to_owned(),
+                fault: nemesis.name.to_owned(),
+                begin_ns: nanos(now),
+                end_ns: nanos(now),
+                skipped: Some(NO_TARGET.to_owned()),
+                ..FaultRecord::default()
+            });
+        }
+    }
+
     /// Heals all active faults.
     pub(crate) fn heal_all(&mut self, stage: &mut Stage<'_>) -> io::Result<()> {
         self.waiting.clear();
@@ -306,7 +325,12 @@ impl Faults {
 
     /// Records the faults that have not begun as skipped, because the load is over at `now`.
     pub(crate) fn skip_remaining(&mut self, now: Duration) {
-        self.drawn = self.reactive.take().map(|reactive| reactive.schedule(now));
+        if let Some(reactive) = self.reactive.take() {
+            if self.records.is_empty() {
+                self.skip_nemeses(reactive.nemeses(), now);
+            }
+            self.drawn = Some(reactive.schedule(now));
+        }
         while let Some(edge) = self.agenda.take_due(Duration::MAX) {
             if edge.phase == Phase::Begin {
                 self.skip(&edge.episode, now, NOT_DUE.to_owned());
