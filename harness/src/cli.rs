@@ -11,8 +11,10 @@ mod found;
 pub mod help;
 pub mod init;
 pub mod inspect;
+#[cfg(feature = "builtin")]
 mod instances;
 pub mod list;
+#[cfg(feature = "maelstrom")]
 pub mod maelstrom;
 pub mod man;
 pub mod memory;
@@ -22,6 +24,7 @@ mod read_args;
 pub mod refusal;
 pub mod replay;
 pub mod run;
+#[cfg(feature = "serve")]
 pub mod serve;
 pub mod shrink;
 mod threads;
@@ -58,6 +61,7 @@ enum Command {
     /// Explains what went wrong in a recorded run: the cause, what clients saw, and what each node believed
     Inspect(inspect::InspectArgs),
     /// Shows all runs of a store in the browser
+    #[cfg(feature = "serve")]
     Serve(serve::ServeArgs),
     /// Removes old runs from a store until it has a certain size
     Tidy(tidy::TidyArgs),
@@ -76,6 +80,7 @@ enum Command {
     /// Starts a system once and does every operation once
     Try(try_system::TryArgs),
     /// Tests a program written for Maelstrom, with the options of Maelstrom's own `test`
+    #[cfg(feature = "maelstrom")]
     Maelstrom(maelstrom::MaelstromArgs),
     /// Explains a command, or prints a page of the documentation: try `tribunal help pages`
     Help(help::HelpArgs),
@@ -103,6 +108,7 @@ enum Node {
     OfSystem(NodeCommand),
     /// A node of a Paxos log without clients, which proposes values of its own
     #[command(alias = "paxos")]
+    #[cfg(feature = "builtin")]
     Instances(instances::InstanceArgs),
 }
 
@@ -122,6 +128,7 @@ impl Cli {
             Command::Replay(args) => args.execute(registry),
             Command::Shrink(args) => args.execute(registry),
             Command::Inspect(args) => args.execute(),
+            #[cfg(feature = "serve")]
             Command::Serve(args) => args.execute(),
             Command::Tidy(args) => args.execute(),
             Command::Check(args) => args.execute(),
@@ -131,6 +138,7 @@ impl Cli {
             Command::Doctor(args) => args.execute(),
             Command::Init(args) => args.execute(),
             Command::Try(args) => args.execute(registry),
+            #[cfg(feature = "maelstrom")]
             Command::Maelstrom(args) => args.execute(registry),
             Command::Help(args) => args.execute(),
             Command::Completions(args) => args.execute(),
@@ -138,6 +146,7 @@ impl Cli {
             Command::Detect(args) => args.execute(registry),
             Command::TryInside(args) => args.execute(registry),
             Command::Node(Node::OfSystem(node)) => Ok(trials::entry::node(node, registry)),
+            #[cfg(feature = "builtin")]
             Command::Node(Node::Instances(args)) => args.run(),
             Command::Worker => ::campaign::jobs::serve(registry).map(|()| 0).map_err(Refusal::from),
         };

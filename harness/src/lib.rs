@@ -18,10 +18,13 @@ pub fn main() -> ExitCode {
     main_with(&registry())
 }
 
-/// The systems of this project.
+/// The built-in systems, or none without the feature `builtin`.
 #[must_use]
 pub fn registry() -> Registry {
-    Registry::new(adapters::own_systems())
+    #[cfg(feature = "builtin")]
+    return Registry::builtin();
+    #[cfg(not(feature = "builtin"))]
+    return Registry::new(Vec::new());
 }
 
 /// The whole program with the systems of `registry`. Call it before there is a second thread.

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use clocks::Shift;
 use disks::{Failure, Loss};
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
-use systems::NodeId;
 
 use crate::Impact;
 use crate::change::Change;

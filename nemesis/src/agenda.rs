@@ -81,7 +81,7 @@ impl Agenda {
 mod tests {
     use std::time::Duration;
 
-    use systems::NodeId;
+    use replication::NodeId;
 
     use super::Agenda;
     use crate::episode::{Episode, FaultId, Triggers};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
-use systems::NodeId;
 
 use crate::roster::Roster;
 use crate::target::minority;
@@ -58,7 +58,7 @@ impl Change {
 mod tests {
     use std::collections::BTreeSet;
 
-    use systems::NodeId;
+    use replication::NodeId;
 
     use super::Change;
     use crate::roster::Roster;

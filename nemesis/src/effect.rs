@@ -3,8 +3,8 @@
 use std::fmt;
 
 use clocks::Shift;
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
-use systems::NodeId;
 
 use crate::target::list;
 

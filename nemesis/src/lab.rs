@@ -9,7 +9,7 @@
 //! ```no_run
 //! use std::process::ExitCode;
 //! use nemesis::lab::{self, EngineCommand, Lab, LabConfig};
-//! use systems::NodeId;
+//! use replication::NodeId;
 //!
 //! fn main() -> ExitCode {
 //!     // First of all, run the role of a process that the lab started.
@@ -46,7 +46,7 @@ use std::time::{Duration, Instant};
 
 use ::disks::{Failure, Loss};
 use clocks::Clock;
-use systems::NodeId;
+use replication::NodeId;
 
 mod address;
 mod allowance;

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
-use systems::NodeId;
 
 /// One direction between two nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -12,7 +12,7 @@ use std::pin::Pin;
 use std::task::{Context, Waker};
 use std::time::Duration;
 
-use systems::NodeId;
+use replication::NodeId;
 
 use self::script::Script;
 use crate::episode::{Episode, FaultId};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use systems::NodeId;
+use replication::NodeId;
 
 use crate::target::Target;
 

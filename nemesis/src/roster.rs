@@ -1,7 +1,7 @@
 //! The nodes of a run.
 
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
-use systems::NodeId;
 
 /// The nodes of a run. They do not change during the run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

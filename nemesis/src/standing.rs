@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use systems::NodeId;
+use replication::NodeId;
 
 /// The roles of the nodes at one moment, as far as the world can tell.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

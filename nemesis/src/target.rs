@@ -2,8 +2,8 @@
 
 use std::fmt;
 
+use replication::NodeId;
 use strum::{EnumIter, EnumString, IntoEnumIterator, IntoStaticStr};
-use systems::NodeId;
 
 use crate::roster::Roster;
 use crate::unknown::UnknownName;

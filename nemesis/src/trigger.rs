@@ -6,8 +6,8 @@
 use std::fmt;
 use std::str::FromStr;
 
+use replication::NodeId;
 use strum::{EnumIter, EnumString, IntoEnumIterator, IntoStaticStr};
-use systems::NodeId;
 
 use crate::unknown::UnknownName;
 
@@ -277,7 +277,7 @@ fn place(detail: &str) -> Result<(&str, Spot), String> {
 
 #[cfg(test)]
 mod tests {
-    use systems::NodeId;
+    use replication::NodeId;
 
     use super::{Event, Trigger, matches};
 

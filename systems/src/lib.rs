@@ -1,33 +1,23 @@
-//! The systems on trial, as deterministic state machines that do not know they are tested.
+//! The built-in systems, as deterministic state machines that do not know they are tested.
 //!
-//! Every protocol is a [`Replica`]: all input goes into [`Replica::step`], which returns an ordered list of effects ([`Outbox`]). The
-//! client's part is a [`Session`] of the same form. Time and random seeds are parameters, so the same code runs as a real process
-//! (`server`) and in a simulation.
+//! Every protocol is a [`Replica`], and its client a [`Session`]. These traits, the replicated services and the server are in the crate
+//! `replication`, which this crate re-exports.
 //!
-//! This crate does not know faults, histories or checkers. It uses sockets, clocks and threads only in `server`.
+//! This crate does not know faults, histories or checkers, and uses no sockets, clocks or threads.
 
 pub mod claims;
-pub mod codec;
 pub mod copying;
 pub mod flaw;
 mod flawed;
-pub mod group;
-pub mod node_id;
 pub mod paxos;
 pub mod pb;
-pub mod quorum;
-pub mod reads;
-pub mod replica;
 pub mod rsm;
-pub mod server;
-pub mod service;
-pub mod session;
 pub mod slot;
-pub mod time;
 pub mod vr;
 
-pub use node_id::NodeId;
-pub use replica::{Boot, ClientId, Effect, Incarnation, Input, Outbox, Replica};
-pub use session::{Conclusion, Session, SessionEffect, SessionInput, SessionOutbox};
+pub use replication::{
+    Boot, ClientId, Conclusion, Effect, Incarnation, Input, NodeId, Outbox, Replica, Session, SessionEffect,
+    SessionInput, SessionOutbox, Time,
+};
+pub use replication::{codec, group, node_id, quorum, reads, replica, server, service, session, time};
 pub use slot::Slot;
-pub use time::Time;

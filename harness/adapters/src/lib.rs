@@ -2,7 +2,6 @@
 //!
 //! A new system of our own needs an implementation of [`OwnSystem`], an oracle, and a line in [`own_systems`].
 
-mod node;
 pub mod own;
 pub mod paxos;
 pub mod pb;

@@ -5,9 +5,9 @@ use std::future::Future;
 use std::pin::Pin;
 
 use histories::{Function, Invocation, Outcome, Process};
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
-use systems::NodeId;
 
 /// How the error of an operation begins whose reply does not fit its request. The rest continues the sentence "the reply ..".
 pub const MALFORMED_REPLY: &str = "malformed-reply: ";

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use histories::{Key, plain};
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use systems::NodeId;
 
 /// The copies of all replicas.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]

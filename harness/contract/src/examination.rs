@@ -11,8 +11,8 @@ pub use record::Moment;
 pub use record::fault::FaultRecord;
 pub use record::results::{Property, PropertyKind, PropertyStatus};
 pub use record::story::FINDINGS_PER_KIND_MAX;
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
-use systems::NodeId;
 
 use crate::Lifetime;
 

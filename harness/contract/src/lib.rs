@@ -16,6 +16,7 @@ pub mod examination;
 mod flaw_trial;
 pub mod membership;
 pub mod message;
+pub mod oracle;
 pub mod place;
 pub mod simulation;
 pub mod system;

@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use systems::NodeId;
+use replication::NodeId;
 
 use crate::Addresses;
 

@@ -7,7 +7,7 @@ use std::sync::atomic::AtomicBool;
 
 use histories::History;
 use histories::checker::progress::Window;
-use systems::NodeId;
+use replication::NodeId;
 
 use crate::examination::Examination;
 use crate::{Conditions, Message, World};

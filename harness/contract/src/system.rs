@@ -10,9 +10,9 @@ use std::{fmt, io};
 use histories::Function;
 use nemesis::Roster;
 use nemesis::lab::Files;
+use replication::NodeId;
+use replication::claims::{Claims, FaultKind};
 use serde::Serialize;
-use systems::NodeId;
-use systems::claims::{Claims, FaultKind};
 
 use crate::examination::Examiner;
 use crate::{

@@ -7,8 +7,8 @@ use std::time::Duration;
 use histories::Key;
 use record::duration::{nanoseconds, optional_nanoseconds};
 use record::fault::{FaultRecord, with_actions};
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
-use systems::NodeId;
 
 use crate::Copies;
 

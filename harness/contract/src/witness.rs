@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use nemesis::Standing;
+use replication::NodeId;
+use replication::server::EventLine;
 use serde::de::DeserializeOwned;
-use systems::NodeId;
-use systems::server::EventLine;
 
 use crate::Group;
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use histories::{Completion, Invocation, Key, Process};
 use nemesis::{Cluster, Verification};
-use systems::NodeId;
+use replication::NodeId;
 
 use crate::examination::Shortage;
 use crate::testimony::{Departure, Starvation};

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use contract::examination::RunFacts;
+use contract::oracle::{Findings, Oracle};
 use foreign::event::Event;
 use histories::{Anomaly, AnomalyKind};
-use oracles::{Findings, Oracle};
-use systems::group::Response;
-use systems::server::EventLine;
-use systems::service::kv::Answer;
-use systems::{ClientId, NodeId};
+use replication::group::Response;
+use replication::server::EventLine;
+use replication::service::kv::Answer;
+use replication::{ClientId, NodeId};
 
 use crate::hosted::Hosted;
 use crate::protocol::Protocol;

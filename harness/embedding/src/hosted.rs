@@ -6,10 +6,10 @@ use std::time::Duration;
 use foreign::event::Event;
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
-use systems::group::{self, Epoch, Member, Response};
-use systems::replica::Boot;
-use systems::service::kv::{Answer, KeyValue, Op};
-use systems::{ClientId, Input, NodeId, Outbox, Replica, Time};
+use replication::group::{self, Epoch, Member, Response};
+use replication::replica::Boot;
+use replication::service::kv::{Answer, KeyValue, Op};
+use replication::{ClientId, Input, NodeId, Outbox, Replica, Time};
 
 use crate::io::Io;
 use crate::protocol::{Protocol, Request};

@@ -6,9 +6,9 @@ use std::time::Duration;
 use foreign::event::Event;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
-use systems::group::{Refusal, Response};
-use systems::service::kv::Answer;
-use systems::{NodeId, Outbox, Time};
+use replication::group::{Refusal, Response};
+use replication::service::kv::Answer;
+use replication::{NodeId, Outbox, Time};
 
 use crate::hosted::Hosted;
 use crate::protocol::{Protocol, Request};

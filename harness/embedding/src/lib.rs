@@ -20,15 +20,15 @@ mod trial;
 use std::marker::PhantomData;
 use std::process::ExitCode;
 
-use adapters::Own;
 use contract::OwnNode;
+use worlds::own::Own;
 
 pub use installed::real;
 pub use io::Io;
 pub use protocol::{Protocol, Request};
+pub use replication::NodeId;
+pub use replication::service::kv::{Answer, Op};
 pub use store::Store;
-pub use systems::NodeId;
-pub use systems::service::kv::{Answer, Op};
 pub use trial::Trial;
 
 use system::Embedded;

@@ -3,11 +3,11 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
+use replication::service::RequestNumber;
+use replication::service::kv::Op;
+use replication::{ClientId, NodeId};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use systems::service::RequestNumber;
-use systems::service::kv::Op;
-use systems::{ClientId, NodeId};
 
 use crate::io::Io;
 

@@ -1,8 +1,8 @@
 //! The state that the nodes replicate.
 
+use replication::service::kv::{Answer, KeyValue};
+use replication::service::{Applied, Machine};
 use serde::{Deserialize, Serialize};
-use systems::service::kv::{Answer, KeyValue};
-use systems::service::{Applied, Machine};
 
 use crate::protocol::Request;
 

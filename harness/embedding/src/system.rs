@@ -4,16 +4,16 @@ use std::io;
 use std::marker::PhantomData;
 use std::time::Duration;
 
-use adapters::own::replicas_in_turn;
 use contract::{ClientsConfig, FlawTrial, NodeOptions, SimConfig};
 use foreign::witness::{Durability, ForeignWitness, Leadership};
 use histories::Process;
 use nemesis::Roster;
-use systems::NodeId;
-use systems::claims::{Claims, FaultKind, Promise, Spares, Survival};
-use systems::flaw::Description;
-use systems::group::LeaderFinder;
-use systems::session::{Patience, Retry};
+use replication::NodeId;
+use replication::claims::{Claims, FaultKind, Promise, Spares, Survival};
+use replication::flaw::Description;
+use replication::group::LeaderFinder;
+use replication::session::{Patience, Retry};
+use worlds::own::replicas_in_turn;
 use worlds::own::{NoAdministrator, OwnSystem};
 
 use crate::decisions::Decisions;

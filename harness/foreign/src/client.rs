@@ -20,8 +20,8 @@ use std::time::Duration;
 
 use contract::{Client, Clients, ClientsConfig, Object, Pause};
 use histories::{Function, Invocation, Outcome, Process};
+use replication::NodeId;
 use serde_json::json;
-use systems::NodeId;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use self::answer::Reply;

@@ -11,11 +11,11 @@ use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use nemesis::lab::plain;
+use replication::NodeId;
+use replication::replica::Incarnation;
+use replication::server::EventLine;
 use rustix::time::{ClockId, clock_gettime};
 use serde::{Deserialize, Serialize};
-use systems::NodeId;
-use systems::replica::Incarnation;
-use systems::server::EventLine;
 
 use crate::antithesis::Evaluation;
 use crate::report::{Report, VALUE_CHARS_MAX};

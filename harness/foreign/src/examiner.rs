@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use contract::examination::{Examination, Examiner, FaultRecord, Moment, Property, RunFacts, Shortage};
 use histories::{Anomaly, AnomalyKind, plain};
-use systems::NodeId;
-use systems::replica::Incarnation;
-use systems::server::EventLine;
+use replication::NodeId;
+use replication::replica::Incarnation;
+use replication::server::EventLine;
 
 use self::assertions::Assertions;
 use self::data_loss::DataLosses;

@@ -3,30 +3,46 @@
 //! On each node a [`carrier`] runs such a program and carries its messages to the other nodes, over connections that the nemesis can cut.
 //! The [`hub`] does the same for the clients and for the [`services`] that Maelstrom offers to programs. [`vocabulary`] says how the
 //! operations of a workload are called in messages.
-#![expect(
-    clippy::disallowed_methods,
-    reason = "the programs are real processes, which answer whenever they want"
+#![cfg_attr(
+    feature = "maelstrom",
+    expect(
+        clippy::disallowed_methods,
+        reason = "the programs are real processes, which answer whenever they want"
+    )
 )]
 
+#[cfg(feature = "maelstrom")]
 pub(crate) mod carrier;
+#[cfg(feature = "maelstrom")]
 mod client;
+#[cfg(feature = "maelstrom")]
 mod connection;
+#[cfg(feature = "maelstrom")]
 pub(crate) mod console;
+#[cfg(feature = "maelstrom")]
 pub(crate) mod counter;
+#[cfg(feature = "maelstrom")]
 mod hub;
+#[cfg(feature = "maelstrom")]
 mod inbox;
 pub mod message;
 mod names;
+#[cfg(feature = "maelstrom")]
 mod net_log;
 pub mod schema;
+#[cfg(feature = "maelstrom")]
 mod sender;
+#[cfg(feature = "maelstrom")]
 mod services;
 mod settings;
+#[cfg(feature = "maelstrom")]
 mod store;
 mod topology;
 pub mod vocabulary;
 
+#[cfg(feature = "maelstrom")]
 pub(crate) use client::MaelstromClients;
+#[cfg(feature = "maelstrom")]
 pub(crate) use hub::Hub;
 pub use names::check_names;
 pub use settings::{Distribution, Settings};

@@ -15,9 +15,9 @@ use histories::Function;
 use nemesis::span::Span;
 use nemesis::{Mistake, UnknownName};
 use regex_lite::Regex;
+use replication::NodeId;
 use serde::de::Error;
 use serde::{Deserialize, Deserializer};
-use systems::NodeId;
 
 pub use self::invariant::{Condition, Invariant, NodeValue, Rule, Survives};
 pub use self::value_source::{ValueCommand, ValueSource};
@@ -259,6 +259,8 @@ impl Manifest {
             ("spares", format!("at most {} of {nodes} nodes can be spared", nodes - 1))
         } else if self.run.trim().is_empty() {
             ("run", "the command that runs a node is empty".to_owned())
+        } else if self.protocol == Some(Protocol::Maelstrom) && !cfg!(feature = "maelstrom") {
+            ("protocol", "this program was built without the feature `maelstrom`".to_owned())
         } else if self.protocol.is_some() && !self.client.is_empty() {
             ("client", "a program that speaks a protocol needs no client".to_owned())
         } else if self.protocol.is_none() && self.client.trim().is_empty() {

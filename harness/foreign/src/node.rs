@@ -23,15 +23,17 @@ use std::time::Duration;
 use contract::Place;
 use nemesis::lab::entrusted_folder;
 use nix::unistd::User;
+use replication::NodeId;
 use signal_hook::consts::SIGTERM;
-use systems::NodeId;
 
 use self::assertions::Assertions;
 use self::output::{Output, catch_up, shortened};
 use self::probe::{Pace, Probe};
 use self::query::Query;
 use crate::event::{Event, EventLog};
+#[cfg(feature = "maelstrom")]
 use crate::maelstrom::carrier::Carrier;
+#[cfg(feature = "maelstrom")]
 use crate::manifest::Protocol;
 use crate::package::room_for;
 use crate::template::Template;
@@ -96,6 +98,7 @@ pub fn run(manifest: &Path, node: NodeId, place: &Place) -> io::Result<u8> {
     let without_shell =
         |error: io::Error| io::Error::new(error.kind(), format!("failed to start a shell: {error}"));
     let mut server = server.spawn().map_err(without_shell)?;
+    #[cfg(feature = "maelstrom")]
     let carrier = manifest
         .protocol
         .map(|Protocol::Maelstrom| Carrier::start(&mut server, node, place, &manifest.maelstrom, &records));
@@ -109,6 +112,7 @@ pub fn run(manifest: &Path, node: NodeId, place: &Place) -> io::Result<u8> {
     let is_first = place.addresses.0.keys().next() == Some(&node);
     let setup = manifest.setup.as_ref().filter(|_| is_first && !home.join(SETUP_DONE).exists());
     let watch = Watch {
+        #[cfg(feature = "maelstrom")]
         carrier: carrier.transpose()?,
         setup: probe(setup, "setup.log", Pace { every: SETUP_EVERY, limit: manifest.starts_within.0 }),
         ready: probe(manifest.ready.as_ref(), "ready.log", READY),
@@ -186,6 +190,7 @@ struct Watch<'a> {
     /// The folder of its logs, and of what it remembers.
     records: &'a Path,
     /// Carries the messages of a program that speaks a protocol, and knows whether it is ready.
+    #[cfg(feature = "maelstrom")]
     carrier: Option<Arc<Carrier>>,
     /// Runs until it has succeeded once, before `ready`.
     setup: Option<Probe>,
@@ -208,6 +213,7 @@ impl Watch<'_> {
         loop {
             self.output.read(&mut self.log)?;
             let ended = server.try_wait()?.filter(|status| self.has_ended(*status));
+            #[cfg(feature = "maelstrom")]
             if let Some(carrier) = &self.carrier {
                 if ended.is_some() {
                     carrier.await_end_of_output();
@@ -225,7 +231,11 @@ impl Watch<'_> {
                 self.output.drain(&mut self.log)?;
                 return Ok(code(status));
             }
-            if is_silent && self.carrier.as_deref().is_none_or(Carrier::is_ready) {
+            #[cfg(feature = "maelstrom")]
+            let has_answered_init = self.carrier.as_deref().is_none_or(Carrier::is_ready);
+            #[cfg(not(feature = "maelstrom"))]
+            let has_answered_init = true;
+            if is_silent && has_answered_init {
                 self.log.write(Event::Ready)?;
                 is_silent = false;
             }

@@ -2,25 +2,29 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
+#[cfg(feature = "maelstrom")]
+use std::sync::OnceLock;
 use std::time::Duration;
 use std::{fs, io};
 
 use contract::examination::Examiner;
 use contract::system::EVENT_LOG;
 use contract::{
-    Addresses, Clients, ClientsConfig, Delivery, FlawNote, Framed, LogWitness, MessageTotals, NodeProgram,
-    Place, System,
+    Addresses, Clients, ClientsConfig, Delivery, FlawNote, LogWitness, NodeProgram, Place, System,
 };
+#[cfg(feature = "maelstrom")]
+use contract::{Framed, MessageTotals};
 use histories::Function;
 use nemesis::Roster;
 use nemesis::lab::{Access, Files, Folder, can_isolate, is_installed, name_hosts};
-use systems::NodeId;
-use systems::claims::{Claims, FaultKind, Promise, Spares, Survival};
+use replication::NodeId;
+use replication::claims::{Claims, FaultKind, Promise, Spares, Survival};
 
 use crate::Package;
 use crate::client::{CLIENT_LOGS, ForeignClients, Pool};
 use crate::examiner::ForeignExaminer;
+#[cfg(feature = "maelstrom")]
 use crate::maelstrom::{Hub, MaelstromClients, console, counter, message};
 use crate::manifest::Protocol;
 use crate::node::assertions;
@@ -44,6 +48,7 @@ pub struct Foreign {
     package: Package,
     claims: Claims,
     /// Connects clients with programs that speak a protocol. Opened when a cluster starts.
+    #[cfg(feature = "maelstrom")]
     hub: OnceLock<Arc<Hub>>,
 }
 
@@ -65,7 +70,12 @@ impl Foreign {
             servers_default: manifest.nodes,
             recovers_within: manifest.recovers_within.0,
         };
-        Self { package, claims, hub: OnceLock::new() }
+        Self {
+            package,
+            claims,
+            #[cfg(feature = "maelstrom")]
+            hub: OnceLock::new(),
+        }
     }
 
     /// A node's view of the machine's files: it can write to its data, its assertions and its private folders. Beside its data lie logs, which its servers
@@ -207,6 +217,7 @@ impl System for Foreign {
         let nodes = addresses.0.iter().map(|(node, address)| format!("{} {node}\n", address.ip()));
         let hosts = folder.join("hosts");
         fs::write(&hosts, format!("127.0.0.1 localhost\n{}", nodes.collect::<String>()))?;
+        #[cfg(feature = "maelstrom")]
         if let Some(Protocol::Maelstrom) = self.package.manifest.protocol {
             let settings = &self.package.manifest.maelstrom;
             self.hub.get_or_init(|| Hub::open(addresses, settings.topology));
@@ -224,6 +235,7 @@ impl System for Foreign {
 
     fn clients(&self, roster: &Roster, addresses: &Addresses, config: ClientsConfig) -> Box<dyn Clients> {
         let (manifest, nodes) = (&self.package.manifest, roster.replicas.clone());
+        #[cfg(feature = "maelstrom")]
         if let Some(hub) = self.hub.get().cloned() {
             return Box::new(MaelstromClients { hub, nodes, config, timeout: manifest.timeout.0 });
         }
@@ -240,14 +252,17 @@ impl System for Foreign {
         Box::new(ForeignWitness::new(roster, leadership, durability).speaking(protocol))
     }
 
+    #[cfg(feature = "maelstrom")]
     fn framed(&self, bytes: &[u8]) -> Option<Framed> {
         self.package.manifest.protocol.and_then(|Protocol::Maelstrom| message::framed(bytes))
     }
 
+    #[cfg(feature = "maelstrom")]
     fn message_body(&self, bytes: &[u8]) -> Option<String> {
         self.package.manifest.protocol.and_then(|Protocol::Maelstrom| message::shown_body(bytes))
     }
 
+    #[cfg(feature = "maelstrom")]
     fn message_totals(&self, roster: &Roster, folder: &Path) -> Option<MessageTotals> {
         self.package.manifest.protocol.map(|Protocol::Maelstrom| counter::totals(&roster.replicas, folder))
     }

@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 
 use contract::Addresses;
 use regex_lite::{Captures, Regex};
-use systems::NodeId;
+use replication::NodeId;
 
 use crate::Manifest;
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use contract::{Health, Observing, Witness};
 use nemesis::{Roster, Standing};
-use systems::NodeId;
+use replication::NodeId;
 
 use crate::event::Event;
 use crate::manifest::Protocol;

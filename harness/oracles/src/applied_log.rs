@@ -208,7 +208,7 @@ mod tests {
             (1..=active).for_each(|node| log.apply(applied(node, slot), &mut findings));
         }
         log.remove();
-        assert!(findings.found.is_empty(), "{findings:?}");
+        assert!(findings.is_empty(), "{findings:?}");
         log
     }
 
@@ -224,6 +224,6 @@ mod tests {
         assert_eq!(log.slots.len() as u64, SLOTS_MAX);
         let mut findings = Findings::default();
         log.apply(applied(2, 1), &mut findings);
-        assert!(findings.found.is_empty(), "a removed slot was compared: {findings:?}");
+        assert!(findings.is_empty(), "a removed slot was compared: {findings:?}");
     }
 }

@@ -190,13 +190,13 @@ impl PaxosOracle {
 
 impl Oracle<Node> for PaxosOracle {
     fn note(&mut self, line: &EventLine<Event>) {
-        self.findings.now = line.t;
+        self.findings.advance_to(line.t);
         self.observe(line);
         self.log.finish_event(line.t, line.node);
     }
 
     fn answer(&mut self, t: u64, from: NodeId, client: ClientId, response: &Response<Answer>) {
-        self.findings.now = t;
+        self.findings.advance_to(t);
         if let Response::Answered { number, answer } = response {
             let request = CommandId { client, number: *number };
             self.requests.answer(from, request, answer, &mut self.findings);

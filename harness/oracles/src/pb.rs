@@ -106,7 +106,7 @@ impl PbOracle {
 
 impl Oracle<Node> for PbOracle {
     fn note(&mut self, line: &EventLine<Event>) {
-        self.findings.now = line.t;
+        self.findings.advance_to(line.t);
         self.instances.insert(Instance::of(line));
         let (findings, instance) = (&mut self.findings, Instance::of(line));
         match &line.event {
@@ -143,7 +143,7 @@ impl Oracle<Node> for PbOracle {
     }
 
     fn answer(&mut self, t: u64, from: NodeId, client: ClientId, response: &Response) {
-        self.findings.now = t;
+        self.findings.advance_to(t);
         if from != self.service
             && let Response::Done { request, answer } = response
         {

@@ -246,7 +246,7 @@ impl RsmOracle {
 
 impl Oracle<Node<KeyValue>> for RsmOracle {
     fn note(&mut self, line: &EventLine<Event>) {
-        self.findings.now = line.t;
+        self.findings.advance_to(line.t);
         self.observe(line);
         let through = self.reached.get(&line.node).copied().unwrap_or_default();
         let highest = self.seen.keys().next_back().copied().unwrap_or_default();
@@ -254,7 +254,7 @@ impl Oracle<Node<KeyValue>> for RsmOracle {
     }
 
     fn answer(&mut self, t: u64, from: NodeId, client: ClientId, response: &Response<Answer>) {
-        self.findings.now = t;
+        self.findings.advance_to(t);
         if let Response::Answered { number, answer } = response
             && *number != RequestNumber::NOTICE
         {

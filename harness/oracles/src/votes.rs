@@ -257,6 +257,6 @@ mod tests {
         votes.remove_through(Slot(999));
         assert_eq!(votes.slots.len(), 1);
         votes.use_chosen(NodeId::replica(3), Slot(7), None, "applied", &mut findings);
-        assert!(findings.found.is_empty(), "{findings:?}");
+        assert!(findings.is_empty(), "{findings:?}");
     }
 }

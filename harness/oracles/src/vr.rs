@@ -182,7 +182,7 @@ impl VrOracle {
     /// An instance started with the `state` after `slot`.
     fn restore(&mut self, instance: Instance, slot: Slot, state: Digest) {
         if self.applied.highest < slot {
-            self.requests.execute_unlogged(self.findings.now);
+            self.requests.execute_unlogged(self.findings.now());
         }
         self.count_unlogged(instance.node, slot);
         self.applied.start(instance, slot, state, &mut self.findings);
@@ -203,7 +203,7 @@ impl VrOracle {
         if let Some(epoch) = self.epochs.get(&view.epoch) {
             self.view_change_votes.enter(node, view, &epoch.members, &mut self.findings);
         }
-        self.view_changes.start(self.findings.now, view);
+        self.view_changes.start(self.findings.now(), view);
     }
 
     /// `instance` has the log of `view` from now on: `entries` replace what followed `after`.
@@ -282,7 +282,7 @@ impl VrOracle {
 
 impl Oracle<Node<KeyValue>> for VrOracle {
     fn note(&mut self, line: &EventLine<Event>) {
-        self.findings.now = line.t;
+        self.findings.advance_to(line.t);
         self.observe(line);
         self.reads.finish_event(line.node);
         if let Some(passed) = self.applied.finish_event(line.t, line.node) {
@@ -291,7 +291,7 @@ impl Oracle<Node<KeyValue>> for VrOracle {
     }
 
     fn answer(&mut self, t: u64, from: NodeId, client: ClientId, response: &Response<Answer>) {
-        self.findings.now = t;
+        self.findings.advance_to(t);
         if let Response::Answered { number, answer } = response {
             let request = CommandId { client, number: *number };
             self.requests.answer(from, request, answer, &mut self.findings);

@@ -1,8 +1,8 @@
 //! A fault as it was applied, and the words for it.
 
 use nemesis::{Action, Effect, Impact};
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
-use systems::NodeId;
 
 use crate::Moment;
 

@@ -10,7 +10,7 @@ use std::time::{Duration, SystemTime};
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use nemesis::lab::plain;
-use systems::NodeId;
+use replication::NodeId;
 
 use crate::store::{NAME_TIME, ORIGINAL, RunFolder, SHRUNK};
 use crate::written::Written;

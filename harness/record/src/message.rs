@@ -2,8 +2,8 @@
 
 use std::borrow::Cow;
 
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
-use systems::NodeId;
 
 /// A message on the network. Times are nanoseconds since the load began.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -14,8 +14,8 @@ use std::{fmt, io};
 
 use histories::checker::certificate::Certificate;
 use histories::{Anomaly, AnomalyKind, Verdict};
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
-use systems::NodeId;
 
 use crate::counted;
 use crate::cycle::Cycle;

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use fs_err::File;
 use histories::format::archive_of;
 use jiff::Timestamp;
-use systems::NodeId;
+use replication::NodeId;
 
 use crate::files::point;
 

@@ -1,5 +1,6 @@
 //! `tribunal campaign`: thousands of runs within a budget, and one verdict. Its parts `plan`, `work` and `merge` are for several machines.
 
+#[cfg(feature = "schedulers")]
 mod engine;
 mod results;
 mod what;
@@ -19,6 +20,7 @@ use report::gauge::{Gauge, ProgressMode};
 use report::terminal;
 use trials::{Registry, SystemName};
 
+#[cfg(feature = "schedulers")]
 use self::engine::EngineArgs;
 use self::results::ResultArgs;
 pub(super) use self::what::STARTS_MAX;
@@ -75,8 +77,10 @@ enum Step {
         results: ResultArgs,
     },
     /// Runs all unfinished shards on a cluster, waits, and gives the verdict
+    #[cfg(feature = "schedulers")]
     Submit(EngineArgs),
     /// Prints the job for a cluster without submitting it
+    #[cfg(feature = "schedulers")]
     Emit(EngineArgs),
 }
 
@@ -140,7 +144,9 @@ impl CampaignArgs {
             Some(Step::Merge { folder, results }) => {
                 Ok(results.conclude(&CampaignFolder::at(folder), registry)?.exit_code)
             }
+            #[cfg(feature = "schedulers")]
             Some(Step::Submit(args)) => args.submit(registry),
+            #[cfg(feature = "schedulers")]
             Some(Step::Emit(args)) => args.emit(),
         }
     }

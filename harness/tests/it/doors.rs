@@ -9,35 +9,36 @@ use crate::files::ending_in;
 const CRATES: &[(&str, &str, &str)] = &[
     ("histories", "histories", ""),
     ("isolation", "histories/isolation", "histories"),
-    ("systems", "systems", ""),
+    ("replication", "systems/replication", ""),
+    ("systems", "systems", "replication"),
     ("buggy-raft", "harness/buggy-raft", ""),
     ("calls", "nemesis/calls", ""),
     ("clocks", "nemesis/clocks", "calls"),
     ("disks", "nemesis/disks", ""),
-    ("nemesis", "nemesis", "systems calls clocks disks"),
-    ("record", "harness/record", "histories systems nemesis"),
-    ("contract", "harness/contract", "histories systems nemesis record"),
+    ("nemesis", "nemesis", "replication calls clocks disks"),
+    ("record", "harness/record", "histories replication nemesis"),
+    ("contract", "harness/contract", "histories replication nemesis record"),
     ("oracles", "harness/oracles", "histories systems contract"),
     ("explorer", "harness/explorer", "histories systems contract oracles"),
-    ("worlds", "harness/worlds", "histories systems nemesis contract oracles"),
-    ("foreign", "harness/foreign", "histories systems nemesis contract"),
+    ("worlds", "harness/worlds", "histories replication nemesis contract"),
+    ("foreign", "harness/foreign", "histories replication nemesis contract"),
     ("adapters", "harness/adapters", "histories systems nemesis contract oracles worlds foreign"),
     ("report", "harness/report", "histories record"),
     (
         "trials",
         "harness/trials",
-        "histories isolation systems nemesis record contract worlds foreign adapters report",
+        "histories isolation replication nemesis record contract worlds foreign adapters report",
     ),
     ("campaign", "harness/campaign", "histories record contract worlds report trials"),
     (
         "tribunal",
         "harness",
-        "histories isolation systems nemesis record contract worlds foreign adapters report trials campaign",
+        "histories isolation replication systems nemesis record contract worlds foreign report trials campaign",
     ),
     (
         "tribunal-test",
         "harness/embedding",
-        "histories systems nemesis record contract oracles worlds foreign adapters trials tribunal",
+        "histories replication nemesis record contract worlds foreign trials tribunal",
     ),
 ];
 
@@ -95,8 +96,8 @@ fn each_crate_depends_only_on_the_crates_below_it() {
 #[test]
 fn the_nemesis_knows_only_the_names_of_nodes() {
     for (path, text) in texts("nemesis") {
-        for line in imports(&text, "systems") {
-            assert_eq!(line, "use systems::NodeId;", "{} knows more than names", path.display());
+        for line in imports(&text, "replication") {
+            assert_eq!(line, "use replication::NodeId;", "{} knows more than names", path.display());
         }
     }
 }
@@ -135,7 +136,7 @@ fn only_its_adapter_and_its_oracle_know_a_system_of_ours() {
 /// So the framework builds without them, and the program decides which systems there are.
 #[test]
 fn the_systems_of_this_project_are_optional_for_the_framework() {
-    assert_eq!(files_with("adapters::own_systems"), ["builtin.rs", "lib.rs"]);
+    assert_eq!(files_with("adapters::own_systems"), ["builtin.rs"]);
     for (path, text) in texts("harness/trials").into_iter().filter(|(path, _)| !path.ends_with("builtin.rs"))
     {
         assert_eq!(imports(&text, "adapters"), Vec::<String>::new(), "in {}", path.display());

@@ -16,8 +16,8 @@ use nemesis::{
 };
 use record::duration::nanos;
 use record::fault::{FINAL_KILL, FaultRecord};
+use replication::NodeId;
 use serde_json::{Value, json};
-use systems::NodeId;
 
 use crate::latest_primary::LatestPrimary;
 use crate::test::WorldKind;

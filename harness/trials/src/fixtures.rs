@@ -5,8 +5,8 @@ use std::time::Duration;
 use contract::testimony::Starvation;
 use histories::history::Time;
 use histories::{Function, History, Outcome};
+use replication::NodeId;
 use serde_json::Value;
-use systems::NodeId;
 
 use crate::run_log::SystemFacts;
 use crate::test::{Test, WorldKind};

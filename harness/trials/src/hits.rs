@@ -10,7 +10,7 @@ use nemesis::{Episode, Fault, FaultId, Roster, Schedule, Target};
 use record::files::optional;
 use record::results::Results;
 use record::store::RunFolder;
-use systems::NodeId;
+use replication::NodeId;
 
 /// The nodes that each fault of a run hit; none if it was skipped.
 #[derive(Debug)]

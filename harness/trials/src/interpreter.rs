@@ -17,8 +17,8 @@ use histories::journal::STOPPED_EARLY;
 use histories::{Completion, Function, Invocation, Key, Outcome, Process};
 use record::duration::nanos;
 use record::results::OpCounts;
+use replication::NodeId;
 use serde_json::Value;
-use systems::NodeId;
 
 use crate::anomaly_watch::AnomalyWatch;
 use crate::displaced::Displaced;

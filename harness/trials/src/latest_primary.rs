@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use nemesis::{Action, FaultId, Standing};
-use systems::NodeId;
+use replication::NodeId;
 
 /// A write that succeeds within this time after a fault may have been under way before it.
 const UNDER_WAY_MAX: Duration = Duration::from_millis(100);

@@ -7,7 +7,7 @@ use std::str::FromStr;
 
 use clap::{Args, Subcommand};
 use contract::{Addresses, NodeOptions, Place};
-use systems::NodeId;
+use replication::NodeId;
 
 use crate::Registry;
 

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use contract::World;
-use systems::NodeId;
+use replication::NodeId;
 
 /// Time between two looks.
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);

@@ -14,7 +14,7 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha12Rng;
 use record::quantity::{Count, Rate};
-use systems::claims::Claims;
+use replication::claims::Claims;
 
 use crate::generator::Load;
 use crate::test::{RESERVE, Test};

@@ -16,10 +16,10 @@ use nemesis::{Episode, Family, FaultId, Profile, Roster, Schedule, Sight, Unknow
 use record::duration::{milliseconds, nanos};
 use record::quantity::{Count, Rate, optional_seconds, seconds};
 use record::results::{Durations, FORMAT, Results};
+use replication::reads::UnknownReads;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use strum::IntoStaticStr;
-use systems::reads::UnknownReads;
 
 use crate::consistency::Consistency;
 use crate::criteria::Criteria;

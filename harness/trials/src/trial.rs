@@ -14,7 +14,7 @@ use histories::journal::Journal;
 use histories::{History, Recorder};
 use record::store::{RunFolder, Store};
 use record::{Traces, files, layout};
-use systems::NodeId;
+use replication::NodeId;
 
 use crate::case::Case;
 use crate::course::{conclude, play};

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use nemesis::lab::NodeState;
 use nemesis::{Action, Disturbance, Failure, Fate, FaultId, Limits, Link, Shift};
-use systems::NodeId;
+use replication::NodeId;
 
 /// After a fault a node may need this long to reconnect. Until then it is not expected to take over.
 const SOUND_AFTER: Duration = Duration::from_millis(1_500);

@@ -11,7 +11,7 @@ use nemesis::lab::NodeState;
 use nemesis::{
     Action, Cluster, Disturbance, Failure, FaultId, Limit, Limits, Link, Loss, Shift, Standing, Verification,
 };
-use systems::NodeId;
+use replication::NodeId;
 
 use crate::active_faults::{ActiveFaults, LinkState};
 use crate::member_changes::MemberChanges;

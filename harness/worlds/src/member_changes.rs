@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use contract::Group;
 use nemesis::{Action, Change, FaultId, Roster, Standing, Verification};
-use systems::{NodeId, quorum};
+use replication::{NodeId, quorum};
 
 /// Longest time that a change of members may take if no other fault is active: the time in which such a system claims to recover.
 const CHANGES_WITHIN: Duration = Duration::from_secs(5);
@@ -94,7 +94,7 @@ mod tests {
     use std::time::Duration;
 
     use nemesis::{Action, Change, FaultId, Verification};
-    use systems::NodeId;
+    use replication::NodeId;
 
     use super::MemberChanges;
     use contract::Group;

@@ -1,23 +1,27 @@
 //! What both worlds need to know about a system whose code is part of this program. Each is a key-value service.
 
 pub mod kv;
+mod node;
 pub mod patience;
+mod system;
+
+pub use system::{Own, replicas_in_turn};
 
 use std::convert::Infallible;
 use std::io;
 use std::marker::PhantomData;
 use std::time::Duration;
 
+use contract::oracle::Oracle;
 use contract::{ClientsConfig, FlawTrial, NodeOptions, Observing, SimConfig};
 use histories::Process;
 use nemesis::Roster;
-use oracles::Oracle;
-use systems::claims::Claims;
-use systems::flaw::Description;
-use systems::group::{Configuration, Members};
-use systems::service::kv::{Answer, Op};
-use systems::session::Patience;
-use systems::{Conclusion, NodeId, Replica, Session, SessionInput, SessionOutbox, Time};
+use replication::claims::Claims;
+use replication::flaw::Description;
+use replication::group::{Configuration, Members};
+use replication::service::kv::{Answer, Op};
+use replication::session::Patience;
+use replication::{Conclusion, NodeId, Replica, Session, SessionInput, SessionOutbox, Time};
 
 type Config<S> = <<S as OwnSystem>::Replica as Replica>::Config;
 

@@ -28,9 +28,9 @@ use contract::testimony::{Departure, Starvation};
 use contract::{Addresses, Copies, Pause, Setting, System, World};
 use histories::{Completion, Invocation, Key, Process};
 use nemesis::{Cluster, Verification};
+use replication::NodeId;
 use rustix::time::{ClockId, clock_gettime};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
-use systems::NodeId;
 
 use self::clients::ClientThread;
 use self::cluster::RealCluster;

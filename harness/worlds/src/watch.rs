@@ -1,7 +1,7 @@
 //! The events for which faults wait.
 
 use nemesis::{Event, Occurrence, Trigger};
-use systems::NodeId;
+use replication::NodeId;
 
 /// Notices the events for which faults wait.
 #[derive(Debug, Default)]

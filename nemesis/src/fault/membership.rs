@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use replication::NodeId;
 use strum::{EnumMessage, IntoStaticStr, VariantArray};
-use systems::NodeId;
 
 use super::spec::Spec;
 use crate::action::{Action, Plan};

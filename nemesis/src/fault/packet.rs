@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
+use replication::NodeId;
 use strum::{EnumMessage, IntoStaticStr, VariantArray};
-use systems::NodeId;
 
 use super::spec::Spec;
 use crate::action::{Action, Plan};

@@ -1,8 +1,8 @@
 //! Partitions: which links drop everything.
 
 use rand::seq::SliceRandom;
+use replication::NodeId;
 use strum::{EnumMessage, IntoStaticStr, VariantArray};
-use systems::NodeId;
 
 use super::spec::Spec;
 use crate::action::{Action, Plan};

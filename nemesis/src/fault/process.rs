@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use disks::Loss;
 use rand::RngExt;
-use systems::NodeId;
+use replication::NodeId;
 
 use super::spec::Spec;
 use crate::action::{Action, Plan};

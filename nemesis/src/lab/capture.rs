@@ -5,7 +5,7 @@
 use std::collections::VecDeque;
 use std::time;
 
-use systems::NodeId;
+use replication::NodeId;
 
 use super::packet::VNET_HEADER_BYTES;
 use super::switch_time::SwitchTime;

@@ -4,7 +4,7 @@ use std::io;
 use std::path::PathBuf;
 
 use disks::{Deed, Disk, Evidence, Failure, Filter, Loss, Notice, Volume};
-use systems::NodeId;
+use replication::NodeId;
 
 use crate::trigger::{Event, Trigger};
 

@@ -5,7 +5,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use systems::NodeId;
+use replication::NodeId;
 
 use super::missing::Missing;
 use super::state::NodeState;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use nix::mount::{MsFlags, mount};
-use systems::NodeId;
+use replication::NodeId;
 
 use super::LabConfig;
 use super::address::HostIndex;

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 
 use clocks::Clock;
 use nix::sched::{CloneFlags, setns, unshare};
-use systems::NodeId;
+use replication::NodeId;
 
 use super::allowance::{Resource, is_lowered};
 use super::error::{LabError, named};

@@ -20,7 +20,7 @@ use std::thread;
 use std::time::Duration;
 
 use calls::Listener;
-use systems::NodeId;
+use replication::NodeId;
 use tokio::io::unix::AsyncFd;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
 use tokio::runtime;

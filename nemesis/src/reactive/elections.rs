@@ -2,7 +2,7 @@
 //!
 //! The comments speak of terms, votes and logs as in Raft. Views and ballots behave alike.
 
-use systems::NodeId;
+use replication::NodeId;
 
 use super::script::{Injected, Script};
 use crate::fault::{Family, Fault, PacketFault, Shape};

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use systems::NodeId;
+use replication::NodeId;
 
 use super::Snapshot;
 use crate::trigger::{Event, Occurrence, Trigger, WRITE};

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use rand::{Rng as _, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use systems::NodeId;
+use replication::NodeId;
 
 use super::failover::FailoverTime;
 use super::observed::Observed;

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::time::Duration;
 
-use systems::NodeId;
+use replication::NodeId;
 
 use super::script::{Injected, Script};
 use crate::deck::Deck;

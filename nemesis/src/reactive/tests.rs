@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use systems::NodeId;
+use replication::NodeId;
 
 use super::{Command, LastCopy, Reactive, ReactiveConfig, Snapshot};
 use crate::action::Action;

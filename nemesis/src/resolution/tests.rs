@@ -1,7 +1,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use systems::NodeId;
+use replication::NodeId;
 
 use super::resolve as resolve_at;
 use crate::action::Plan;

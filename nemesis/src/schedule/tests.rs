@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use systems::NodeId;
+use replication::NodeId;
 
 use super::Schedule;
 use crate::profile::Profile;

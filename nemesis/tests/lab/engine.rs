@@ -9,7 +9,7 @@ use std::time::Duration;
 use nemesis::lab::{Files, Lab, LabConfig, Link, NodeCommand};
 use nix::sys::signal::{SigHandler, SigSet, Signal, signal};
 use nix::unistd::pause;
-use systems::NodeId;
+use replication::NodeId;
 
 use crate::marks::await_some;
 use crate::runner::SCRATCH;

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use nemesis::Release;
 use nemesis::lab::{Counters, Impairment, Lab, ProbeResult};
-use systems::NodeId;
+use replication::NodeId;
 
 use crate::engine::{clients, connect, lab_of, link, ping, server};
 use crate::marks::await_that;

@@ -9,7 +9,7 @@ use nemesis::Loss;
 use nemesis::lab::{Access, Files, Folder, Lab, LabError, Link, NodeCommand, NodeState};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, geteuid};
-use systems::NodeId;
+use replication::NodeId;
 
 use crate::engine::{clients, connect, lab_of, ping, scratch, server};
 use crate::marks::{await_some, await_that};

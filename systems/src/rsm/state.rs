@@ -54,7 +54,7 @@ impl<S: Service> State<S> {
         config: &Config,
     ) -> (Digest, Applied<S::Answer>) {
         let applied = self.machine.apply(command.client, command.number, &command.op);
-        rules::pass_on_lock(&mut self.machine.service, config);
+        rules::pass_on_lock(self.machine.service_mut(), config);
         let encoded = codec::payload(command);
         self.recent.keep(command.clone(), encoded.len(), self.machine.digest());
         let memory = |kept: &Tail<_>| kept.bytes() + COMMAND_OVERHEAD_BYTES * kept.op().since(kept.base().op);

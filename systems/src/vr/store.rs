@@ -237,7 +237,7 @@ impl<S: Service> Store<S> {
         out: &mut Outbox<Node<S>>,
     ) {
         out.observe(Event::ReadLocally { view: self.view, op: self.commit, client, number });
-        let answer = self.machine.service.apply(op);
+        let answer = self.machine.service_mut().apply(op);
         out.reply(client, Response::Answered { number, answer });
     }
 

@@ -5,8 +5,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::group::{Epoch, Members};
-use crate::node_id::NodeId;
+use crate::group::{Epoch, NumberedView};
 
 /// A view, in which one member is primary. The members become primary in the order of their names. Views are numbered from 0 within each
 /// epoch, and every view of an epoch comes before all views of the next one.
@@ -49,11 +48,9 @@ impl View {
     }
 }
 
-impl Members {
-    /// The primary of `view`, which must be a view of the epoch with these members.
-    #[must_use]
-    pub fn primary_of(&self, view: View) -> NodeId {
-        self.in_turn(view.number)
+impl NumberedView for View {
+    fn number(self) -> u64 {
+        self.number
     }
 }
 

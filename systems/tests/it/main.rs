@@ -3,10 +3,12 @@
 
 mod cluster;
 mod flaws;
+mod group;
 mod kv;
 mod patience;
 mod paxos;
 mod pb;
+mod reads;
 mod rsm;
 mod script;
 mod storm;

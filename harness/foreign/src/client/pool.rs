@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use contract::Addresses;
-use systems::NodeId;
+use replication::NodeId;
 
 use super::CLIENT_LOGS;
 use super::pauses::Pauses;

@@ -7,9 +7,9 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use nemesis::lab::plain;
+use replication::NodeId;
 use rustix::io::ioctl_fionread;
 use rustix::process::{Pid, Signal};
-use systems::NodeId;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 use tokio::time::{Instant, sleep};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use contract::examination::{Property, PropertyKind, PropertyStatus};
 use histories::{Anomaly, AnomalyKind, plain};
-use systems::NodeId;
+use replication::NodeId;
 
 use super::moment;
 use crate::antithesis::{Assertion, AssertionKind, Evaluation, Outcome};

@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use contract::examination::FaultRecord;
 use nemesis::{Action, Failure};
-use systems::NodeId;
+use replication::NodeId;
 
 use crate::manifest::Survives;
 

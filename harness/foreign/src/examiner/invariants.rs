@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use contract::examination::{FINDINGS_PER_KIND_MAX, Property, PropertyKind, PropertyStatus};
 use histories::{Anomaly, AnomalyKind, plain};
-use systems::NodeId;
-use systems::replica::Incarnation;
+use replication::NodeId;
+use replication::replica::Incarnation;
 
 use super::data_loss::DataLosses;
 use super::moment;

@@ -12,8 +12,8 @@ use std::time::{Duration, Instant};
 
 use contract::Place;
 use histories::plain;
+use replication::NodeId;
 use serde_json::json;
-use systems::NodeId;
 
 use super::connection::{self, TRY_AGAIN};
 use super::counter::Counter;

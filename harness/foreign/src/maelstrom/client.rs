@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use contract::{Client, Clients, ClientsConfig, Object};
 use histories::{Invocation, Outcome, Process};
-use systems::NodeId;
+use replication::NodeId;
 use tokio::time::Instant;
 
 use super::connection::LOST_AFTER;

@@ -5,8 +5,8 @@ use std::io;
 use std::path::Path;
 
 use contract::MessageTotals;
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
-use systems::NodeId;
 
 use super::message::Message;
 use super::names::is_client;

@@ -9,8 +9,8 @@ use std::thread;
 use std::time::Duration;
 
 use contract::Addresses;
+use replication::NodeId;
 use serde_json::json;
-use systems::NodeId;
 use tokio::sync::{OnceCell, oneshot};
 use tokio::time::{Instant, sleep, timeout_at};
 

@@ -1,6 +1,6 @@
 //! The names of nodes, clients and services.
 
-use systems::NodeId;
+use replication::NodeId;
 
 /// The services that programs can use.
 pub(super) const SERVICES: [&str; 4] = ["lin-kv", "seq-kv", "lww-kv", "lin-tso"];

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use rand::{Rng, RngExt};
+use replication::NodeId;
 use serde::Deserialize;
-use systems::NodeId;
 
 use super::topology::Topology;
 use crate::manifest::Time;

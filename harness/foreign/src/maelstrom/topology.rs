@@ -1,8 +1,8 @@
 //! The neighbours that nodes are told before the first broadcast.
 
+use replication::NodeId;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use systems::NodeId;
 
 /// How nodes are arranged, in the order of their names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize)]

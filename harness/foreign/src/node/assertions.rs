@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use contract::event_log::EventLog as Tail;
 use nemesis::lab::plain;
-use systems::replica::Incarnation;
+use replication::replica::Incarnation;
 
 use crate::antithesis::{self, Assertion, Outcome};
 use crate::event::Event;

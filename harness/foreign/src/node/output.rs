@@ -8,9 +8,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use contract::event_log::EventLog as Tail;
+use replication::NodeId;
+use replication::replica::Incarnation;
 use serde::{Deserialize, Serialize};
-use systems::NodeId;
-use systems::replica::Incarnation;
 
 use super::assertions::Assertions;
 use super::wakeup::Wakeup;
@@ -246,7 +246,7 @@ mod tests {
     use std::fs::{self, OpenOptions};
     use std::io::Write;
 
-    use systems::server::EventLine;
+    use replication::server::EventLine;
 
     use super::*;
     use crate::antithesis::AssertionKind;

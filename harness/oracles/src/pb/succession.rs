@@ -51,7 +51,7 @@ impl Succession {
                 format!("the view service announced view {view} after view {}: {problem}", former.view);
             findings.add(kind, sentence);
         }
-        self.view_changes.start(findings.now, view.number);
+        self.view_changes.start(findings.now(), view.number);
         self.announced.push(Announced { view: view.clone(), acknowledgement: Acknowledgement::Pending });
     }
 

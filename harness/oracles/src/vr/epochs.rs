@@ -61,7 +61,7 @@ impl VrOracle {
         }
         let Entry { slot, prefix } = started.after;
         self.applied.votes.use_chosen(node, slot, Some(prefix), "started an epoch after", &mut self.findings);
-        self.applied.catch_up.change_members(self.findings.now, &started.members);
+        self.applied.catch_up.change_members(self.findings.now(), &started.members);
         self.epochs.insert(epoch, started);
     }
 }

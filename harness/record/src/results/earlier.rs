@@ -2,7 +2,7 @@
 
 use histories::AnomalyKind;
 use nemesis::{Effect, Impact};
-use systems::NodeId;
+use replication::NodeId;
 
 use super::{NodeExit, Results};
 

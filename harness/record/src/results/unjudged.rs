@@ -3,9 +3,9 @@
 use histories::History;
 use histories::checker::availability::longest_outage;
 use histories::journal::{Header, Nemesis};
+use replication::NodeId;
 use serde::Deserialize;
 use serde_json::Value;
-use systems::NodeId;
 
 use super::Results;
 use crate::fault::FaultRecord;

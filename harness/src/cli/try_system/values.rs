@@ -13,7 +13,7 @@ use nemesis::Roster;
 use record::Traces;
 use record::duration::nanos;
 use record::results::Property;
-use systems::NodeId;
+use replication::NodeId;
 use worlds::real::{RealWorld, machine_time};
 
 use super::row;

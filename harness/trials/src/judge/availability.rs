@@ -9,7 +9,7 @@ use histories::history::Time;
 use histories::{Anomaly, AnomalyKind, Function, History, Operation, Verdict};
 use record::duration::nanos;
 use record::results::{Cause, NodeExit, OutageAlone, Results};
-use systems::NodeId;
+use replication::NodeId;
 
 use super::forgotten::Kind;
 use super::quorums::{self, QuorumOutage};

@@ -7,9 +7,9 @@ use contract::copies::COPIES;
 use contract::testimony::Testimony;
 use histories::{Anomaly, AnomalyKind, History, Key, Verdict};
 use record::results::Cause;
+use replication::NodeId;
 use serde::Deserialize;
 use serde_json::Value;
-use systems::NodeId;
 
 use super::{Check, anomaly};
 

@@ -7,7 +7,7 @@ use histories::Operation;
 use histories::history::{Ending, PRECONDITION_FAILED};
 use record::results::{Cause, Gap, Results};
 use record::{Naming, counted};
-use systems::NodeId;
+use replication::NodeId;
 
 use super::{Check, Facts};
 use crate::criteria::Criteria;

@@ -8,7 +8,7 @@ use nemesis::Family;
 use record::duration::nanos;
 use record::fault::{FINAL_KILL, FaultRecord};
 use record::results::{Cause, OkCount, Results};
-use systems::NodeId;
+use replication::NodeId;
 
 use super::{Check, Facts};
 use crate::Test;

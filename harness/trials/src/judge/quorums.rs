@@ -13,7 +13,7 @@ use histories::history::Time;
 use nemesis::{Action, Link, Roster};
 use record::duration::nanos;
 use record::fault::FaultRecord;
-use systems::NodeId;
+use replication::NodeId;
 
 use super::conflicts::{Conflicts, Members};
 

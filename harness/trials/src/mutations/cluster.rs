@@ -10,8 +10,8 @@ use foreign::client::answer;
 use foreign::maelstrom::vocabulary;
 use histories::{Completion, Invocation, Outcome, Process};
 use nemesis::{Action, Cluster, FaultId, Roster, Standing, Verification};
+use replication::NodeId;
 use serde_json::Value;
-use systems::NodeId;
 
 use super::lie::{self, Lie, Mutation, Scope};
 use super::store::{Precondition, Request, Response, Store};

@@ -16,7 +16,7 @@ use nemesis::Schedule;
 use record::quantity::{Count, Rate};
 use record::results::Results;
 use record::{Message, Naming, Traces};
-use systems::NodeId;
+use replication::NodeId;
 use tempfile::TempDir;
 
 use super::cluster::LyingCluster;

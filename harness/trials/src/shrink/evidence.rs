@@ -7,7 +7,7 @@ use nemesis::{Episode, FaultId};
 use record::Moment;
 use record::failure::Failure;
 use record::results::Results;
-use systems::NodeId;
+use replication::NodeId;
 
 use super::reduction::{AFTER_SHOWN, load_until, with_faults};
 use crate::Case;

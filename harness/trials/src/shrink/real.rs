@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use nemesis::{Episode, Family, FaultId, Target};
 use record::quantity::{Count, Rate};
-use systems::NodeId;
+use replication::NodeId;
 
 use super::evidence::Evidence;
 use super::reduction::{with_faults, with_test};

@@ -6,7 +6,7 @@ use record::duration::nanos;
 use record::fault::FaultRecord;
 use record::quantity::{Count, Rate};
 use record::results::Cause;
-use systems::NodeId;
+use replication::NodeId;
 
 use super::*;
 use crate::generator::Load;

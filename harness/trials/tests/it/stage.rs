@@ -9,8 +9,8 @@ use contract::World;
 use contract::testimony::Departure;
 use histories::{Completion, Function, Invocation, Outcome, Process};
 use nemesis::{Action, Cluster, FaultId, Roster, Standing, Verification};
+use replication::NodeId;
 use serde_json::json;
-use systems::NodeId;
 
 /// How often the interpreter may ask for the time without making progress. More often would be busy waiting in the real world.
 const STILL_LOOKS_MAX: u32 = 1_000;

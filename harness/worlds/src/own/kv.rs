@@ -6,10 +6,10 @@
 use contract::Object;
 use histories::history::PRECONDITION_FAILED;
 use histories::{Function, Invocation, Outcome};
+use replication::service::kv::{Access, Answer, Op};
+use replication::service::lock::{self, Token};
+use replication::{ClientId, Conclusion};
 use serde_json::{Value, json};
-use systems::service::kv::{Access, Answer, Op};
-use systems::service::lock::{self, Token};
-use systems::{ClientId, Conclusion};
 
 /// Ends an element.
 const SEPARATOR: char = ' ';

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io;
 
 use contract::{Administration, Administrator};
-use systems::NodeId;
+use replication::NodeId;
 use tokio::sync::watch::{self, Receiver, Sender};
 
 use super::runtime_thread::RuntimeThread;

@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use contract::{Clients, Copies, Lifetime, Pause};
 use histories::{Completion, Invocation, Key, Outcome, Process};
+use replication::NodeId;
 use serde_json::Value;
-use systems::NodeId;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot::{self, error::TryRecvError};
 use tokio::sync::watch;

@@ -25,7 +25,7 @@ use nemesis::{
     Shift, Standing, Trigger, Verification,
 };
 use rand::Rng;
-use systems::NodeId;
+use replication::NodeId;
 
 use super::admin::AdminThread;
 use super::log_limit::LogLimit;

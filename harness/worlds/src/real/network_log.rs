@@ -13,7 +13,7 @@ use contract::{Framed, Message, System};
 use etherparse::{LaxSlicedPacket, TcpSlice, TransportSlice};
 use nemesis::Link;
 use nemesis::lab::{Capture, PROBE_PORT, Packet};
-use systems::NodeId;
+use replication::NodeId;
 
 /// Maximum number of messages. If there are more, the last ones are kept.
 const MESSAGES_MAX: usize = 20_000;

@@ -44,7 +44,7 @@ fn least<T: Ord + Default>(limits: [T; 2]) -> T {
 #[cfg(test)]
 mod tests {
     use nemesis::{Action, Disturbance, FaultId};
-    use systems::NodeId;
+    use replication::NodeId;
 
     use super::*;
 

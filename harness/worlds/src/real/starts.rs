@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use nemesis::Link;
 use nemesis::lab::Lab;
-use systems::NodeId;
+use replication::NodeId;
 
 /// How a node shows that it is ready.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use contract::testimony::Starvation;
 use nemesis::lab::ProcessorWaits;
-use systems::NodeId;
+use replication::NodeId;
 
 use super::cluster::RealCluster;
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use histories::Process;
-use systems::group::{Configuration, Members};
-use systems::{Conclusion, NodeId, Session, SessionEffect, SessionInput, SessionOutbox};
+use replication::group::{Configuration, Members};
+use replication::{Conclusion, NodeId, Session, SessionEffect, SessionInput, SessionOutbox};
 
 use super::packet::Packet;
 use super::timers::{Arming, Timers};

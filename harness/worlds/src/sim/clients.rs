@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use histories::{Completion, Invocation, Process};
-use systems::{NodeId, Replica, Session, SessionEffect, SessionInput};
+use replication::{NodeId, Replica, Session, SessionEffect, SessionInput};
 
 use super::alarm::Alarm;
 use super::packet::Packet;

@@ -4,7 +4,7 @@
 //! partly written record fails its checksum and counts as lost.
 //!
 //! The log of the real servers is safer: records of one commit share a frame and are kept or lost together. But
-//! [`Effect::Persist`](systems::Effect) only promises an order, so systems are tested with no more than that.
+//! [`Effect::Persist`](replication::Effect) only promises an order, so systems are tested with no more than that.
 
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;

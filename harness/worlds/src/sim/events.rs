@@ -4,7 +4,7 @@ use std::fmt::Debug;
 
 use contract::message::RESPONSE;
 use nemesis::Event;
-use systems::Effect;
+use replication::Effect;
 
 use super::host::{Dying, HostId};
 use super::{Due, SimWorld};

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use nemesis::Failure;
 use nemesis::lab::NodeState;
-use systems::{Effect, Incarnation, Input, NodeId, Replica};
+use replication::{Effect, Incarnation, Input, NodeId, Replica};
 
 use super::clock::NodeClock;
 use super::disk::{Disk, Write};
@@ -240,7 +240,7 @@ impl<R: Replica> Instance<R> {
 mod tests {
     use rand::SeedableRng;
     use rand_chacha::ChaCha8Rng;
-    use systems::{Boot, Outbox, Time};
+    use replication::{Boot, Outbox, Time};
 
     use super::*;
 

@@ -12,7 +12,7 @@ use nemesis::{
     Standing, Trigger, Verification,
 };
 use rand::RngExt;
-use systems::NodeId;
+use replication::NodeId;
 
 use super::host::{Dying, Host, HostId};
 use super::shortage::Shortage;

@@ -6,14 +6,14 @@ use std::time::Duration;
 use std::vec::Drain;
 
 use contract::message::RESPONSE;
+use contract::oracle::Oracle;
 use contract::testimony::{Departure, Exit};
 use contract::{Observing, Recording, Witness};
 use histories::Process;
 use nemesis::Event;
-use oracles::Oracle;
 use rand::{Rng, RngExt};
-use systems::server::EventLine;
-use systems::{Boot, Effect, Incarnation, Input, Outbox, Replica};
+use replication::server::EventLine;
+use replication::{Boot, Effect, Incarnation, Input, Outbox, Replica};
 
 use super::clock::{NodeClock, SimTime};
 use super::disk::Write;

@@ -1,8 +1,8 @@
 //! Messages between the nodes and clients of a simulated cluster.
 
 use histories::Process;
+use replication::{NodeId, Replica};
 use serde::Serialize;
-use systems::{NodeId, Replica};
 
 use super::network::Payload;
 
@@ -38,5 +38,6 @@ impl<R: Replica> Payload for Packet<R> {
 
 /// Its length when sent over TCP. Content that cannot be encoded counts as 0, because a real node would not send it.
 pub(super) fn length(content: &impl Serialize) -> u64 {
-    systems::codec::encode(content, systems::codec::Position::WIRE).map_or(0, |frame| frame.len() as u64)
+    replication::codec::encode(content, replication::codec::Position::WIRE)
+        .map_or(0, |frame| frame.len() as u64)
 }

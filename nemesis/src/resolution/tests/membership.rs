@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use systems::NodeId;
+use replication::NodeId;
 
 use super::{SEEDS, episode, node, nodes, plan, resolve, standing};
 use crate::action::{Action, Plan};

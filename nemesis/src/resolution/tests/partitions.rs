@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use replication::NodeId;
 use strum::VariantArray;
-use systems::NodeId;
 
 use super::{SEEDS, SIZES, episode, node, nodes, plan, resolve, roster, standing};
 use crate::action::{Action, Plan};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use systems::NodeId;
+use replication::NodeId;
 
 use super::{SEEDS, SIZES, episode, node, nodes, plan, resolve, roster, standing};
 use crate::action::{Action, Plan};

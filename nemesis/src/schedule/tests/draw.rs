@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use replication::NodeId;
 use strum::VariantArray;
-use systems::NodeId;
 
 use super::{draw, profile, roster};
 use crate::episode::Episode;

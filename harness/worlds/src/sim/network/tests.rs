@@ -1,4 +1,4 @@
-use systems::NodeId;
+use replication::NodeId;
 
 use super::*;
 

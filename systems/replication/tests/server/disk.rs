@@ -74,7 +74,8 @@ fn a_record_of_another_system_is_refused_with_its_position() {
         let path = kill_with(&mut cluster, &["text"]).await;
         // The same log with a record that is not a string: a length of four and three bytes.
         let header = fs::read(&path).unwrap().windows(4).position(|window| window == b"text").unwrap() - 17;
-        let frame = systems::codec::frame(&[4, 0, 0, 0, 4, 1, 2, 3], systems::codec::Position(header as u64));
+        let frame =
+            replication::codec::frame(&[4, 0, 0, 0, 4, 1, 2, 3], replication::codec::Position(header as u64));
         let mut bytes = fs::read(&path).unwrap();
         bytes.truncate(header);
         bytes.extend(frame.unwrap());

@@ -100,7 +100,7 @@ pub struct KeyValue {
     locks: Locks,
     /// The notices to clients after the last operation.
     #[serde(skip)]
-    pub(crate) notices: Vec<(ClientId, Answer)>,
+    pub notices: Vec<(ClientId, Answer)>,
 }
 
 impl Op {

@@ -12,6 +12,12 @@ use crate::quorum;
 #[serde(try_from = "Vec<NodeId>", into = "Vec<NodeId>")]
 pub struct Members(Vec<NodeId>);
 
+/// A view of a protocol whose members become primary in turn.
+pub trait NumberedView {
+    /// Its number, counted from 0 since the last change of members.
+    fn number(self) -> u64;
+}
+
 impl Members {
     /// The group of `nodes`, named in any order.
     ///
@@ -33,6 +39,12 @@ impl Members {
     #[must_use]
     pub fn in_turn(&self, turn: u64) -> NodeId {
         self.0[(turn % self.0.len() as u64) as usize]
+    }
+
+    /// The primary of `view`, which must be a view of the epoch with these members.
+    #[must_use]
+    pub fn primary_of(&self, view: impl NumberedView) -> NodeId {
+        self.in_turn(view.number())
     }
 
     /// Number of members that must agree: f + 1 of 2f + 1.

@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use replication::{
+    Boot, Conclusion, Input, NodeId, Outbox, Replica, Session, SessionInput, SessionOutbox, Time,
+};
 use serde::{Deserialize, Serialize};
-use systems::{Boot, Conclusion, Input, NodeId, Outbox, Replica, Session, SessionInput, SessionOutbox, Time};
 
 /// Interval between the ticks of a node, in which it pings the others.
 pub(crate) const TICK: Duration = Duration::from_millis(20);

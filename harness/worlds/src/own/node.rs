@@ -4,10 +4,10 @@ use std::io;
 
 use contract::{OwnNode, Place, System};
 use nemesis::Roster;
-use systems::NodeId;
-use systems::server::{BootArgs, Listen, serve};
+use replication::NodeId;
+use replication::server::{BootArgs, Listen, serve};
 
-use crate::{Own, OwnSystem};
+use crate::own::{Own, OwnSystem};
 
 impl<S: OwnSystem> OwnNode for Own<S> {
     fn serve(&self, node: NodeId, place: &Place) -> io::Result<()> {

@@ -16,7 +16,7 @@ use crate::service::{Footprint, Service};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(bound = "S: Service")]
 pub struct Machine<S: Service> {
-    pub(crate) service: S,
+    service: S,
     clients: ClientTable<S::Answer>,
     /// Digest of everything executed so far, in order, with the answers.
     digest: Digest,
@@ -83,6 +83,11 @@ impl<S: Service> Machine<S> {
     #[must_use]
     pub fn service(&self) -> &S {
         &self.service
+    }
+
+    /// The service, to change it without a command. Only for flaws.
+    pub const fn service_mut(&mut self) -> &mut S {
+        &mut self.service
     }
 
     /// Digest of everything applied so far, in order, with the answers. Replicas that executed the same operations have the same digest.

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use systems::codec::{self, Hello, Initiator, Position};
-use systems::{ClientId, Conclusion, NodeId};
+use replication::codec::{self, Hello, Initiator, Position};
+use replication::{ClientId, Conclusion, NodeId};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 

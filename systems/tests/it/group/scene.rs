@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use crate::group::{Configuration, Epoch, LeaderFinder, ROUND_PAUSE, Refusal, RequestKind, Response};
-use crate::node_id::NodeId;
-use crate::replica::Replica;
-use crate::service::RequestNumber;
-use crate::session::{
+use systems::group::{Configuration, Epoch, LeaderFinder, ROUND_PAUSE, Refusal, RequestKind, Response};
+use systems::node_id::NodeId;
+use systems::replica::Replica;
+use systems::service::RequestNumber;
+use systems::session::{
     Conclusion, Patience, Persistence, Retry, RetryTimer, Session, SessionEffect, SessionInput, SessionOutbox,
 };
-use crate::time::Time;
+use systems::time::Time;
 
 /// The effects of the client that tests check.
 #[derive(Debug, PartialEq, Eq)]

@@ -4,8 +4,8 @@ use std::env;
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, Command, ExitStatus, Stdio};
 
+use replication::server::{BootArgs, Listen, serve};
 use rustix::process::{Pid, Signal, kill_process};
-use systems::server::{BootArgs, Listen, serve};
 
 use crate::node::{TestCluster, ask, node, with_stopped};
 use crate::toy::{Answer, Ask, Toy};

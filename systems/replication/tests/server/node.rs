@@ -8,8 +8,8 @@ use std::process;
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
-use systems::server::{BootArgs, Client, EventLine, Listen, Server, ServerError};
-use systems::{ClientId, Conclusion, NodeId};
+use replication::server::{BootArgs, Client, EventLine, Listen, Server, ServerError};
+use replication::{ClientId, Conclusion, NodeId};
 use tempfile::TempDir;
 use tokio::task::{JoinHandle, LocalSet};
 

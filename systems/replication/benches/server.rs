@@ -1,6 +1,6 @@
 //! Measures the cost of the server itself: round trips over loopback TCP with a replica that does nothing.
 //!
-//!     cargo bench -p systems --bench server
+//!     cargo bench -p replication --bench server
 //!
 //! The server has its own thread, the clients share another. Every figure is the mean of a fixed number of small requests.
 #![expect(
@@ -13,9 +13,9 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use systems::codec::{Hello, Initiator, Position, encode};
-use systems::server::{BootArgs, Client, Listen, Server};
-use systems::{
+use replication::codec::{Hello, Initiator, Position, encode};
+use replication::server::{BootArgs, Client, Listen, Server};
+use replication::{
     Boot, ClientId, Conclusion, Input, NodeId, Outbox, Replica, Session, SessionInput, SessionOutbox, Time,
 };
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

@@ -20,13 +20,11 @@ mod configuration;
 mod leader_finder;
 mod lock_client;
 mod members;
-#[cfg(test)]
-pub(crate) mod scene;
 
 pub use configuration::{Configuration, Epoch};
 pub use leader_finder::{LeaderFinder, ROUND_PAUSE, RequestKind};
 pub use lock_client::{LockCall, LockClient, LockReturn, LockTimer};
-pub use members::Members;
+pub use members::{Members, NumberedView};
 
 /// A client's request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -108,11 +106,7 @@ impl<O> Command<O> {
     }
 
     /// Gives its client the result.
-    pub(crate) fn answer<R: Replica<Response = Response<A>>, A>(
-        &self,
-        applied: Applied<A>,
-        out: &mut Outbox<R>,
-    ) {
+    pub fn answer<R: Replica<Response = Response<A>>, A>(&self, applied: Applied<A>, out: &mut Outbox<R>) {
         match applied {
             Applied::Now(answer) | Applied::Before(answer) => {
                 out.reply(self.client, Response::Answered { number: self.number, answer });
@@ -123,11 +117,7 @@ impl<O> Command<O> {
     }
 
     /// Tells its client why this copy was refused.
-    pub(crate) fn refuse<R: Replica<Response = Response<A>>, A>(
-        &self,
-        refusal: Refusal,
-        out: &mut Outbox<R>,
-    ) {
+    pub fn refuse<R: Replica<Response = Response<A>>, A>(&self, refusal: Refusal, out: &mut Outbox<R>) {
         out.reply(self.client, Response::Refused { number: self.number, refusal });
     }
 }

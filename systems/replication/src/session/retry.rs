@@ -144,8 +144,8 @@ impl<F: Finder> Retry<F> {
         Self { finder, patience, number: RequestNumber(0), pending: None }
     }
 
-    /// Gives the request in progress another number, so that no node recognises the next copy. Only for a known bug.
-    pub(crate) const fn renumber(&mut self) {
+    /// Gives the request in progress another number, so that no node recognises the next copy. Only for a flaw.
+    pub const fn renumber(&mut self) {
         if self.pending.is_some() {
             self.number = RequestNumber(self.number.0 + 1);
         }

@@ -1,0 +1,136 @@
+//! Oracles: they judge a system by what its nodes wrote into their event logs.
+//!
+//! A history only shows what clients saw. Many bugs break the system before any client notices: two nodes act as primary of one view, a
+//! copy differs from the others, an answer depends on a write that only one node has. An oracle reads the event logs of all nodes in the
+//! order of time. It believes what a node says it did, and derives everything else itself: what was committed, who was elected.
+//!
+//! Simulations pass each event to the oracle as it happens. After a run with real processes, [`FromLines`] reads the log files.
+//!
+//! A node writes its events after its records are durable, and before it sends anything that follows them. So a kill can lose any number of
+//! its last events while the disk keeps what they were about, but no other node or client has heard of them. The first event after a restart
+//! says what is on the disk, and an oracle accepts every state that such unlogged steps can have reached.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Debug;
+
+use histories::{Anomaly, AnomalyKind};
+use replication::server::EventLine;
+use replication::{ClientId, NodeId, Replica};
+
+use crate::examination::{Examination, Examiner, FINDINGS_PER_KIND_MAX, RunFacts};
+
+/// Checks the events of a system's nodes against the rules of its protocol.
+pub trait Oracle<R: Replica>: Debug {
+    /// Receives the next event. Events come in the order of time, and those of one node in the order in which they happened.
+    fn note(&mut self, line: &EventLine<R::Event>);
+
+    /// Receives an answer that `from` sent to a client at time `t` of the event logs. Only simulations can report answers.
+    fn answer(&mut self, t: u64, from: NodeId, to: ClientId, response: &R::Response);
+
+    /// Returns everything that was wrong in the finished run.
+    fn conclude(&self, hindsight: &RunFacts<'_>) -> Vec<Anomaly>;
+}
+
+/// Feeds an oracle from the log files of a finished run.
+#[derive(Debug)]
+pub struct FromLines<R: Replica, O> {
+    oracle: O,
+    lines: Vec<EventLine<R::Event>>,
+}
+
+/// The violations found so far.
+#[derive(Debug, Clone, Default)]
+pub struct Findings {
+    /// Time of the current event, by the clock of the event logs.
+    now: u64,
+    /// With times by the same clock.
+    found: Vec<Anomaly>,
+    /// Their sentences, by kind. One that is repeated later is the same violation.
+    sentences: BTreeMap<AnomalyKind, BTreeSet<String>>,
+}
+
+impl<R: Replica, O: Oracle<R>> FromLines<R, O> {
+    /// `oracle` must not have received any event yet.
+    pub const fn new(oracle: O) -> Self {
+        Self { oracle, lines: Vec::new() }
+    }
+}
+
+impl<R: Replica, O: Oracle<R>> Examiner for FromLines<R, O> {
+    fn read(&mut self, node: NodeId, line: &str) {
+        // A kill can tear the last line of a log. Nothing that depends on that event has left the node, so the line can be ignored.
+        if let Ok(line) = serde_json::from_str::<EventLine<R::Event>>(line)
+            && line.node == node
+        {
+            self.lines.push(line);
+        }
+    }
+
+    fn examine(&mut self, hindsight: &RunFacts<'_>) -> Examination {
+        // A stable sort keeps events of one node in order if their times are equal.
+        self.lines.sort_by_key(|line| line.t);
+        for line in &self.lines {
+            self.oracle.note(line);
+        }
+        let anomalies = self.oracle.conclude(hindsight);
+        Examination { events: self.lines.len() as u64, anomalies, version: None }
+    }
+}
+
+impl Findings {
+    /// The time of the current event, by the clock of the event logs.
+    #[must_use]
+    pub const fn now(&self) -> u64 {
+        self.now
+    }
+
+    /// Whether nothing has been found.
+    #[must_use]
+    pub const fn is_empty(&self) -> bool {
+        self.found.is_empty()
+    }
+
+    /// Sets the time of the current event, by the clock of the event logs.
+    pub const fn advance_to(&mut self, t: u64) {
+        self.now = t;
+    }
+
+    /// Adds a violation that the current event shows. `sentence` names the nodes, what they did, and what was expected; the time is added
+    /// in front of it.
+    pub fn add(&mut self, kind: AnomalyKind, sentence: String) {
+        let sentences = self.sentences.entry(kind).or_default();
+        if sentences.len() < FINDINGS_PER_KIND_MAX && !sentences.contains(&sentence) {
+            sentences.insert(sentence.clone());
+            self.found.push(Anomaly { at_ns: Some(self.now), ..anomaly(kind, sentence) });
+        }
+    }
+
+    /// Adds a violation at time `t` of the event logs.
+    pub fn add_at(&mut self, t: u64, kind: AnomalyKind, sentence: String) {
+        self.now = t;
+        self.add(kind, sentence);
+    }
+
+    /// The violations, with the times of the history.
+    #[must_use]
+    pub fn anomalies(&self, hindsight: &RunFacts<'_>) -> Vec<Anomaly> {
+        let anomaly = |found: &Anomaly| {
+            let t = found.at_ns.expect("a finding has a time");
+            let sentence = format!("at {}, {}", time(t, hindsight), found.sentence);
+            Anomaly { at_ns: Some(t.saturating_sub(hindsight.began_ns)), ..anomaly(found.kind, sentence) }
+        };
+        self.found.iter().map(anomaly).collect()
+    }
+}
+
+/// An anomaly without operations of clients as evidence.
+#[must_use]
+pub const fn anomaly(kind: AnomalyKind, sentence: String) -> Anomaly {
+    Anomaly { kind, key: None, ops: Vec::new(), sentence, at_ns: None }
+}
+
+/// Time `t` of the event logs in seconds since the start of the history, like the times of operations.
+#[must_use]
+pub fn time(t: u64, hindsight: &RunFacts<'_>) -> String {
+    format!("{:.3} s", (t as f64 - hindsight.began_ns as f64) / 1e9)
+}
