@@ -9,7 +9,7 @@ use histories::checker::progress::Window;
 use histories::{Anomaly, History};
 pub use record::Moment;
 pub use record::fault::FaultRecord;
-pub use record::results::{Property, PropertyKind, PropertyStatus};
+pub use record::results::{InvolvedNodes, Property, PropertyKind, PropertyStatus};
 pub use record::story::FINDINGS_PER_KIND_MAX;
 use replication::NodeId;
 use serde::{Deserialize, Serialize};
@@ -87,6 +87,8 @@ pub struct Examination {
     /// Number of events that were checked.
     pub events: u64,
     pub anomalies: Vec<Anomaly>,
+    /// The nodes that took part in them, where that is known.
+    pub involved_nodes: Vec<InvolvedNodes>,
     /// The version of the system, if its nodes reported it.
     pub version: Option<String>,
 }

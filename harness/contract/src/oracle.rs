@@ -17,7 +17,7 @@ use histories::{Anomaly, AnomalyKind};
 use replication::server::EventLine;
 use replication::{ClientId, NodeId, Replica};
 
-use crate::examination::{Examination, Examiner, FINDINGS_PER_KIND_MAX, RunFacts};
+use crate::examination::{Examination, Examiner, FINDINGS_PER_KIND_MAX, InvolvedNodes, RunFacts};
 
 /// Checks the events of a system's nodes against the rules of its protocol.
 pub trait Oracle<R: Replica>: Debug {
@@ -29,6 +29,11 @@ pub trait Oracle<R: Replica>: Debug {
 
     /// Returns everything that was wrong in the finished run.
     fn conclude(&self, hindsight: &RunFacts<'_>) -> Vec<Anomaly>;
+
+    /// The nodes that took part in these anomalies. Reports use them to choose the faults that may be the cause.
+    fn involved_nodes(&self, _hindsight: &RunFacts<'_>) -> Vec<InvolvedNodes> {
+        Vec::new()
+    }
 }
 
 /// Feeds an oracle from the log files of a finished run.
@@ -43,10 +48,18 @@ pub struct FromLines<R: Replica, O> {
 pub struct Findings {
     /// Time of the current event, by the clock of the event logs.
     now: u64,
-    /// With times by the same clock.
-    found: Vec<Anomaly>,
+    violations: Vec<Violation>,
     /// Their sentences, by kind. One that is repeated later is the same violation.
     sentences: BTreeMap<AnomalyKind, BTreeSet<String>>,
+}
+
+#[derive(Debug, Clone)]
+struct Violation {
+    /// By the clock of the event logs.
+    t: u64,
+    kind: AnomalyKind,
+    nodes: BTreeSet<NodeId>,
+    sentence: String,
 }
 
 impl<R: Replica, O: Oracle<R>> FromLines<R, O> {
@@ -73,7 +86,8 @@ impl<R: Replica, O: Oracle<R>> Examiner for FromLines<R, O> {
             self.oracle.note(line);
         }
         let anomalies = self.oracle.conclude(hindsight);
-        Examination { events: self.lines.len() as u64, anomalies, version: None }
+        let involved_nodes = self.oracle.involved_nodes(hindsight);
+        Examination { events: self.lines.len() as u64, anomalies, involved_nodes, version: None }
     }
 }
 
@@ -87,7 +101,7 @@ impl Findings {
     /// Whether nothing has been found.
     #[must_use]
     pub const fn is_empty(&self) -> bool {
-        self.found.is_empty()
+        self.violations.is_empty()
     }
 
     /// Sets the time of the current event, by the clock of the event logs.
@@ -97,29 +111,56 @@ impl Findings {
 
     /// Adds a violation that the current event shows. `sentence` names the nodes, what they did, and what was expected; the time is added
     /// in front of it.
-    pub fn add(&mut self, kind: AnomalyKind, sentence: String) {
+    pub fn add(&mut self, kind: AnomalyKind, nodes: impl IntoIterator<Item = NodeId>, sentence: String) {
         let sentences = self.sentences.entry(kind).or_default();
         if sentences.len() < FINDINGS_PER_KIND_MAX && !sentences.contains(&sentence) {
             sentences.insert(sentence.clone());
-            self.found.push(Anomaly { at_ns: Some(self.now), ..anomaly(kind, sentence) });
+            self.violations.push(Violation {
+                t: self.now,
+                kind,
+                nodes: nodes.into_iter().collect(),
+                sentence,
+            });
         }
     }
 
     /// Adds a violation at time `t` of the event logs.
     pub fn add_at(&mut self, t: u64, kind: AnomalyKind, sentence: String) {
+        self.add_involving(t, kind, [], sentence);
+    }
+
+    /// Adds a violation at time `t` of the event logs, in which `nodes` took part.
+    pub fn add_involving(
+        &mut self,
+        t: u64,
+        kind: AnomalyKind,
+        nodes: impl IntoIterator<Item = NodeId>,
+        sentence: String,
+    ) {
         self.now = t;
-        self.add(kind, sentence);
+        self.add(kind, nodes, sentence);
+    }
+
+    /// The nodes that took part in each violation, with the times of the history.
+    #[must_use]
+    pub fn involved_nodes(&self, hindsight: &RunFacts<'_>) -> Vec<InvolvedNodes> {
+        let involved = |Violation { t, kind, nodes, .. }: &Violation| InvolvedNodes {
+            kind: *kind,
+            at_ns: t.saturating_sub(hindsight.began_ns),
+            nodes: nodes.clone(),
+        };
+        self.violations.iter().map(involved).collect()
     }
 
     /// The violations, with the times of the history.
     #[must_use]
     pub fn anomalies(&self, hindsight: &RunFacts<'_>) -> Vec<Anomaly> {
-        let anomaly = |found: &Anomaly| {
-            let t = found.at_ns.expect("a finding has a time");
+        let anomaly = |found: &Violation| {
+            let t = found.t;
             let sentence = format!("at {}, {}", time(t, hindsight), found.sentence);
             Anomaly { at_ns: Some(t.saturating_sub(hindsight.began_ns)), ..anomaly(found.kind, sentence) }
         };
-        self.found.iter().map(anomaly).collect()
+        self.violations.iter().map(anomaly).collect()
     }
 }
 

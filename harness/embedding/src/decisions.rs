@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use contract::examination::RunFacts;
+use contract::examination::{InvolvedNodes, RunFacts};
 use contract::oracle::{Findings, Oracle};
 use foreign::event::Event;
 use histories::{Anomaly, AnomalyKind};
@@ -28,11 +28,15 @@ impl<P: Protocol> Oracle<Hosted<P>> for Decisions {
         if decided != value {
             let sentence =
                 format!("{node} decided that {subject} is {value} although {first} had decided on {decided}");
-            self.findings.add_at(*t, AnomalyKind::TwoValues, sentence);
+            self.findings.add_involving(*t, AnomalyKind::TwoValues, [*node, *first], sentence);
         }
     }
 
     fn answer(&mut self, _: u64, _: NodeId, _: ClientId, _: &Response<Answer>) {}
+
+    fn involved_nodes(&self, hindsight: &RunFacts<'_>) -> Vec<InvolvedNodes> {
+        self.findings.involved_nodes(hindsight)
+    }
 
     fn conclude(&self, hindsight: &RunFacts<'_>) -> Vec<Anomaly> {
         self.findings.anomalies(hindsight)

@@ -163,7 +163,9 @@ impl Examiner for ForeignExaminer {
         let mut anomalies: Vec<Anomaly> = self.alarms.iter().map(anomaly).collect();
         anomalies.extend(self.findings.iter().flat_map(|finding| finding.anomalies.clone()));
         anomalies.extend(self.assertions.anomalies(hindsight.began_ns));
-        Examination { events: self.events, anomalies, version: self.version.clone() }
+        let involved_nodes =
+            self.findings.iter().flat_map(|finding| finding.involved_nodes.clone()).collect();
+        Examination { events: self.events, anomalies, involved_nodes, version: self.version.clone() }
     }
 }
 

@@ -77,7 +77,7 @@ impl<V: Copy + Ord + Display> AppliedLog<V> {
             let sentence = format!(
                 "{node} restarted with its state after slot {slot} although everything through slot {durable} had been durable"
             );
-            findings.add(AnomalyKind::Forgotten, sentence);
+            findings.add(AnomalyKind::Forgotten, [node], sentence);
         }
         self.reach(Applied { by, slot, value: None, state }, findings);
         self.votes.use_chosen(node, slot, None, "restarted with", findings);
@@ -90,7 +90,7 @@ impl<V: Copy + Ord + Display> AppliedLog<V> {
             let sentence = format!(
                 "{node} installed a snapshot through slot {slot} although it had applied slot {before} already"
             );
-            findings.add(AnomalyKind::Forgotten, sentence);
+            findings.add(AnomalyKind::Forgotten, [node], sentence);
         }
         self.reach(Applied { by, slot, value: None, state }, findings);
         self.persist(by, slot);
@@ -109,11 +109,11 @@ impl<V: Copy + Ord + Display> AppliedLog<V> {
             let sentence = format!(
                 "{node} applied slot {slot} directly after slot {before} and skipped a part of the log"
             );
-            findings.add(AnomalyKind::Hole, sentence);
+            findings.add(AnomalyKind::Hole, [node], sentence);
         } else if slot <= before {
             let sentence =
                 format!("{node} applied slot {slot} again although it had applied slot {before} already");
-            findings.add(AnomalyKind::Forgotten, sentence);
+            findings.add(AnomalyKind::Forgotten, [node], sentence);
         }
         self.highest = self.highest.max(slot);
         // If the node applied something else than the others, that has already been reported.
@@ -168,7 +168,7 @@ impl<V: Copy + Ord + Display> AppliedLog<V> {
             } else {
                 format!("{node} had another state after slot {slot} than {other}")
             };
-            findings.add(AnomalyKind::DivergentState, sentence);
+            findings.add(AnomalyKind::DivergentState, [node, first.by.node], sentence);
         }
         agrees
     }

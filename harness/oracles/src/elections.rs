@@ -55,7 +55,11 @@ impl<V: Copy + Ord + Display> Elections<V> {
         election.is_over = true;
         if let Some(tally) = shortfall(voters, &election.votes) {
             let sentence = format!("{node} led {noun} {view} before a quorum had {voted}: {tally} had");
-            findings.add(AnomalyKind::BrokenSuccession, sentence);
+            findings.add(
+                AnomalyKind::BrokenSuccession,
+                election.votes.iter().copied().chain([node]),
+                sentence,
+            );
         }
     }
 
@@ -63,14 +67,15 @@ impl<V: Copy + Ord + Display> Elections<V> {
     pub(super) fn claim(&mut self, view: V, node: NodeId, claimed: &[NodeId], findings: &mut Findings) {
         let (noun, voted) = (self.noun, self.voted);
         let Some(election) = self.election(view) else { return };
-        let claimed: BTreeSet<NodeId> = claimed.iter().copied().collect();
-        let invented: Vec<&NodeId> = claimed.difference(&election.votes).collect();
+        let voters: BTreeSet<NodeId> = claimed.iter().copied().collect();
+        let invented: Vec<&NodeId> = voters.difference(&election.votes).collect();
         if !invented.is_empty() {
-            let (claimed, invented) = (names(&claimed), names(invented));
+            let claimed = names(&voters);
+            let invented = names(invented);
             let sentence = format!(
                 "{node} took over {noun} {view} with the votes of {claimed}, but {invented} had not {voted}"
             );
-            findings.add(AnomalyKind::BrokenSuccession, sentence);
+            findings.add(AnomalyKind::BrokenSuccession, voters.iter().copied().chain([node]), sentence);
         }
     }
 

@@ -30,7 +30,7 @@ impl<V: Copy + Ord + Display> LatestViews<V> {
         if view < *latest {
             let sentence =
                 format!("{node} {action} {noun} {view} although it had {reached} {noun} {latest} before");
-            findings.add(AnomalyKind::ViewRegressed, sentence);
+            findings.add(AnomalyKind::ViewRegressed, [node], sentence);
         }
         *latest = view.max(*latest);
     }
@@ -46,7 +46,7 @@ impl<V: Copy + Ord + Display> LatestViews<V> {
             let sentence = format!(
                 "{node} restarted without any {noun} although it had {reached} {noun} {latest} before"
             );
-            findings.add(AnomalyKind::ViewRegressed, sentence);
+            findings.add(AnomalyKind::ViewRegressed, [node], sentence);
         }
     }
 

@@ -27,7 +27,7 @@ impl<V: Copy + Ord + Display> Leaders<V> {
         if first != instance {
             let (node, role, other) = (instance.node, self.role, instance.refer_to(first));
             let sentence = format!("{node} acted as {role} {view} although {other} had done so before");
-            findings.add(AnomalyKind::TwoPrimaries, sentence);
+            findings.add(AnomalyKind::TwoPrimaries, [node, first.node], sentence);
         }
     }
 }

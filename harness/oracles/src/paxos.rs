@@ -25,7 +25,7 @@ mod reads;
 
 use std::time::Duration;
 
-use contract::examination::RunFacts;
+use contract::examination::{InvolvedNodes, RunFacts};
 use histories::{Anomaly, AnomalyKind};
 use systems::group::{CommandId, Members, Response};
 use systems::paxos::{Ballot, Cause, Config, Event, Node, Role, Round};
@@ -159,7 +159,7 @@ impl PaxosOracle {
         if ballot.node != node {
             let sentence =
                 format!("{node} acted as leader of ballot {ballot}, which belongs to {}", ballot.node);
-            self.findings.add(AnomalyKind::TwoPrimaries, sentence);
+            self.findings.add(AnomalyKind::TwoPrimaries, [node, ballot.node], sentence);
         }
         self.leaders.act(ballot, instance, &mut self.findings);
     }
@@ -181,7 +181,7 @@ impl PaxosOracle {
                     "{node} accepted a value for slot {slot} in ballot {ballot} that {} had not proposed",
                     ballot.node
                 );
-                self.findings.add(AnomalyKind::Invented, sentence);
+                self.findings.add(AnomalyKind::Invented, [node, ballot.node], sentence);
             }
             self.log.votes.accept(node, proposal, &self.voters, &mut self.findings);
         }
@@ -201,6 +201,10 @@ impl Oracle<Node> for PaxosOracle {
             let request = CommandId { client, number: *number };
             self.requests.answer(from, request, answer, &mut self.findings);
         }
+    }
+
+    fn involved_nodes(&self, hindsight: &RunFacts<'_>) -> Vec<InvolvedNodes> {
+        self.findings.involved_nodes(hindsight)
     }
 
     fn conclude(&self, hindsight: &RunFacts<'_>) -> Vec<Anomaly> {

@@ -21,7 +21,7 @@ mod succession;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use contract::examination::RunFacts;
+use contract::examination::{InvolvedNodes, RunFacts};
 use histories::{Anomaly, AnomalyKind};
 use systems::group::CommandId;
 use systems::pb::{Config, Event, Node, Response, Role, ViewNumber};
@@ -150,6 +150,10 @@ impl Oracle<Node> for PbOracle {
             let request = CommandId { client, number: *request };
             self.requests.answer(from, request, answer, &mut self.findings);
         }
+    }
+
+    fn involved_nodes(&self, hindsight: &RunFacts<'_>) -> Vec<InvolvedNodes> {
+        self.findings.involved_nodes(hindsight)
     }
 
     fn conclude(&self, hindsight: &RunFacts<'_>) -> Vec<Anomaly> {

@@ -78,7 +78,7 @@ impl<P: Copy + PartialEq + Display> Requests<P> {
             let (first, answer) = (describe(first), describe(answer));
             let sentence =
                 format!("{node} answered {id} with {answer}, but {other} had answered with {first}");
-            findings.add(AnomalyKind::AnswersDiffer, sentence);
+            findings.add(AnomalyKind::AnswersDiffer, [node, *other], sentence);
         }
     }
 

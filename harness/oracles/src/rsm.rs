@@ -17,7 +17,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use contract::examination::RunFacts;
+use contract::examination::{InvolvedNodes, RunFacts};
 use histories::{Anomaly, AnomalyKind};
 use systems::group::{CommandId, Response};
 use systems::paxos::Ballot;
@@ -151,17 +151,17 @@ impl RsmOracle {
         if self.proposed.get(&(number, ballot)) != Some(next) {
             let sentence =
                 format!("{node} accepted a view {number} at ballot {ballot} that was not proposed");
-            self.findings.add(AnomalyKind::Invented, sentence);
+            self.findings.add(AnomalyKind::Invented, [node], sentence);
         }
         let former = self.views.get(&ViewNumber(number.0.saturating_sub(1))).cloned();
         let Some(former) = former.filter(|former| former.has(node)) else {
             let sentence = format!("{node} voted for view {number} without being in the one before");
-            return self.findings.add(AnomalyKind::BrokenSuccession, sentence);
+            return self.findings.add(AnomalyKind::BrokenSuccession, [node], sentence);
         };
         let (view, voters) = self.votes.entry((number, ballot)).or_insert((next.clone(), BTreeSet::new()));
         if view != next {
             let sentence = format!("ballot {ballot} stands for two views {number}");
-            self.findings.add(AnomalyKind::TwoValues, sentence);
+            self.findings.add(AnomalyKind::TwoValues, [], sentence);
         }
         voters.insert(node);
         if former.majority() <= voters.len() {
@@ -174,13 +174,14 @@ impl RsmOracle {
         if !former.has(primary) || !next.has(primary) {
             let sentence =
                 format!("{primary} became primary of view {number} without having been in the one before");
-            self.findings.add(AnomalyKind::BrokenSuccession, sentence);
+            self.findings.add(AnomalyKind::BrokenSuccession, [primary], sentence);
         }
         let first = self.views.entry(number).or_insert_with(|| next.clone());
         if first != next {
+            let involved: Vec<NodeId> = first.members.iter().chain(&next.members).copied().collect();
             let [first, second] = [&first.members, &next.members].map(names);
             let sentence = format!("two views {number} were decided: {first} and {second}");
-            self.findings.add(AnomalyKind::TwoValues, sentence);
+            self.findings.add(AnomalyKind::TwoValues, involved, sentence);
         }
     }
 
@@ -190,7 +191,11 @@ impl RsmOracle {
                 "{node} went to view {} of {:?}, which no majority of the view before had accepted",
                 view.number, view.members
             );
-            self.findings.add(AnomalyKind::BrokenSuccession, sentence);
+            self.findings.add(
+                AnomalyKind::BrokenSuccession,
+                view.members.iter().copied().chain([node]),
+                sentence,
+            );
         }
         self.view_changes.start(t, view.number);
     }
@@ -200,7 +205,7 @@ impl RsmOracle {
         if view.primary != node {
             let sentence =
                 format!("{node} served clients in view {number}, whose primary is {}", view.primary);
-            self.findings.add(AnomalyKind::TwoPrimaries, sentence);
+            self.findings.add(AnomalyKind::TwoPrimaries, [node, view.primary], sentence);
         }
         let lags = |member: &NodeId| self.synced.get(&(number, *member)) != Some(&state);
         // A primary that was paused can start to serve after the primary of a later view did.
@@ -208,7 +213,7 @@ impl RsmOracle {
             && let Some(member) = view.others(node).find(lags)
         {
             let sentence = format!("{node} served clients in view {number} before {member} had its state");
-            self.findings.add(AnomalyKind::NotReplicated, sentence);
+            self.findings.add(AnomalyKind::NotReplicated, [node, member], sentence);
         }
         self.served = self.served.max(number);
         self.synced.retain(|(later, _), _| number < *later);
@@ -226,7 +231,7 @@ impl RsmOracle {
             && let Some(member) = view.others(node).find(lacks)
         {
             let sentence = format!("{node} answered request {stamp} before {member} had executed the same");
-            self.findings.add(AnomalyKind::NotReplicated, sentence);
+            self.findings.add(AnomalyKind::NotReplicated, [node, member], sentence);
         }
         self.see(node, state);
     }
@@ -236,7 +241,7 @@ impl RsmOracle {
         if *self.seen.entry(commands).or_insert(state) != state {
             let sentence =
                 format!("{node} showed another state after {commands} commands than clients had seen");
-            self.findings.add(AnomalyKind::DivergentState, sentence);
+            self.findings.add(AnomalyKind::DivergentState, [node], sentence);
         }
         if STATES_KEPT_MAX < self.seen.len() {
             self.seen.pop_first();
@@ -261,6 +266,10 @@ impl Oracle<Node<KeyValue>> for RsmOracle {
             let request = CommandId { client, number: *number };
             self.requests.answer(from, request, answer, &mut self.findings);
         }
+    }
+
+    fn involved_nodes(&self, hindsight: &RunFacts<'_>) -> Vec<InvolvedNodes> {
+        self.findings.involved_nodes(hindsight)
     }
 
     fn conclude(&self, hindsight: &RunFacts<'_>) -> Vec<Anomaly> {

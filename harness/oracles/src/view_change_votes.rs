@@ -44,7 +44,7 @@ impl<V: Copy + Ord + Default + Display> ViewChangeVotes<V> {
             let noun = self.noun;
             let sentence =
                 format!("{node} entered {noun} {view} before a quorum had voted for it: {tally} had");
-            findings.add(AnomalyKind::OutOfTurn, sentence);
+            findings.add(AnomalyKind::OutOfTurn, votes.into_iter().chain([node]), sentence);
         }
         self.entered = view.max(self.entered);
         self.vote(node, view);

@@ -126,18 +126,21 @@ impl<V: Copy + Ord + Display> Votes<V> {
         match self.slots.get(&slot).and_then(|contents| contents.chosen) {
             None if slot <= self.chosen_through => {}
             None => {
-                let most = self.most_accepted(slot);
+                let candidate = self.most_accepted(slot);
+                let acceptors =
+                    candidate.into_iter().flat_map(|candidate| candidate.acceptors.iter().copied());
+                let most = self.describe_acceptors(candidate);
                 let sentence = format!(
                     "{node} {action} slot {slot} although no quorum had accepted it in one {noun}: {most}"
                 );
-                findings.add(AnomalyKind::NotReplicated, sentence);
+                findings.add(AnomalyKind::NotReplicated, acceptors.chain([node]), sentence);
             }
             Some(chosen) if value.is_some_and(|value| value != chosen.value) => {
                 let view = chosen.view;
                 let sentence = format!(
                     "{node} {action} slot {slot} with another value than was chosen there in {noun} {view}"
                 );
-                findings.add(AnomalyKind::DivergentState, sentence);
+                findings.add(AnomalyKind::DivergentState, [node], sentence);
             }
             Some(_) => {}
         }
@@ -157,10 +160,13 @@ impl<V: Copy + Ord + Display> Votes<V> {
     }
 
     /// Describes the value of `slot` that most nodes have accepted.
-    fn most_accepted(&self, slot: Slot) -> String {
+    fn most_accepted(&self, slot: Slot) -> Option<&Candidate<V>> {
         let candidates = self.slots.get(&slot).map(|contents| &contents.candidates);
-        let most = candidates.and_then(|all| all.iter().max_by_key(|one| (one.acceptors.len(), one.view)));
-        match most {
+        candidates?.iter().max_by_key(|one| (one.acceptors.len(), one.view))
+    }
+
+    fn describe_acceptors(&self, candidate: Option<&Candidate<V>>) -> String {
+        match candidate {
             None => "no node had accepted anything there".to_owned(),
             Some(Candidate { view, acceptors, .. }) => {
                 let acceptors: BTreeSet<&NodeId> = acceptors.iter().collect();
@@ -191,7 +197,7 @@ impl<V: Copy + Ord + Display> Votes<V> {
                 let sentence = format!(
                     "{noun} {view} has two values for slot {slot}: one was seen first at {from}, another at {node}"
                 );
-                contents.report(sentence, findings);
+                contents.report([from, node], sentence, findings);
                 return None;
             }
             Some(_) => {}
@@ -201,7 +207,7 @@ impl<V: Copy + Ord + Display> Votes<V> {
             let sentence = format!(
                 "{node} used another value for slot {slot} in {noun} {view} than was chosen in {noun} {earlier}"
             );
-            contents.report(sentence, findings);
+            contents.report([node], sentence, findings);
         }
         contents.candidates.iter_mut().find(|candidate| candidate.view == view)
     }
@@ -216,11 +222,13 @@ impl<V: Copy + Ord + Display> Votes<V> {
         let other = (first.value != value).then_some(first.view);
         let others = contents.candidates.iter().filter(|other| view <= other.view && other.value != value);
         if let Some(other) = other.or(others.map(|other| other.view).min()) {
-            let quorum = names(contents.candidate(view).into_iter().flat_map(|chosen| &chosen.acceptors));
+            let acceptors =
+                contents.candidate(view).map(|chosen| chosen.acceptors.clone()).unwrap_or_default();
+            let quorum = names(&acceptors);
             let sentence = format!(
                 "{quorum} accepted a value for slot {slot} in {noun} {view} although {noun} {other} has another one"
             );
-            contents.report(sentence, findings);
+            contents.report(acceptors, sentence, findings);
         }
     }
 }
@@ -231,9 +239,10 @@ impl<V: PartialEq> Contents<V> {
         self.candidates.iter().find(|candidate| candidate.view == view)
     }
 
-    fn report(&mut self, sentence: String, findings: &mut Findings) {
-        if !std::mem::replace(&mut self.has_conflict, true) {
-            findings.add(AnomalyKind::TwoValues, sentence);
+    fn report(&mut self, nodes: impl IntoIterator<Item = NodeId>, sentence: String, findings: &mut Findings) {
+        if !self.has_conflict {
+            self.has_conflict = true;
+            findings.add(AnomalyKind::TwoValues, nodes, sentence);
         }
     }
 }

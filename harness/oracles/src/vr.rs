@@ -30,7 +30,7 @@ mod reports;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use contract::examination::RunFacts;
+use contract::examination::{InvolvedNodes, RunFacts};
 use histories::{Anomaly, AnomalyKind};
 use systems::group::{CommandId, Epoch, Members, Response};
 use systems::server::EventLine;
@@ -170,7 +170,7 @@ impl VrOracle {
         if view < log_view {
             let sentence =
                 format!("{node} restarted in view {view} with the log of view {log_view}, a later one");
-            self.findings.add(AnomalyKind::OutOfTurn, sentence);
+            self.findings.add(AnomalyKind::OutOfTurn, [node], sentence);
         }
         self.recovering.remove(&node);
         self.outside.remove(&node);
@@ -192,7 +192,7 @@ impl VrOracle {
     fn finish_recovery(&mut self, Instance { node, incarnation }: Instance, nonce: Nonce) {
         if self.recovering.remove(&node) != Some(nonce) || nonce.incarnation != incarnation {
             let sentence = format!("{node} recovered with answers that belong to an earlier attempt");
-            self.findings.add(AnomalyKind::OutOfTurn, sentence);
+            self.findings.add(AnomalyKind::OutOfTurn, [node], sentence);
         }
     }
 
@@ -250,7 +250,7 @@ impl VrOracle {
             let sentence = format!(
                 "{node} confirmed all entries through slot {through} although its log ended at slot {last}"
             );
-            self.findings.add(AnomalyKind::Hole, sentence);
+            self.findings.add(AnomalyKind::Hole, [node], sentence);
         }
     }
 
@@ -259,11 +259,11 @@ impl VrOracle {
         let Some(primary) = self.epochs.get(&view.epoch).map(|epoch| epoch.members.primary_of(view)) else {
             let epoch = view.epoch;
             let sentence = format!("{node} acted as primary of view {view} before epoch {epoch} had started");
-            return self.findings.add(AnomalyKind::BrokenSuccession, sentence);
+            return self.findings.add(AnomalyKind::BrokenSuccession, [node], sentence);
         };
         if node != primary {
             let sentence = format!("{node} acted as primary of view {view}, whose primary is {primary}");
-            self.findings.add(AnomalyKind::TwoPrimaries, sentence);
+            self.findings.add(AnomalyKind::TwoPrimaries, [node, primary], sentence);
         }
     }
 
@@ -271,11 +271,11 @@ impl VrOracle {
     fn take_part(&mut self, node: NodeId, action: &str) {
         if self.recovering.contains_key(&node) {
             let sentence = format!("{node} {action} before it had finished its recovery");
-            self.findings.add(AnomalyKind::OutOfTurn, sentence);
+            self.findings.add(AnomalyKind::OutOfTurn, [node], sentence);
         }
         if self.outside.contains(&node) {
             let sentence = format!("{node} {action} although it is not a member of its epoch");
-            self.findings.add(AnomalyKind::OutOfTurn, sentence);
+            self.findings.add(AnomalyKind::OutOfTurn, [node], sentence);
         }
     }
 }
@@ -296,6 +296,10 @@ impl Oracle<Node<KeyValue>> for VrOracle {
             let request = CommandId { client, number: *number };
             self.requests.answer(from, request, answer, &mut self.findings);
         }
+    }
+
+    fn involved_nodes(&self, hindsight: &RunFacts<'_>) -> Vec<InvolvedNodes> {
+        self.findings.involved_nodes(hindsight)
     }
 
     fn conclude(&self, hindsight: &RunFacts<'_>) -> Vec<Anomaly> {

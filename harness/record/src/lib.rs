@@ -36,5 +36,6 @@ pub use counted::counted;
 pub use message::Message;
 pub use moment::Moment;
 pub use naming::Naming;
+pub use replication::NodeId;
 pub use story::Story;
 pub use traces::Traces;

@@ -4,6 +4,7 @@ mod counts;
 mod decision;
 mod earlier;
 mod gap;
+mod involved_nodes;
 mod property;
 mod unjudged;
 
@@ -28,6 +29,7 @@ use crate::{Story, files};
 pub use counts::{DeliveryCounts, OkCount, OpCounts, OutcomeCounts, Refused};
 pub use decision::{Cause, Decision};
 pub use gap::Gap;
+pub use involved_nodes::InvolvedNodes;
 pub use property::{Property, PropertyKind, PropertyStatus};
 
 /// Version of the format.
@@ -122,6 +124,9 @@ pub struct Results {
     pub certificates: Vec<Certificate>,
     /// The evidence. What clients saw comes first.
     pub anomalies: Vec<Anomaly>,
+    /// The nodes that took part in the anomalies that event logs show. `None` if the logs show none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub involved_nodes: Option<Vec<InvolvedNodes>>,
     /// The cycles of transactions that prove them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub cycles: Vec<Cycle>,

@@ -205,9 +205,7 @@ function downSpans(node) {
 // What each node took itself for, from one change to the next. It takes itself for nothing while it is down, or after it has given up.
 function roleSpans(node) {
   const spans = [];
-  const stops = node.events
-    .filter(([, text]) => /^(halted|exited)/.test(text))
-    .map(([at, text]) => [at, text.startsWith("halted") ? "stopped working" : "exited", null]);
+  const stops = node.stops.map(([at, how]) => [at, how, null]);
   const changes = [...node.positions, ...stops].sort(([a], [b]) => a - b);
   for (const [at, role, term] of changes) {
     const last = spans.at(-1);

@@ -18,6 +18,7 @@ pub mod run;
 pub mod story;
 pub mod terminal;
 pub mod timeline;
+pub mod wording;
 
 pub use index::Index;
 pub use page::page;

@@ -23,11 +23,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::AtomicBool;
 
 use contract::testimony::Testimony;
-use histories::history::Time;
+
 use histories::verify::Doubt;
 use histories::{Anomaly, AnomalyKind, History, Limits, Verdict};
 use isolation::Level;
 use record::results::{Cause, Decision, Results};
+use report::wording::Inconclusive;
 
 pub(crate) use self::answers::quiet;
 pub(crate) use self::budget::Budget;
@@ -89,6 +90,10 @@ impl Check {
             verdict: if anomalies.is_empty() { Verdict::Valid } else { Verdict::Invalid(anomalies) },
             cause,
         }
+    }
+
+    fn inconclusive(reason: &Inconclusive<'_>) -> Self {
+        Self::unknown(reason.cause(), reason.to_string())
     }
 
     fn unknown(cause: Cause, reason: impl Into<String>) -> Self {
@@ -197,9 +202,7 @@ fn service(facts: Facts<'_>, results: &mut Results) -> Vec<Check> {
 /// The reason of a verdict whose certificate was refused by the verifier.
 #[must_use]
 pub fn doubtful(doubt: &Doubt) -> String {
-    format!(
-        "the checker found an order that does not explain the history: {doubt}; this is a bug in the checker, please report it"
-    )
+    Inconclusive::RejectedCertificate(doubt).to_string()
 }
 
 /// The worst verdict decides. Among equal verdicts, the order of the causes decides, and what clients saw comes before what the oracles
@@ -240,12 +243,9 @@ fn reason(verdict: &Verdict) -> Option<String> {
 }
 
 /// An anomaly that no particular operations prove.
+#[cfg(test)]
 fn anomaly(kind: AnomalyKind, sentence: String) -> Anomaly {
     Anomaly { kind, key: None, ops: Vec::new(), sentence, at_ns: None }
-}
-
-fn seconds(Time(ns): Time) -> f64 {
-    ns as f64 / 1e9
 }
 
 #[cfg(test)]

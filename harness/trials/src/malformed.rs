@@ -4,8 +4,9 @@
 
 use contract::MALFORMED_REPLY;
 use histories::history::Ending;
-use histories::{Anomaly, AnomalyKind, History, Operation, plain};
+use histories::{Anomaly, History, Operation};
 use record::story::FINDINGS_PER_KIND_MAX;
+use report::wording::Violation;
 
 /// One anomaly for each malformed reply in `history`.
 #[must_use]
@@ -20,14 +21,6 @@ pub fn replies(history: &History) -> Vec<Anomaly> {
 
 fn anomaly(operation: &Operation<'_>) -> Option<Anomaly> {
     let Ending::Info { error } = operation.ending else { return None };
-    let difference = plain(error.strip_prefix(MALFORMED_REPLY)?);
-    let node = operation.node.map_or_else(String::new, |node| format!(" from {}", plain(node)));
-    let seconds = operation.call.0 as f64 / 1e9;
-    Some(Anomaly {
-        kind: AnomalyKind::MalformedReply,
-        key: None,
-        ops: vec![operation.index],
-        sentence: format!("the reply{node} to process {} at {seconds:.3} s {difference}", operation.process),
-        at_ns: None,
-    })
+    let difference = error.strip_prefix(MALFORMED_REPLY)?;
+    Some(Violation::MalformedReply { operation: *operation, difference }.anomaly(None))
 }

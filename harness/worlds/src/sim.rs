@@ -351,6 +351,11 @@ impl<P: OwnSystem> Simulation for SimWorld<P> {
             quiet,
             traffic: Some(self.network.traffic(self.now)),
         };
-        Examination { events: self.observed, anomalies: self.oracle.conclude(&hindsight), version: None }
+        Examination {
+            events: self.observed,
+            anomalies: self.oracle.conclude(&hindsight),
+            involved_nodes: self.oracle.involved_nodes(&hindsight),
+            version: None,
+        }
     }
 }

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use contract::examination::{FINDINGS_PER_KIND_MAX, Property, PropertyKind, PropertyStatus};
+use contract::examination::{FINDINGS_PER_KIND_MAX, InvolvedNodes, Property, PropertyKind, PropertyStatus};
 use histories::{Anomaly, AnomalyKind, plain};
 use replication::NodeId;
 use replication::replica::Incarnation;
@@ -30,6 +30,7 @@ pub(super) struct Sample {
 pub(super) struct Finding {
     pub(super) property: Property,
     pub(super) anomalies: Vec<Anomaly>,
+    pub(super) involved_nodes: Vec<InvolvedNodes>,
     pub(super) warning: Option<String>,
 }
 
@@ -84,14 +85,17 @@ pub(super) fn judge(
             sample.node
         ))
     };
+    let reported = &judge.violations[..judge.violations.len().min(FINDINGS_PER_KIND_MAX)];
+    let anomalies: Vec<Anomaly> = reported.iter().map(|pair| judge.anomaly(*pair)).collect();
+    let involved_nodes = anomalies
+        .iter()
+        .zip(reported)
+        .filter_map(|(anomaly, pair)| InvolvedNodes::of(anomaly, pair.map(|sample| sample.node)))
+        .collect();
     Finding {
         property: judge.property(&samples),
-        anomalies: judge
-            .violations
-            .iter()
-            .take(FINDINGS_PER_KIND_MAX)
-            .map(|pair| judge.anomaly(*pair))
-            .collect(),
+        anomalies,
+        involved_nodes,
         warning: unreadable.first().map(warning),
     }
 }

@@ -41,14 +41,14 @@ impl PbOracle {
                 Some(_) => "with another state than it had before",
             };
             let sentence = format!("{node} took over as primary of view {view} {problem}");
-            self.findings.add(AnomalyKind::BrokenSuccession, sentence);
+            self.findings.add(AnomalyKind::BrokenSuccession, [node], sentence);
         }
         if let Some((backup, _)) = self.backups.get(&view).filter(|(_, received)| *received != state) {
             let sentence = format!(
                 "{}, the backup of view {view}, started with another state than its primary {node}",
                 backup.node
             );
-            self.findings.add(AnomalyKind::DivergentState, sentence);
+            self.findings.add(AnomalyKind::DivergentState, [node, backup.node], sentence);
         }
         self.states.insert(primary, state);
         self.primaries.act(view, primary, &mut self.findings);
@@ -63,7 +63,7 @@ impl PbOracle {
                 "{} executed {request}, operation {position}, as primary before its backup {} had",
                 primary.node, backup.node
             );
-            self.findings.add(AnomalyKind::NotReplicated, sentence);
+            self.findings.add(AnomalyKind::NotReplicated, [primary.node, backup.node], sentence);
         }
     }
 
@@ -87,7 +87,7 @@ impl PbOracle {
                     "{node} executed {request} as operation {position}, but {other} had executed {theirs} there"
                 )
             };
-            self.findings.add(AnomalyKind::DivergentState, sentence);
+            self.findings.add(AnomalyKind::DivergentState, [node, first.by.node], sentence);
         }
         first
     }

@@ -49,7 +49,7 @@ impl Succession {
         {
             let sentence =
                 format!("the view service announced view {view} after view {}: {problem}", former.view);
-            findings.add(kind, sentence);
+            findings.add(kind, members(view).chain(members(&former.view)), sentence);
         }
         self.view_changes.start(findings.now(), view.number);
         self.announced.push(Announced { view: view.clone(), acknowledgement: Acknowledgement::Pending });
@@ -89,7 +89,7 @@ impl Succession {
                 "the view service considered view {view} acknowledged before the backup {} had received the whole state",
                 backup.node
             );
-            findings.add(AnomalyKind::BrokenSuccession, sentence);
+            findings.add(AnomalyKind::BrokenSuccession, members(view), sentence);
         }
     }
 
@@ -101,7 +101,7 @@ impl Succession {
             if view.number <= latest && !is_back {
                 let sentence =
                     format!("{node} entered view {view} although it had entered view {latest} before");
-                findings.add(AnomalyKind::ViewRegressed, sentence);
+                findings.add(AnomalyKind::ViewRegressed, members(view).chain([node]), sentence);
             }
         }
         if let Some(announced) = self.find(view.number).filter(|announced| announced.view != *view) {
@@ -109,7 +109,11 @@ impl Succession {
                 "{node} entered view {view}, but the view service had announced {} with that number",
                 announced.view
             );
-            findings.add(AnomalyKind::ViewRegressed, sentence);
+            findings.add(
+                AnomalyKind::ViewRegressed,
+                members(view).chain(members(&announced.view)).chain([node]),
+                sentence,
+            );
         }
     }
 
@@ -157,4 +161,9 @@ fn may_follow(former: &Announced, next: &View) -> Result<(), (AnomalyKind, &'sta
         return Ok(());
     };
     Err((AnomalyKind::BrokenSuccession, problem))
+}
+
+/// The primary and the backup of `view`.
+fn members(view: &View) -> impl Iterator<Item = NodeId> {
+    [view.primary].into_iter().chain(view.backup).map(|server| instance(server).node)
 }

@@ -57,7 +57,7 @@ impl VrOracle {
             let sentence = format!(
                 "{node} has the log of view {later} without slot {slot}, which was committed in view {view}"
             );
-            self.findings.add(AnomalyKind::Forgotten, sentence);
+            self.findings.add(AnomalyKind::Forgotten, [node], sentence);
         }
         if self.committed.is_none_or(|former| former.slot < slot) {
             self.committed = Some(entry);
@@ -78,6 +78,6 @@ impl VrOracle {
         let sentence = format!(
             "{node} installed the log of view {view}, {problem}, although slot {slot} had been committed in view {former}"
         );
-        self.findings.add(AnomalyKind::Forgotten, sentence);
+        self.findings.add(AnomalyKind::Forgotten, [node], sentence);
     }
 }

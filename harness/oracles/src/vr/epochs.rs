@@ -49,7 +49,11 @@ impl VrOracle {
                 format!("with {}, but it had started with {}", entered.describe(), known.describe())
             }
         };
-        self.findings.add(AnomalyKind::BrokenSuccession, format!("{node} entered epoch {epoch} {problem}"));
+        self.findings.add(
+            AnomalyKind::BrokenSuccession,
+            members.iter().copied().chain([node]),
+            format!("{node} entered epoch {epoch} {problem}"),
+        );
     }
 
     /// `node` is the first to enter `epoch`.
@@ -57,7 +61,7 @@ impl VrOracle {
         let newest = self.epochs.last_key_value().map_or(Epoch::FIRST, |(newest, _)| *newest);
         if newest.next() != epoch {
             let sentence = format!("{node} entered epoch {epoch} directly after epoch {newest}");
-            self.findings.add(AnomalyKind::BrokenSuccession, sentence);
+            self.findings.add(AnomalyKind::BrokenSuccession, [node], sentence);
         }
         let Entry { slot, prefix } = started.after;
         self.applied.votes.use_chosen(node, slot, Some(prefix), "started an epoch after", &mut self.findings);

@@ -74,7 +74,7 @@ impl Logs {
         if let Some(lost) = former.as_ref().and_then(|former| former.lost_by(end, last)) {
             let sentence =
                 format!("{node} restarted with a log that ends at {end}, but before the restart {lost}");
-            findings.add(AnomalyKind::Forgotten, sentence);
+            findings.add(AnomalyKind::Forgotten, [node], sentence);
         }
         let path = self.path(last);
         // The path must go back to the first slot that still matters.
@@ -111,7 +111,7 @@ impl Logs {
         if former == view && 0 < lost {
             let sentence =
                 format!("{node} lost the last {lost} entries of its log of view {view} in that view");
-            findings.add(AnomalyKind::Forgotten, sentence);
+            findings.add(AnomalyKind::Forgotten, [node], sentence);
         }
         if let Some(Snapshot { base, .. }) = log.snapshot.take() {
             log.end.slot = base.slot;
@@ -123,7 +123,7 @@ impl Logs {
             let sentence = format!(
                 "{node} installed the entries of view {view} after slot {after} although its log ended at slot {last}"
             );
-            findings.add(AnomalyKind::Hole, sentence);
+            findings.add(AnomalyKind::Hole, [node], sentence);
         }
         self.extend(node, after, entries);
     }
@@ -153,11 +153,15 @@ impl Logs {
         if last != after {
             let sentence =
                 format!("{node} appended entries after slot {after} although its log ended at slot {last}");
-            findings.add(if last < after { AnomalyKind::Hole } else { AnomalyKind::Forgotten }, sentence);
+            findings.add(
+                if last < after { AnomalyKind::Hole } else { AnomalyKind::Forgotten },
+                [node],
+                sentence,
+            );
         }
         if own != view {
             let sentence = format!("{node} appended entries of view {view} to its log of view {own}");
-            findings.add(AnomalyKind::OutOfTurn, sentence);
+            findings.add(AnomalyKind::OutOfTurn, [node], sentence);
         }
         self.extend(node, after, entries);
     }

@@ -20,19 +20,19 @@ impl VrOracle {
         if view <= log_view {
             let sentence =
                 format!("{node} reported to view {view} a log of view {log_view}, which is not earlier");
-            self.findings.add(AnomalyKind::OutOfTurn, sentence);
+            self.findings.add(AnomalyKind::OutOfTurn, [node], sentence);
         } else if op < commit {
             let sentence = format!(
                 "{node} reported to view {view} that slot {commit} is committed although its log ends at slot {op}"
             );
-            self.findings.add(AnomalyKind::OutOfTurn, sentence);
+            self.findings.add(AnomalyKind::OutOfTurn, [node], sentence);
         }
         let reported = LogEnd { view: log_view, slot: op };
         if let Some(actual) = self.logs.end(node).filter(|actual| *actual != reported) {
             let sentence = format!(
                 "{node} reported to view {view} that its log ends at {reported}, but it ends at {actual}"
             );
-            self.findings.add(AnomalyKind::Forgotten, sentence);
+            self.findings.add(AnomalyKind::Forgotten, [node], sentence);
         }
         self.reports.entry(view).or_default().insert(node, report);
         if VIEWS_MAX < self.reports.len() {
@@ -54,18 +54,23 @@ impl VrOracle {
         let invented = reports.iter().find(|(sender, report)| sent.get(sender).map(end) != Some(end(report)));
         let chosen = reports.iter().find(|(sender, _)| *sender == from);
         let newest = reports.iter().max_by_key(|(_, report)| end(report));
-        let problem = if let Some((sender, _)) = invented {
-            format!("by a report that {sender} had not sent")
+        let (involved, problem) = if let Some((sender, _)) = invented {
+            (vec![node, *sender], format!("by a report that {sender} had not sent"))
         } else if let (Some((_, chosen)), Some((other, newest))) = (chosen, newest)
             && end(chosen) < end(newest)
         {
             let (chosen, newest) = (end(chosen), end(newest));
-            format!(
+            let problem = format!(
                 "with the log of {from}, which ends at {chosen}, although {other} had reported a newer one, which ends at {newest}"
-            )
+            );
+            (vec![node, from, *other], problem)
         } else {
             return;
         };
-        self.findings.add(AnomalyKind::BrokenSuccession, format!("{node} started view {view} {problem}"));
+        self.findings.add(
+            AnomalyKind::BrokenSuccession,
+            involved,
+            format!("{node} started view {view} {problem}"),
+        );
     }
 }

@@ -1,10 +1,10 @@
 //! Results of earlier versions, and journals, have some facts only as sentences. They are turned into data here, once, when a file is read.
 
-use histories::AnomalyKind;
+use histories::{Anomaly, AnomalyKind};
 use nemesis::{Effect, Impact};
 use replication::NodeId;
 
-use super::{NodeExit, Results};
+use super::{InvolvedNodes, NodeExit, Results};
 
 impl Results {
     pub(super) fn complete_from_sentences(&mut self) {
@@ -17,6 +17,23 @@ impl Results {
             let departed = self.anomalies.iter().filter(|anomaly| anomaly.kind == AnomalyKind::Departed);
             self.exits = departed.filter_map(|anomaly| exit(&anomaly.sentence, anomaly.at_ns?)).collect();
         }
+        if self.involved_nodes.is_none() {
+            let in_logs = self.anomalies.iter().filter(|anomaly| anomaly.kind.is_inside());
+            let involved: Vec<InvolvedNodes> =
+                in_logs.filter_map(|anomaly| self.nodes_named_in(anomaly)).collect();
+            if !involved.is_empty() {
+                self.involved_nodes = Some(involved);
+            }
+        }
+    }
+
+    /// The replicas (`n1`) and the targets of faults that the sentence of `anomaly` names.
+    fn nodes_named_in(&self, anomaly: &Anomaly) -> Option<InvolvedNodes> {
+        let is_replica =
+            |word: &str| word.strip_prefix('n').is_some_and(|number| number.parse::<u32>().is_ok());
+        let is_node = |word: &&str| is_replica(word) || self.faults.iter().any(|fault| fault.hits(word));
+        let words = anomaly.sentence.split(|char: char| !char.is_alphanumeric());
+        InvolvedNodes::of(anomaly, words.filter(is_node).filter_map(|name| name.parse().ok()))
     }
 }
 
@@ -69,5 +86,17 @@ mod tests {
         );
         let exit = NodeExit { node: NodeId::replica(2), at_ns: 5, status: "signal: 6 (SIGABRT)".to_owned() };
         assert_eq!(results.exits, [exit]);
+    }
+
+    #[test]
+    fn sentences_are_searched_for_nodes_only_if_the_file_does_not_list_them() {
+        let anomalies = r#""anomalies": [{"kind": "two-primaries", "key": null, "ops": [], "at_ns": 5, "sentence": "n1 and n2 led"}]"#;
+        let involved = |text: String| {
+            let results = Results::parse(text.as_bytes()).unwrap();
+            Vec::from_iter(results.nodes_involved_in(&results.anomalies[0]))
+        };
+        assert_eq!(involved(format!("{{{anomalies}}}")), [1, 2].map(NodeId::replica));
+        let listed = r#""involved_nodes": [{"kind": "two-primaries", "at_ns": 5, "nodes": ["n3"]}]"#;
+        assert_eq!(involved(format!("{{{anomalies}, {listed}}}")), [NodeId::replica(3)]);
     }
 }

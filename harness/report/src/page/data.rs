@@ -106,6 +106,8 @@ struct Node {
     name: String,
     /// Time and words.
     events: Vec<(i64, String)>,
+    /// When it stopped by itself, and how.
+    stops: Vec<(i64, &'static str)>,
     positions: Vec<Place>,
     /// For each value that it reported, the time and the text of its changes.
     values: BTreeMap<String, Vec<(i64, String)>>,
@@ -221,8 +223,12 @@ impl Node {
         let exits = run.exits(&log.name).map(|(at, status)| {
             (micros(at), format!("exited by itself at {at} ({status}); see {}/stderr.log", log.name))
         });
+        let halts = log.notable().filter(|event| event.name == "halted");
+        let mut stops: Vec<_> = halts.map(|event| (micros(event.at), "stopped working")).collect();
+        stops.extend(run.exits(&log.name).map(|(at, _)| (micros(at), "exited")));
         Self {
             name: log.name.clone(),
+            stops,
             events: events.chain(exits).collect(),
             positions: positions.collect(),
             values: changes_of_values(log),

@@ -40,15 +40,6 @@ impl Found {
     }
 }
 
-/// The nodes that the sentence of `finding` names.
-pub(super) fn nodes_in(finding: &Finding, run: &Run) -> BTreeSet<String> {
-    let is_node = |word: &&str| {
-        run.logs.iter().any(|log| log.name == *word)
-            || run.results.faults.iter().any(|fault| fault.hits(word))
-    };
-    finding.sentence.split(|char: char| !char.is_alphanumeric()).filter(is_node).map(str::to_owned).collect()
-}
-
 /// An anomaly, and when it became visible; that can be before the load began.
 struct Symptom {
     anomaly: Anomaly,

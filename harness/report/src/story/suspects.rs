@@ -1,10 +1,12 @@
 //! The faults that can have caused a finding: those in force when it happened, which may be long before it became visible.
 
+use std::collections::BTreeSet;
+
 use record::Moment;
 use record::fault::FaultRecord;
 use record::story::Seen;
 
-use super::findings::{Found, nodes_in};
+use super::findings::Found;
 use super::loss::{Loss, is_permanent};
 use super::nodes;
 use crate::run::Run;
@@ -98,7 +100,8 @@ fn at_its_nodes<'a>(
     found: &Found,
     at: Moment,
 ) -> Vec<&'a FaultRecord> {
-    let mut involved = nodes_in(&found.finding, run);
+    let nodes = run.results.nodes_involved_in(&found.anomaly);
+    let mut involved: BTreeSet<String> = nodes.iter().map(ToString::to_string).collect();
     if found.is_unspecific() || involved.is_empty() {
         return earlier.to_vec();
     }

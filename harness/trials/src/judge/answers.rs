@@ -63,10 +63,13 @@ pub(super) fn check(
 
 /// What the oracles found in the nodes' event logs.
 pub(super) fn of_oracles(log: &RunLog, results: &mut Results) -> Option<Check> {
-    let Examination { events, anomalies, version } = log.oracles.clone()?;
+    let Examination { events, anomalies, involved_nodes, version } = log.oracles.clone()?;
     results.version = version;
     if events == 0 && anomalies.is_empty() {
         return None;
+    }
+    if !anomalies.is_empty() {
+        results.involved_nodes = Some(involved_nodes);
     }
     let check = Check::found(Cause::Violation, anomalies);
     results.checkers.push(CheckerResult {
@@ -83,7 +86,7 @@ pub(super) fn of_oracles(log: &RunLog, results: &mut Results) -> Option<Check> {
 /// late heartbeats look like a fault to the nodes.
 pub(crate) fn quiet(testimony: &Testimony) -> Option<Window> {
     let LastReads { begin, took, .. } = testimony.aftermath.healed;
-    let is_quiet = took / 2 <= busy::time_left(&testimony.starvations, [begin, begin + took])
+    let is_quiet = took / 2 <= busy::time_left(&testimony.starvations, &(begin..begin + took))
         && !testimony.was_cut_short();
     is_quiet.then(|| Window { from: Time(nanos(begin)), to: Time(nanos(begin + took)) })
 }

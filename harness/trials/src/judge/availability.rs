@@ -1,19 +1,20 @@
 //! Whether the system answered as soon as its claims say.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use contract::testimony::{Departure, Exit, LastReads, LastWrite, PrimaryKill, Testimony};
 use histories::checker::availability::{self, Outage, Recovery};
 use histories::checker::progress::Window;
 use histories::history::Time;
-use histories::{Anomaly, AnomalyKind, Function, History, Operation, Verdict};
+use histories::{Anomaly, Function, History, Operation, Verdict};
 use record::duration::nanos;
 use record::results::{Cause, NodeExit, OutageAlone, Results};
-use replication::NodeId;
+use report::wording::{Excuse, Inconclusive, Phase, Violation};
 
 use super::forgotten::Kind;
 use super::quorums::{self, QuorumOutage};
-use super::{Check, Facts, anomaly, busy, seconds};
+use super::{Check, Facts, busy};
 use crate::interpreter::LAST_KEY;
 use crate::run_log::SystemFacts;
 use crate::test::{Test, WorldKind};
@@ -21,13 +22,14 @@ use crate::test::{Test, WorldKind};
 /// Something that was expected after everything had been healed, and how long the harness waited for it.
 struct Missing {
     anomaly: Anomaly,
-    waited: [Duration; 2],
+    waited: Range<Duration>,
 }
 
 impl Missing {
-    /// No answer came from `begin` on.
-    fn answer(begin: Duration, took: Duration, sentence: String) -> Self {
-        Self { anomaly: overdue(begin + took, sentence), waited: [begin, begin + took] }
+    /// No answer came from `begin` on. The violation happened when the answer was due.
+    fn answer(begin: Duration, took: Duration, violation: &Violation<'_>) -> Self {
+        let end = begin + took;
+        Self { anomaly: violation.anomaly(Some(end)), waited: begin..end }
     }
 }
 
@@ -54,13 +56,8 @@ pub(super) fn after_healing(facts: Facts<'_>, results: &mut Results) -> Vec<Chec
             }
         }
     }
-    let killed = killed.map(|Departure { node, status, at }| {
-        let reason = format!(
-            "{node} was {status} at {:.3} s: the machine is too small for this run",
-            at.as_secs_f64()
-        );
-        Check::unknown(Cause::BusyMachine, reason)
-    });
+    let killed = killed
+        .map(|&Departure { node, at, .. }| Check::inconclusive(&Inconclusive::OutOfMemory { node, at }));
     let exits = Check::found(Cause::Unavailable, results.exits.iter().map(NodeExit::anomaly));
     killed.into_iter().chain([exits, unless_busy(unanswered(facts), facts, Cause::Unavailable)]).collect()
 }
@@ -72,9 +69,13 @@ pub(super) fn excuse_killed_nodes(testimony: &Testimony, checks: &mut [Check]) {
         return;
     };
     for check in checks.iter_mut().filter(|check| check.cause == Cause::Unavailable) {
-        if let Verdict::Invalid(anomalies) = &check.verdict {
-            let silence = anomalies.first().map_or("the system did not answer", |first| &first.sentence);
-            *check = busy::undecided(silence, &format!("{} was {}", killed.node, killed.status));
+        if let Verdict::Invalid(anomalies) = &check.verdict
+            && let Some(anomaly) = anomalies.first()
+        {
+            *check = Check::inconclusive(&Inconclusive::Excused {
+                anomaly,
+                excuse: Excuse::OutOfMemory(killed.node),
+            });
         }
     }
 }
@@ -87,40 +88,42 @@ fn unanswered(Facts { test, testimony, .. }: Facts<'_>) -> Vec<Missing> {
     let after_kill = match &aftermath.primary_killed {
         PrimaryKill::NotReached | PrimaryKill::Spared => None,
         PrimaryKill::NoneExpendable => {
-            let text = "after everything had been healed, no node was ready to take over from the primary within the recovery time";
             let end = testimony.load + testimony.recover;
-            Some(Missing::answer(end.saturating_sub(test.recovery), test.recovery.min(end), text.to_owned()))
+            Some(Missing::answer(
+                end.saturating_sub(test.recovery),
+                test.recovery.min(end),
+                &Violation::NoSuccessor,
+            ))
         }
-        PrimaryKill::Killed(reads) => unread(reads, "the primary had been killed"),
+        PrimaryKill::Killed(reads) => unread(reads, Phase::PrimaryKill),
     };
-    let healed = unread(&aftermath.healed, "everything had been healed");
+    let healed = unread(&aftermath.healed, Phase::Healing);
     [aftermath.written.and_then(unwritten), healed, after_kill].into_iter().flatten().collect()
 }
 
 /// The verdict on what is missing after everything was healed: unknown if the machine was too busy meanwhile.
 fn unless_busy(missing: Vec<Missing>, Facts { test, testimony, .. }: Facts<'_>, cause: Cause) -> Check {
     let excuse =
-        |missing: &Missing| busy::excuse(&testimony.starvations, missing.waited, test.system.answers_within);
-    let excuses: Option<Vec<String>> = missing.iter().map(excuse).collect();
+        |missing: &Missing| busy::excuse(&testimony.starvations, &missing.waited, test.system.answers_within);
+    let excuses: Option<Vec<Excuse>> = missing.iter().map(excuse).collect();
     match (missing.first(), excuses.as_deref()) {
-        (Some(first), Some([excuse, ..])) => busy::undecided(&first.anomaly.sentence, excuse),
+        (Some(first), Some([excuse, ..])) => {
+            Check::inconclusive(&Inconclusive::Excused { anomaly: &first.anomaly, excuse: *excuse })
+        }
         _ => Check::found(cause, missing.into_iter().map(|missing| missing.anomaly)),
     }
 }
 
 /// All nodes have applied the same number of log positions, if the workload waits for that.
-pub(super) fn level(facts @ Facts { testimony, .. }: Facts<'_>) -> Option<Check> {
-    let level =
-        testimony.aftermath.level.as_ref().filter(|level| !level.is_even() && !testimony.was_cut_short())?;
-    let counts: Vec<String> = level.applied.iter().map(|(node, count)| format!("{node} {count}")).collect();
-    let text = format!(
-        "{:.1} s after everything had been healed and read, the nodes had not applied the same number of log positions: {}",
-        level.waited.as_secs_f64(),
-        counts.join(", ")
-    );
+pub(super) fn level(facts: Facts<'_>) -> Option<Check> {
+    let testimony = facts.testimony;
+    let level = testimony.aftermath.level.as_ref()?;
+    if level.is_even() || testimony.was_cut_short() {
+        return None;
+    }
+    let violation = Violation::Lagging { applied: &level.applied, waited: level.waited };
     let from = testimony.aftermath.healed.begin + testimony.aftermath.healed.took;
-    let uneven =
-        Missing { anomaly: anomaly(AnomalyKind::DivergentState, text), waited: [from, from + level.waited] };
+    let uneven = Missing { anomaly: violation.anomaly(None), waited: from..from + level.waited };
     Some(unless_busy(vec![uneven], facts, Cause::Violation))
 }
 
@@ -137,6 +140,9 @@ pub(super) fn under_faults(
     let [(_, of_all), ..] = &outages;
     results.longest_silence_in_touch_ns = quorums::longest_outage(of_all, &connected, Outage::length_ns)
         .map(|longest| longest.outage.length_ns());
+    if testimony.was_cut_short() {
+        return None;
+    }
     let bound = test.system.answers_within;
     let is_too_long = |length_ns| bound < Duration::from_nanos(length_ns);
     // A system that answers nothing also answers no reads and no writes. Report that as one anomaly.
@@ -150,12 +156,19 @@ pub(super) fn under_faults(
             .find(|(_, longest)| is_too_long(length_ns(longest.outage)))
     };
     let left_ns =
-        |Outage { from, to }| nanos(busy::time_left(&testimony.starvations, busy::moments(from, to)));
+        |Outage { from, to }| nanos(busy::time_left(&testimony.starvations, &busy::period(from, to)));
     // A silence without an excuse decides, even if another one was longer.
-    let (kind, silence) =
-        too_long(&left_ns).or_else(|| too_long(&Outage::length_ns)).filter(|_| !testimony.was_cut_short())?;
-    let waited = busy::moments(silence.outage.from, silence.outage.to);
-    let silent = Missing { anomaly: overdue(waited[0] + bound, describe(kind, &silence, bound)), waited };
+    let (kind, QuorumOutage { outage, quorum }) =
+        too_long(&left_ns).or_else(|| too_long(&Outage::length_ns))?;
+    let waited = busy::period(outage.from, outage.to);
+    let violation = Violation::Outage {
+        kind: kind.noun(),
+        outage,
+        quorum: quorum.nodes,
+        connected: quorum.window,
+        bound,
+    };
+    let silent = Missing { anomaly: violation.anomaly(Some(waited.start + bound)), waited };
     Some(unless_busy(vec![silent], facts, Cause::Unavailable))
 }
 
@@ -221,44 +234,25 @@ fn is_last_write(operation: &Operation<'_>) -> bool {
 /// An outage of one kind of operation is reported if it was longer by this than that of all.
 const NOTABLE_NS: u64 = 500_000_000;
 
-fn describe(kind: Kind, longest: &QuorumOutage, bound: Duration) -> String {
-    let QuorumOutage { outage: Outage { from, to }, quorum } = longest;
-    let names: Vec<String> = quorum.nodes.iter().map(NodeId::to_string).collect();
-    let [from, to, begin, end] = [*from, *to, quorum.window.from, quorum.window.to].map(seconds);
-    let (noun, names, bound) = (kind.noun(), names.join(", "), bound.as_secs_f64());
-    format!(
-        "no {noun} was answered from {from:.3} s to {to:.3} s, though {names} were up and connected to each other and to the clients from {begin:.3} s to {end:.3} s; the system claims to answer within {bound:.1} s"
-    )
-}
-
 fn unwritten(LastWrite { begin, took, accepted }: LastWrite) -> Option<Missing> {
-    let text =
-        format!("no write was accepted within {:.1} s after everything had been healed", took.as_secs_f64());
-    (!accepted).then(|| Missing::answer(begin, took, text))
+    (!accepted).then(|| Missing::answer(begin, took, &Violation::FinalWrite { waited: took }))
 }
 
-fn unread(LastReads { begin, took, unread }: &LastReads, since: &str) -> Option<Missing> {
-    let (first, count, took_s) = (unread.first()?, unread.len(), took.as_secs_f64());
-    let text = format!(
-        "{count} of the last reads were not answered within {took_s:.1} s after {since}, among them the read of {first}"
-    );
-    let mut missing = Missing::answer(*begin, *took, text);
-    missing.anomaly.key = Some(first.to_string());
-    Some(missing)
-}
-
-/// A silence breaks the promise at the time at which an answer was due.
-fn overdue(at: Duration, sentence: String) -> Anomaly {
-    Anomaly { at_ns: Some(nanos(at)), ..anomaly(AnomalyKind::Unavailable, sentence) }
+fn unread(LastReads { begin, took, unread }: &LastReads, after: Phase) -> Option<Missing> {
+    let violation =
+        Violation::FinalReads { first: unread.first()?, count: unread.len(), waited: *took, after };
+    Some(Missing::answer(*begin, *took, &violation))
 }
 
 #[cfg(test)]
 mod tests {
-    use histories::Outcome;
+    use histories::{AnomalyKind, Outcome};
+    use replication::NodeId;
     use serde_json::json;
 
     use super::*;
     use crate::fixtures::{self, starvation, timeout};
+    use crate::judge::anomaly;
 
     #[test]
     fn a_system_that_answers_only_reads_is_unavailable_unless_the_machine_is_busy() {

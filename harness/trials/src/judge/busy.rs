@@ -3,46 +3,42 @@
 //! A system claims to answer within some time. That assumes that its processes run. So time in which one of them waited for a processor does
 //! not count. If less than the claimed time is left of a silence, nobody can say whether the system would have answered.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use contract::testimony::Starvation;
 use histories::history::Time;
-use record::results::Cause;
+use report::wording::{CpuContention, Excuse};
 
-use super::Check;
-
-/// The time between two moments that remains without the time in which processes waited for a processor. Waits of several nodes add up,
-/// because an operation passes through them one after the other.
-pub(super) fn time_left(starvations: &[Starvation], [from, to]: [Duration; 2]) -> Duration {
-    let during = starvations.iter().filter(|starvation| from < starvation.to && starvation.from < to);
-    to.saturating_sub(from).saturating_sub(during.map(|starvation| starvation.waited).sum())
+/// The length of `period` without the time in which processes waited for a CPU. Waits of several nodes add up, because an operation passes
+/// through them one after the other.
+pub(super) fn time_left(starvations: &[Starvation], period: &Range<Duration>) -> Duration {
+    let waited = overlapping(starvations, period).map(|starvation| starvation.waited).sum();
+    period.end.saturating_sub(period.start).saturating_sub(waited)
 }
 
-/// The reason why a silence from `from` to `to` says nothing about a system that claims to answer within `bound`. `None` if the machine
-/// left it enough time.
+/// The reason why an `outage` says nothing about a system that claims to answer within `bound`. `None` if the machine left it enough time.
 pub(super) fn excuse(
     starvations: &[Starvation],
-    [from, to]: [Duration; 2],
+    outage: &Range<Duration>,
     bound: Duration,
-) -> Option<String> {
-    let during = starvations.iter().filter(|starvation| from < starvation.to && starvation.from < to);
-    let Starvation { node, from: begin, to: end, waited } =
-        during.max_by_key(|starvation| starvation.waited)?;
-    let left = Some(time_left(starvations, [from, to])).filter(|left| *left <= bound)?;
-    let [left, waited, begin, end] = [left, *waited, *begin, *end].map(|span| span.as_secs_f64());
-    Some(format!(
-        "the machine was too busy: without the time in which processes waited for a processor, {left:.2} s remain; for example, {node} waited {waited:.2} s between {begin:.2} s and {end:.2} s"
-    ))
+) -> Option<Excuse> {
+    let &Starvation { node, from, to, waited } =
+        overlapping(starvations, outage).max_by_key(|starvation| starvation.waited)?;
+    let remaining = time_left(starvations, outage);
+    (remaining <= bound).then_some(Excuse::CpuContention(CpuContention { remaining, node, waited, from, to }))
 }
 
-/// Two times of a history as times since the start of the load.
-pub(super) fn moments(from: Time, to: Time) -> [Duration; 2] {
-    [from.0, to.0].map(Duration::from_nanos)
+/// The period between two times of a history.
+pub(super) const fn period(from: Time, to: Time) -> Range<Duration> {
+    Duration::from_nanos(from.0)..Duration::from_nanos(to.0)
 }
 
-/// The verdict when the machine may have caused `sentence`.
-pub(super) fn undecided(sentence: &str, excuse: &str) -> Check {
-    Check::unknown(Cause::BusyMachine, format!("{sentence}; but {excuse}"))
+fn overlapping<'a>(
+    starvations: &'a [Starvation],
+    period: &Range<Duration>,
+) -> impl Iterator<Item = &'a Starvation> {
+    starvations.iter().filter(|starvation| period.start < starvation.to && starvation.from < period.end)
 }
 
 #[cfg(test)]
@@ -53,7 +49,8 @@ mod tests {
     /// Whether a silence from 10 s to 20 s is excused, with a claim of 3 s, if n1 waited for so many milliseconds in these seconds.
     fn is_excused(waits: &[(u64, u64)]) -> bool {
         let starvations: Vec<Starvation> = waits.iter().map(|&(second, ms)| starvation(second, ms)).collect();
-        excuse(&starvations, [10, 20].map(Duration::from_secs), Duration::from_secs(3)).is_some()
+        excuse(&starvations, &(Duration::from_secs(10)..Duration::from_secs(20)), Duration::from_secs(3))
+            .is_some()
     }
 
     #[test]

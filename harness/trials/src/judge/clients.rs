@@ -7,6 +7,8 @@ use histories::history::Ending;
 use histories::values::Datum;
 use histories::{Anomaly, Function, History, Operation, Verdict};
 
+use report::wording::Note;
+
 use super::Check;
 
 /// Errors after which an operation surely had no effect.
@@ -20,9 +22,7 @@ pub(super) fn suspect(history: &History, checks: &mut [Check]) {
     });
     for anomaly in anomalies.flatten() {
         if let Some(error) = doubtful_failure(history, anomaly) {
-            anomaly.sentence.push_str(&format!(
-                "; suspect the client first: it answered `fail` ({error}) to an operation that took effect, and `info` would have been right"
-            ));
+            Note::SuspectClient { error }.attach_to(anomaly);
         }
     }
 }

@@ -1,27 +1,23 @@
 //! Compares the copies of all replicas at the end, each read separately.
 
-use std::collections::BTreeSet;
-
 use contract::Copies;
 use contract::copies::COPIES;
 use contract::testimony::Testimony;
-use histories::{Anomaly, AnomalyKind, History, Key, Verdict};
+use histories::{Anomaly, History, Key, Verdict};
 use record::results::Cause;
 use replication::NodeId;
+use report::wording::{Inconclusive, ReplicaValue, Violation};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{Check, anomaly};
-
-/// The longest value that is shown completely, in characters.
-const SHOWN_MAX: usize = 80;
-
-/// Maximum number of items that are named.
-const ITEMS_MAX: usize = 5;
+use super::Check;
 
 /// All replicas hold the same data after the last fault has ended. If a replica could not be read, the verdict is unknown.
 pub(super) fn agree(testimony: &Testimony) -> Option<Check> {
-    let copies = testimony.aftermath.copies.as_ref().filter(|_| !testimony.interrupted)?;
+    if testimony.interrupted {
+        return None;
+    }
+    let copies = testimony.aftermath.copies.as_ref()?;
     Some(check(judge(copies)))
 }
 
@@ -41,73 +37,18 @@ pub fn of_recorded_copies(history: &History) -> Verdict {
 
 fn judge(copies: &Copies) -> Verdict {
     let differences: Vec<Anomaly> = copies.differing().map(|(key, values)| differ(key, values)).collect();
+    if !differences.is_empty() {
+        return Verdict::Invalid(differences);
+    }
     match copies.first_unread() {
-        _ if !differences.is_empty() => Verdict::Invalid(differences),
-        Some(unread) => {
-            Verdict::Unknown(format!("a replica could not be read by itself at the end ({unread})"))
-        }
+        Some(error) => Verdict::Unknown(Inconclusive::UnreadableReplica { error: &error }.to_string()),
         None => Verdict::Valid,
     }
 }
 
-fn differ(key: &Key, [(one, first), (other, second)]: [(NodeId, &Value); 2]) -> Anomaly {
-    let how = match (first, second) {
-        (Value::Array(first), Value::Array(second)) => of_lists([(one, first), (other, second)]),
-        _ => None,
-    };
-    let how =
-        how.unwrap_or_else(|| format!("{one} held {} and {other} held {}", shown(first), shown(second)));
-    let sentence = format!("after everything had been healed, {how}");
-    Anomaly { key: Some(key.to_string()), ..anomaly(AnomalyKind::DivergentState, sentence) }
-}
-
-/// The items that one of two lists lacks, or else where they differ. `None` for short lists, which are shown.
-fn of_lists(lists: [(NodeId, &[Value]); 2]) -> Option<String> {
-    let [(one, first), (other, second)] = lists;
-    if first.len().max(second.len()) <= ITEMS_MAX {
-        return None;
-    }
-    let texts = |items: &[Value]| items.iter().map(Value::to_string).collect::<BTreeSet<_>>();
-    let (in_first, in_second) = (texts(first), texts(second));
-    let lacks = |node: NodeId, has: &BTreeSet<String>, holder: NodeId, all: &[Value]| {
-        let missing: Vec<String> =
-            all.iter().map(Value::to_string).filter(|item| !has.contains(item)).collect();
-        (!missing.is_empty()).then(|| {
-            let named = missing[..missing.len().min(ITEMS_MAX)].join(", ");
-            let more = missing.len().saturating_sub(ITEMS_MAX);
-            let more = if more == 0 { String::new() } else { format!(" and {more} more") };
-            format!("{node} lacked {named}{more} of the {} items that {holder} held", all.len())
-        })
-    };
-    let missing = [lacks(one, &in_first, other, second), lacks(other, &in_second, one, first)];
-    let missing: Vec<String> = missing.into_iter().flatten().collect();
-    if !missing.is_empty() {
-        return Some(missing.join(", and "));
-    }
-    let place = first.iter().zip(second).position(|(one, other)| one != other);
-    Some(match place {
-        Some(place) => format!(
-            "{one} and {other} held the same items in different orders: number {} was {} and {}",
-            place + 1,
-            first[place],
-            second[place]
-        ),
-        None => format!("{one} held {} items and {other} {}, some of them twice", first.len(), second.len()),
-    })
-}
-
-/// A value for use in a sentence. A long value is cut at the beginning, because copies usually differ at the end.
-fn shown(value: &Value) -> String {
-    let text = value.to_string();
-    let length = text.chars().count();
-    if length <= SHOWN_MAX {
-        return text;
-    }
-    let end: String = text.chars().skip(length - SHOWN_MAX).collect();
-    match value {
-        Value::Array(items) => format!("{} items that end with {end}", items.len()),
-        _ => format!("...{end}"),
-    }
+fn differ(key: &Key, values: [(NodeId, &Value); 2]) -> Anomaly {
+    let replicas = values.map(|(node, value)| ReplicaValue { node, value });
+    Violation::Divergent { key, replicas }.anomaly(None)
 }
 
 #[cfg(test)]

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use histories::Operation;
 use histories::history::{Ending, PRECONDITION_FAILED};
+use record::Naming;
 use record::results::{Cause, Gap, Results};
-use record::{Naming, counted};
 use replication::NodeId;
+use report::wording::CoverageGap;
 
 use super::{Check, Facts};
 use crate::criteria::Criteria;
@@ -51,10 +52,7 @@ fn too_few_operations(Facts { test, history, testimony }: Facts<'_>) -> Option<G
     let load = history.operations().iter().take_while(|it| Duration::from_nanos(it.call.0) < testimony.load);
     let answered = load.filter(is_answered).count();
     let is_below = |Minimum { share, enough }: &Minimum| (answered as f64) < (share * planned).min(*enough);
-    MINIMUMS.iter().any(is_below).then(|| {
-        Gap::essential("enough operations".to_owned())
-            .because(format!("{answered} of about {planned:.0} planned ones were answered"))
-    })
+    MINIMUMS.iter().any(is_below).then(|| CoverageGap::TooFewOperations { answered, planned }.essential())
 }
 
 /// The nodes that never carried out an operation of some kind, although they were asked and other nodes did.
@@ -79,7 +77,7 @@ fn refusing_nodes(Facts { test, history, testimony }: Facts<'_>) -> Vec<Gap> {
     let mut silent = equal_nodes.clone();
     silent.retain(|node| served.values().all(|nodes| !nodes.contains(node.as_str())));
     if !silent.is_empty() {
-        gaps.push(Gap::minor("an answer from every node".to_owned()).because(none_from(&silent)));
+        gaps.push(CoverageGap::SilentNodes(&silent).minor());
     }
     for (name, serving) in &served {
         let refuses = |node: &&NodeId| {
@@ -88,9 +86,7 @@ fn refusing_nodes(Facts { test, history, testimony }: Facts<'_>) -> Vec<Gap> {
         };
         let refusing: Vec<NodeId> = equal_nodes.iter().filter(refuses).copied().collect();
         if !refusing.is_empty() {
-            gaps.push(
-                Gap::minor(format!("an answer to `{name}` from every node")).because(none_from(&refusing)),
-            );
+            gaps.push(CoverageGap::RefusingNodes { operation: name, nodes: &refusing }.minor());
         }
     }
     gaps
@@ -101,27 +97,16 @@ fn silent_nodes(Facts { test, testimony, .. }: Facts<'_>) -> Option<Gap> {
     let aftermath = &testimony.aftermath;
     let silent = aftermath.silent_nodes.as_ref()?;
     let has_too_few_clients = test.concurrency.get() < test.nodes.get();
-    let mut detail = none_from(&silent.nodes);
-    if has_too_few_clients {
-        detail += &format!(", because {} cannot reach all nodes", counted(test.concurrency.get(), "client"));
-    }
+    let too_few_clients = has_too_few_clients.then_some(test.concurrency.get());
+    let gap = CoverageGap::MissingFinalReads { nodes: &silent.nodes, too_few_clients };
     // Otherwise the clients of these nodes were answered by other nodes, which is how a system with a leader works.
     let is_untested = has_too_few_clients || silent.were_asked;
     let must_converge =
         !aftermath.equal_nodes.is_empty() && test.own.as_ref().is_some_and(|own| own.file().converges());
-    Some(Gap {
-        situation: "final reads from every node".to_owned(),
-        detail: Some(detail),
-        essential: must_converge && is_untested,
-    })
+    Some(if must_converge && is_untested { gap.essential() } else { gap.minor() })
 }
 
 /// A compare-and-set that found another value was carried out, too.
 fn is_answered(operation: &Operation<'_>) -> bool {
     matches!(operation.ending, Ending::Ok(_) | Ending::Fail { error: PRECONDITION_FAILED, .. })
-}
-
-fn none_from(nodes: &[NodeId]) -> String {
-    let names: Vec<&str> = nodes.iter().map(NodeId::as_str).collect();
-    format!("none from {}", names.join(", "))
 }

@@ -9,6 +9,7 @@ use record::duration::nanos;
 use record::fault::{FINAL_KILL, FaultRecord};
 use record::results::{Cause, OkCount, Results};
 use replication::NodeId;
+use report::wording::Inconclusive;
 
 use super::{Check, Facts};
 use crate::Test;
@@ -49,32 +50,25 @@ fn stops_all(fault: &FaultRecord, replicas: &[NodeId]) -> bool {
 pub(super) fn no_fault(testimony: &Testimony) -> Option<Check> {
     let faults = testimony.faults.iter().filter(|fault| fault.fault != FINAL_KILL);
     let reasons: Vec<&String> = faults.map(|fault| fault.skipped.as_ref()).collect::<Option<_>>()?;
-    Some(Check::unknown(Cause::Vacuous, format!("no fault took place: {}", reasons.first()?)))
+    Some(Check::inconclusive(&Inconclusive::NoFault { first_reason: reasons.first()? }))
 }
 
 /// A fault that did not take effect shows nothing.
 pub(super) fn faults_without_effect(testimony: &Testimony) -> Option<Check> {
-    let missed = testimony.faults.iter().filter(|fault| fault.skipped.is_none() && !fault.verified);
-    let sentence = |FaultRecord { id, fault, seen_instead, .. }: &FaultRecord| {
-        let seen = seen_instead.as_deref().unwrap_or("it had no visible effect");
-        format!("fault {id} ({fault}) did not take effect: {seen}")
-    };
-    let sentences: Vec<String> = missed.map(sentence).collect();
-    (!sentences.is_empty()).then(|| Check::unknown(Cause::UnverifiedFault, sentences.join("; ")))
+    let is_ineffective = |fault: &&FaultRecord| fault.skipped.is_none() && !fault.verified;
+    let faults: Vec<&FaultRecord> = testimony.faults.iter().filter(is_ineffective).collect();
+    (!faults.is_empty()).then(|| Check::inconclusive(&Inconclusive::IneffectiveFaults(faults)))
 }
 
 pub(super) fn no_load(test: &Test<SystemFacts>) -> Option<Check> {
-    let reason = "the nodes ran without load, so the workload was not tested";
-    (test.load == Load::Idle).then(|| Check::unknown(Cause::Vacuous, reason))
+    (test.load == Load::Idle).then(|| Check::inconclusive(&Inconclusive::NoLoad))
 }
 
 /// A run that stopped early is never valid. As a rule, the anomaly that stopped it makes it invalid.
 pub(super) fn early_stop(testimony: &Testimony) -> Option<Check> {
-    let reason = "the run was stopped at an anomaly that its whole record does not confirm; run it without --fail-fast";
-    testimony.stopped_early.map(|_| Check::unknown(Cause::Harness, reason))
+    testimony.stopped_early.is_some().then(|| Check::inconclusive(&Inconclusive::UnconfirmedAnomaly))
 }
 
 pub(super) fn interruption(testimony: &Testimony) -> Option<Check> {
-    let reason = "the run was interrupted before everything was read back";
-    testimony.interrupted.then(|| Check::unknown(Cause::Interrupted, reason))
+    testimony.interrupted.then(|| Check::inconclusive(&Inconclusive::Interrupted))
 }

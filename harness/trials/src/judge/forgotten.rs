@@ -7,12 +7,15 @@
 use std::time::Duration;
 
 use contract::testimony::Testimony;
+use histories::checker::progress::Window;
 use histories::history::{Ending, Operation, Time};
-use histories::{Anomaly, AnomalyKind, Function, History, plain};
+use histories::{Function, History};
 use record::duration::nanos;
 use record::results::Cause;
 
-use super::{Check, Facts, anomaly, busy, seconds};
+use report::wording::Violation;
+
+use super::{Check, Facts, busy};
 
 /// A client that gives up earlier may just have had bad luck.
 const WAIT_MIN: Duration = Duration::from_secs(2);
@@ -54,17 +57,22 @@ impl Kind {
 
 /// No client waits without an answer while others are answered.
 pub(super) fn clients(Facts { test, history, testimony }: Facts<'_>) -> Check {
+    if testimony.was_cut_short() {
+        return Check::found(Cause::Unavailable, []);
+    }
     let conditions = test.conditions.unwrap_or_default();
     let forgotten = history.operations().iter().filter_map(|operation| {
-        let end = operation.completed.filter(|_| matches!(operation.ending, Ending::Info { .. }))?;
+        let Ending::Info { .. } = operation.ending else { return None };
+        let end = operation.completed?;
         let quiet = quiet_since(testimony, end).max(operation.call);
         let is_forgotten = quiet < end
             && WAIT_MIN + conditions.stall()
-                <= busy::time_left(&testimony.starvations, busy::moments(quiet, end))
-            && others_were_answered(history, &operation, (quiet, end));
-        is_forgotten.then(|| describe(&operation, (quiet, end)))
+                <= busy::time_left(&testimony.starvations, &busy::period(quiet, end))
+            && others_were_answered(history, &operation, Window { from: quiet, to: end });
+        is_forgotten
+            .then(|| Violation::StarvedClient { operation, quiet_since: quiet, gave_up: end }.anomaly(None))
     });
-    Check::found(Cause::Unavailable, forgotten.filter(|_| !testimony.was_cut_short()))
+    Check::found(Cause::Unavailable, forgotten)
 }
 
 /// Since when connections have had the time to recover from every fault before `end`. The kernel sends a lost packet again after a time that
@@ -77,7 +85,11 @@ fn quiet_since(testimony: &Testimony, end: Time) -> Time {
 }
 
 /// Whether operations of the same kind were called and answered in each part of the wait.
-fn others_were_answered(history: &History, forgotten: &Operation<'_>, (call, end): (Time, Time)) -> bool {
+fn others_were_answered(
+    history: &History,
+    forgotten: &Operation<'_>,
+    Window { from: call, to: end }: Window,
+) -> bool {
     let kind = Kind::of(forgotten.f);
     let part_ns = (end.0 - call.0).div_ceil(PARTS).max(1);
     let mut answered = [false; PARTS as usize];
@@ -85,29 +97,13 @@ fn others_were_answered(history: &History, forgotten: &Operation<'_>, (call, end
     let during = operations.iter().skip(operations.called_until(call));
     for operation in during.take_while(|operation| operation.call < end) {
         let ret = operation.ret.filter(|ret| *ret < end && matches!(operation.ending, Ending::Ok(_)));
-        if let Some(ret) = ret.filter(|_| kind.includes(operation.f)) {
+        if let Some(ret) = ret
+            && kind.includes(operation.f)
+        {
             answered[((ret.0 - call.0) / part_ns) as usize] = true;
         }
     }
     answered.into_iter().all(|answered| answered)
-}
-
-fn describe(operation: &Operation<'_>, (quiet, end): (Time, Time)) -> Anomaly {
-    let key = operation.key.map(ToString::to_string);
-    let of = key.as_ref().map_or_else(String::new, |key| format!(" of {}", plain(key)));
-    let faults = if quiet == operation.call {
-        "no fault was active".to_owned()
-    } else {
-        format!("the last fault was over by {:.3} s", seconds(quiet))
-    };
-    let sentence = format!(
-        "the {}{of} that client {} called at {:.3} s was not answered until it gave up at {:.3} s, though {faults} and other clients were answered all the time",
-        operation.f,
-        operation.process,
-        seconds(operation.call),
-        seconds(end)
-    );
-    Anomaly { key, ops: vec![operation.index], ..anomaly(AnomalyKind::Unavailable, sentence) }
 }
 
 #[cfg(test)]

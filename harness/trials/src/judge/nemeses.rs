@@ -3,6 +3,7 @@
 use nemesis::{Nemesis, catalogue};
 use record::fault::FaultRecord;
 use record::results::Gap;
+use report::wording::CoverageGap;
 
 use super::Facts;
 use crate::test::WorldKind;
@@ -15,7 +16,7 @@ pub(super) fn without_faults(Facts { test, testimony, .. }: Facts<'_>) -> Vec<Ga
     let happened = || testimony.faults.iter().filter(|fault| fault.skipped.is_none() && !fault.is_final());
     let requested = catalogue().iter().filter(|nemesis| test.nemesis.iter().any(|name| name == nemesis.name));
     let missing = requested.filter(|nemesis| !happened().any(|fault| belongs_to(fault, nemesis)));
-    missing.map(|nemesis| Gap::minor(format!("the nemesis `{}`", nemesis.name))).collect()
+    missing.map(|nemesis| CoverageGap::UnusedNemesis(nemesis.name).minor()).collect()
 }
 
 fn belongs_to(fault: &FaultRecord, nemesis: &Nemesis) -> bool {

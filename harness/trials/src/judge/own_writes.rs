@@ -1,16 +1,14 @@
 //! Warns of transactions that do not read their own writes. The weakest isolation levels allow that, but hardly a system means to.
 
 use histories::{Function, History};
-use record::counted;
+use report::wording::Note;
 use serde_json::Value;
 
 pub(super) fn warning(history: &History, level: &str) -> Option<String> {
     let transactions = history.operations().iter().filter(|operation| operation.f == Function::Txn);
     let answers = transactions.filter_map(|operation| Some(history.values().json(operation.answer()?)));
     let count = answers.filter(misses_own_write).count() as u64;
-    (0 < count).then(|| {
-        format!("{} did not read their own writes, which {level} allows", counted(count, "transaction"))
-    })
+    (0 < count).then(|| Note::OwnWritesMissed { transactions: count, level }.to_string())
 }
 
 fn misses_own_write(transaction: &Value) -> bool {

@@ -4,10 +4,12 @@ use std::time::Duration;
 
 use contract::testimony::Testimony;
 use histories::history::{Ending, PRECONDITION_FAILED};
-use histories::{Anomaly, AnomalyKind, History, Operation, plain};
+use histories::{History, Operation};
 use record::results::Cause;
 
-use super::{Check, anomaly, busy, seconds};
+use report::wording::{Excuse, Inconclusive, Violation};
+
+use super::{Check, busy};
 
 /// Judges the operations of the load, of which the system claims to serve this `share`.
 pub(super) fn share(share: f64, history: &History, testimony: &Testimony) -> Option<Check> {
@@ -16,14 +18,22 @@ pub(super) fn share(share: f64, history: &History, testimony: &Testimony) -> Opt
     let all = load().count();
     let are_too_many = |unserved: usize| ((all - unserved) as f64) < share * all as f64;
     let unserved: Vec<Operation<'_>> = load().filter(|operation| error(operation).is_some()).collect();
-    let first = unserved.first().filter(|_| are_too_many(unserved.len()) && !testimony.was_cut_short())?;
-    let sentence = sentence(first, unserved.len(), all, share);
-    let excuses: Vec<String> = unserved.iter().filter_map(|operation| excuse(operation, testimony)).collect();
-    if !are_too_many(unserved.len() - excuses.len()) {
-        return Some(busy::undecided(&sentence, excuses.first()?));
+    if !are_too_many(unserved.len()) || testimony.was_cut_short() {
+        return None;
     }
-    let found = Anomaly { ops: vec![first.index], ..anomaly(AnomalyKind::Unavailable, sentence) };
-    Some(Check::found(Cause::Unavailable, [found]))
+    let first = *unserved.first()?;
+    let violation =
+        Violation::TooFewServed { first, error: error(&first)?, unserved: unserved.len(), all, share };
+    let anomaly = violation.anomaly(None);
+    let excuses: Vec<Excuse> = unserved.iter().filter_map(|operation| excuse(operation, testimony)).collect();
+    if !are_too_many(unserved.len() - excuses.len()) {
+        return Some(Check::inconclusive(&Inconclusive::Excused {
+            anomaly: &anomaly,
+            excuse: *excuses.first()?,
+        }));
+    }
+
+    Some(Check::found(Cause::Unavailable, [anomaly]))
 }
 
 /// Why `operation` was not served. A compare-and-set that finds another value is served.
@@ -37,20 +47,10 @@ fn error<'a>(operation: &Operation<'a>) -> Option<&'a str> {
 }
 
 /// A time-out says nothing if processes waited for a processor during half of it.
-fn excuse(operation: &Operation<'_>, testimony: &Testimony) -> Option<String> {
-    let end = operation.completed.filter(|_| matches!(operation.ending, Ending::Info { .. }))?;
-    let [from, to] = busy::moments(operation.call, end);
-    busy::excuse(&testimony.starvations, [from, to], to.saturating_sub(from) / 2)
-}
-
-fn sentence(first: &Operation<'_>, unserved: usize, all: usize, share: f64) -> String {
-    format!(
-        "{unserved} of {all} operations were not served, first that of process {} at {:.3} s ({}); the system claims to serve {} % under any fault",
-        first.process,
-        seconds(first.call),
-        plain(error(first).unwrap_or_default()),
-        (share * 1e6).round() / 1e4
-    )
+fn excuse(operation: &Operation<'_>, testimony: &Testimony) -> Option<Excuse> {
+    let Ending::Info { .. } = operation.ending else { return None };
+    let waited = busy::period(operation.call, operation.completed?);
+    busy::excuse(&testimony.starvations, &waited, waited.end.saturating_sub(waited.start) / 2)
 }
 
 #[cfg(test)]

@@ -1,0 +1,60 @@
+//! What the judge of a run finds untested, whatever the workload.
+
+use record::results::Gap;
+use record::{NodeId, counted};
+
+use super::names;
+
+/// Something that a run did not exercise.
+#[derive(Debug, Clone, Copy)]
+pub enum CoverageGap<'a> {
+    TooFewOperations {
+        answered: usize,
+        planned: f64,
+    },
+    /// These nodes answered no operation.
+    SilentNodes(&'a [NodeId]),
+    /// These nodes refused every `operation`, which other nodes executed.
+    RefusingNodes {
+        operation: &'a str,
+        nodes: &'a [NodeId],
+    },
+    /// These nodes answered no final read. `too_few_clients` is the number of clients, if there are more nodes.
+    MissingFinalReads {
+        nodes: &'a [NodeId],
+        too_few_clients: Option<u64>,
+    },
+    /// No fault of this nemesis was injected.
+    UnusedNemesis(&'a str),
+}
+
+impl CoverageGap<'_> {
+    /// As a gap that is only reported.
+    #[must_use]
+    pub fn minor(self) -> Gap {
+        let none_from = |nodes| format!("none from {}", names(nodes));
+        match self {
+            Self::TooFewOperations { answered, planned } => Gap::minor("enough operations".to_owned())
+                .because(format!("{answered} of about {planned:.0} planned ones were answered")),
+            Self::SilentNodes(nodes) => {
+                Gap::minor("an answer from every node".to_owned()).because(none_from(nodes))
+            }
+            Self::RefusingNodes { operation, nodes } => {
+                Gap::minor(format!("an answer to `{operation}` from every node")).because(none_from(nodes))
+            }
+            Self::MissingFinalReads { nodes, too_few_clients } => {
+                let reason = too_few_clients.map_or_else(String::new, |clients| {
+                    format!(", because {} cannot reach all nodes", counted(clients, "client"))
+                });
+                Gap::minor("final reads from every node".to_owned()).because(none_from(nodes) + &reason)
+            }
+            Self::UnusedNemesis(name) => Gap::minor(format!("the nemesis `{name}`")),
+        }
+    }
+
+    /// As a gap that makes the verdict unknown.
+    #[must_use]
+    pub fn essential(self) -> Gap {
+        Gap { essential: true, ..self.minor() }
+    }
+}

@@ -1,0 +1,189 @@
+//! The violations that the judge of a run finds itself: unavailability, replicas that did not converge, and malformed replies.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::Duration;
+
+use histories::checker::availability::Outage;
+use histories::checker::progress::Window;
+use histories::history::Time;
+use histories::{Anomaly, AnomalyKind, Key, Operation, plain};
+use record::NodeId;
+use record::duration::nanos;
+
+use super::divergence::{self, ReplicaValue};
+use super::{names, seconds};
+
+/// A violation that neither a checker nor an oracle reports.
+#[derive(Debug, Clone)]
+pub enum Violation<'a> {
+    /// No operation of one kind succeeded for longer than `bound`, although a quorum was connected.
+    Outage {
+        /// `read`, `write` or `operation`.
+        kind: &'static str,
+        outage: Outage,
+        quorum: Vec<NodeId>,
+        connected: Window,
+        bound: Duration,
+    },
+    /// After healing, no node became ready to replace the primary.
+    NoSuccessor,
+    /// The final write did not succeed.
+    FinalWrite { waited: Duration },
+    /// The final reads of `count` keys did not succeed.
+    FinalReads { first: &'a Key, count: usize, waited: Duration, after: Phase },
+    /// The replicas had applied different numbers of log entries.
+    Lagging { applied: &'a BTreeMap<NodeId, u64>, waited: Duration },
+    /// Two replicas hold different values at the end.
+    Divergent { key: &'a Key, replicas: [ReplicaValue<'a>; 2] },
+    /// One client got no reply while the others did. No fault was active from `quiet_since` on.
+    StarvedClient { operation: Operation<'a>, quiet_since: Time, gave_up: Time },
+    /// The system served less than the `share` of all operations that it claims.
+    TooFewServed { first: Operation<'a>, error: &'a str, unserved: usize, all: usize, share: f64 },
+    /// The reply to `operation` does not fit the request.
+    MalformedReply { operation: Operation<'a>, difference: &'a str },
+}
+
+/// What preceded a round of final reads.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Phase {
+    Healing,
+    PrimaryKill,
+}
+
+impl Violation<'_> {
+    /// The anomaly in `results.json`. `at` is the time at which a reply was due, if no operation shows it.
+    #[must_use]
+    pub fn anomaly(&self, at: Option<Duration>) -> Anomaly {
+        Anomaly {
+            kind: self.kind(),
+            key: self.key().map(ToString::to_string),
+            ops: self.operation().map(|operation| operation.index).into_iter().collect(),
+            sentence: self.to_string(),
+            at_ns: at.map(nanos),
+        }
+    }
+
+    const fn kind(&self) -> AnomalyKind {
+        match self {
+            Self::Outage { .. }
+            | Self::NoSuccessor
+            | Self::FinalWrite { .. }
+            | Self::FinalReads { .. }
+            | Self::StarvedClient { .. }
+            | Self::TooFewServed { .. } => AnomalyKind::Unavailable,
+            Self::Lagging { .. } | Self::Divergent { .. } => AnomalyKind::DivergentState,
+            Self::MalformedReply { .. } => AnomalyKind::MalformedReply,
+        }
+    }
+
+    const fn key(&self) -> Option<&Key> {
+        match self {
+            Self::FinalReads { first: key, .. } | Self::Divergent { key, .. } => Some(key),
+            Self::StarvedClient { operation, .. } => operation.key,
+            Self::Outage { .. }
+            | Self::NoSuccessor
+            | Self::FinalWrite { .. }
+            | Self::Lagging { .. }
+            | Self::TooFewServed { .. }
+            | Self::MalformedReply { .. } => None,
+        }
+    }
+
+    const fn operation(&self) -> Option<&Operation<'_>> {
+        match self {
+            Self::StarvedClient { operation, .. }
+            | Self::TooFewServed { first: operation, .. }
+            | Self::MalformedReply { operation, .. } => Some(operation),
+            Self::Outage { .. }
+            | Self::NoSuccessor
+            | Self::FinalWrite { .. }
+            | Self::FinalReads { .. }
+            | Self::Lagging { .. }
+            | Self::Divergent { .. } => None,
+        }
+    }
+}
+
+impl fmt::Display for Violation<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Outage { kind, outage, quorum, connected, bound } => write!(
+                f,
+                "no {kind} was answered from {:.3} s to {:.3} s, though {} were up and connected to each other and to the clients from {:.3} s to {:.3} s; the system claims to answer within {:.1} s",
+                seconds(outage.from),
+                seconds(outage.to),
+                names(quorum),
+                seconds(connected.from),
+                seconds(connected.to),
+                bound.as_secs_f64()
+            ),
+            Self::NoSuccessor => f.write_str(
+                "after everything had been healed, no node was ready to take over from the primary within the recovery time",
+            ),
+            Self::FinalWrite { waited } => write!(
+                f,
+                "no write was accepted within {:.1} s after everything had been healed",
+                waited.as_secs_f64()
+            ),
+            Self::FinalReads { first, count, waited, after } => write!(
+                f,
+                "{count} of the last reads were not answered within {:.1} s after {after}, among them the read of {first}",
+                waited.as_secs_f64()
+            ),
+            Self::Lagging { applied, waited } => {
+                let counts: Vec<String> = applied.iter().map(|(node, count)| format!("{node} {count}")).collect();
+                write!(
+                    f,
+                    "{:.1} s after everything had been healed and read, the nodes had not applied the same number of log positions: {}",
+                    waited.as_secs_f64(),
+                    counts.join(", ")
+                )
+            }
+            Self::Divergent { replicas: [first, second], .. } => {
+                write!(f, "after everything had been healed, {}", divergence::describe(*first, *second))
+            }
+            Self::StarvedClient { operation, quiet_since, gave_up } => {
+                f.write_str(&starved_client(operation, *quiet_since, *gave_up))
+            }
+            Self::TooFewServed { first, error, unserved, all, share } => write!(
+                f,
+                "{unserved} of {all} operations were not served, first that of process {} at {:.3} s ({}); the system claims to serve {} % under any fault",
+                first.process,
+                seconds(first.call),
+                plain(error),
+                (share * 1e6).round() / 1e4
+            ),
+            Self::MalformedReply { operation, difference } => {
+                let node = operation.node.map_or_else(String::new, |node| format!(" from {}", plain(node)));
+                let called = seconds(operation.call);
+                write!(f, "the reply{node} to process {} at {called:.3} s {}", operation.process, plain(difference))
+            }
+        }
+    }
+}
+
+impl fmt::Display for Phase {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Healing => "everything had been healed",
+            Self::PrimaryKill => "the primary had been killed",
+        })
+    }
+}
+
+fn starved_client(operation: &Operation<'_>, quiet_since: Time, gave_up: Time) -> String {
+    let of = operation.key.map_or_else(String::new, |key| format!(" of {}", plain(&key.to_string())));
+    let faults = if quiet_since == operation.call {
+        "no fault was active".to_owned()
+    } else {
+        format!("the last fault was over by {:.3} s", seconds(quiet_since))
+    };
+    format!(
+        "the {}{of} that client {} called at {:.3} s was not answered until it gave up at {:.3} s, though {faults} and other clients were answered all the time",
+        operation.f,
+        operation.process,
+        seconds(operation.call),
+        seconds(gave_up)
+    )
+}
