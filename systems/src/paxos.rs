@@ -1,6 +1,6 @@
 //! A log replicated with Multi-Paxos, whose nodes take turns as leaders.
 //!
-//! `docs/explanation/paxos.md` describes the protocol, and the scripts in `testdata/paxos` show it. The modules: [`message`]; [`acceptor`];
+//! `systems/docs/paxos.md` describes the protocol, and the scripts in `testdata/paxos` show it. The modules: [`message`]; [`acceptor`];
 //! `log` (one node's log and state machine); `leader` (phases 1 and 2); `node` (follower's part and round numbers); `catch_up` (fetches
 //! decided values); [`event`] and [`Observer`]; [`instances`] (the log without clients); [`Flaw`].
 //!

@@ -4,7 +4,7 @@
 //! operations, including reads. The backup executes each operation first; only then the primary executes and answers it. So both servers
 //! have everything that a client has seen, and the backup can take over at any time.
 //!
-//! `docs/explanation/pb.md` describes the whole protocol. The modules: [`view`], `succession` (which view follows which), [`ViewService`]
+//! `systems/docs/pb.md` describes the whole protocol. The modules: [`view`], `succession` (which view follows which), [`ViewService`]
 //! (receives pings and announces views), [`Server`] (`server/` has its parts as primary and as backup), [`PrimaryFinder`] (how clients find
 //! the primary), [`event`] and [`Observer`] (what is visible from outside), [`Flaw`].
 //!

@@ -1,4 +1,4 @@
-//! A replicated state machine whose views are agreed upon with Paxos, after yfs lab 7. `docs/explanation/rsm.md` describes the protocol,
+//! A replicated state machine whose views are agreed upon with Paxos, after yfs lab 7. `systems/docs/rsm.md` describes the protocol,
 //! and the scripts in `testdata/rsm` show it.
 //!
 //! Three layers, each without input or output of its own, and the node that connects them:

@@ -5,7 +5,7 @@
 //! their logs, the primary executes it and answers. When the backups no longer hear the primary, the group changes to the next view, whose
 //! primary takes over the log.
 //!
-//! `docs/explanation/vr.md` describes the whole protocol. The modules: [`view`] (which replica is primary), [`log`],
+//! `systems/docs/vr.md` describes the whole protocol. The modules: [`view`] (which replica is primary), [`log`],
 //! [`Node`] (a replica; `node/` has one file for each phase of the protocol), [`message`] (messages and records), [`event`] and
 //! [`Observer`] (what is visible from outside), [`Reads`], [`Flaw`], [`Reconfiguration`] (changes the members). [`crate::group`] has the
 //! messages of clients.

@@ -3,7 +3,7 @@
 //! [`spawn`] starts a program with a [`Clock`]. That program and all that it starts read their time of day from it, whatever language they
 //! are written in, and its owner moves it while they run. Their monotonic clock stays as it is.
 //!
-//! It works for 64-bit programs on x86-64. docs/explanation/clocks.md explains how, and what the limits are.
+//! It works for 64-bit programs on x86-64. nemesis/README.md explains how, and docs/explanation/clocks.md lists the limits.
 #![cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "there is no code for this processor"))]
 
 mod clock;

@@ -2,7 +2,7 @@
 //!
 //! The scripts are in `testdata/`. A block of commands is followed by `---` and its output; `UPDATE_GOLDENFILES=1` rewrites the output.
 //! Every script has its own world, and all invariants are checked at its end. To add scripts for a system, implement [`Scripted`]; the
-//! commands are the same for all systems. CONTRIBUTING.md lists them.
+//! commands are the same for all systems. `systems/docs/protocol-testing.md` lists them.
 
 use std::fs;
 use std::path::{Path, PathBuf};

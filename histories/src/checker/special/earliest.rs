@@ -1,6 +1,6 @@
 //! Operations of two kinds, where all operations of a kind are interchangeable. Each takes effect only when a return forces it, and within
 //! a kind the one that returns first comes first: any order that explains the answers can be changed into this one
-//! (docs/explanation/checker-proofs.md).
+//! (histories/docs/checker-proofs.md).
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;

@@ -8,7 +8,7 @@
 //! * each dequeue of an empty queue has an instant at which no value was surely in the queue.
 //!
 //! (Henzinger, Sezgin, Vafeiadis 2013; Bouajjani et al. 2015; in O(n log n) Lee and Mathur 2025.
-//! docs/explanation/checker-proofs.md has a proof that also gives the order.)
+//! histories/docs/checker-proofs.md has a proof that also gives the order.)
 //!
 //! An enqueue with an unknown outcome took effect if its value was dequeued; otherwise it is dropped. A *dequeue* with an unknown outcome
 //! may have removed a value that no other operation dequeued. If the history has an order without such removals, it is linearizable; if it

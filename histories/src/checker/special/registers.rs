@@ -9,7 +9,7 @@
 //! * in each block no operation returns before an earlier one in the chain is called;
 //! * no two forward zones overlap, and no backward zone lies inside a forward zone.
 //!
-//! (Gibbons and Korach 1997, theorem 4.1 for clusters. docs/explanation/checker-proofs.md has the proof for blocks.)
+//! (Gibbons and Korach 1997, theorem 4.1 for clusters. histories/docs/checker-proofs.md has the proof for blocks.)
 //!
 //! A write or compare-and-set of unknown outcome took effect if its value was seen; otherwise it is dropped.
 //!
