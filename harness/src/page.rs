@@ -5,7 +5,7 @@ use std::borrow::Cow;
 /// A page, or a file that pages name.
 #[derive(Debug, Clone, Copy)]
 pub struct Page {
-    /// Its path in the folder `docs`.
+    /// Its path within `docs`, `histories/docs` or `systems/docs`.
     pub path: &'static str,
     text: &'static str,
 }

@@ -1,8 +1,10 @@
 //! What the documents show is true: the program accepts their commands, and simulated runs print the screens that follow them.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::Parser;
+use histories::AnomalyKind;
 use tribunal::cli::Cli;
 
 use crate::files::ending_in;
@@ -89,4 +91,58 @@ fn simulated_runs_print_the_screens_of_the_documents() {
             [&screen, &out].map(|text| text.split_whitespace().collect::<Vec<_>>().join(" "));
         assert!(printed.starts_with(&shown), "{}: {command}\nprints now:\n{out}", page.display());
     }
+}
+
+/// The Markdown files of the repository, outside build output and stores of runs.
+fn markdown_files(directory: &Path) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    for entry in fs_err::read_dir(directory).expect("the directory can be read") {
+        let entry = entry.expect("the directory can be read");
+        let path = entry.path();
+        let is_directory = entry.file_type().expect("the entry exists").is_dir();
+        if is_directory && !["target", "store", ".git"].iter().any(|name| path.ends_with(name)) {
+            files.extend(markdown_files(&path));
+        } else if path.extension().is_some_and(|extension| extension == "md") {
+            files.push(path);
+        }
+    }
+    files
+}
+
+/// The anchors that GitHub gives to the headings of `text`.
+fn anchors(text: &str) -> Vec<String> {
+    let headings = text.lines().filter(|line| line.starts_with('#'));
+    let anchor = |heading: &str| {
+        let title = heading.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
+        title.replace(|letter: char| !letter.is_alphanumeric() && !"-_".contains(letter), "")
+    };
+    headings.map(anchor).collect()
+}
+
+#[test]
+fn every_link_leads_to_a_file_and_a_heading() {
+    let pages = markdown_files(&Path::new(env!("CARGO_MANIFEST_DIR")).join(".."));
+    assert!(30 < pages.len(), "only {} pages were found", pages.len());
+    for page in pages {
+        let text = fs_err::read_to_string(&page).expect("the page can be read");
+        let links = text.split("](").skip(1).filter_map(|rest| rest.split(')').next());
+        for link in links.filter(|link| !link.contains("://")) {
+            let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
+            let target = if file.is_empty() { page.clone() } else { page.with_file_name(file) };
+            assert!(target.exists(), "{}: {link} does not exist", page.display());
+            if !anchor.is_empty() {
+                let anchors = anchors(&fs_err::read_to_string(&target).expect("the target is text"));
+                assert!(anchors.iter().any(|it| it == anchor), "{}: {link} has no heading", page.display());
+            }
+        }
+    }
+}
+
+#[test]
+fn the_table_of_anomalies_lists_every_kind() {
+    let page = include_str!("../../../docs/reference/anomalies.md");
+    let rows = page.lines().filter_map(|line| line.strip_prefix("| `")?.split('`').next());
+    let listed: BTreeSet<&str> = rows.collect();
+    let kinds: BTreeSet<&str> = AnomalyKind::ALL.iter().map(|kind| kind.name()).collect();
+    assert_eq!(listed, kinds);
 }

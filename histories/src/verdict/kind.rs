@@ -36,6 +36,11 @@ macro_rules! kinds {
             $(#[doc = $headline] #[serde(rename = $name)] $(#[$serde])? $kind,)*
         }
 
+        impl AnomalyKind {
+            /// All kinds, in the order of the table.
+            pub const ALL: &[Self] = &[$(Self::$kind,)*];
+        }
+
         const MEANINGS: &[Meaning] = &[
             $(Meaning { name: $name, shown_by: ShownBy::$by, depth: $depth, headline: $headline, rule: $rule, advice: $advice },)*
         ];

@@ -139,7 +139,6 @@ impl Store {
     }
 }
 
-/// docs/explanation/checker.md measures such a history with a hundred thousand operations.
 #[test]
 fn the_lost_append_of_a_long_list_is_named() {
     use histories::{AnomalyKind, Checker, ExactlyOnce, History, Limits, Linearizable, ModelName, Verdict};
