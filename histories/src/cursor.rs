@@ -28,15 +28,9 @@ impl<'a> Cursor<'a> {
     /// Skips blanks inside a line.
     #[inline(always)]
     pub(crate) fn skip_blanks(&mut self) {
-        if let Some(b' ' | b'\t') = self.peek() {
-            *self = self.after_blanks();
+        while let [b' ' | b'\t', rest @ ..] = self.rest {
+            self.rest = rest;
         }
-    }
-
-    #[inline(never)]
-    fn after_blanks(self) -> Self {
-        let blanks = self.rest.iter().take_while(|byte| matches!(byte, b' ' | b'\t')).count();
-        Self { rest: &self.rest[blanks..] }
     }
 
     /// The next byte that is not blank.
@@ -66,6 +60,16 @@ impl<'a> Cursor<'a> {
         let (line, rest) = self.rest.split_at(end.map_or(self.rest.len(), |end| end + 1));
         self.rest = rest;
         line
+    }
+
+    /// The distance to the next byte that is one of these two. Neither may be zero.
+    #[inline(always)]
+    pub(crate) fn position_of_either(self, one: u8, other: u8) -> Option<usize> {
+        (0..self.rest.len()).step_by(8).find_map(|from| {
+            let word = Self { rest: &self.rest[from..] }.eight();
+            let found = zeros(word ^ eight(one)) | zeros(word ^ eight(other));
+            (found != 0).then(|| from + found.trailing_zeros() as usize / 8)
+        })
     }
 
     /// Skips the end of a line.

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use crate::values::{Datum, Symbol, Values};
+use crate::values::{AccessName, Datum, Symbol, Values};
 
 /// An access that does nothing for a while: `["wait", 1500, null]`, in milliseconds.
 pub const WAIT: &str = "wait";
@@ -28,7 +28,17 @@ impl MicroOp {
     /// The access that `symbol` is, if it is one.
     #[inline]
     pub(crate) fn of(values: &Values, symbol: Symbol) -> Option<Self> {
-        let [name, key, ref rest @ ..] = *values.array(symbol)? else { return None };
+        let parts = values.array(symbol)?;
+        if let [name, key, value] = *parts
+            && let Some(name) = AccessName::of(name)
+        {
+            return Some(Self { kind: name.into(), key, value });
+        }
+        Self::of_parts(values, parts)
+    }
+
+    fn of_parts(values: &Values, parts: &[Symbol]) -> Option<Self> {
+        let [name, key, ref rest @ ..] = *parts else { return None };
         let name = bare(values.text(name)?);
         let kind = Kind::named(name)?;
         let value = match rest.first() {
@@ -38,6 +48,17 @@ impl MicroOp {
             None => return None,
         };
         Some(Self { kind, key, value })
+    }
+}
+
+impl From<AccessName> for Kind {
+    #[inline]
+    fn from(name: AccessName) -> Self {
+        match name {
+            AccessName::ReadText | AccessName::ReadKeyword => Self::Read,
+            AccessName::WriteText | AccessName::WriteKeyword => Self::Write,
+            AccessName::AppendText | AccessName::AppendKeyword => Self::Append,
+        }
     }
 }
 

@@ -37,6 +37,7 @@ pub(crate) mod starts;
 mod succession;
 mod sweep;
 pub(crate) mod verify;
+mod version_table;
 mod way_back;
 mod weighing;
 

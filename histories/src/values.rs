@@ -4,7 +4,11 @@
 //! Two values have the same symbol if and only if their JSON is equal. `1` and `1.0` differ, and so do `0.0`
 //! and `-0.0`. A value takes sixteen bytes, and a string its text in addition. Small whole numbers take nothing: their symbols contain
 //! them.
+//!
+//! The accesses of transactions are the exception. Nearly all of them differ and none is compared as a whole, so a reader may store them
+//! without a lookup, in twelve bytes each.
 
+mod access_name;
 mod seed;
 
 use std::borrow::Borrow;
@@ -19,6 +23,7 @@ use serde_json::{Number, Value};
 use crate::lookup::Lookup;
 use crate::plain::is_plain;
 
+pub(crate) use access_name::AccessName;
 pub(crate) use seed::ItemSeed;
 
 /// A JSON value, by its number in a [`Values`].
@@ -107,8 +112,11 @@ pub(crate) const NUMBER_TOO_LARGE: &str = "a number of more than 64 bits; write 
 /// The smallest number of an array; smaller numbers are symbols.
 const LISTS_FROM: u32 = 1 << 31;
 
-/// The symbol of zero. The symbols from here on are whole numbers, all others are places in a table.
+/// The symbol of zero. The symbols from here on are whole numbers.
 const SMALL_FROM: u32 = LISTS_FROM - (1 << 29);
+
+/// The symbol of the first entry of [`Values::accesses`]. Smaller symbols are indexes into [`Values::kept`].
+const ACCESSES_FROM: u32 = SMALL_FROM - (1 << 29);
 
 /// All values of one history.
 #[derive(Debug, Clone)]
@@ -122,6 +130,8 @@ pub struct Values {
     ends: Vec<u64>,
     /// The elements of all arrays that are values of their own, joined.
     nested: Vec<Symbol>,
+    /// The name, key and value of each access that was stored without a lookup.
+    accesses: Vec<[Symbol; 3]>,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -158,10 +168,14 @@ impl Default for Values {
             elements: Vec::new(),
             ends: Vec::new(),
             nested: Vec::new(),
+            accesses: Vec::new(),
         };
         let null = values.intern_kept(Kept::Null);
         let unknown = values.intern_kept(Kept::Unknown);
         assert_eq!([null, unknown], [Symbol::NULL, Symbol::UNKNOWN], "every table begins with these");
+        for name in AccessName::ALL {
+            assert_eq!(values.intern_str(name.text()), name.symbol(), "the names of accesses come next");
+        }
         values
     }
 }
@@ -194,9 +208,27 @@ impl Values {
         self.add(hash, kept)
     }
 
+    /// Adds an access of a transaction, even if an equal one is there.
+    #[inline]
+    pub(crate) fn push_access(&mut self, parts: [Symbol; 3]) -> Symbol {
+        let symbol = access_symbol(self.accesses.len());
+        self.accesses.push(parts);
+        symbol
+    }
+
+    /// Reserves `times` the memory that lists and accesses take now.
+    pub(crate) fn reserve(&mut self, times: f64) {
+        reserve(&mut self.elements, times);
+        reserve(&mut self.ends, times);
+        reserve(&mut self.accesses, times);
+    }
+
     /// The elements, if the value is an array.
     #[inline]
     pub(crate) fn array(&self, symbol: Symbol) -> Option<&[Symbol]> {
+        if (ACCESSES_FROM..SMALL_FROM).contains(&symbol.0) {
+            return Some(&self.accesses[(symbol.0 - ACCESSES_FROM) as usize]);
+        }
         match self.kept(symbol) {
             Some(&Kept::Array { length, start }) => Some(&self.nested[range(start, length)]),
             _ => None,
@@ -259,10 +291,9 @@ impl Values {
 
     /// The same value, with the elements of an array separately.
     pub(crate) fn split(&mut self, symbol: Symbol) -> Item {
-        let Some(&Kept::Array { length, start }) = self.kept(symbol) else { return symbol.into() };
-        let from = self.open_list();
-        self.elements.extend_from_slice(&self.nested[range(start, length)]);
-        self.close_list(from)
+        let Some(elements) = self.array(symbol) else { return symbol.into() };
+        let elements = elements.to_vec();
+        self.list_of(&elements)
     }
 
     /// The array of these values.
@@ -300,6 +331,9 @@ impl Values {
         if let Some(number) = symbol.small_int() {
             return Value::from(number);
         }
+        if let Some(elements) = self.array(symbol) {
+            return self.json(Datum::Many(elements));
+        }
         match &self.kept[symbol.0 as usize] {
             Kept::Null | Kept::Unknown => Value::Null,
             Kept::Bool(it) => Value::Bool(*it),
@@ -307,7 +341,7 @@ impl Values {
             Kept::Large(number) => Value::from(*number),
             Kept::Float(bits) => Number::from_f64(f64::from_bits(*bits)).map_or(Value::Null, Value::Number),
             text @ Kept::Text { .. } => Value::from(self.text_of(text).unwrap_or_default()),
-            &Kept::Array { length, start } => self.json(Datum::Many(&self.nested[range(start, length)])),
+            Kept::Array { .. } => unreachable!("arrays were handled above"),
             Kept::Tree(tree) => Value::clone(tree),
         }
     }
@@ -381,7 +415,9 @@ impl Values {
     /// Adds the values of another table.
     pub(crate) fn merge(&mut self, other: &Self) -> Merged {
         let lists = u32::try_from(self.ends.len()).expect("events are limited to EVENTS_MAX");
-        let mut merged = Merged { symbols: Vec::with_capacity(other.kept.len()), lists };
+        let last_access = access_symbol(self.accesses.len() + other.accesses.len());
+        let accesses = last_access.0 - access_symbol(other.accesses.len()).0;
+        let mut merged = Merged { symbols: Vec::with_capacity(other.kept.len()), lists, accesses };
         let mut elements = Vec::new();
         for kept in &other.kept {
             let symbol = match *kept {
@@ -398,6 +434,7 @@ impl Values {
             };
             merged.symbols.push(symbol);
         }
+        self.accesses.extend(other.accesses.iter().map(|parts| parts.map(|part| merged.symbol(part))));
         let from = self.elements.len() as u64;
         self.elements.extend(other.elements.iter().map(|&element| merged.symbol(element)));
         self.ends.extend(other.ends.iter().map(|end| from + end));
@@ -416,6 +453,7 @@ impl Values {
     }
 
     /// Adds an element to the open array.
+    #[inline]
     pub(crate) fn push_element(&mut self, element: Symbol) {
         self.elements.push(element);
     }
@@ -460,10 +498,10 @@ impl Values {
         }
     }
 
-    /// The value in the table; `None` if the symbol contains it.
+    /// The value in the table; `None` for a small number or an access.
     #[inline]
     fn kept(&self, symbol: Symbol) -> Option<&Kept> {
-        if symbol.0 < SMALL_FROM { Some(&self.kept[symbol.0 as usize]) } else { None }
+        if symbol.0 < ACCESSES_FROM { Some(&self.kept[symbol.0 as usize]) } else { None }
     }
 
     /// Adds a value other than a string or an array if it is new.
@@ -503,7 +541,7 @@ impl Values {
     }
 
     fn add(&mut self, hash: u64, kept: Kept) -> Symbol {
-        let number = u32::try_from(self.kept.len()).ok().filter(|&number| number < SMALL_FROM);
+        let number = u32::try_from(self.kept.len()).ok().filter(|&number| number < ACCESSES_FROM);
         let symbol = Symbol(number.expect("so many values take more than 24 GB"));
         self.kept.push(kept);
         self.index.insert(hash, symbol);
@@ -517,10 +555,29 @@ fn hash_of_text(text: &[u8]) -> u64 {
     hasher.finish()
 }
 
+/// Hashes two elements at a time: the lists of transactions are long.
+#[inline]
 fn hash_of_array(elements: &[Symbol]) -> u64 {
     let mut hasher = FxHasher::default();
-    elements.hash(&mut hasher);
+    hasher.write_usize(elements.len());
+    let (pairs, rest) = elements.as_chunks();
+    for [first, second] in pairs {
+        hasher.write_u64(u64::from(first.0) | u64::from(second.0) << 32);
+    }
+    rest.iter().for_each(|last| hasher.write_u32(last.0));
     hasher.finish()
+}
+
+#[inline]
+fn access_symbol(index: usize) -> Symbol {
+    assert!(index < (SMALL_FROM - ACCESSES_FROM) as usize, "so many accesses take more than 24 GB to judge");
+    Symbol(ACCESSES_FROM + index as u32)
+}
+
+fn reserve<T>(items: &mut Vec<T>, times: f64) {
+    let wanted = (items.len() as f64 * times) as usize;
+    // Without this memory, the vector grows step by step.
+    drop(items.try_reserve_exact(wanted.saturating_sub(items.len())));
 }
 
 #[inline]
@@ -548,14 +605,19 @@ fn hash_of(kept: &Kept) -> u64 {
 #[derive(Debug)]
 pub(crate) struct Merged {
     symbols: Vec<Symbol>,
-    /// The number of arrays before those of the table.
+    /// The number of arrays, and of accesses, before those of the table.
     lists: u32,
+    accesses: u32,
 }
 
 impl Merged {
     #[inline]
     pub(crate) fn symbol(&self, symbol: Symbol) -> Symbol {
-        if symbol.0 < SMALL_FROM { self.symbols[symbol.0 as usize] } else { symbol }
+        match symbol.0 {
+            SMALL_FROM.. => symbol,
+            ACCESSES_FROM.. => Symbol(symbol.0 + self.accesses),
+            index => self.symbols[index as usize],
+        }
     }
 
     #[inline]
@@ -655,6 +717,23 @@ mod tests {
             assert_eq!(values.datum(read), values.datum(interned), "{text}");
             assert_eq!(values.json(values.datum(read)), value);
         }
+    }
+
+    #[test]
+    fn accesses_keep_their_parts_when_tables_are_merged() {
+        let table = |key: &str| {
+            let mut values = Values::default();
+            let parts =
+                [AccessName::ReadText.symbol(), values.intern_str(key), values.intern(&json!([1, "a"]))];
+            let access = values.push_access(parts);
+            let transaction = values.list_of(&[access]);
+            (values, transaction)
+        };
+        let (mut all, first) = table("x");
+        let (part, second) = table("y");
+        let second = all.merge(&part).item(second);
+        assert_eq!(all.json(all.datum(first)), json!([["r", "x", [1, "a"]]]));
+        assert_eq!(all.json(all.datum(second)), json!([["r", "y", [1, "a"]]]));
     }
 
     #[test]

@@ -9,6 +9,7 @@
 //! The value for a key is a pair `[key value]`, as in `jepsen.independent`. Events of the nemesis are `:info` at the begin and the end.
 //! Other fields are ignored. A transaction (`:txn`) of one operation is read as that operation, unless others have more.
 
+mod accesses;
 mod atom;
 mod clients;
 pub(super) mod event;

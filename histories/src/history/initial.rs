@@ -14,7 +14,8 @@ impl History {
     pub fn observed_initial(&self) -> Option<Value> {
         // The first two calls that may have written each register.
         let mut writes = vec![[FOREVER; 2]; self.objects().len()];
-        for (object, _, operation) in self.objects().operations() {
+        for (object, id) in self.objects().operations() {
+            let operation = self.operation(id);
             let [first, second] = &mut writes[object];
             let is_write = matches!(operation.f, Function::Write | Function::Cas);
             match operation.order.call {
@@ -24,7 +25,8 @@ impl History {
             }
         }
         let mut found: Option<Symbol> = None;
-        for (object, _, operation) in self.objects().operations() {
+        for (object, id) in self.objects().operations() {
+            let operation = self.operation(id);
             let value = match (operation.f, operation.ending, operation.value) {
                 (Function::Read, Ending::Ok(Datum::One(value)), _) => value,
                 (Function::Cas, Ending::Ok(_), Datum::Many(&[old, _])) => old,

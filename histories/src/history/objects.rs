@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::OnceLock;
 
 use super::row::{NO_KEY, Row};
-use super::{History, Operation, OperationId};
+use super::{History, OperationId};
 use crate::op::Key;
 
 /// The objects in the order of their keys. Objects are independent: a history is linearizable if and only if each object is (Herlihy and
@@ -59,12 +59,10 @@ impl<'a> Objects<'a> {
         self.range(object).len()
     }
 
-    /// All operations in the order of their invocations, each with its object.
-    pub(crate) fn operations(&self) -> impl Iterator<Item = (usize, OperationId, Operation<'a>)> {
+    /// All operations in the order of their invocations, each after its object.
+    pub(crate) fn operations(&self) -> impl Iterator<Item = (usize, OperationId)> {
         let rows = (0..).map(OperationId).zip(self.history.rows.iter());
-        // An operation is large. So it is made last, and only the fields that the caller uses.
         rows.flat_map(|(id, row)| self.objects(row).map(move |object| (object, id)))
-            .map(|(object, id)| (object, id, self.history.operation(id)))
     }
 
     /// The operations of an object, in the order of their invocations.
@@ -89,6 +87,7 @@ impl<'a> Objects<'a> {
         self.starts[object] as usize..self.starts[object + 1] as usize
     }
 
+    #[inline]
     fn objects(&self, row: &Row) -> Range<usize> {
         if row.key == NO_KEY && self.places.len() > 1 {
             return 0..self.keys.len();

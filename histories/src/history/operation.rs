@@ -167,6 +167,7 @@ pub struct Iter<'a> {
 impl<'a> Iterator for Iter<'a> {
     type Item = Operation<'a>;
 
+    #[inline(always)]
     fn next(&mut self) -> Option<Operation<'a>> {
         self.rows.next().map(|row| Operation::of(self.history, row))
     }

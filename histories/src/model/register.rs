@@ -59,6 +59,7 @@ impl Register {
         self.initial
     }
 
+    #[inline(always)]
     fn scalar(self, operation: &Operation, datum: Datum<'_>) -> Result<Symbol, Mismatch> {
         match datum {
             Datum::One(symbol) => Ok(symbol),
@@ -69,6 +70,7 @@ impl Register {
         }
     }
 
+    #[inline(always)]
     fn read_read(self, operation: &Operation) -> Result<Reading<RegisterOp>, Mismatch> {
         match operation.answer() {
             Some(answer) => Ok(Reading::Must(RegisterOp::Read(self.scalar(operation, *answer)?))),
@@ -76,6 +78,7 @@ impl Register {
         }
     }
 
+    #[inline(always)]
     fn read_write(self, operation: &Operation) -> Result<Reading<RegisterOp>, Mismatch> {
         let op = RegisterOp::Write(self.scalar(operation, operation.value)?);
         Ok(match operation.ending {
@@ -114,6 +117,7 @@ impl Register {
 }
 
 impl ReadsHistory for Register {
+    #[inline(always)]
     fn read(&mut self, operation: &Operation, _: &Values) -> Result<Reading<RegisterOp>, Mismatch> {
         match operation.f {
             Function::Get if self.name == ModelName::Kv => self.read_read(operation),

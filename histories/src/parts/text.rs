@@ -25,7 +25,7 @@ pub(crate) struct Texts<R> {
 }
 
 /// The usual length of a text. The names of each text are looked up again, which takes longer the more texts there are.
-const TEXT_BYTES: usize = 8 << 20;
+const TEXT_BYTES: usize = 4 << 20;
 
 impl<R: Read> Texts<R> {
     /// Cuts `input`, of which the caller has already read the line `begun` or nothing.

@@ -1,7 +1,5 @@
 //! Makes the compact history of transactions from a history of operations. A read, a write and an append are transactions of one access.
 
-use std::fmt::Write;
-
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
@@ -10,6 +8,7 @@ use crate::micro_op::{Kind, MicroOp, key_name};
 use crate::model::{Mismatch, ModelName};
 use crate::op::{Function, Process};
 use crate::transactions::history::{Access, History, Key, List, Row, Span, Status, Version, id};
+use crate::transactions::version_table::VersionTable;
 use crate::values::{Datum, Symbol, Values};
 
 /// How a value that is absent is shown.
@@ -54,10 +53,7 @@ struct Indexer<'a> {
     values: &'a Values,
     index: History,
     keys: HashMap<Symbol, Key, FxBuildHasher>,
-    /// A table for each key, so that those in use stay in the cache.
-    versions: Vec<HashMap<Symbol, Version, FxBuildHasher>>,
-    /// Room for the digits of a number.
-    digits: String,
+    versions: VersionTable,
     /// The values of each key's longest list.
     longest: Vec<Vec<Symbol>>,
     /// Which keys are lists. Without this, every array that was read is a list.
@@ -75,13 +71,20 @@ struct Session {
 
 impl<'a> Indexer<'a> {
     fn new(history: &'a crate::History, is_list: Option<Vec<bool>>) -> Self {
+        let accesses = history.operations().iter().map(|operation| access_count(&operation)).sum();
+        let index = History {
+            rows: Vec::with_capacity(history.operations().len()),
+            accesses: Vec::with_capacity(accesses),
+            // Memory that is never written costs nothing.
+            versions: Vec::with_capacity(accesses),
+            ..History::default()
+        };
         Self {
             history,
             values: history.values(),
-            index: History { rows: Vec::with_capacity(history.operations().len()), ..History::default() },
+            index,
             keys: HashMap::default(),
-            versions: Vec::new(),
-            digits: String::new(),
+            versions: VersionTable::default(),
             longest: Vec::new(),
             is_list,
             has_writes: false,
@@ -229,22 +232,25 @@ impl<'a> Indexer<'a> {
         let key = self.index.keys.number(name);
         if self.longest.len() <= key as usize {
             self.longest.push(Vec::new());
-            self.versions.push(HashMap::default());
+            self.versions.add_key();
             self.index.longest.push(Vec::new());
         }
         Key(key)
     }
 
     fn version(&mut self, key: Key, value: Symbol) -> Version {
-        let Self { versions, digits, index, values, .. } = self;
-        *versions[key.0 as usize].entry(value).or_insert_with(|| {
-            let Some(number) = values.int(value) else {
-                return index.add_version(key, &value_text(values, value));
-            };
-            digits.clear();
-            write!(digits, "{number}").expect("a string takes everything");
-            index.add_version(key, digits)
-        })
+        self.versions.find_or_add(key, value, self.values, &mut self.index)
+    }
+}
+
+/// The largest number of accesses that `operation` adds to the index.
+#[inline]
+fn access_count(operation: &Operation<'_>) -> usize {
+    match (operation.f, operation.answer(), operation.value) {
+        (Function::Txn, Some(&Datum::Many(accesses)), _) | (Function::Txn, _, Datum::Many(accesses)) => {
+            accesses.len()
+        }
+        _ => 1,
     }
 }
 

@@ -6,7 +6,7 @@
 //! `mutants [WORD..]` plants bugs in a copy of the judge and checks that its tests find each.
 #![expect(clippy::disallowed_methods, reason = "it waits for other processes with a time limit")]
 
-#[path = "../../../histories/duel/src/bounded.rs"]
+#[path = "../../../duel/src/bounded.rs"]
 mod bounded;
 mod load;
 mod mutants;

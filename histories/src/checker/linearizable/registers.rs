@@ -36,7 +36,8 @@ impl Registers {
         };
         let mut registers = Self::empty(objects, register);
         let deadline = Deadline::of(case.solver.limits);
-        for (object, id, operation) in deadline.limit(objects.operations()) {
+        for (object, id) in deadline.limit(objects.operations()) {
+            let operation = case.history.operation(id);
             let reading = register.read(&operation, case.history.values())?;
             registers.objects[object].push(reading, id, operation.order);
         }
@@ -50,7 +51,8 @@ impl Registers {
         let empty = values.find_str("").unwrap_or(Symbol::NULL);
         let mut registers = Self::empty(objects, Register::of_strings(empty));
         let deadline = Deadline::of(case.solver.limits);
-        for (object, id, operation) in deadline.limit(objects.operations()) {
+        for (object, id) in deadline.limit(objects.operations()) {
+            let operation = case.history.operation(id);
             match string_op(&operation, values) {
                 Some(reading) => registers.objects[object].push(reading, id, operation.order),
                 None => registers.objects[object] = Content::Other,

@@ -70,6 +70,7 @@ impl Events {
     pub(super) fn make_room(&mut self, times: f64) {
         if let Some(builder) = &mut self.builder {
             builder.expect((builder.operations() as f64 * times * SPARE_ROOM) as usize);
+            builder.values_mut().reserve(times * SPARE_ROOM);
         }
     }
 

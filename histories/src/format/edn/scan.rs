@@ -1,6 +1,7 @@
 //! A fast parser for the usual events: one on a line, with whole numbers, strings without escapes, keywords, and vectors of these. All others
 //! are left to [`form`](super::form). Both give the same result for an event that they accept.
 
+use super::accesses::accesses;
 use super::atom::{Atom, atom, is_end, skip_separators};
 use super::event::FIELDS;
 use crate::cursor::Cursor;
@@ -242,7 +243,7 @@ fn vector<'a>(cursor: &mut Cursor<'a>, f: Function, tables: &mut Tables) -> Opti
 #[inline(never)]
 fn function_after(mut cursor: Cursor<'_>) -> Option<Function> {
     let end = loop {
-        let place = cursor.rest.iter().position(|byte| matches!(byte, b'f' | b'\n'))?;
+        let place = cursor.position_of_either(b'f', b'\n')?;
         let (before, rest) = cursor.rest.split_at(place);
         match (before.last(), rest) {
             (_, [b'\n', ..]) => return None,
@@ -253,56 +254,6 @@ fn function_after(mut cursor: Cursor<'_>) -> Option<Function> {
     cursor.rest = end;
     cursor.skip_blanks();
     Function::of(atom(&mut cursor)?.name()?)
-}
-
-/// Reads the accesses of a transaction after its first bracket.
-#[inline(never)]
-fn accesses(cursor: &mut Cursor<'_>, values: &mut Values) -> Option<Item> {
-    let from = values.open_list();
-    loop {
-        skip_separators(cursor);
-        if cursor.word(b"]").is_some() {
-            return Some(values.close_list(from));
-        }
-        match access(cursor, values) {
-            Some(access) => values.push_element(access),
-            None => {
-                values.abandon_list(from);
-                return None;
-            }
-        }
-    }
-}
-
-/// Reads an access of three parts, the last of which may be a list.
-#[inline(always)]
-fn access(cursor: &mut Cursor<'_>, values: &mut Values) -> Option<Symbol> {
-    cursor.word(b"[")?;
-    let mut parts = [Symbol::NULL; 3];
-    for part in &mut parts {
-        skip_separators(cursor);
-        *part = match cursor.word(b"[") {
-            Some(()) => nested(cursor, values)?,
-            None => atom(cursor)?.symbol(values)?,
-        };
-    }
-    skip_separators(cursor);
-    cursor.word(b"]")?;
-    Some(values.intern_array(&parts))
-}
-
-/// Reads a vector inside an access, after its first bracket.
-#[inline(always)]
-fn nested(cursor: &mut Cursor<'_>, values: &mut Values) -> Option<Symbol> {
-    let from = values.open_list();
-    loop {
-        skip_separators(cursor);
-        if cursor.word(b"]").is_some() {
-            return Some(values.close_array(from));
-        }
-        let element = atom(cursor)?.symbol(values)?;
-        values.push_element(element);
-    }
 }
 
 /// Reads the elements of a vector after the `first` ones, and its end.
