@@ -90,7 +90,7 @@ fn system(test: &Test) -> String {
 /// Says with which workload the injected bug shows, if that is another one.
 fn hidden_flaw(test: &Test, results: &Results) -> Option<String> {
     let name = test.flaw.as_ref().filter(|_| results.verdict == Decision::Valid)?;
-    let trial = test.system.flaws().into_iter().find(|flaw| flaw.name == name)?.trial?;
+    let trial = test.system.flaws().into_iter().find(|flaw| flaw.name == name)?.settings?;
     let workload = trial.workload;
     if workload == test.workload.name() {
         return None;

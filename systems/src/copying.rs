@@ -91,8 +91,15 @@ impl Whole {
     }
 
     /// Its length in bytes.
-    pub(crate) fn len(&self) -> u64 {
+    #[must_use]
+    pub fn len(&self) -> u64 {
         self.bytes.len() as u64
+    }
+
+    /// Whether it has no bytes.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.bytes.is_empty()
     }
 
     /// Its digest.
@@ -122,7 +129,8 @@ impl Whole {
 
     /// The next piece for a node that has `received` this much, of at most `bytes_max` bytes: the first one if the node has pieces of
     /// another state.
-    pub(crate) fn next_piece(&self, received: Received, bytes_max: usize) -> Piece {
+    #[must_use]
+    pub fn next_piece(&self, received: Received, bytes_max: usize) -> Piece {
         let offset = if received.digest == self.digest { received.bytes } else { 0 };
         self.piece(offset, bytes_max)
     }

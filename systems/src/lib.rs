@@ -6,6 +6,7 @@
 //! This crate does not know faults, histories or checkers, and uses no sockets, clocks or threads.
 
 pub mod claims;
+mod compat;
 pub mod copying;
 pub mod flaw;
 mod flawed;
@@ -15,6 +16,7 @@ pub mod rsm;
 pub mod slot;
 pub mod vr;
 
+pub use compat::*;
 pub use replication::{
     Boot, ClientId, Conclusion, Effect, Incarnation, Input, NodeId, Outbox, Replica, Session, SessionEffect,
     SessionInput, SessionOutbox, Time,

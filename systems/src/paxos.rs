@@ -38,6 +38,8 @@ pub mod reads;
 mod rotation;
 mod rules;
 
+pub use crate::compat::paxos::*;
+pub use crate::compat::protocol::*;
 pub use acceptor::{Acceptor, Entry, Proposable};
 pub use ballot::{Ballot, Round};
 pub use event::{Cause, CommandId, Event, Reason, Role};

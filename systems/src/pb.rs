@@ -26,7 +26,7 @@ use crate::flawed::Flawed;
 use crate::node_id::NodeId;
 use crate::replica::{Boot, Input, Outbox, Replica};
 use crate::service::kv::KeyValue;
-use crate::service::{CLIENTS_MAX, Machine};
+use crate::service::{self, Machine};
 use crate::time::Time;
 
 mod awake_clock;
@@ -42,6 +42,7 @@ mod succession;
 pub mod view;
 pub mod view_service;
 
+pub use crate::compat::protocol::*;
 pub use event::{Acknowledgement, Event};
 pub use flaw::Flaw;
 pub use message::{Command, Message, Record, Refusal, Request, Response, Stamp, SyncPiece, Timer};
@@ -117,7 +118,7 @@ impl Config {
             resend_after_max: RESEND_AFTER_MAX,
             sync_piece_bytes_max: SYNC_PIECE_BYTES_MAX,
             queue_ops_max: QUEUE_OPS_MAX,
-            clients_max: CLIENTS_MAX,
+            clients_max: service::CLIENTS_MAX,
             flaw: None,
         }
     }

@@ -31,6 +31,7 @@ mod state;
 pub mod view;
 mod watch;
 
+pub use crate::compat::protocol::*;
 pub use client::Client;
 pub use event::{Event, Reason, Role};
 pub use flaw::Flaw;

@@ -70,6 +70,7 @@ mod store;
 mod suspicion;
 pub mod view;
 
+pub use crate::compat::protocol::*;
 pub use beginning::Beginning;
 pub use event::Event;
 pub use flaw::Flaw;

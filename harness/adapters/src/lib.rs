@@ -2,6 +2,7 @@
 //!
 //! A new system of our own needs an implementation of [`OwnSystem`], an oracle, and a line in [`own_systems`].
 
+mod compat;
 pub mod own;
 pub mod paxos;
 pub mod pb;
@@ -14,6 +15,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use contract::System;
 use foreign::{Foreign, ManifestError, Package};
 
+pub use compat::*;
 pub use contract::OwnNode;
 pub use own::Own;
 pub use worlds::own::OwnSystem;

@@ -259,13 +259,14 @@ impl CellEntry {
         for system in systems {
             let offered = || Workload::offered_by(&**system).map(Chosen::Known).collect();
             for workload in self.workload.or_all("workload", offered, str::parse)? {
-                cells.push(Cell {
-                    system: system.name().to_owned(),
-                    workload: workload.to_string(),
-                    weight: self.weight,
-                    runs: self.runs,
-                    settings: self.settings(system, &workload)?,
-                });
+                let settings = self.settings(system, &workload)?;
+                cells.push(Cell::new(
+                    system.name().to_owned(),
+                    workload.to_string(),
+                    self.weight,
+                    self.runs,
+                    settings,
+                ));
             }
         }
         let weight = self.weight / cells.len() as f64;

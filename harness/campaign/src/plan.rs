@@ -60,6 +60,15 @@ pub struct Cell {
     /// Maximum number of runs.
     pub runs: Option<u64>,
     pub settings: Settings,
+    /// A copy of `settings.nemesis`.
+    #[doc(hidden)]
+    pub nemesis: String,
+    /// A copy of `settings.world`.
+    #[doc(hidden)]
+    pub world: WorldKind,
+    /// The settings as options of `tribunal run`.
+    #[doc(hidden)]
+    pub options: Vec<String>,
 }
 
 /// A cell in `plan.json`.
@@ -153,6 +162,25 @@ impl Plan {
 }
 
 impl Cell {
+    pub(crate) fn new(
+        system: String,
+        workload: String,
+        weight: f64,
+        runs: Option<u64>,
+        settings: Settings,
+    ) -> Self {
+        Self {
+            system,
+            workload,
+            weight,
+            runs,
+            nemesis: settings.nemesis.clone(),
+            world: settings.world,
+            options: settings.arguments(),
+            settings,
+        }
+    }
+
     /// `pb append all`, and the world if it is not simulated.
     #[must_use]
     pub fn name(&self) -> String {
@@ -168,7 +196,7 @@ impl Cell {
 }
 
 impl From<Cell> for StoredCell {
-    fn from(Cell { system, workload, weight, runs, settings }: Cell) -> Self {
+    fn from(Cell { system, workload, weight, runs, settings, .. }: Cell) -> Self {
         Self {
             system,
             workload,
@@ -193,7 +221,7 @@ impl TryFrom<StoredCell> for Cell {
             None => Settings::from_arguments(&options)
                 .map_err(|error| format!("the options {options:?}: {}", error.kind()))?,
         };
-        Ok(Self { system, workload, weight, runs, settings })
+        Ok(Self::new(system, workload, weight, runs, settings))
     }
 }
 
@@ -236,13 +264,7 @@ mod tests {
     #[test]
     fn shards_share_the_runs_of_a_cell_between_them() {
         let (whole, parts) = (plan(1), plan(3));
-        let cell = Cell {
-            system: "pb".to_owned(),
-            workload: "append".to_owned(),
-            weight: 1.0,
-            runs: Some(100),
-            settings: Settings::default(),
-        };
+        let cell = Cell::new("pb".to_owned(), "append".to_owned(), 1.0, Some(100), Settings::default());
         let seeds = |plan: &Plan, shard: u64| -> BTreeSet<u64> {
             let runs = plan.runs(&cell, shard).unwrap();
             (0..runs).map(|index| plan.candidates(shard, index).first).collect()

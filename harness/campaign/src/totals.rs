@@ -19,6 +19,8 @@ use trials::fail_fast::FailFast;
 /// The runs of a series so far, counted in the order of their seeds.
 #[derive(Debug, Default)]
 pub struct Totals {
+    /// The exit code for all runs so far: [`Self::exit_code`].
+    pub code: u8,
     tally: Tally,
     /// Whether the folder of a run could not be written.
     has_lost_a_run: bool,
@@ -122,6 +124,7 @@ impl Totals {
         self.counts.add(outcome);
         self.redrawn += u64::from(outcome.redrawn);
         self.tally.add(outcome.verdict, outcome.red.as_ref().map(|red| red.cause));
+        self.code = self.exit_code();
         let (seed, red) = (outcome.seed, outcome.red.clone());
         self.not_valid.extend(red.map(|red| NotValid { seed, failure: red.failure, reason: red.reason }));
     }
@@ -131,17 +134,20 @@ impl Totals {
         self.counts.runs += 1;
         self.not_judged += 1;
         self.tally.add(Decision::Unknown, Some(Cause::Harness));
+        self.code = self.exit_code();
         self.not_valid.push(NotValid { seed: self.last_seed(), failure: "not judged".to_owned(), reason });
     }
 
     /// Notes that a run could not be written. Returns the sentence that says so.
     pub(crate) fn lose(&mut self, seed: u64, reason: &impl Display) -> String {
         self.has_lost_a_run = true;
+        self.code = self.exit_code();
         format!("the run with seed {seed} was not kept: {reason}")
     }
 
     pub(crate) fn interrupt(&mut self) {
         self.interrupted = true;
+        self.code = self.exit_code();
     }
 
     const fn last_seed(&self) -> u64 {

@@ -1,8 +1,8 @@
 //! The settings with which real processes show a known bug within a minute.
 
+use std::collections::BTreeSet;
 use std::fmt;
-
-use serde::{Serialize, Serializer};
+use std::sync::{Mutex, PoisonError};
 
 use crate::Locks;
 
@@ -18,6 +18,20 @@ pub struct FlawTrial {
 }
 
 impl FlawTrial {
+    /// These settings as options of `tribunal run`. Each distinct string is allocated once, and never freed.
+    #[must_use]
+    pub fn options(self) -> &'static str {
+        static INTERNED: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
+        let options = self.to_string();
+        let mut interned = INTERNED.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(known) = interned.get(options.as_str()) {
+            return known;
+        }
+        let options: &'static str = options.leak();
+        interned.insert(options);
+        options
+    }
+
     /// `workload` without faults.
     #[must_use]
     pub const fn of(workload: &'static str) -> Self {
@@ -59,11 +73,5 @@ impl fmt::Display for FlawTrial {
             Locks::Returned => Ok(()),
             Locks::Kept => f.write_str(" --keep-locks"),
         }
-    }
-}
-
-impl Serialize for FlawTrial {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
     }
 }

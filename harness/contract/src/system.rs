@@ -256,7 +256,10 @@ pub struct FlawNote {
     /// The anomaly it leads to.
     pub anomaly: &'static str,
     /// Settings with which real processes show it within a minute, if any are known.
-    pub trial: Option<FlawTrial>,
+    #[serde(skip)]
+    pub settings: Option<FlawTrial>,
+    /// The same, as options of `tribunal run`.
+    pub trial: Option<&'static str>,
     /// Another known bug that is part of this one. Runs find both for the same reason, so they count as one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub variant_of: Option<&'static str>,

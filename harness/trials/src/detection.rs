@@ -29,7 +29,7 @@ const ORDERED_FROM: u64 = 200;
 pub fn templates(system: &SystemOnTrial, flaw: &str, time_limit: Duration) -> Vec<CaseTemplate> {
     let flaws = system.flaws();
     let flaw = flaws.iter().find(|known| known.name == flaw);
-    let locks = flaw.and_then(|flaw| flaw.trial).map_or(Locks::Returned, |trial| trial.locks);
+    let locks = flaw.and_then(|flaw| flaw.settings).map_or(Locks::Returned, |trial| trial.locks);
     let test = |workload| Test {
         locks,
         concurrency: Count::new(5),

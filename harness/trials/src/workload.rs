@@ -66,7 +66,7 @@ impl Workload {
     #[must_use]
     pub fn that_show(flaw: Option<&FlawNote>) -> &'static [Self] {
         let needs_locks =
-            flaw.and_then(|flaw| flaw.trial).is_some_and(|trial| trial.workload == Self::Lock.name());
+            flaw.and_then(|flaw| flaw.settings).is_some_and(|trial| trial.workload == Self::Lock.name());
         if needs_locks { &[Self::Lock] } else { &Self::WITH_READS }
     }
 

@@ -6,6 +6,7 @@
 mod active_faults;
 mod cluster;
 mod member_changes;
+pub mod node_args;
 pub mod own;
 pub mod real;
 pub mod sim;

@@ -54,6 +54,9 @@ pub enum Defect {
     UnknownType(String),
     #[error("unknown function `{}`; known are {known}", one_line(.0), known = known_functions())]
     UnknownFunction(String),
+    /// No reader reports it: fields that are not known are accepted.
+    #[error("unknown field `{}`", one_line(.0))]
+    UnknownField(String),
     #[error("the field `{0}` is missing")]
     MissingField(&'static str),
     /// A required field is missing, and there are fields that could be meant.

@@ -71,12 +71,14 @@ impl<E: Clone> Tail<E> {
     }
 
     /// The encoded size of the entry in `op`, in bytes; zero if it is not kept.
-    pub(crate) fn bytes_at(&self, op: Slot) -> usize {
+    #[must_use]
+    pub fn bytes_at(&self, op: Slot) -> usize {
         self.at(op).map_or(0, |kept| kept.bytes)
     }
 
     /// The encoded size of the entries after `op`, in bytes.
-    pub(crate) fn bytes_after(&self, op: Slot) -> usize {
+    #[must_use]
+    pub fn bytes_after(&self, op: Slot) -> usize {
         self.kept.range(self.index_after(op)..).map(|kept| kept.bytes).sum()
     }
 

@@ -4,7 +4,8 @@ use serde::{Deserialize, Serialize};
 use strum::{IntoStaticStr, VariantNames};
 
 use crate::codec;
-use crate::copying::{Piece, Wanted};
+use crate::copying::Piece;
+pub use crate::copying::Wanted;
 use crate::group::Command;
 use crate::paxos::acceptor::{Entry, Proposable};
 use crate::paxos::ballot::{Ballot, Round};

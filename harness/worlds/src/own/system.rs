@@ -12,8 +12,9 @@ use contract::examination::Examiner;
 use contract::message::HELLO;
 use contract::oracle::FromLines;
 use contract::{
-    Addresses, Administration, Administrator, Client, Clients, ClientsConfig, Conditions, FlawNote, Framed,
-    Lifetime, Locks, LogWitness, NodeProgram, Place, Setting, SimConfig, Simulation, System,
+    Addresses, Administration, Administrator, Client, Clients, ClientsConfig, Conditions, FlawNote,
+    FlawTrial, Framed, Lifetime, Locks, LogWitness, NodeProgram, Place, Setting, SimConfig, Simulation,
+    System,
 };
 use histories::{Invocation, Outcome, Process};
 use nemesis::Roster;
@@ -47,13 +48,14 @@ impl<S: OwnSystem> System for Own<S> {
     }
 
     fn flaws(&self) -> Vec<FlawNote> {
-        let note = |(flaw, trial): (&Description, _)| FlawNote {
+        let note = |(flaw, settings): (&Description, Option<FlawTrial>)| FlawNote {
             system: S::CLAIMS.system,
             name: flaw.name,
             description: flaw.summary,
             source: flaw.source,
             anomaly: flaw.anomaly,
-            trial,
+            settings,
+            trial: settings.map(FlawTrial::options),
             variant_of: S::variant_of(flaw.name),
         };
         S::flaws().into_iter().map(note).collect()

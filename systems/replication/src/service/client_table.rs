@@ -82,7 +82,8 @@ impl<A> ClientTable<A> {
     }
 
     /// An empty table with the same limit.
-    pub(crate) fn emptied(&self) -> Self {
+    #[must_use]
+    pub fn emptied(&self) -> Self {
         Self::new(self.clients_max)
     }
 }

@@ -1,0 +1,85 @@
+//! The arguments of a node's process. [`Place::arguments`] writes them.
+
+use std::io;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::str::FromStr;
+
+use clap::Args;
+use contract::{Addresses, NodeOptions, Place};
+use replication::NodeId;
+
+/// A node and its [`Place`].
+#[derive(Debug, Args)]
+pub struct PlaceArgs {
+    /// Name of the node
+    #[arg(long)]
+    pub name: NodeId,
+    /// Name and address of a node, as NAME=ADDRESS:PORT; once for each node, including this one
+    #[arg(long = "peer")]
+    peers: Vec<Peer>,
+    /// Data folder, which survives the death of the process
+    #[arg(long)]
+    data: PathBuf,
+    /// Path of its event log
+    #[arg(long)]
+    events: PathBuf,
+    /// Random seed
+    #[arg(long)]
+    seed: u64,
+    /// Node that is not a member yet and may become one
+    #[arg(long)]
+    reserve: Vec<NodeId>,
+    #[command(flatten)]
+    options: NodeOptions,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Peer {
+    name: NodeId,
+    address: SocketAddr,
+}
+
+/// Why a node did not run until it was told to stop.
+#[derive(Debug, thiserror::Error)]
+pub enum NodeError {
+    #[error("no system {0:?}")]
+    System(String),
+    #[error("no --peer gives the address of {0}")]
+    Address(NodeId),
+    #[error(transparent)]
+    Io(#[from] io::Error),
+}
+
+/// Lets the server in this process say why it ignores what it receives.
+pub fn log_to_stderr() {
+    tracing_subscriber::fmt().with_writer(io::stderr).init();
+}
+
+impl PlaceArgs {
+    /// The place that these arguments describe.
+    ///
+    /// # Errors
+    /// If the node itself has no address.
+    pub fn checked(self) -> Result<Place, NodeError> {
+        let Self { name, peers, data, events, seed, reserve, options } = self;
+        let addresses = Addresses(peers.iter().map(|peer| (peer.name, peer.address)).collect());
+        let has_address = addresses.0.contains_key(&name);
+        has_address
+            .then_some(Place { addresses, reserve, data, events, seed, options })
+            .ok_or(NodeError::Address(name))
+    }
+}
+
+impl FromStr for Peer {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let (name, address) =
+            text.split_once('=').ok_or_else(|| format!("{text:?} is not NAME=ADDRESS:PORT"))?;
+        let name = name.parse::<NodeId>().map_err(|error| error.to_string())?;
+        let address =
+            address.parse().map_err(|error| format!("{address:?} is not an address and port: {error}"))?;
+        Ok(Self { name, address })
+    }
+}
