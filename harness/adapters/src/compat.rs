@@ -2,7 +2,7 @@
 
 /// The command that runs a node of a built-in or external system.
 #[doc(hidden)]
-#[deprecated(note = "use `trials::node_command`, which takes a registry")]
+#[deprecated(note = "use `node_command` of the crate `trials`, which takes a registry")]
 pub mod command {
     use std::path::PathBuf;
 
