@@ -15,7 +15,7 @@ use systems::group::{LeaderFinder, LockCall, LockClient, LockReturn};
 use systems::rsm::Node;
 use systems::server::Client as Connection;
 use systems::service::kv::KeyValue;
-use systems::session::{Patience, Persistence};
+use systems::session::{ClientTimeouts, RetryPolicy};
 use systems::{ClientId, Conclusion};
 use trials::workload::lock;
 
@@ -104,10 +104,10 @@ fn give_back(group: &Group, locks: Locks, mut count: Count) -> Vec<Count> {
 
 /// Clients that keep a lock until another one wants it.
 fn keep(group: &Group, locks: Locks, mut count: Count) -> Vec<Count> {
-    let patience = Patience {
+    let patience = ClientTimeouts {
         resend_after: Duration::from_millis(400),
         give_up_after: Duration::from_secs(60),
-        persistence: Persistence::Retry,
+        persistence: RetryPolicy::Retry,
     };
     group::all((0..CLIENTS).map(|process| {
         let (me, lock) = (ClientId(process), locks.name(process));

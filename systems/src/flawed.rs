@@ -6,17 +6,17 @@ use crate::replica::{Effect, Input, Outbox, Replica};
 /// A node that may have such a bug. Without a bug, everything passes unchanged.
 pub(crate) trait Flawed: Replica {
     /// Filters the `records` that a restarted node finds.
-    fn find(_config: &Self::Config, records: Vec<Self::Record>) -> Vec<Self::Record> {
+    fn filter_records(_config: &Self::Config, records: Vec<Self::Record>) -> Vec<Self::Record> {
         records
     }
 
     /// Filters an `input` before the protocol code sees it. The node may do something else instead.
-    fn hear(&mut self, input: Input<Self>, _out: &mut Outbox<Self>) -> Option<Input<Self>> {
+    fn filter_input(&mut self, input: Input<Self>, _out: &mut Outbox<Self>) -> Option<Input<Self>> {
         Some(input)
     }
 
     /// Filters an `effect` of the protocol code.
-    fn act(&self, effect: Effect<Self>) -> Option<Effect<Self>> {
+    fn filter_effect(&self, effect: Effect<Self>) -> Option<Effect<Self>> {
         Some(effect)
     }
 }
@@ -28,10 +28,10 @@ pub(crate) fn step<R: Flawed>(
     out: &mut Outbox<R>,
     step: impl FnOnce(&mut R, Input<R>, &mut Outbox<R>),
 ) {
-    let Some(input) = node.hear(input, out) else { return };
+    let Some(input) = node.filter_input(input, out) else { return };
     let mut wanted = Outbox::new();
     step(node, input, &mut wanted);
-    for effect in wanted.drain().filter_map(|effect| node.act(effect)) {
+    for effect in wanted.drain().filter_map(|effect| node.filter_effect(effect)) {
         out.push(effect);
     }
 }

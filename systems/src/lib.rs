@@ -7,13 +7,13 @@
 
 pub mod claims;
 mod compat;
-pub mod copying;
 pub mod flaw;
 mod flawed;
 pub mod paxos;
 pub mod pb;
 pub mod rsm;
 pub mod slot;
+pub mod state_transfer;
 pub mod vr;
 
 pub use compat::*;

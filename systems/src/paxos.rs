@@ -52,9 +52,9 @@ pub use observer::Observer;
 pub use reads::Reads;
 
 /// Minimum time that a follower waits for its leader.
-pub const PATIENCE: Duration = Duration::from_millis(250);
+pub const ELECTION_TIMEOUT: Duration = Duration::from_millis(250);
 /// Maximum time after many rounds without a leader; up to half as much is added at random.
-pub const PATIENCE_MAX: Duration = Duration::from_secs(1);
+pub const ELECTION_TIMEOUT_MAX: Duration = Duration::from_secs(1);
 /// How often a leader sends a heartbeat.
 pub const BEAT_INTERVAL: Duration = Duration::from_millis(50);
 /// How long to wait before the first repetition of a request.
@@ -132,8 +132,8 @@ impl Config {
     pub fn new(members: Vec<NodeId>) -> Self {
         Self {
             members,
-            patience: PATIENCE,
-            patience_max: PATIENCE_MAX,
+            patience: ELECTION_TIMEOUT,
+            patience_max: ELECTION_TIMEOUT_MAX,
             beat_interval: BEAT_INTERVAL,
             resend_after: RESEND_AFTER,
             turn: None,
@@ -158,7 +158,7 @@ impl Config {
     }
 
     /// How long a leader continues without a quorum, or without progress in phase 1.
-    pub(crate) fn leader_patience(&self) -> Duration {
+    pub(crate) fn step_down_timeout(&self) -> Duration {
         self.patience * 2
     }
 

@@ -35,7 +35,7 @@ pub mod flaw;
 pub mod message;
 pub mod observer;
 mod primary_finder;
-mod reminder;
+mod resend_timer;
 mod rules;
 pub mod server;
 mod succession;
@@ -187,7 +187,11 @@ impl Replica for Node {
 
     fn recover(config: &Config, boot: Boot, records: Vec<Record>) -> Self {
         if boot.node == config.service {
-            Self::ViewService(Box::new(ViewService::recover(config, boot, Self::find(config, records))))
+            Self::ViewService(Box::new(ViewService::recover(
+                config,
+                boot,
+                Self::filter_records(config, records),
+            )))
         } else {
             Self::Server(Box::new(Server::new(config, boot)))
         }

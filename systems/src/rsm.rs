@@ -3,7 +3,7 @@
 //!
 //! Three layers, each without input or output of its own, and the node that connects them:
 //! * `agreement`: with Paxos the members of a view agree on the next one.
-//! * `watch`: notices from heartbeats that a member is gone.
+//! * `failure_detector`: notices from heartbeats that a member is gone.
 //! * `state`: the service, and what another node needs to get to the same state.
 //! * [`node`]: the primary numbers and forwards requests, backups execute them in order, and only then the primary executes and answers.
 //!
@@ -16,12 +16,13 @@
 
 use std::time::Duration;
 
-use crate::copying::{Fetching, Pace};
 use crate::node_id::NodeId;
+use crate::state_transfer::{Fetching, Pace};
 
 mod agreement;
 pub mod client;
 pub mod event;
+mod failure_detector;
 pub mod flaw;
 pub mod message;
 pub mod node;
@@ -29,9 +30,9 @@ pub mod observer;
 mod rules;
 mod state;
 pub mod view;
-mod watch;
 
 pub use crate::compat::protocol::*;
+pub use crate::compat::rsm::*;
 pub use client::Client;
 pub use event::{Event, Reason, Role};
 pub use flaw::Flaw;
@@ -42,12 +43,12 @@ pub use state::StateId;
 pub use view::{View, ViewNumber, Viewstamp};
 
 /// How long a member may be silent before the others propose a view without it.
-pub const PATIENCE: Duration = Duration::from_millis(300);
+pub const FAILURE_TIMEOUT: Duration = Duration::from_millis(300);
 /// How long a member may answer heartbeats and make no progress with its work before the others propose a view without it.
 pub const STALL_AFTER: Duration = Duration::from_millis(1_200);
 /// Interval between heartbeats of the primary, and between the checks of each node whether another one is gone.
 pub const BEAT_INTERVAL: Duration = Duration::from_millis(50);
-/// How long to wait before a request for state is repeated. The time doubles with each repetition, up to `PATIENCE`.
+/// How long to wait before a request for state is repeated. The time doubles with each repetition, up to `FAILURE_TIMEOUT`.
 pub const RESEND_AFTER: Duration = Duration::from_millis(150);
 /// Maximum number of requests that are forwarded but not yet executed by all members.
 pub const WINDOW_OPS: usize = 1024;
@@ -103,7 +104,7 @@ impl Config {
     pub const fn new(nodes: Vec<NodeId>) -> Self {
         Self {
             nodes,
-            patience: PATIENCE,
+            patience: FAILURE_TIMEOUT,
             stall_after: STALL_AFTER,
             beat_interval: BEAT_INTERVAL,
             resend_after: RESEND_AFTER,

@@ -71,6 +71,7 @@ mod suspicion;
 pub mod view;
 
 pub use crate::compat::protocol::*;
+pub use crate::compat::vr::*;
 pub use beginning::Beginning;
 pub use event::Event;
 pub use flaw::Flaw;
@@ -91,7 +92,7 @@ pub const SUSPECT_AFTER_BEATS: u32 = 10;
 /// links.
 pub const ECHO_AGE_SILENCES: u32 = 4;
 /// A replica waits twice as long for each further view that does not begin. Maximum number of doublings.
-pub const PATIENCE_DOUBLINGS_MAX: u32 = 4;
+pub const TIMEOUT_DOUBLINGS_MAX: u32 = 4;
 /// Maximum number of commands that a primary has accepted and not yet committed. Beyond it clients are told that it is busy.
 pub const COMMANDS_MAX: usize = 1024;
 /// Maximum number of commands in one batch.

@@ -13,7 +13,7 @@ use systems::claims::{self, Claims};
 use systems::flaw::Description;
 use systems::group::LeaderFinder;
 use systems::paxos::{Config, Event, Flaw, Message, Node, Observer, Reads};
-use systems::session::{Patience, Retry};
+use systems::session::{ClientTimeouts, Retry};
 use systems::{NodeId, Slot};
 use worlds::own::{NoAdministrator, OwnSystem};
 
@@ -86,7 +86,12 @@ impl OwnSystem for Paxos {
         config.patience
     }
 
-    fn session(roster: &Roster, process: Process, patience: Patience, _: ClientsConfig) -> Self::Session {
+    fn session(
+        roster: &Roster,
+        process: Process,
+        patience: ClientTimeouts,
+        _: ClientsConfig,
+    ) -> Self::Session {
         Retry::new(LeaderFinder::new(own::replicas_in_turn(roster, process)), patience)
     }
 

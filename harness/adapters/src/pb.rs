@@ -13,7 +13,7 @@ use systems::NodeId;
 use systems::claims::{self, Claims};
 use systems::flaw::Description;
 use systems::pb::{Config, Event, Flaw, Message, Node, Observer, PrimaryFinder, Role};
-use systems::session::{Patience, Retry};
+use systems::session::{ClientTimeouts, Retry};
 use worlds::own::{NoAdministrator, OwnSystem};
 
 use crate::own;
@@ -86,7 +86,7 @@ impl OwnSystem for Pb {
         config.dead_after()
     }
 
-    fn session(_: &Roster, _: Process, patience: Patience, _: ClientsConfig) -> Self::Session {
+    fn session(_: &Roster, _: Process, patience: ClientTimeouts, _: ClientsConfig) -> Self::Session {
         Retry::new(PrimaryFinder::new(Self::service()), patience)
     }
 

@@ -14,7 +14,7 @@ use systems::flaw::Description;
 use systems::group::{LeaderFinder, LockClient};
 use systems::rsm::{Client, Config, Event, Flaw, Message, Node, Observer, View};
 use systems::service::kv::{KeyValue, Op};
-use systems::session::Patience;
+use systems::session::ClientTimeouts;
 use systems::{ClientId, NodeId, quorum};
 use worlds::own::{NoAdministrator, OwnSystem};
 
@@ -92,7 +92,12 @@ impl OwnSystem for Rsm {
         config.patience
     }
 
-    fn session(roster: &Roster, process: Process, patience: Patience, config: ClientsConfig) -> RsmClient {
+    fn session(
+        roster: &Roster,
+        process: Process,
+        patience: ClientTimeouts,
+        config: ClientsConfig,
+    ) -> RsmClient {
         let flaw = config.flaw.and_then(|flaw| flaw.parse().ok());
         let nodes = own::replicas_in_turn(roster, process);
         match config.locks {

@@ -14,7 +14,7 @@ use systems::claims::{self, Claims};
 use systems::flaw::Description;
 use systems::group::LeaderFinder;
 use systems::service::kv::{KeyValue, Op};
-use systems::session::{Patience, Retry};
+use systems::session::{ClientTimeouts, Retry};
 use systems::vr::{
     Batching, Config, Event, Flaw, LEASE, Message, Node, Observer, Reads, Reconfiguration, Role,
 };
@@ -94,11 +94,16 @@ impl OwnSystem for Vr {
         config.suspect_after()
     }
 
-    fn session(roster: &Roster, process: Process, patience: Patience, _: ClientsConfig) -> Self::Session {
+    fn session(
+        roster: &Roster,
+        process: Process,
+        patience: ClientTimeouts,
+        _: ClientsConfig,
+    ) -> Self::Session {
         Retry::new(LeaderFinder::new(own::replicas_in_turn(roster, process)), patience)
     }
 
-    fn admin(roster: &Roster, patience: Patience) -> Option<Self::Admin> {
+    fn admin(roster: &Roster, patience: ClientTimeouts) -> Option<Self::Admin> {
         let can_change = !roster.reserve.is_empty();
         can_change.then(|| Retry::new(LeaderFinder::new(roster.all_nodes()), patience))
     }

@@ -12,7 +12,7 @@ use replication::NodeId;
 use replication::claims::{Claims, FaultKind, Promise, Spares, Survival};
 use replication::flaw::Description;
 use replication::group::LeaderFinder;
-use replication::session::{Patience, Retry};
+use replication::session::{ClientTimeouts, Retry};
 use worlds::own::replicas_in_turn;
 use worlds::own::{NoAdministrator, OwnSystem};
 
@@ -77,7 +77,12 @@ impl<P: Protocol> OwnSystem for Embedded<P> {
         P::DETECTS_WITHIN
     }
 
-    fn session(roster: &Roster, process: Process, patience: Patience, _: ClientsConfig) -> Self::Session {
+    fn session(
+        roster: &Roster,
+        process: Process,
+        patience: ClientTimeouts,
+        _: ClientsConfig,
+    ) -> Self::Session {
         Retry::new(LeaderFinder::new(replicas_in_turn(roster, process)), patience)
     }
 

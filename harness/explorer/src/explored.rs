@@ -13,7 +13,7 @@ use systems::flaw::UnknownFlaw;
 use systems::group::LeaderFinder;
 use systems::pb::PrimaryFinder;
 use systems::service::kv::{Answer, KeyValue, Op};
-use systems::session::{Patience, Retry};
+use systems::session::{ClientTimeouts, Retry};
 use systems::{NodeId, Replica, Session, paxos, pb, rsm, vr};
 
 /// The shortest waiting time in a search.
@@ -57,7 +57,7 @@ pub trait Explored: Replica + 'static {
     }
 
     /// A client's session.
-    fn session(config: &Self::Config, patience: Patience) -> Self::Session;
+    fn session(config: &Self::Config, patience: ClientTimeouts) -> Self::Session;
 
     /// Whether clients get answers from this node, which is called `node`.
     fn leads(&self, node: NodeId) -> bool;
@@ -82,7 +82,7 @@ impl Explored for vr::Node<KeyValue> {
         vr::Config { suspect_after_beats: 2, checkpoint_ops: 1, batching, flaw, ..usual }
     }
 
-    fn session(config: &vr::Config, patience: Patience) -> Self::Session {
+    fn session(config: &vr::Config, patience: ClientTimeouts) -> Self::Session {
         Retry::new(LeaderFinder::new(config.members.clone()), patience)
     }
 
@@ -109,7 +109,7 @@ impl Explored for paxos::Node {
         paxos::Config { patience, patience_max, resend_after, flaw, ..paxos::Config::new(replicas) }
     }
 
-    fn session(config: &paxos::Config, patience: Patience) -> Self::Session {
+    fn session(config: &paxos::Config, patience: ClientTimeouts) -> Self::Session {
         Retry::new(LeaderFinder::new(config.members.clone()), patience)
     }
 
@@ -139,7 +139,7 @@ impl Explored for pb::Node {
         vec![SERVICE.parse().expect("this is a valid name")]
     }
 
-    fn session(config: &pb::Config, patience: Patience) -> Self::Session {
+    fn session(config: &pb::Config, patience: ClientTimeouts) -> Self::Session {
         Retry::new(PrimaryFinder::new(config.service), patience)
     }
 
@@ -166,7 +166,7 @@ impl Explored for rsm::Node<KeyValue> {
         rsm::Config { patience, stall_after, resend_after, flaw, ..rsm::Config::new(replicas) }
     }
 
-    fn session(config: &rsm::Config, patience: Patience) -> Self::Session {
+    fn session(config: &rsm::Config, patience: ClientTimeouts) -> Self::Session {
         rsm::Client::new(config.nodes.clone(), patience, config.flaw)
     }
 

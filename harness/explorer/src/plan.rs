@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use systems::flaw::UnknownFlaw;
 use systems::service::kv::Op;
-use systems::session::{Patience, Persistence};
+use systems::session::{ClientTimeouts, RetryPolicy};
 use systems::{ClientId, NodeId};
 
 use crate::atlas::{Actor, Atlas};
@@ -15,10 +15,10 @@ use crate::opening::{Opening, Past};
 use crate::search::{End, Found, Search};
 
 /// Clients repeat their requests until they are answered.
-const PATIENCE: Patience = Patience {
+const PATIENCE: ClientTimeouts = ClientTimeouts {
     resend_after: Duration::from_millis(400),
     give_up_after: Duration::from_secs(60),
-    persistence: Persistence::Retry,
+    persistence: RetryPolicy::Retry,
 };
 
 /// What a search looks for.

@@ -9,7 +9,7 @@ use systems::pb::{Node, PrimaryFinder, Refusal, Request, Response};
 use systems::server::Client as Connection;
 use systems::service::RequestNumber;
 use systems::service::kv::{Answer, Op};
-use systems::session::{Patience, Persistence, Retry};
+use systems::session::{ClientTimeouts, Retry, RetryPolicy};
 use systems::{ClientId, Conclusion, NodeId, Session, SessionInput, SessionOutbox, Time};
 use tokio::runtime::{Builder, Runtime};
 
@@ -40,8 +40,11 @@ impl<S: Session<Op = Op>> Client<S> {
 
 impl Client {
     pub(crate) fn patient(id: ClientId, addresses: &Addresses, limit: Duration) -> Self {
-        let patience =
-            Patience { resend_after: RESEND_AFTER, give_up_after: limit, persistence: Persistence::Retry };
+        let patience = ClientTimeouts {
+            resend_after: RESEND_AFTER,
+            give_up_after: limit,
+            persistence: RetryPolicy::Retry,
+        };
         Self::new(Retry::new(PrimaryFinder::new(Pb::service()), patience), id, addresses)
     }
 

@@ -20,7 +20,7 @@ use replication::claims::Claims;
 use replication::flaw::Description;
 use replication::group::{Configuration, Members};
 use replication::service::kv::{Answer, Op};
-use replication::session::Patience;
+use replication::session::ClientTimeouts;
 use replication::{Conclusion, NodeId, Replica, Session, SessionInput, SessionOutbox, Time};
 
 type Config<S> = <<S as OwnSystem>::Replica as Replica>::Config;
@@ -75,11 +75,15 @@ pub trait OwnSystem: Send + Sync + 'static {
     fn detector(config: &Config<Self>) -> Duration;
 
     /// The session of the client that is named after `process`.
-    fn session(roster: &Roster, process: Process, patience: Patience, config: ClientsConfig)
-    -> Self::Session;
+    fn session(
+        roster: &Roster,
+        process: Process,
+        patience: ClientTimeouts,
+        config: ClientsConfig,
+    ) -> Self::Session;
 
     /// The session that asks for other members, if members can change.
-    fn admin(_roster: &Roster, _patience: Patience) -> Option<Self::Admin> {
+    fn admin(_roster: &Roster, _patience: ClientTimeouts) -> Option<Self::Admin> {
         None
     }
 

@@ -8,6 +8,7 @@
 
 pub mod claims;
 pub mod codec;
+mod compat;
 pub mod flaw;
 pub mod group;
 pub mod node_id;

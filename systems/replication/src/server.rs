@@ -184,7 +184,7 @@ impl<R: Replica + 'static> Server<R> {
         peers.remove(&node);
         let listener =
             TcpListener::bind(address).await.map_err(|source| ServerError::Bind { address, source })?;
-        let incarnation = draw_incarnation()?;
+        let incarnation = random_incarnation()?;
         let boot = Boot { node, incarnation, seed: mix(seed, incarnation) };
         let (log, entries) = Log::open(data, node).map_err(ServerError::Log)?;
         let records = entries
@@ -245,7 +245,7 @@ fn raise_descriptor_limit() {
     }
 }
 
-fn draw_incarnation() -> Result<Incarnation, ServerError> {
+fn random_incarnation() -> Result<Incarnation, ServerError> {
     let drawn = getrandom::u64().map_err(|error| ServerError::Runtime(io::Error::other(error)))?;
     Ok(Incarnation(drawn >> (u64::BITS - INCARNATION_BITS)))
 }

@@ -7,11 +7,12 @@ use crate::node_id::NodeId;
 use crate::replica::Replica;
 use crate::time::Time;
 
-mod patience;
 mod retry;
+mod timeouts;
 
-pub use patience::{Patience, Persistence};
+pub use crate::compat::session::*;
 pub use retry::{Call, Finder, Retry, RetryTimer};
+pub use timeouts::{ClientTimeouts, RetryPolicy};
 
 /// The end of an operation, as far as the client can know it.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -15,7 +15,7 @@ use crate::group::{Command, Refusal, Response};
 use crate::node_id::NodeId;
 use crate::paxos::ballot::Ballot;
 use crate::paxos::event::Event;
-use crate::paxos::log::{Done, Log};
+use crate::paxos::log::{Executed, Log};
 use crate::paxos::message::{Beat, Heartbeat, Message, Phase, Promise, Question, Timer};
 use crate::paxos::{Config, Node, Reads, rules};
 use crate::replica::Outbox;
@@ -68,7 +68,7 @@ struct Peer {
 
 /// What a leader still needs before it may propose.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Lack {
+pub(super) enum Missing {
     /// More promises.
     Promises,
     /// Decided values, from this node.
@@ -148,22 +148,22 @@ impl Leader {
     }
 
     /// Starts to lead if a quorum has promised. Otherwise returns what is missing.
-    pub(super) fn take_over(&mut self, log: &Log, config: &Config, out: &mut Outbox<Node>) -> Lack {
+    pub(super) fn take_over(&mut self, log: &Log, config: &Config, out: &mut Outbox<Node>) -> Missing {
         let Stage::Preparing(preparing) = &mut self.stage else {
-            return Lack::Nothing;
+            return Missing::Nothing;
         };
         let Some(target) = preparing.target(config) else {
-            return Lack::Promises;
+            return Missing::Promises;
         };
         if log.committed() < target.committed {
-            return Lack::Values(target.node);
+            return Missing::Values(target.node);
         }
         let quorum = preparing.quorum();
         let (imposed, through) = preparing.impose(log, &mut self.waiting, config);
         let (ballot, committed) = (self.ballot, log.committed());
         out.observe(Event::TookOver { ballot, quorum, committed, imposed: through });
         self.stage = Stage::Leading(Proposing::begin(committed.next(), imposed));
-        Lack::Nothing
+        Missing::Nothing
     }
 
     /// Records that the catch-up which it needs before it can lead has made progress.
@@ -197,13 +197,13 @@ impl Leader {
         while let Some(batch) = proposing.next_batch(log, &mut self.waiting, config) {
             out.observe(batch.event(self.ballot));
             let message = batch.message(self.ballot, log.committed());
-            for peer in listeners(&self.peers, self.beat) {
+            for peer in responsive_peers(&self.peers, self.beat) {
                 out.send(peer, message.clone());
             }
             proposing.send(&batch, self.ballot.node, self.beat, config);
             log.accept(self.ballot, batch.first, batch.values, config, out);
         }
-        let question = self.confirming.next_question();
+        let question = self.confirming.next_confirm();
         self.ask_all(question, out);
         // A single node is a quorum.
         if config.quorum() == 1 {
@@ -228,7 +228,7 @@ impl Leader {
     ) {
         self.confirming.confirm(from, question);
         self.answer_reads(log, config, out);
-        let question = self.confirming.next_question();
+        let question = self.confirming.next_confirm();
         self.ask_all(question, out);
     }
 
@@ -270,7 +270,7 @@ impl Leader {
         if before < log.committed() {
             proposing.note_progress(self.beat);
         }
-        for Done { command, applied } in done {
+        for Executed { command, applied } in done {
             command.answer(applied, out);
         }
         self.answer_reads(log, config, out);
@@ -327,7 +327,7 @@ impl Leader {
         let heartbeat = Heartbeat { ballot: self.ballot, phase, beat: self.beat, committed };
         self.send_to_all(&Message::Heartbeat(heartbeat), out);
         if phase == Phase::Leading {
-            let question = self.confirming.question_again();
+            let question = self.confirming.repeat_confirm();
             self.ask_all(question, out);
         }
         out.arm(Timer::Heartbeat, config.beat_interval);
@@ -335,7 +335,7 @@ impl Leader {
 
     /// Whether it has made no progress for so long that another node should lead.
     pub(super) fn has_failed(&self, now: Time, config: &Config) -> bool {
-        let limit = config.leader_patience();
+        let limit = config.step_down_timeout();
         match &self.stage {
             Stage::Preparing(preparing) => limit <= now.since(preparing.progressed(self.began, config)),
             Stage::Leading(proposing) => {
@@ -350,12 +350,12 @@ impl Leader {
     }
 
     /// Whether its turn has ended.
-    pub(super) fn has_had_its_turn(&self, now: Time, config: &Config) -> bool {
+    pub(super) fn has_turn_ended(&self, now: Time, config: &Config) -> bool {
         config.turn.is_some_and(|turn| turn.lasts <= now.since(self.began))
     }
 
     /// Redirects the waiting clients to the next leader. Their commands may have been chosen or not; this node does not know.
-    pub(super) fn resign(self, next: Option<NodeId>, log: &Log, out: &mut Outbox<Node>) {
+    pub(super) fn step_down(self, next: Option<NodeId>, log: &Log, out: &mut Outbox<Node>) {
         let refusal = Refusal::Redirect { leader: next };
         if let Stage::Leading(proposing) = &self.stage {
             for command in proposing.in_flight(log) {
@@ -365,7 +365,7 @@ impl Leader {
         for command in self.waiting.iter() {
             command.refuse(refusal.clone(), out);
         }
-        self.confirming.resign(&refusal, out);
+        self.confirming.step_down(&refusal, out);
         out.disarm(Timer::Heartbeat);
         out.disarm(Timer::Flush);
     }
@@ -376,7 +376,7 @@ const LAG_BEATS_MAX: u64 = 5;
 
 /// The peers that get proposals: those that answer heartbeats without much delay. More messages to the others would only queue on the way
 /// and delay them further. When such a peer answers again, it gets what it missed.
-fn listeners(peers: &BTreeMap<NodeId, Peer>, beat: Beat) -> Vec<NodeId> {
+fn responsive_peers(peers: &BTreeMap<NodeId, Peer>, beat: Beat) -> Vec<NodeId> {
     let listens = |peer: &Peer| peer.heard.is_some() && beat.since(peer.answered) <= LAG_BEATS_MAX;
     peers.iter().filter(|(_, peer)| listens(peer)).map(|(node, _)| *node).collect()
 }

@@ -33,7 +33,7 @@ pub(super) struct Log {
 
 /// An applied command with its result.
 #[derive(Debug)]
-pub(super) struct Done {
+pub(super) struct Executed {
     pub(super) command: Command<Op>,
     pub(super) applied: Applied<Answer>,
 }
@@ -107,7 +107,7 @@ impl Log {
     }
 
     /// The reason why `values` cannot be accepted from `first` on, if there is one.
-    pub(super) fn objection(
+    pub(super) fn rejection(
         &self,
         ballot: Ballot,
         first: Slot,
@@ -191,7 +191,7 @@ impl Log {
     ///
     /// # Panics
     /// When the slot holds no value: a node that decides a slot has its value.
-    pub(super) fn commit(&mut self, role: Role, config: &Config, out: &mut Outbox<Node>) -> Option<Done> {
+    pub(super) fn commit(&mut self, role: Role, config: &Config, out: &mut Outbox<Node>) -> Option<Executed> {
         let slot = self.committed.next();
         let entry = self.acceptor.entry(slot).expect("a slot is decided by a node that holds its value");
         let (value, ballot) = (entry.value.digest(), entry.ballot);
@@ -199,7 +199,7 @@ impl Log {
         self.committed = slot;
         let done = command.map(|command| {
             let applied = rules::apply(&mut self.machine, &command, config);
-            Done { command, applied }
+            Executed { command, applied }
         });
         out.observe(Event::Applied {
             slot,

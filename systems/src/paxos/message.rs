@@ -4,14 +4,14 @@ use serde::{Deserialize, Serialize};
 use strum::{IntoStaticStr, VariantNames};
 
 use crate::codec;
-use crate::copying::Piece;
-pub use crate::copying::Wanted;
 use crate::group::Command;
 use crate::paxos::acceptor::{Entry, Proposable};
 use crate::paxos::ballot::{Ballot, Round};
 use crate::service::digest::Digest;
 use crate::service::kv::Op;
 use crate::slot::Slot;
+use crate::state_transfer::Piece;
+pub use crate::state_transfer::Wanted;
 
 /// A message between nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, IntoStaticStr, VariantNames)]

@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::copying::{Arrival, Piece};
 use crate::group::{Epoch, Member, Refusal, Request, Response};
 use crate::node_id::NodeId;
 use crate::paxos::acceptor::Entry;
@@ -20,6 +19,7 @@ use crate::replica::{Boot, ClientId, Incarnation, Input, Outbox, Replica};
 use crate::service::kv::{Answer, KeyValue, Op};
 use crate::service::{Machine, Service};
 use crate::slot::Slot;
+use crate::state_transfer::{Arrival, Piece};
 use crate::time::Time;
 
 mod flawed;
@@ -37,7 +37,7 @@ pub struct Node {
     rotation: Rotation,
     log: Log,
     catch_up: CatchUp,
-    part: Part,
+    status: Status,
     /// The time of the last message from each peer.
     heard: BTreeMap<NodeId, Time>,
     /// The peers it waits for before it takes part. Used only by a known bug.
@@ -46,7 +46,7 @@ pub struct Node {
 
 /// The role of a node in the current round.
 #[derive(Debug, Clone)]
-pub(super) enum Part {
+pub(super) enum Status {
     Follower(Follower),
     Leader(Box<Leader>),
     /// It has stopped for good.
@@ -65,7 +65,7 @@ impl Node {
     fn handle(&mut self, now: Time, input: Input<Self>, out: &mut Outbox<Self>) {
         match input {
             Input::Start => self.on_start(out),
-            _ if matches!(self.part, Part::Halted) => (),
+            _ if matches!(self.status, Status::Halted) => (),
             Input::Message { from, message } => self.on_message(now, from, message, out),
             Input::Request { from, request } => self.on_request(from, request, out),
             Input::Timeout(timer) => self.on_timeout(now, timer, out),
@@ -80,7 +80,7 @@ impl Node {
             committed: self.log.committed(),
             digest: self.log.machine().digest(),
         });
-        if let Part::Halted = self.part {
+        if let Status::Halted = self.status {
             return out.observe(Event::Halted { why: "the records on its disk are damaged".to_owned() });
         }
         self.wait_for_leader(Wait::NextSign, out);
@@ -124,7 +124,7 @@ impl Node {
             return;
         }
         self.rotation.reset();
-        if let Part::Follower(_) = &self.part {
+        if let Status::Follower(_) = &self.status {
             self.wait_for_leader(Wait::FirstSign, out);
         }
     }
@@ -135,21 +135,21 @@ impl Node {
             let number = command.number;
             return out.reply(from, Response::Answered { number, answer });
         }
-        match &mut self.part {
-            Part::Leader(leader) => leader.on_command(command, &self.config, out),
-            Part::Follower(_) => {
+        match &mut self.status {
+            Status::Leader(leader) => leader.on_command(command, &self.config, out),
+            Status::Follower(_) => {
                 let leader = self.leader();
                 command.refuse(Refusal::Redirect { leader }, out);
             }
-            Part::Halted => (),
+            Status::Halted => (),
         }
     }
 
     fn on_timeout(&mut self, now: Time, timer: Timer, out: &mut Outbox<Self>) {
-        match (timer, &self.part) {
-            (Timer::LeaderSilent, Part::Follower(_)) => self.on_silence(now, out),
-            (Timer::Heartbeat, Part::Leader(_)) => self.on_heartbeat_due(now, out),
-            (Timer::Flush, Part::Leader(_)) => self.on_flush(out),
+        match (timer, &self.status) {
+            (Timer::LeaderSilent, Status::Follower(_)) => self.on_silence(now, out),
+            (Timer::Heartbeat, Status::Leader(_)) => self.on_heartbeat_due(now, out),
+            (Timer::Flush, Status::Leader(_)) => self.on_flush(out),
             (Timer::LeaderSilent | Timer::Heartbeat | Timer::Flush, _) => (),
         }
     }
@@ -164,7 +164,7 @@ impl Node {
         if !rules::waits_for_agreement(&self.config) {
             return self.rotate(now, Cause::Timeout, out);
         }
-        self.part = Part::Follower(Follower { heard: None, agreeing: BTreeSet::from([self.me]) });
+        self.status = Status::Follower(Follower { heard: None, agreeing: BTreeSet::from([self.me]) });
         for peer in self.config.others(self.me) {
             out.send(peer, Message::Suspect { round });
         }
@@ -178,7 +178,7 @@ impl Node {
         if self.rotation.round() != round {
             return self.on_new_round(now, from, round, out);
         }
-        let follows = matches!(self.part, Part::Follower(_));
+        let follows = matches!(self.status, Status::Follower(_));
         if !follows || self.hears_leader(now) {
             return;
         }
@@ -198,7 +198,7 @@ impl Node {
 
     /// `node` misses the leader of this round. If this node has asked for that, it starts the next round when a quorum does.
     fn count_agreement(&mut self, now: Time, node: NodeId, out: &mut Outbox<Self>) {
-        if let Part::Follower(Follower { agreeing, .. }) = &mut self.part
+        if let Status::Follower(Follower { agreeing, .. }) = &mut self.status
             && !agreeing.is_empty()
         {
             agreeing.insert(node);
@@ -235,20 +235,20 @@ impl Node {
         if self.protects_leader(now, from) {
             return ignore(from, Reason::LeaderHeard, out);
         }
-        match self.part {
+        match self.status {
             // Its followers would go on protecting it.
-            Part::Leader(_) => self.enter(now, round, Cause::Larger, out),
-            Part::Follower(_) | Part::Halted => self.adopt(now, round, Cause::Larger, out),
+            Status::Leader(_) => self.enter(now, round, Cause::Larger, out),
+            Status::Follower(_) | Status::Halted => self.adopt(now, round, Cause::Larger, out),
         }
     }
 
     /// A node refuses this leader because it is in a later round. It will never accept anything in this round again, so the turn ends.
     fn on_nack(&mut self, now: Time, from: NodeId, ballot: Ballot, round: Round, out: &mut Outbox<Self>) {
-        match &self.part {
-            Part::Leader(leader) if leader.ballot() == ballot && self.rotation.round() < round => {
+        match &self.status {
+            Status::Leader(leader) if leader.ballot() == ballot && self.rotation.round() < round => {
                 self.enter(now, round, Cause::Larger, out);
             }
-            Part::Leader(_) | Part::Follower(_) | Part::Halted => ignore(from, Reason::OldBallot, out),
+            Status::Leader(_) | Status::Follower(_) | Status::Halted => ignore(from, Reason::OldBallot, out),
         }
     }
 
@@ -256,12 +256,12 @@ impl Node {
     fn adopt(&mut self, now: Time, round: Round, cause: Cause, out: &mut Outbox<Self>) {
         self.rotation.move_to(round);
         let leader = round.leader(&self.config.members);
-        let former = std::mem::replace(&mut self.part, Part::Follower(Follower::default()));
-        if let Part::Leader(former) = former {
+        let former = std::mem::replace(&mut self.status, Status::Follower(Follower::default()));
+        if let Status::Leader(former) = former {
             let ballot = former.ballot();
             out.observe(Event::SteppedDown { ballot, cause });
             let next = Some(leader).filter(|&next| next != self.me);
-            former.resign(next, &self.log, out);
+            former.step_down(next, &self.log, out);
         }
         out.observe(Event::Rotated { round, leader, cause });
         if leader == self.me {
@@ -272,17 +272,17 @@ impl Node {
     }
 
     pub(super) fn wait_for_leader(&mut self, wait: Wait, out: &mut Outbox<Self>) {
-        let patience = self.rotation.patience(wait, &self.config);
-        out.arm(Timer::LeaderSilent, patience);
+        let timeout = self.rotation.timeout(wait, &self.config);
+        out.arm(Timer::LeaderSilent, timeout);
     }
 
     /// Whether a message of this round's leader arrived recently; on the leader, whether a quorum answered recently.
     fn hears_leader(&self, now: Time) -> bool {
         let span: Duration = self.config.leader_protection();
-        match &self.part {
-            Part::Follower(follower) => follower.heard.is_some_and(|heard| now.since(heard) < span),
-            Part::Leader(leader) => leader.hears_quorum(now, span, &self.config),
-            Part::Halted => true,
+        match &self.status {
+            Status::Follower(follower) => follower.heard.is_some_and(|heard| now.since(heard) < span),
+            Status::Leader(leader) => leader.hears_quorum(now, span, &self.config),
+            Status::Halted => true,
         }
     }
 
@@ -333,7 +333,7 @@ impl Node {
         }
         self.note_progress(now);
         let before = self.rotation.round();
-        self.stand_back(now, from, out);
+        self.yield_leadership(now, from, out);
         match self.catch_up.on_piece(piece) {
             Arrival::Whole(snapshot) => self.log.install(from, through, &snapshot, out),
             // While `from` takes over, further pieces would only delay its messages.
@@ -347,8 +347,8 @@ impl Node {
 
     /// A node that would lead needs a snapshot of `from`. No client is answered until it is complete, and disks may be slow, so `from` leads
     /// instead. If no node could lead for a long time, `from` may be cut off from the others, and this node gets the snapshot first.
-    fn stand_back(&mut self, now: Time, from: NodeId, out: &mut Outbox<Self>) {
-        if matches!(self.part, Part::Leader(_)) && !self.rotation.is_fruitless(&self.config) {
+    fn yield_leadership(&mut self, now: Time, from: NodeId, out: &mut Outbox<Self>) {
+        if matches!(self.status, Status::Leader(_)) && !self.rotation.is_leaderless_for_long(&self.config) {
             let round = self.rotation.round().next_of(from, &self.config.members);
             self.enter(now, round, Cause::Behind, out);
         }
@@ -359,9 +359,9 @@ impl Node {
     /// The ballot at which it leads, if a quorum has promised.
     #[must_use]
     pub fn leading(&self) -> Option<Ballot> {
-        match &self.part {
-            Part::Leader(leader) if leader.is_leading() => Some(leader.ballot()),
-            Part::Leader(_) | Part::Follower(_) | Part::Halted => None,
+        match &self.status {
+            Status::Leader(leader) if leader.is_leading() => Some(leader.ballot()),
+            Status::Leader(_) | Status::Follower(_) | Status::Halted => None,
         }
     }
 
@@ -405,10 +405,10 @@ impl Replica for Node {
     type Event = Event;
 
     fn recover(config: &Config, boot: Boot, records: Vec<Record>) -> Self {
-        let (log, part) = match Log::recover(config, records) {
-            Ok(log) => (log, Part::Follower(Follower::default())),
+        let (log, status) = match Log::recover(config, records) {
+            Ok(log) => (log, Status::Follower(Follower::default())),
             // The node must not continue as if it had promised nothing.
-            Err(_) => (Log::empty(), Part::Halted),
+            Err(_) => (Log::empty(), Status::Halted),
         };
         Self {
             config: config.clone(),
@@ -419,7 +419,7 @@ impl Replica for Node {
             rotation: Rotation::new(log.round(), boot.seed),
             log,
             catch_up: CatchUp::new(config),
-            part,
+            status,
             heard: BTreeMap::new(),
             start_up: None,
         }

@@ -54,7 +54,7 @@ impl Rotation {
     }
 
     /// Whether no node became leader in two whole cycles.
-    pub(super) fn is_fruitless(&self, config: &Config) -> bool {
+    pub(super) fn is_leaderless_for_long(&self, config: &Config) -> bool {
         2 <= self.turns(config)
     }
 
@@ -63,7 +63,7 @@ impl Rotation {
     }
 
     /// How long to wait.
-    pub(super) fn patience(&mut self, wait: Wait, config: &Config) -> Duration {
+    pub(super) fn timeout(&mut self, wait: Wait, config: &Config) -> Duration {
         let base = match wait {
             Wait::FirstSign => config.patience / 2,
             Wait::NextSign => config.patience,
@@ -88,12 +88,12 @@ mod tests {
         let config = Config::new((1..=3).map(NodeId::replica).collect());
         let mut rotation = Rotation::new(Round(7), 1);
         for round in 8..=100 {
-            let before = rotation.patience(Wait::NextSign, &config);
+            let before = rotation.timeout(Wait::NextSign, &config);
             assert!(config.patience <= before && before <= config.patience_max * 3 / 2);
             rotation.move_to(Round(round));
         }
-        assert!(config.patience_max <= rotation.patience(Wait::NextSign, &config));
+        assert!(config.patience_max <= rotation.timeout(Wait::NextSign, &config));
         rotation.reset();
-        assert!(rotation.patience(Wait::NextSign, &config) <= config.patience * 3 / 2);
+        assert!(rotation.timeout(Wait::NextSign, &config) <= config.patience * 3 / 2);
     }
 }

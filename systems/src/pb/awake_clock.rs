@@ -25,7 +25,7 @@ impl AwakeClock {
     }
 
     /// Advances to `now`. Returns how long the owner was paused since the last reading, if it was.
-    pub(crate) fn go_on(&mut self, now: Time) -> Option<Duration> {
+    pub(crate) fn advance(&mut self, now: Time) -> Option<Duration> {
         let gap = now.since(self.read_at.replace(now).unwrap_or(now));
         if self.interval * STANDSTILL_INTERVALS < gap {
             return Some(gap);
@@ -51,9 +51,9 @@ mod tests {
     fn a_gap_is_not_counted() {
         let mut clock = AwakeClock::new(Duration::from_nanos(10));
         for now in [1000, 1010, 1030] {
-            assert_eq!(clock.go_on(Time::from_nanos(now)), None);
+            assert_eq!(clock.advance(Time::from_nanos(now)), None);
         }
-        assert_eq!(clock.go_on(Time::from_nanos(1051)), Some(Duration::from_nanos(21)));
+        assert_eq!(clock.advance(Time::from_nanos(1051)), Some(Duration::from_nanos(21)));
         assert_eq!(clock.time(), Time::from_nanos(30));
     }
 }

@@ -3,12 +3,12 @@
 use serde::{Deserialize, Serialize};
 use strum::{IntoStaticStr, VariantNames};
 
-use crate::copying::{Piece, Received};
 use crate::pb::view::{View, ViewNumber};
 use crate::replica::Incarnation;
 use crate::service::client_table::RequestNumber;
 use crate::service::kv::{Answer, Op};
 use crate::slot::Slot;
+use crate::state_transfer::{Piece, Received};
 
 pub use crate::group::{Command, Refusal};
 

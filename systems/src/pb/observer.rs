@@ -15,7 +15,7 @@ use crate::replica::Incarnation;
 pub struct Observer {
     service: NodeId,
     /// The current incarnation of every node; `None` if the last one has died and the next one has not logged an event yet.
-    lives: BTreeMap<NodeId, Option<Incarnation>>,
+    is_running: BTreeMap<NodeId, Option<Incarnation>>,
     /// The servers that are primary in their own view.
     primaries: BTreeMap<NodeId, ViewNumber>,
     newest: Option<(View, Acknowledgement)>,
@@ -25,14 +25,14 @@ impl Observer {
     /// An observer of the cluster with the view service `service`. It has received no events yet.
     #[must_use]
     pub fn new(service: NodeId) -> Self {
-        Self { service, lives: BTreeMap::new(), primaries: BTreeMap::new(), newest: None }
+        Self { service, is_running: BTreeMap::new(), primaries: BTreeMap::new(), newest: None }
     }
 
     /// Receives `event` of `node`. The events of one node must come in order.
     pub fn note(&mut self, node: NodeId, event: &Event) {
         match event {
             Event::Started { incarnation, .. } => {
-                self.lives.insert(node, Some(*incarnation));
+                self.is_running.insert(node, Some(*incarnation));
                 self.primaries.remove(&node);
             }
             Event::ViewAnnounced { view } => self.note_view(view, Acknowledgement::Pending),
@@ -57,7 +57,7 @@ impl Observer {
     /// `node` died. Call this after the last event of that incarnation. The restarted node may not have logged an event yet, and must not
     /// be mistaken for the dead one.
     pub fn note_death(&mut self, node: NodeId) {
-        self.lives.insert(node, None);
+        self.is_running.insert(node, None);
         self.primaries.remove(&node);
     }
 
@@ -100,12 +100,12 @@ impl Observer {
         };
         let backup = view.backup.filter(|_| *acknowledgement == Acknowledgement::Given);
         let members = [Some(view.primary), backup].into_iter().flatten();
-        members.filter(|member| self.lives(*member, running)).map(|member| member.node).collect()
+        members.filter(|member| self.is_running(*member, running)).map(|member| member.node).collect()
     }
 
     /// Whether `member` still runs, in the incarnation that the view names, as far as is known.
-    fn lives(&self, member: Member, running: &BTreeSet<NodeId>) -> bool {
-        let life = self.lives.get(&member.node);
+    fn is_running(&self, member: Member, running: &BTreeSet<NodeId>) -> bool {
+        let life = self.is_running.get(&member.node);
         running.contains(&member.node) && life.is_none_or(|&life| life == Some(member.incarnation))
     }
 
@@ -114,11 +114,11 @@ impl Observer {
     #[must_use]
     pub fn lost(&self, running: &BTreeSet<NodeId>) -> Option<String> {
         let (view, acknowledgement) = self.newest.as_ref()?;
-        let lives = |member: Member| self.lives(member, running);
+        let is_running = |member: Member| self.is_running(member, running);
         let number = view.number;
-        match (*acknowledgement, lives(view.primary), view.backup) {
+        match (*acknowledgement, is_running(view.primary), view.backup) {
             (_, true, _) => None,
-            (Acknowledgement::Given, false, Some(backup)) if lives(backup) => None,
+            (Acknowledgement::Given, false, Some(backup)) if is_running(backup) => None,
             (Acknowledgement::Given, false, Some(_)) => {
                 Some(format!("both members of view {number} died before another server held everything"))
             }
@@ -138,7 +138,7 @@ impl Observer {
         let Some((view, acknowledgement)) = &self.newest else {
             return false;
         };
-        let life = |member: Member| self.lives.get(&member.node).copied();
+        let life = |member: Member| self.is_running.get(&member.node).copied();
         // A node that has not logged an event yet may be the member.
         let is_member = |member: Member| {
             member.node == node && life(member).is_none_or(|life| life == Some(member.incarnation))

@@ -15,12 +15,12 @@ pub(super) fn successor(
     alive: &BTreeSet<Member>,
     config: &Config,
 ) -> Option<View> {
-    let lives = |member: Member| alive.contains(&member);
+    let is_running = |member: Member| alive.contains(&member);
     match config.flaw {
-        Some(Flaw::PromoteWithoutAck) if !lives(view.primary) => {
+        Some(Flaw::PromoteWithoutAck) if !is_running(view.primary) => {
             succession::successor(view, Acknowledgement::Given, alive)
         }
-        Some(Flaw::SolePrimaryRestartServes) if !view.members().any(lives) => {
+        Some(Flaw::SolePrimaryRestartServes) if !view.members().any(is_running) => {
             let primary = succession::restarted(view.primary, alive)?;
             Some(View { number: view.number.next(), primary, backup: None })
         }

@@ -5,7 +5,6 @@
 
 use std::collections::VecDeque;
 
-use crate::copying::Incoming;
 use crate::node_id::NodeId;
 use crate::pb::event::{Event, Reason};
 use crate::pb::message::{Command, Message, Refusal, Request, Response, Stamp, Timer};
@@ -14,6 +13,7 @@ use crate::pb::{Config, Node, rules};
 use crate::replica::{Boot, ClientId, Incarnation, Input, Outbox};
 use crate::service::kv::{KeyValue, Op};
 use crate::service::{Machine, Service};
+use crate::state_transfer::Incoming;
 
 mod backup;
 mod execution;

@@ -31,15 +31,17 @@ pub(crate) fn successor(
     alive: &BTreeSet<Member>,
 ) -> Option<View> {
     use Acknowledgement::{Given, Pending};
-    let lives = |member: Member| alive.contains(&member);
+    let is_running = |member: Member| alive.contains(&member);
     let View { primary, backup, .. } = *view;
-    let (primary, backup) = match (lives(primary), backup, acknowledgement) {
-        (true, Some(backup), _) if lives(backup) => return None,
+    let (primary, backup) = match (is_running(primary), backup, acknowledgement) {
+        (true, Some(backup), _) if is_running(backup) => return None,
         (true, Some(backup), Given) => (primary, substitute(view, Some(backup), alive)),
         (true, Some(_), Pending) => (primary, None),
         (true, None, Given) => (primary, Some(substitute(view, None, alive)?)),
         (true, None, Pending) => return None,
-        (false, Some(backup), Given) if lives(backup) => (backup, substitute(view, Some(primary), alive)),
+        (false, Some(backup), Given) if is_running(backup) => {
+            (backup, substitute(view, Some(primary), alive))
+        }
         (false, _, _) => return None,
     };
     Some(View { number: view.number.next(), primary, backup })

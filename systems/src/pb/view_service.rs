@@ -35,7 +35,7 @@ pub struct ViewService {
     boot: Boot,
     /// `None` if no server has ever pinged.
     decided: Option<Decided>,
-    heard: BTreeMap<NodeId, Heard>,
+    heard: BTreeMap<NodeId, LastSeen>,
     clock: AwakeClock,
     /// The number of its last answer.
     answered_ns: u64,
@@ -52,7 +52,7 @@ struct Decided {
 
 /// The last sign of life of a server.
 #[derive(Debug, Clone, Copy)]
-struct Heard {
+struct LastSeen {
     incarnation: Incarnation,
     /// Time on the clock that runs only while this node runs.
     at: Time,
@@ -74,7 +74,7 @@ impl ViewService {
     }
 
     pub(crate) fn step(&mut self, now: Time, input: Input<Node>, out: &mut Outbox<Node>) {
-        if let Some(gap) = self.clock.go_on(now) {
+        if let Some(gap) = self.clock.advance(now) {
             out.observe(Event::StoodStill { ms: u64::try_from(gap.as_millis()).unwrap_or(u64::MAX) });
         }
         match input {
@@ -94,7 +94,7 @@ impl ViewService {
         out.observe(Event::Started { node: self.boot.node, incarnation: self.boot.incarnation });
         if let Some(Decided { view, acknowledgement }) = &self.decided {
             for Member { node, incarnation } in view.members() {
-                self.heard.insert(node, Heard { incarnation, at: self.clock.time(), echoed_ns: 0 });
+                self.heard.insert(node, LastSeen { incarnation, at: self.clock.time(), echoed_ns: 0 });
             }
             out.observe(Event::ViewRecovered { view: view.clone(), acknowledgement: *acknowledgement });
         }
@@ -117,9 +117,9 @@ impl ViewService {
 
         // An acknowledgement counts even if it is late.
         self.acknowledge(member, acknowledged, out);
-        if let Some(echoed_ns) = self.sign_of_life(member, echo) {
+        if let Some(echoed_ns) = self.recent_echo(member, echo) {
             let (incarnation, at) = (member.incarnation, self.clock.time());
-            self.heard.insert(member.node, Heard { incarnation, at, echoed_ns });
+            self.heard.insert(member.node, LastSeen { incarnation, at, echoed_ns });
             self.start_first_view(member, out);
             self.change_view(member, out);
         }
@@ -200,7 +200,7 @@ impl ViewService {
     }
 
     /// The number of the answer that `member` echoes, if that answer is recent and was sent to this incarnation of the server.
-    pub(super) fn sign_of_life(&self, member: Member, echo: Option<Stamp>) -> Option<u64> {
+    pub(super) fn recent_echo(&self, member: Member, echo: Option<Stamp>) -> Option<u64> {
         let at_ns = echo.filter(|echo| echo.service == self.boot.incarnation)?.at_ns;
         let recent = self.clock.time().since(Time::from_nanos(at_ns)) <= self.config.echo_age_max();
         let later = match self.heard.get(&member.node) {

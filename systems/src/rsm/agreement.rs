@@ -1,7 +1,7 @@
 //! The Paxos layer: the members of a view agree on the next one.
 //!
 //! Each view is decided once, in a slot of its own, by a majority of the members of the view before. Every member is an acceptor, and any
-//! member may propose. What to propose, and when, is decided by the layer above ([`watch`](super::watch)).
+//! member may propose. What to propose, and when, is decided by the layer above ([`failure_detector`](super::watch)).
 //!
 //! A promise also contains the last view in which its sender was in sync. From that the proposer chooses the next primary
 //! ([`next_primary`]).

@@ -7,7 +7,9 @@ use crate::group::{LeaderFinder, Refusal, Response};
 use crate::node_id::NodeId;
 use crate::rsm::{Flaw, Node};
 use crate::service::Service;
-use crate::session::{Patience, Retry, RetryTimer, Session, SessionEffect, SessionInput, SessionOutbox};
+use crate::session::{
+    ClientTimeouts, Retry, RetryTimer, Session, SessionEffect, SessionInput, SessionOutbox,
+};
 use crate::time::Time;
 
 /// A client of the service `S`.
@@ -26,8 +28,8 @@ impl<S: Service> Client<S> {
     /// # Panics
     /// When there are no nodes.
     #[must_use]
-    pub fn new(nodes: Vec<NodeId>, patience: Patience, flaw: Option<Flaw>) -> Self {
-        let session = Retry::new(LeaderFinder::new(nodes), patience);
+    pub fn new(nodes: Vec<NodeId>, timeouts: ClientTimeouts, flaw: Option<Flaw>) -> Self {
+        let session = Retry::new(LeaderFinder::new(nodes), timeouts);
         Self { session, flaw, unreachable: BTreeSet::new() }
     }
 

@@ -6,12 +6,12 @@
 use serde::{Deserialize, Serialize};
 use strum::{IntoStaticStr, VariantNames};
 
-use crate::copying::{Piece, Wanted};
 use crate::group::Command;
 use crate::paxos::{Ballot, Entry};
 use crate::rsm::state::StateId;
 use crate::rsm::view::{View, ViewNumber, Viewstamp};
 use crate::slot::Slot;
+use crate::state_transfer::{Piece, Wanted};
 
 pub use crate::paxos::Beat;
 

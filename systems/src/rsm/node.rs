@@ -4,7 +4,6 @@ use std::cmp::Ordering;
 
 use fastrand::Rng;
 
-use crate::copying::Fetching;
 use crate::group::{Command, Epoch, Member, Refusal, Request, Response};
 use crate::node_id::NodeId;
 use crate::replica::{Boot, ClientId, Incarnation, Input, Outbox, Replica};
@@ -15,6 +14,7 @@ use crate::rsm::state::{State, StateId};
 use crate::rsm::view::{View, Viewstamp};
 use crate::rsm::{Config, KEPT_WHILE_SENDING, rules};
 use crate::service::{Applied, Service};
+use crate::state_transfer::Fetching;
 use crate::time::Time;
 
 mod backup;
@@ -39,7 +39,7 @@ pub struct Node<S: Service> {
     synced: Viewstamp,
     agreement: Agreement,
     state: State<S>,
-    part: Part<S>,
+    status: Status<S>,
     /// The state that the primary named in its last answer in this view.
     goal: Option<StateId>,
     last_tick: Time,
@@ -54,7 +54,7 @@ pub struct Node<S: Service> {
 
 /// The role of a node in the current view.
 #[derive(Debug, Clone)]
-enum Part<S: Service> {
+enum Status<S: Service> {
     Primary(Primary<S::Op>),
     Backup(Backup),
     /// It is not a member. It fetches the state from the primary, and so asks to join.
@@ -75,11 +75,11 @@ impl<S: Service> Node<S> {
             synced: self.synced.view,
             state: self.state.id(),
         });
-        if let Part::Halted = self.part {
+        if let Status::Halted = self.status {
             return self.halt("the snapshot on its disk is damaged".to_owned(), out);
         }
         out.arm(Timer::Tick, self.config.beat_interval);
-        self.excuse_all(now);
+        self.reset_after_pause(now);
         self.serve_when_in_sync(out);
         self.fetch(now, out);
     }
@@ -95,7 +95,7 @@ impl<S: Service> Node<S> {
             (Ordering::Equal, message) => self.on_present(now, from, message, out),
             (Ordering::Greater, Message::NewView(view)) => self.install(now, view, out),
             (Ordering::Greater, _) => out.send(from, Message::GetView { view: self.view.number }),
-            (Ordering::Less, message) => match rules::taken_for_present(message, &self.view, &self.config) {
+            (Ordering::Less, message) => match rules::counts_as_current(message, &self.view, &self.config) {
                 Some(message) => self.on_present(now, from, message, out),
                 None => out.send(from, Message::NewView(self.view.clone())),
             },
@@ -135,21 +135,21 @@ impl<S: Service> Node<S> {
         if let Some(answer) = S::refuse(&command.op) {
             return out.reply(from, Response::Answered { number: command.number, answer });
         }
-        match &self.part {
-            Part::Primary(_) => self.take(command, out),
-            Part::Backup(_) | Part::Joiner(_) => {
+        match &self.status {
+            Status::Primary(_) => self.take(command, out),
+            Status::Backup(_) | Status::Joiner(_) => {
                 let leader = Some(self.view.primary);
                 command.refuse(Refusal::Redirect { leader }, out);
             }
-            Part::Restarted => command.refuse(Refusal::Busy, out),
-            Part::Halted => (),
+            Status::Restarted => command.refuse(Refusal::Busy, out),
+            Status::Halted => (),
         }
     }
 
     /// Enters `view`, which was decided and is later than the current one. The view change lasts until all members are in sync.
     fn install(&mut self, now: Time, view: View, out: &mut Outbox<Self>) {
         assert!(self.view.number < view.number, "views only go forward");
-        let former = self.end_part(out);
+        let former = self.leave_status(out);
         out.persist(Record::Installed(view.clone()));
         out.observe(Event::Installed { view: view.clone() });
         self.agreement.install(&view);
@@ -157,26 +157,26 @@ impl<S: Service> Node<S> {
 
         if self.view.primary == self.me {
             let primary = Primary::new(now, self.view.others(self.me), former);
-            self.part = Part::Primary(primary);
+            self.status = Status::Primary(primary);
             return self.serve_when_in_sync(out);
         }
         let leader = Some(self.view.primary);
         former.iter().for_each(|command| command.refuse(Refusal::Redirect { leader }, out));
         if self.view.has(self.me) {
-            self.part = Part::Backup(Backup::new(now, self.view.primary, &self.config));
+            self.status = Status::Backup(Backup::new(now, self.view.primary, &self.config));
             if !rules::waits_for_sync(&self.config) {
                 self.note_synced(out);
             }
         } else {
-            self.part = Part::Joiner(self.config.fetching());
+            self.status = Status::Joiner(self.config.fetching());
         }
         self.fetch(now, out);
     }
 
     /// Ends its role in the view. A primary executes what it has forwarded, because backups may have done so. No client sees the results
     /// before all members of a view have executed the same. Returns the commands of clients that wait.
-    fn end_part(&mut self, out: &mut Outbox<Self>) -> Vec<Command<S::Op>> {
-        let Part::Primary(primary) = std::mem::replace(&mut self.part, Part::Restarted) else {
+    fn leave_status(&mut self, out: &mut Outbox<Self>) -> Vec<Command<S::Op>> {
+        let Status::Primary(primary) = std::mem::replace(&mut self.status, Status::Restarted) else {
             return Vec::new();
         };
         let (forwarded, waiting) = primary.end();
@@ -198,8 +198,10 @@ impl<S: Service> Node<S> {
         stamp: Viewstamp,
         out: &mut Outbox<Self>,
     ) -> Applied<S::Answer> {
-        let kept_bytes_max = match &self.part {
-            Part::Primary(primary) if primary.is_sending() => KEPT_WHILE_SENDING * self.config.kept_bytes_max,
+        let kept_bytes_max = match &self.status {
+            Status::Primary(primary) if primary.is_sending() => {
+                KEPT_WHILE_SENDING * self.config.kept_bytes_max
+            }
             _ => self.config.kept_bytes_max,
         };
         let (value, applied) = self.state.execute(command, kept_bytes_max, &self.config);
@@ -215,7 +217,7 @@ impl<S: Service> Node<S> {
     }
 
     fn halt(&mut self, why: String, out: &mut Outbox<Self>) {
-        self.part = Part::Halted;
+        self.status = Status::Halted;
         out.observe(Event::Halted { why });
     }
 
@@ -224,7 +226,7 @@ impl<S: Service> Node<S> {
     /// Whether it is a primary that serves clients.
     #[must_use]
     pub const fn is_serving(&self) -> bool {
-        matches!(&self.part, Part::Primary(primary) if primary.is_serving())
+        matches!(&self.status, Status::Primary(primary) if primary.is_serving())
     }
 
     /// Its state.
@@ -250,7 +252,7 @@ impl<S: Service> Replica for Node<S> {
     fn step(&mut self, now: Time, input: Input<Self>, out: &mut Outbox<Self>) {
         match input {
             Input::Start => self.on_start(now, out),
-            _ if matches!(self.part, Part::Halted) => (),
+            _ if matches!(self.status, Status::Halted) => (),
             Input::Message { from, message } => self.on_message(now, from, message, out),
             Input::Request { from, request } => self.on_request(from, request, out),
             Input::Timeout(Timer::Tick) => self.on_tick(now, out),

@@ -99,7 +99,7 @@ pub(super) fn snapshot<S: Service>(machine: &Machine<S>, config: &Config) -> Vec
 }
 
 /// No `message` of an earlier view counts in the current `view`.
-pub(super) fn taken_for_present<O>(message: Message<O>, view: &View, config: &Config) -> Option<Message<O>> {
+pub(super) fn counts_as_current<O>(message: Message<O>, view: &View, config: &Config) -> Option<Message<O>> {
     match message {
         Message::Accept { ballot, next, .. } if config.has(Flaw::AcceptIgnoresInstance) => {
             let next = View { number: view.number.next(), ..next };

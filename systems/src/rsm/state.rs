@@ -6,11 +6,11 @@
 use serde::{Deserialize, Serialize};
 
 use crate::codec;
-use crate::copying::{Base, Tail};
 use crate::group::Command;
 use crate::rsm::{Config, rules};
 use crate::service::{Applied, Digest, Machine, Service};
 use crate::slot::Slot;
+use crate::state_transfer::{Base, Tail};
 
 /// The memory that a kept command uses beside its encoded form, in bytes.
 const COMMAND_OVERHEAD_BYTES: usize = 48;

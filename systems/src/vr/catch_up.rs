@@ -1,10 +1,10 @@
 //! Both sides of a state transfer: what a replica fetches, and what others fetch from it.
 
-use crate::copying::{Outgoing, Pace, Wanted};
 use crate::node_id::NodeId;
 use crate::replica::Outbox;
 use crate::service::Service;
 use crate::slot::Slot;
+use crate::state_transfer::{Outgoing, Pace, Wanted};
 use crate::time::Time;
 use crate::vr::fetch::{Fetch, Fetched};
 use crate::vr::message::Message;

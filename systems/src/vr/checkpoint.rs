@@ -4,8 +4,8 @@
 //! A snapshot is taken when the commands executed since the last one have at least its size. So snapshots take a constant share of the
 //! work, however large the store is.
 
-use crate::copying::Whole;
 use crate::slot::Slot;
+use crate::state_transfer::Whole;
 use crate::vr::CHECKPOINT_BYTES;
 use crate::vr::log::Base;
 

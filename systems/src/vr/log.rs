@@ -9,12 +9,12 @@ use std::ops::{Deref, DerefMut};
 use serde::{Deserialize, Serialize};
 
 use crate::codec;
-use crate::copying::Tail;
 use crate::group::Command;
+use crate::state_transfer::Tail;
 use crate::vr::request::Operation;
 use crate::vr::view::View;
 
-pub use crate::copying::Base;
+pub use crate::state_transfer::Base;
 
 /// A command in its slot.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

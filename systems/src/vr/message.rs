@@ -6,9 +6,9 @@
 use serde::{Deserialize, Serialize};
 use strum::{IntoStaticStr, VariantNames};
 
-use crate::copying::{Piece, Wanted};
 use crate::replica::Incarnation;
 use crate::slot::Slot;
+use crate::state_transfer::{Piece, Wanted};
 use crate::vr::beginning::Beginning;
 use crate::vr::log::{Base, Entry};
 use crate::vr::view::View;

@@ -378,7 +378,7 @@ impl<S: Service> Replica for Node<S> {
     fn recover(config: &Config, boot: Boot, records: Vec<Record<S::Op>>) -> Self {
         let is_restarted = !records.is_empty();
         let mut store = Store::new(boot.node, config);
-        let recovered = store.recover(Self::find(config, records));
+        let recovered = store.recover(Self::filter_records(config, records));
         Self {
             config: config.clone(),
             me: boot.node,

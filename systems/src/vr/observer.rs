@@ -19,11 +19,11 @@ pub struct Observer {
     members: Members,
     entered: BTreeSet<NodeId>,
     /// The view in which each replica is normal, and its role.
-    normal: BTreeMap<NodeId, Place>,
+    normal: BTreeMap<NodeId, Position>,
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Place {
+struct Position {
     view: View,
     role: Role,
 }
@@ -48,7 +48,7 @@ impl Observer {
         match event {
             Event::Normal { view, role } => {
                 let (view, role) = (*view, *role);
-                self.normal.insert(node, Place { view, role });
+                self.normal.insert(node, Position { view, role });
             }
             Event::EpochBegan { view, members, .. } => self.note_epoch(node, view.epoch, members),
             Event::Started { .. }

@@ -87,7 +87,7 @@ impl<S: Service> Primary<S> {
                 Known::Answered(answer) => command.answer(Applied::Before(answer.clone()), out),
                 Known::Stale => command.refuse(Refusal::Stale, out),
                 Known::Expired => command.refuse(Refusal::Expired, out),
-                Known::New if self.may_read_alone(now, op, store, config) => {
+                Known::New if self.may_read_locally(now, op, store, config) => {
                     store.read(command.id(), op, out)
                 }
                 Known::New => self.accept(command, store, out),
@@ -100,7 +100,7 @@ impl<S: Service> Primary<S> {
     }
 
     /// Whether `op` is a read, enough backups have promised to stay, and everything that earlier views may have committed is executed.
-    fn may_read_alone(&self, now: Time, op: &S::Op, store: &Store<S>, config: &Config) -> bool {
+    fn may_read_locally(&self, now: Time, op: &S::Op, store: &Store<S>, config: &Config) -> bool {
         let (Footprint::Reads, Some(lease)) = (S::footprint(op), rules::lease(config)) else { return false };
         let others = store.members().majority() - 1;
         let since = quorum::reached_by(others, self.backups.values().filter_map(|backup| backup.granted));
@@ -204,7 +204,7 @@ impl<S: Service> Primary<S> {
     }
 
     /// A backup that fetches missing entries is alive, although it confirms nothing in the meantime. Returns whether `from` is a backup.
-    pub(super) fn note_asking(&mut self, from: NodeId) -> bool {
+    pub(super) fn note_fetching(&mut self, from: NodeId) -> bool {
         self.backups.get_mut(&from).map(|backup| backup.silent = 0).is_some()
     }
 

@@ -4,12 +4,12 @@
 //! * Every change of epoch, view or log is persisted before a method returns, so before any other replica hears of it.
 //! * Only [`Store::install`] replaces entries, and only [`Store::execute_next`] executes them.
 
-use crate::copying::Whole;
 use crate::group::{Command, CommandId, Members, Response};
 use crate::node_id::NodeId;
 use crate::replica::Outbox;
 use crate::service::{Applied, CLIENTS_MAX, Machine, Outcome, Service};
 use crate::slot::Slot;
+use crate::state_transfer::Whole;
 use crate::vr::checkpoint::Checkpoint;
 use crate::vr::event::{Event, Logged};
 use crate::vr::fetch::{Fetched, Snapshot};
@@ -39,7 +39,7 @@ pub(super) struct Store<S: Service> {
 }
 
 /// A command that was executed.
-pub(super) struct Done<S: Service> {
+pub(super) struct Executed<S: Service> {
     pub(super) command: Command<Operation<S::Op>>,
     /// The result; `None` for a change of members.
     pub(super) applied: Option<Applied<S::Answer>>,
@@ -204,7 +204,7 @@ impl<S: Service> Store<S> {
         acts_as: Option<Role>,
         config: &Config,
         out: &mut Outbox<Node<S>>,
-    ) -> Done<S> {
+    ) -> Executed<S> {
         let op = self.commit.next();
         let command = self.log.get(op).expect("what is not executed yet is in the log").command.clone();
         let applied = match &*command.op {
@@ -226,7 +226,7 @@ impl<S: Service> Store<S> {
             outcome,
             digest,
         });
-        Done { command, applied }
+        Executed { command, applied }
     }
 
     /// Answers the read `op` from its own state.

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use crate::node_id::NodeId;
 use crate::quorum;
 use crate::slot::Slot;
-use crate::vr::PATIENCE_DOUBLINGS_MAX;
+use crate::vr::TIMEOUT_DOUBLINGS_MAX;
 use crate::vr::view::View;
 
 /// A primary gives up after it has committed nothing for this many times the silence after which a backup votes for another view.
@@ -87,14 +87,14 @@ impl Suspicion {
     }
 
     /// A backup is fetching missing entries, so that it can confirm later. The primary does not count as stalled.
-    pub(super) fn excuse_stall(&mut self) {
+    pub(super) fn reset_stall(&mut self) {
         self.stalled = 0;
     }
 
     /// Whether a primary has committed nothing for so long that another one should try. On slow links the next primary may not be faster,
     /// so each further attempt may take twice as long.
     pub(super) fn has_stalled(&self, beats: u32) -> bool {
-        let doublings = self.stalls.min(PATIENCE_DOUBLINGS_MAX);
+        let doublings = self.stalls.min(TIMEOUT_DOUBLINGS_MAX);
         beats.saturating_mul(STALLED_SILENCES << doublings) <= self.stalled
     }
 
@@ -121,8 +121,8 @@ impl Suspicion {
     }
 
     /// Number of heartbeats to wait until a view must have started.
-    pub(super) fn patience(&self, beats: u32) -> u32 {
-        let doublings = self.left.saturating_sub(1).min(PATIENCE_DOUBLINGS_MAX);
+    pub(super) fn timeout_beats(&self, beats: u32) -> u32 {
+        let doublings = self.left.saturating_sub(1).min(TIMEOUT_DOUBLINGS_MAX);
         beats.saturating_mul(1 << doublings)
     }
 }
@@ -189,10 +189,10 @@ mod tests {
     #[test]
     fn the_waiting_time_doubles_with_every_view_that_does_not_start_up_to_a_limit() {
         let mut suspicion = Suspicion::default();
-        let patience = [(); 7].map(|()| {
+        let timeout_beats = [(); 7].map(|()| {
             suspicion.leave(NodeId::replica(1));
-            suspicion.patience(10)
+            suspicion.timeout_beats(10)
         });
-        assert_eq!(patience, [10, 20, 40, 80, 160, 160, 160]);
+        assert_eq!(timeout_beats, [10, 20, 40, 80, 160, 160, 160]);
     }
 }

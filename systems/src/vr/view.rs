@@ -86,7 +86,7 @@ impl std::error::Error for UnknownView {}
 /// The written form of a view.
 #[derive(Serialize, Deserialize)]
 #[serde(untagged)]
-enum Written {
+enum Serialized {
     Number(u64),
     Text(String),
 }
@@ -97,8 +97,8 @@ impl Serialize for View {
             return (self.epoch, self.number).serialize(serializer);
         }
         match self.epoch {
-            Epoch::FIRST => Written::Number(self.number),
-            _ => Written::Text(self.to_string()),
+            Epoch::FIRST => Serialized::Number(self.number),
+            _ => Serialized::Text(self.to_string()),
         }
         .serialize(serializer)
     }
@@ -110,9 +110,9 @@ impl<'de> Deserialize<'de> for View {
             let (epoch, number) = Deserialize::deserialize(deserializer)?;
             return Ok(Self { epoch, number });
         }
-        match Written::deserialize(deserializer)? {
-            Written::Number(number) => Ok(Self::in_first_epoch(number)),
-            Written::Text(text) => text.parse().map_err(serde::de::Error::custom),
+        match Serialized::deserialize(deserializer)? {
+            Serialized::Number(number) => Ok(Self::in_first_epoch(number)),
+            Serialized::Text(text) => text.parse().map_err(serde::de::Error::custom),
         }
     }
 }

@@ -7,26 +7,26 @@ use contract::examination::RunFacts;
 use histories::history::{Builder, Clock};
 use oracles::Oracle;
 use systems::service::kv::{Answer, Op};
-use systems::session::Patience;
+use systems::session::ClientTimeouts;
 use systems::{ClientId, Session};
 
 use crate::kv::{append, get, not_linearizable, token, tokens, value};
-use crate::patience::STUBBORN;
+use crate::timeouts::STUBBORN;
 use crate::world::{System, World, ms};
 
 /// A system that replicates the key-value store.
 pub(crate) trait Cluster: System<Session: Session<Op = Op, Answer = Answer>> {
     fn oracle(world: &World<Self>) -> impl Oracle<Self::Replica>;
 
-    fn session(world: &World<Self>, patience: Patience) -> Self::Session;
+    fn session(world: &World<Self>, timeouts: ClientTimeouts) -> Self::Session;
 
     /// Whether the copies of the running nodes are equal.
     fn agrees(world: &World<Self>) -> bool;
 }
 
 impl<S: Cluster> World<S> {
-    pub(crate) fn client(&mut self, patience: Patience) -> ClientId {
-        self.add_client(S::session(self, patience))
+    pub(crate) fn client(&mut self, timeouts: ClientTimeouts) -> ClientId {
+        self.add_client(S::session(self, timeouts))
     }
 
     pub(crate) fn clients(&mut self, count: usize) -> Vec<ClientId> {

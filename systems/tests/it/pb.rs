@@ -10,14 +10,14 @@ use crate::world::{System, kinds};
 
 mod client_session;
 mod cluster;
-mod findings;
+mod fault_injection;
 mod flaws;
-mod hardship;
-mod office;
 mod primary_backup;
+mod published_bugs;
 mod scripts;
 mod search;
 mod view_service;
+mod view_service_driver;
 
 /// Primary/backup, as a [`System`] of the test world.
 pub(crate) enum Pb {}

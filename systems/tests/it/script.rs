@@ -11,11 +11,11 @@ use goldenscript::Runner;
 
 mod commands;
 mod kinds;
-mod prose;
+mod printer;
 mod stage;
 mod words;
 
-pub(crate) use prose::shown_as;
+pub(crate) use printer::shown_as;
 pub(crate) use stage::{Scripted, Stage};
 pub(crate) use words::Words;
 

@@ -14,23 +14,23 @@ mod call;
 mod clients;
 mod filter;
 mod nodes;
+mod observation;
 mod packet;
 mod rules;
-mod sight;
 mod system;
 mod timeline;
 
 use by_hand::ByHand;
 use clients::Client;
-use nodes::{Doom, Host};
+use nodes::{Host, KillPoint};
 use rules::{Counter, Rule};
 
 pub(crate) use by_hand::Delivery;
 pub(crate) use call::{Call, CallId};
 pub(crate) use nodes::Moment;
+pub(crate) use observation::{Observation, Way};
 pub(crate) use packet::{Body, Packet, Place, kinds};
 pub(crate) use rules::RuleId;
-pub(crate) use sight::{Sight, Way};
 pub(crate) use system::System;
 
 /// How long a message takes without faults.
@@ -38,16 +38,16 @@ pub(crate) const LATENCY: Duration = Duration::from_millis(1);
 
 /// Random faults of packets, as probabilities from 0 to 1.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Chances {
+pub(crate) struct FaultRates {
     pub(crate) lose: f64,
     pub(crate) double: f64,
-    /// Delayed by up to [`Chances::LATE_MAX`], so that later ones overtake it.
+    /// Delayed by up to [`FaultRates::LATE_MAX`], so that later ones overtake it.
     pub(crate) late: f64,
     /// Probability that a node dies after an effect, if the system claims to survive that.
     pub(crate) crash: f64,
 }
 
-impl Chances {
+impl FaultRates {
     pub(crate) const LATE_MAX: Duration = Duration::from_millis(900);
     /// 80 % delivery; duplicates and delays, too.
     pub(crate) const UNRELIABLE: Self = Self { lose: 0.2, double: 0.1, late: 0.05, crash: 0.0 };
@@ -57,7 +57,7 @@ pub(crate) struct World<S: System> {
     pub(crate) config: <S::Replica as Replica>::Config,
     pub(crate) now: Time,
     pub(crate) rng: Rng,
-    pub(crate) chances: Chances,
+    pub(crate) chances: FaultRates,
     pub(crate) log: Vec<EventLine<<S::Replica as Replica>::Event>>,
     pub(crate) calls: Vec<Call<S::Session>>,
     pub(crate) observer: S::Observer,
@@ -71,14 +71,14 @@ pub(crate) struct World<S: System> {
     sent: u64,
     rules: Vec<Rule<S::Replica>>,
     held: Vec<(RuleId, Packet<S::Replica>)>,
-    dooms: Vec<Doom<S::Replica>>,
+    dooms: Vec<KillPoint<S::Replica>>,
     lives: u64,
     rules_made: usize,
     counters: Vec<Counter<S::Replica>>,
     /// The time until which a slow link is busy with earlier messages.
     busy: BTreeMap<(Place, Place), Time>,
     /// If visible events are recorded: those since they were last read.
-    sights: Option<Vec<(Time, Sight<S>)>>,
+    sights: Option<Vec<(Time, Observation<S>)>>,
     /// If visible events are recorded: the packets that were sent before the world stood still.
     earlier: Vec<Packet<S::Replica>>,
     /// Set if nothing happens by itself.
@@ -104,7 +104,7 @@ impl<S: System> World<S> {
             config,
             now: Time::ZERO + ms(1),
             rng: Rng::with_seed(seed),
-            chances: Chances::default(),
+            chances: FaultRates::default(),
             log: Vec::new(),
             calls: Vec::new(),
             letters: Vec::new(),

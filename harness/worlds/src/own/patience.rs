@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use contract::{ClientsConfig, Conditions};
 use histories::Process;
-use replication::session::{Patience, Persistence};
+use replication::session::{ClientTimeouts, RetryPolicy};
 
 /// A client repeats its request after this time without an answer.
 const RESEND_AFTER: Duration = Duration::from_millis(400);
@@ -23,22 +23,22 @@ const ADMIN_GIVES_UP_AFTER: Duration = Duration::from_secs(3);
 
 /// The patience of the client that is named after `process`.
 #[must_use]
-pub fn of_client(process: Process, clients: ClientsConfig, conditions: &Conditions) -> Patience {
+pub fn of_client(process: Process, clients: ClientsConfig, conditions: &Conditions) -> ClientTimeouts {
     let thread = process.0 % clients.concurrency;
     let is_impatient = thread % IMPATIENT_DIVISOR == IMPATIENT_DIVISOR - 1;
-    Patience {
+    ClientTimeouts {
         resend_after: conditions.patience(RESEND_AFTER),
         give_up_after: conditions.patience(GIVE_UP_AFTER),
-        persistence: if is_impatient { Persistence::GiveUp } else { Persistence::Retry },
+        persistence: if is_impatient { RetryPolicy::GiveUp } else { RetryPolicy::Retry },
     }
 }
 
 /// The patience of the administrator.
 #[must_use]
-pub fn of_admin(conditions: &Conditions) -> Patience {
-    Patience {
+pub fn of_admin(conditions: &Conditions) -> ClientTimeouts {
+    ClientTimeouts {
         resend_after: conditions.patience(ADMIN_RESENDS_AFTER),
         give_up_after: conditions.patience(ADMIN_GIVES_UP_AFTER),
-        persistence: Persistence::Retry,
+        persistence: RetryPolicy::Retry,
     }
 }

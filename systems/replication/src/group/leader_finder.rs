@@ -79,13 +79,13 @@ impl<E: RequestKind> LeaderFinder<E> {
 
     fn on_refusal(&mut self, from: NodeId, refusal: Refusal, call: &mut Call<'_, Self>) {
         match refusal {
-            Refusal::Redirect { leader } => self.go_on(from, leader, call),
+            Refusal::Redirect { leader } => self.try_next(from, leader, call),
             Refusal::Busy => call.pause(ROUND_PAUSE),
             Refusal::NewEpoch(configuration) if self.is_newer(&configuration) => {
                 self.move_to(configuration, call);
             }
             Refusal::NewEpoch(_) | Refusal::NoSuchGroup | Refusal::Stale | Refusal::Expired => {
-                self.go_on(from, None, call);
+                self.try_next(from, None, call);
             }
         }
     }
@@ -104,7 +104,7 @@ impl<E: RequestKind> LeaderFinder<E> {
     }
 
     /// `from` is not the leader, and may have named it in `hint`; or `from` cannot be reached.
-    fn go_on(&mut self, from: NodeId, hint: Option<NodeId>, call: &mut Call<'_, Self>) {
+    fn try_next(&mut self, from: NodeId, hint: Option<NodeId>, call: &mut Call<'_, Self>) {
         if hint.is_some() || self.leader == Some(from) {
             self.leader = hint;
         }
@@ -186,7 +186,7 @@ impl<E: RequestKind> Finder for LeaderFinder<E> {
     }
 
     fn on_unreachable(&mut self, _now: Time, node: NodeId, call: &mut Call<'_, Self>) {
-        self.go_on(node, None, call);
+        self.try_next(node, None, call);
     }
 
     /// Begins the next round.

@@ -14,7 +14,7 @@ use crate::service::RequestNumber;
 use crate::service::kv::{self, KeyValue};
 use crate::service::lock::{Answer, Op, Token};
 use crate::session::{
-    Conclusion, Patience, Retry, RetryTimer, Session, SessionEffect, SessionInput, SessionOutbox,
+    ClientTimeouts, Conclusion, Retry, RetryTimer, Session, SessionEffect, SessionInput, SessionOutbox,
 };
 use crate::time::Time;
 
@@ -89,14 +89,14 @@ impl<R: Member<Service = KeyValue>> LockClient<R> {
     pub const fn new(
         me: ClientId,
         finder: LeaderFinder<R>,
-        patience: Patience,
+        timeouts: ClientTimeouts,
         ask_again_after: Duration,
     ) -> Self {
         Self {
             me,
-            session: Retry::new(finder, patience),
+            session: Retry::new(finder, timeouts),
             ask_again_after,
-            give_up_after: patience.give_up_after,
+            give_up_after: timeouts.give_up_after,
             owned: BTreeMap::new(),
             wanted: None,
             releases: VecDeque::new(),
@@ -118,14 +118,14 @@ impl<R: Member<Service = KeyValue>> LockClient<R> {
                 if let Some(owned) = self.owned.get_mut(&lock) {
                     owned.is_used = false;
                 }
-                self.give_back_if_revoked(&lock);
+                self.release_if_revoked(&lock);
                 out.conclude(Conclusion::Answered(LockReturn::Released));
             }
         }
         self.ask_next(now, out);
     }
 
-    fn give_back_if_revoked(&mut self, lock: &str) {
+    fn release_if_revoked(&mut self, lock: &str) {
         if let Some(owned) = self.owned.get(lock)
             && owned.is_revoked
             && !owned.is_used
@@ -228,7 +228,7 @@ impl<R: Member<Service = KeyValue>> LockClient<R> {
                     }
                     Some(_) | None => (),
                 }
-                self.give_back_if_revoked(&lock);
+                self.release_if_revoked(&lock);
             }
             Answer::Retry { lock } => self.stop_pausing(&lock),
             Answer::Granted(_) | Answer::Taken(_) | Answer::Released | Answer::NotOwner => (),

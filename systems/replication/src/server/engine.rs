@@ -102,7 +102,7 @@ impl<R: Replica> Engine<R> {
                 // Let the connections write it before the disk blocks this thread.
                 tokio::task::yield_now().await;
             }
-            self.finish_turn()?;
+            self.finish_batch()?;
             // Let the connections write the output and read new input.
             tokio::task::yield_now().await;
             let first = tokio::select! {
@@ -111,11 +111,11 @@ impl<R: Replica> Engine<R> {
                 Some(arrival) = arrivals.clients.recv() => Some(arrival),
                 () = clock::until(self.timers.deadline()) => None,
             };
-            self.take_turn(first, &mut arrivals)?;
+            self.run_batch(first, &mut arrivals)?;
         }
     }
 
-    fn take_turn(&mut self, first: Option<Arrival>, arrivals: &mut Arrivals) -> Result<(), ServerError> {
+    fn run_batch(&mut self, first: Option<Arrival>, arrivals: &mut Arrivals) -> Result<(), ServerError> {
         let mut bytes = 0;
         let mut next = first;
         for _ in 0..TURN_ARRIVALS_MAX {
@@ -184,16 +184,16 @@ impl<R: Replica> Engine<R> {
         self.replica.see_time_of_day(|| std::time::Duration::from_nanos(clock::wall_ns()));
         self.replica.step(clock::now(), input, &mut outbox);
         for effect in outbox.drain() {
-            self.carry_out(effect)?;
+            self.perform(effect)?;
         }
         self.outbox = outbox;
         if TURN_EFFECT_BYTES <= self.held_frames.bytes + self.log.staged_bytes() {
-            self.finish_turn()?;
+            self.finish_batch()?;
         }
         Ok(())
     }
 
-    fn carry_out(&mut self, effect: Effect<R>) -> Result<(), ServerError> {
+    fn perform(&mut self, effect: Effect<R>) -> Result<(), ServerError> {
         match effect {
             Effect::Send { to, message } => match self.peers.get(&to) {
                 Some(queue) => self.held_frames.add(Destination::Node(to, Rc::clone(queue)), &message),
@@ -234,7 +234,7 @@ impl<R: Replica> Engine<R> {
     }
 
     /// Makes the records of the turn durable, and only then sends what comes after them.
-    fn finish_turn(&mut self) -> Result<(), ServerError> {
+    fn finish_batch(&mut self) -> Result<(), ServerError> {
         self.has_sent_early = false;
         self.log.commit().map_err(ServerError::Log)?;
         self.send()
@@ -374,7 +374,7 @@ mod tests {
         scene.request(&[2]);
         scene.engine.arrive(Arrival::Ended(old)).unwrap();
         scene.arrive(&node, &[0, 3]);
-        scene.engine.finish_turn().unwrap();
+        scene.engine.finish_batch().unwrap();
         let answers = [2_u8, 3].map(|answer| encode(&answer, Position::WIRE).unwrap()).concat();
         assert_eq!(scene.client.queue.waiting_bytes(), answers);
         // The client has no connection any more.
@@ -387,7 +387,7 @@ mod tests {
         let mut scene = Scene::new();
         scene.engine.log.fail_from_now_on();
         scene.request(&[5]);
-        assert!(scene.engine.finish_turn().is_err());
+        assert!(scene.engine.finish_batch().is_err());
         assert_eq!(scene.peer.waiting_bytes(), encode(&(1_u8, 5_u8), Position::WIRE).unwrap());
         assert!(scene.client.queue.waiting_bytes().is_empty());
         assert!(std::fs::read(scene.directory.path().join("events")).unwrap().is_empty());
@@ -399,7 +399,7 @@ mod tests {
         let before = scene.log_length();
         scene.request(&[5]);
         scene.request(&[6]);
-        scene.engine.finish_turn().unwrap();
+        scene.engine.finish_batch().unwrap();
         // One frame, of two records of one byte, each behind its length.
         assert_eq!(scene.log_length() - before, FRAME_HEADER_LENGTH + 2 * 5);
         let frames = |values: &[(u8, u8)]| -> Vec<u8> {
@@ -414,7 +414,7 @@ mod tests {
     fn a_malformed_request_closes_only_its_connection() {
         let mut scene = Scene::new();
         scene.request(&[1, 2, 3]);
-        scene.engine.finish_turn().unwrap();
+        scene.engine.finish_batch().unwrap();
         assert!(scene.client.queue.is_closed());
         assert!(!scene.peer.is_closed());
     }

@@ -51,13 +51,13 @@ async fn use_connection(mut stream: TcpStream, me: NodeId, queue: &Queue) -> io:
     let (reader, writer) = stream.split();
     let hello = Hello { from: Initiator::Node(me) }.encode();
     tokio::select! {
-        error = hang_up(reader) => error,
+        error = wait_for_close(reader) => error,
         error = pump(queue, writer, hello) => error,
     }
 }
 
 /// Waits until the peer closes the connection. It never sends anything on it.
-async fn hang_up(mut reader: impl AsyncRead + Unpin) -> io::Error {
+async fn wait_for_close(mut reader: impl AsyncRead + Unpin) -> io::Error {
     let mut ignored = [0; 64];
     loop {
         match reader.read(&mut ignored).await {

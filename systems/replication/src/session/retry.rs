@@ -9,7 +9,7 @@ use std::time::Duration;
 use crate::node_id::NodeId;
 use crate::replica::Replica;
 use crate::service::client_table::RequestNumber;
-use crate::session::{Conclusion, Patience, Persistence, Session, SessionInput, SessionOutbox};
+use crate::session::{ClientTimeouts, Conclusion, RetryPolicy, Session, SessionInput, SessionOutbox};
 use crate::time::Time;
 
 /// Finds the node that can answer, for the clients of one kind of system.
@@ -58,7 +58,7 @@ pub trait Finder: Clone + Debug {
 #[derive(Debug, Clone)]
 pub struct Retry<F: Finder> {
     finder: F,
-    patience: Patience,
+    timeouts: ClientTimeouts,
     /// The number of the last request.
     number: RequestNumber,
     pending: Option<Pending<F::Op>>,
@@ -84,7 +84,7 @@ struct Pending<O> {
 
 /// The actions of a [`Finder`] for the current operation. Without one, they do nothing.
 pub struct Call<'a, F: Finder> {
-    patience: Patience,
+    timeouts: ClientTimeouts,
     number: RequestNumber,
     pending: &'a mut Option<Pending<F::Op>>,
     out: &'a mut SessionOutbox<Retry<F>>,
@@ -116,7 +116,7 @@ impl<F: Finder> Call<'_, F> {
     /// Restarts the time-out for an answer.
     pub fn restart_timeout(&mut self) {
         if self.pending.is_some() {
-            self.out.arm(RetryTimer::Resend, self.patience.resend_after);
+            self.out.arm(RetryTimer::Resend, self.timeouts.resend_after);
         }
     }
 
@@ -140,8 +140,8 @@ impl<F: Finder> Call<'_, F> {
 impl<F: Finder> Retry<F> {
     /// A client that has sent nothing yet.
     #[must_use]
-    pub const fn new(finder: F, patience: Patience) -> Self {
-        Self { finder, patience, number: RequestNumber(0), pending: None }
+    pub const fn new(finder: F, timeouts: ClientTimeouts) -> Self {
+        Self { finder, timeouts, number: RequestNumber(0), pending: None }
     }
 
     /// Gives the request in progress another number, so that no node recognises the next copy. Only for a flaw.
@@ -158,7 +158,7 @@ impl<F: Finder> Retry<F> {
         }
         self.number = RequestNumber(self.number.0 + 1);
         self.pending = Some(Pending { op, is_sent: false });
-        out.arm(RetryTimer::GiveUp, self.patience.give_up_after);
+        out.arm(RetryTimer::GiveUp, self.timeouts.give_up_after);
         let (finder, mut call) = self.call(out);
         call.restart_timeout();
         finder.begin(now, &mut call);
@@ -166,14 +166,14 @@ impl<F: Finder> Retry<F> {
 
     fn on_timeout(&mut self, now: Time, timer: RetryTimer, out: &mut SessionOutbox<Self>) {
         let (finder, mut call) = self.call(out);
-        match (timer, call.patience.persistence) {
+        match (timer, call.timeouts.persistence) {
             _ if call.pending.is_none() => (),
             (RetryTimer::Pause, _) => finder.on_pause_over(now, &mut call),
-            (RetryTimer::Resend, Persistence::Retry) => {
+            (RetryTimer::Resend, RetryPolicy::Retry) => {
                 call.restart_timeout();
                 finder.on_silence(now, &mut call);
             }
-            (RetryTimer::Resend, Persistence::GiveUp) | (RetryTimer::GiveUp, _) => call.give_up(),
+            (RetryTimer::Resend, RetryPolicy::GiveUp) | (RetryTimer::GiveUp, _) => call.give_up(),
         }
     }
 
@@ -182,8 +182,8 @@ impl<F: Finder> Retry<F> {
     }
 
     fn call<'a>(&'a mut self, out: &'a mut SessionOutbox<Self>) -> (&'a mut F, Call<'a, F>) {
-        let Self { finder, patience, number, pending } = self;
-        (finder, Call { patience: *patience, number: *number, pending, out })
+        let Self { finder, timeouts, number, pending } = self;
+        (finder, Call { timeouts: *timeouts, number: *number, pending, out })
     }
 }
 

@@ -14,7 +14,7 @@ pub(crate) const TICK: Duration = Duration::from_millis(20);
 const RETRY: Duration = Duration::from_millis(100);
 
 /// Time after which a client gives up.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 #[derive(Debug, Clone)]
 pub(crate) struct Toy {
@@ -136,19 +136,19 @@ pub(crate) struct ToySession {
     pub(crate) unreachable: Vec<NodeId>,
     /// Answers to earlier operations.
     pub(crate) late: usize,
-    patience: Option<Duration>,
+    timeout: Option<Duration>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Wait {
     Retry,
-    Patience,
+    Timeout,
 }
 
 impl ToySession {
-    /// A session that gives up after `patience`.
-    pub(crate) fn with_patience(patience: Duration) -> Self {
-        Self { patience: Some(patience), ..Self::default() }
+    /// A session that gives up after `timeout`.
+    pub(crate) fn with_patience(timeout: Duration) -> Self {
+        Self { timeout: Some(timeout), ..Self::default() }
     }
 
     fn ask(&self, out: &mut SessionOutbox<Self>) {
@@ -161,7 +161,7 @@ impl ToySession {
     fn conclude(&mut self, conclusion: Conclusion<Answer>, out: &mut SessionOutbox<Self>) {
         self.current = None;
         out.disarm(Wait::Retry);
-        out.disarm(Wait::Patience);
+        out.disarm(Wait::Timeout);
         out.conclude(conclusion);
     }
 }
@@ -178,7 +178,7 @@ impl Session for ToySession {
                 assert!(self.current.is_none(), "a session has one operation at a time");
                 self.number += 1;
                 self.current = Some(op);
-                out.arm(Wait::Patience, self.patience.unwrap_or(PATIENCE));
+                out.arm(Wait::Timeout, self.timeout.unwrap_or(TIMEOUT));
                 self.ask(out);
             }
             SessionInput::Response { response: (number, answer), .. } => {
@@ -193,7 +193,7 @@ impl Session for ToySession {
                 self.ask(out);
             }
             SessionInput::Timeout(Wait::Retry) => self.ask(out),
-            SessionInput::Timeout(Wait::Patience) => self.conclude(Conclusion::Unknown, out),
+            SessionInput::Timeout(Wait::Timeout) => self.conclude(Conclusion::Unknown, out),
         }
     }
 }

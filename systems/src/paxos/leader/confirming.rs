@@ -48,13 +48,13 @@ impl Confirming {
     }
 
     /// The question to send now, if reads are waiting for it and none is in flight.
-    pub(super) fn next_question(&mut self) -> Option<Question> {
+    pub(super) fn next_confirm(&mut self) -> Option<Question> {
         let is_in_flight = self.waiting.front()?.question <= self.asked;
-        if is_in_flight { None } else { self.question_again() }
+        if is_in_flight { None } else { self.repeat_confirm() }
     }
 
     /// The question to send even if another may be in flight, because that one may have been lost.
-    pub(super) fn question_again(&mut self) -> Option<Question> {
+    pub(super) fn repeat_confirm(&mut self) -> Option<Question> {
         self.waiting.front()?;
         self.asked = self.asked.next();
         Some(self.asked)
@@ -85,7 +85,7 @@ impl Confirming {
     }
 
     /// Refuses all waiting reads.
-    pub(super) fn resign(&self, refusal: &Refusal, out: &mut Outbox<Node>) {
+    pub(super) fn step_down(&self, refusal: &Refusal, out: &mut Outbox<Node>) {
         for read in &self.waiting {
             read.command.refuse(refusal.clone(), out);
         }
@@ -112,15 +112,15 @@ mod tests {
         let config = Config::new((1..=5).map(NodeId::replica).collect());
         let mut confirming = Confirming::default();
         confirming.push(read(1)).expect("nothing waits");
-        assert_eq!(confirming.next_question(), Some(Question(1)));
+        assert_eq!(confirming.next_confirm(), Some(Question(1)));
         confirming.push(read(2)).expect("hardly anything waits");
-        assert_eq!(confirming.next_question(), None, "one is in flight");
+        assert_eq!(confirming.next_confirm(), None, "one is in flight");
         confirming.confirm(NodeId::replica(2), Question(1));
         confirming.confirm(NodeId::replica(2), Question(1));
         assert_eq!(confirming.confirmed(&config), []);
         confirming.confirm(NodeId::replica(3), Question(1));
         assert_eq!(confirming.confirmed(&config), [read(1)]);
-        assert_eq!(confirming.next_question(), Some(Question(2)));
+        assert_eq!(confirming.next_confirm(), Some(Question(2)));
         assert_eq!(confirming.confirmed(&config), []);
     }
 
@@ -128,10 +128,10 @@ mod tests {
     fn a_lost_question_is_sent_again() {
         let config = Config::new((1..=3).map(NodeId::replica).collect());
         let mut confirming = Confirming::default();
-        assert_eq!(confirming.question_again(), None);
+        assert_eq!(confirming.repeat_confirm(), None);
         confirming.push(read(1)).expect("nothing waits");
-        assert_eq!(confirming.next_question(), Some(Question(1)));
-        assert_eq!(confirming.question_again(), Some(Question(2)));
+        assert_eq!(confirming.next_confirm(), Some(Question(1)));
+        assert_eq!(confirming.repeat_confirm(), Some(Question(2)));
         confirming.confirm(NodeId::replica(3), Question(2));
         assert_eq!(confirming.confirmed(&config), [read(1)]);
     }

@@ -12,7 +12,7 @@ use crate::node_id::NodeId;
 use crate::paxos::acceptor::Proposable;
 use crate::paxos::ballot::Ballot;
 use crate::paxos::event::{Event, Role};
-use crate::paxos::log::{Done, Log};
+use crate::paxos::log::{Executed, Log};
 use crate::paxos::message::{Beat, Message, Proposal, Value};
 use crate::paxos::{BATCH_BYTES_MAX, BATCH_SLOTS_MAX, Config, Node, WINDOW_BYTES, WINDOW_SLOTS, rules};
 use crate::replica::Outbox;
@@ -146,7 +146,7 @@ impl Proposing {
     }
 
     /// Commits the slots that a quorum has accepted, up to the first gap.
-    pub(super) fn commit(&mut self, log: &mut Log, config: &Config, out: &mut Outbox<Node>) -> Vec<Done> {
+    pub(super) fn commit(&mut self, log: &mut Log, config: &Config, out: &mut Outbox<Node>) -> Vec<Executed> {
         let mut done = Vec::new();
         while let Some(flight) = self.flights.first_entry()
             && flight.get().votes.are_quorum(config)

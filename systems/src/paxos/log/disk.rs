@@ -3,7 +3,6 @@
 //! How far the log is decided is written only together with acceptances. So a restarted node may know less than before, but never considers
 //! anything decided that was not.
 
-use crate::copying::{Arrival, Incoming, Whole};
 use crate::node_id::NodeId;
 use crate::paxos::acceptor::{Entry, Proposable};
 use crate::paxos::event::{Event, Role};
@@ -13,6 +12,7 @@ use crate::paxos::{Config, Node, SNAPSHOT_RECORD_BYTES_MAX};
 use crate::replica::Outbox;
 use crate::service::Machine;
 use crate::slot::Slot;
+use crate::state_transfer::{Arrival, Incoming, Whole};
 
 /// The disk holds a damaged snapshot. The node must not continue without it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

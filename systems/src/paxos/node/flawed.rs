@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Node, Part};
-use crate::copying::{Received, Wanted};
+use super::{Node, Status};
 use crate::flawed::Flawed;
 use crate::group::Command;
 use crate::node_id::NodeId;
@@ -15,6 +14,7 @@ use crate::paxos::{Config, Flaw};
 use crate::replica::{Effect, Input, Outbox};
 use crate::service::Service;
 use crate::service::kv::{KeyValue, Op};
+use crate::state_transfer::{Received, Wanted};
 
 /// A node that waits for its peers at start-up gives up after this many time-outs.
 const SILENCES_MAX: u32 = 8;
@@ -28,23 +28,23 @@ pub(super) struct StartUp {
 }
 
 impl Flawed for Node {
-    fn hear(&mut self, input: Input<Self>, out: &mut Outbox<Self>) -> Option<Input<Self>> {
+    fn filter_input(&mut self, input: Input<Self>, out: &mut Outbox<Self>) -> Option<Input<Self>> {
         let is_done = match &input {
-            _ if matches!(self.part, Part::Halted) => false,
+            _ if matches!(self.status, Status::Halted) => false,
             Input::Start => self.await_all_peers(out),
             Input::Message { from, message } => self.awaits_peers(*from, message),
-            Input::Request { from, request } => self.answers_alone(&request.clone().of(*from), out),
+            Input::Request { from, request } => self.serves_locally(&request.clone().of(*from), out),
             Input::Timeout(Timer::LeaderSilent) => self.tolerates_missing_peer(out),
             Input::Timeout(Timer::Heartbeat | Timer::Flush) => false,
         };
         (!is_done).then_some(input)
     }
 
-    fn act(&self, effect: Effect<Self>) -> Option<Effect<Self>> {
+    fn filter_effect(&self, effect: Effect<Self>) -> Option<Effect<Self>> {
         let (me, config) = (self.me, &self.config);
         match effect {
             Effect::Persist(record) if forgets(&record, me, config) => None,
-            Effect::Send { to, message } if leaves_out(&message, to, me, config) => None,
+            Effect::Send { to, message } if drops(&message, to, me, config) => None,
             Effect::Compact(mut records) => {
                 if config.has(Flaw::AcceptNotDurable) {
                     records.retain(|record| !forgets(record, me, config));
@@ -58,7 +58,7 @@ impl Flawed for Node {
 
 impl Node {
     /// Answers a read from the leader's own state. Returns whether the command needs nothing else.
-    fn answers_alone(&self, command: &Command<Op>, out: &mut Outbox<Self>) -> bool {
+    fn serves_locally(&self, command: &Command<Op>, out: &mut Outbox<Self>) -> bool {
         let is_local = self.config.has(Flaw::LeaderLocalRead) && self.leading().is_some();
         if !is_local || !matches!(*command.op, Op::Get { .. }) || KeyValue::refuse(&command.op).is_some() {
             return false;
@@ -113,7 +113,7 @@ impl Node {
                 silent.join(" and ")
             );
             out.observe(Event::Halted { why });
-            self.part = Part::Halted;
+            self.status = Status::Halted;
             return true;
         }
         let start_up = start_up.clone();
@@ -134,7 +134,7 @@ fn forgets(record: &Record, me: NodeId, config: &Config) -> bool {
 }
 
 /// Whether a leader drops `message` to `peer`.
-fn leaves_out(message: &Message, peer: NodeId, me: NodeId, config: &Config) -> bool {
+fn drops(message: &Message, peer: NodeId, me: NodeId, config: &Config) -> bool {
     match message {
         Message::Heartbeat(Heartbeat { phase: Phase::Preparing, .. })
             if config.has(Flaw::SyncLongerThanTimeout) =>

@@ -1,6 +1,6 @@
 //! A node as follower: handles the messages of leaders.
 
-use super::{Follower, Node, Part, ignore};
+use super::{Follower, Node, Status, ignore};
 use crate::node_id::NodeId;
 use crate::paxos::ballot::{Ballot, Round};
 use crate::paxos::event::{Cause, Reason};
@@ -36,7 +36,7 @@ impl Node {
         if rules::keeps_promise(&self.config) && !self.follow(now, from, ballot, out) {
             return;
         }
-        match self.log.objection(ballot, first, &values, &self.config) {
+        match self.log.rejection(ballot, first, &values, &self.config) {
             None => {
                 let count = values.len() as u64;
                 self.log.accept(ballot, first, values, &self.config, out);
@@ -111,7 +111,7 @@ impl Node {
         if round < ballot.round {
             self.adopt(now, ballot.round, Cause::Larger, out);
         }
-        if let Part::Follower(follower) = &mut self.part {
+        if let Status::Follower(follower) = &mut self.status {
             *follower = Follower { heard: Some(now), ..Follower::default() };
         }
         self.wait_for_leader(Wait::NextSign, out);

@@ -1,10 +1,10 @@
 //! A node as leader of its own round.
 
-use super::{Node, Part, ignore};
+use super::{Node, Status, ignore};
 use crate::node_id::NodeId;
 use crate::paxos::ballot::Ballot;
 use crate::paxos::event::{Cause, Reason};
-use crate::paxos::leader::{Lack, Leader};
+use crate::paxos::leader::{Leader, Missing};
 use crate::paxos::message::{Message, Timer};
 use crate::paxos::rules;
 use crate::replica::Outbox;
@@ -18,21 +18,21 @@ impl Node {
         self.log.promise(ballot, out);
         out.disarm(Timer::LeaderSilent);
         let leader = Leader::begin(now, ballot, &self.log, &self.config, out);
-        self.part = Part::Leader(Box::new(leader));
+        self.status = Status::Leader(Box::new(leader));
         self.continue_preparing(now, out);
     }
 
     /// Continues phase 1: leads if a quorum has promised, or first fetches the decided values it lacks.
     pub(super) fn continue_preparing(&mut self, now: Time, out: &mut Outbox<Self>) {
-        let Part::Leader(leader) = &mut self.part else {
+        let Status::Leader(leader) = &mut self.status else {
             return;
         };
         let was_leading = leader.is_leading();
         match leader.take_over(&self.log, &self.config, out) {
-            Lack::Promises => (),
-            Lack::Values(whom) => self.catch_up.ask(now, whom, &self.log, out),
-            Lack::Nothing if was_leading => (),
-            Lack::Nothing => {
+            Missing::Promises => (),
+            Missing::Values(whom) => self.catch_up.ask(now, whom, &self.log, out),
+            Missing::Nothing if was_leading => (),
+            Missing::Nothing => {
                 self.rotation.reset();
                 leader.pump(&mut self.log, &self.config, out);
             }
@@ -41,14 +41,14 @@ impl Node {
 
     /// Records progress of the catch-up that a preparing leader waits for.
     pub(super) fn note_progress(&mut self, now: Time) {
-        if let Part::Leader(leader) = &mut self.part {
+        if let Status::Leader(leader) = &mut self.status {
             leader.note_progress(now);
         }
     }
 
     /// Handles a node's answer to this leader.
     pub(super) fn on_answer(&mut self, now: Time, from: NodeId, answer: Message, out: &mut Outbox<Self>) {
-        let Part::Leader(leader) = &mut self.part else {
+        let Status::Leader(leader) = &mut self.status else {
             return ignore(from, Reason::OldBallot, out);
         };
         let (log, config) = (&mut self.log, &self.config);
@@ -76,20 +76,20 @@ impl Node {
 
     /// Proposes the commands that have arrived since the last proposal.
     pub(super) fn on_flush(&mut self, out: &mut Outbox<Self>) {
-        if let Part::Leader(leader) = &mut self.part {
+        if let Status::Leader(leader) = &mut self.status {
             leader.pump(&mut self.log, &self.config, out);
         }
     }
 
     /// Sends a heartbeat. Starts the next round instead if the leader makes no progress or its turn is over.
     pub(super) fn on_heartbeat_due(&mut self, now: Time, out: &mut Outbox<Self>) {
-        let Part::Leader(leader) = &mut self.part else {
+        let Status::Leader(leader) = &mut self.status else {
             return;
         };
         if leader.has_failed(now, &self.config) {
             return self.rotate(now, Cause::NoQuorum, out);
         }
-        if leader.has_had_its_turn(now, &self.config) {
+        if leader.has_turn_ended(now, &self.config) {
             return self.rotate(now, Cause::TurnOver, out);
         }
         leader.beat(self.log.committed(), &self.config, out);

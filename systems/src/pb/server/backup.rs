@@ -1,7 +1,7 @@
 //! A server as a synchronised backup: executes what its primary forwards, in the primary's order.
 
 use crate::pb::message::{Command, Message};
-use crate::pb::server::execution::{Place, execute};
+use crate::pb::server::execution::{Position, execute};
 use crate::pb::view::{Role, View};
 use crate::pb::{Config, Node, rules};
 use crate::replica::Outbox;
@@ -36,7 +36,7 @@ impl Backup {
         for (offset, command) in commands.iter().enumerate() {
             let sequence = first.plus(offset);
             if rules::is_next(sequence, self.executed, config) {
-                let place = Place { view: view.number, sequence, role: Role::Backup };
+                let place = Position { view: view.number, sequence, role: Role::Backup };
                 execute(&mut self.machine, command, place, config, out);
                 self.executed = self.executed.max(sequence);
             }

@@ -11,7 +11,7 @@ use crate::slot::Slot;
 
 /// The position of a command, and the role in which it is executed.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Place {
+pub(super) struct Position {
     pub(super) view: ViewNumber,
     pub(super) sequence: Slot,
     pub(super) role: Role,
@@ -21,13 +21,13 @@ pub(super) struct Place {
 pub(super) fn execute(
     machine: &mut Machine<KeyValue>,
     command: &Command<Op>,
-    place: Place,
+    place: Position,
     config: &Config,
     out: &mut Outbox<Node>,
 ) -> Applied<Answer> {
     let Command { client, number: request, .. } = *command;
     let applied = rules::apply(machine, command, place.role, config);
-    let Place { view, sequence, role } = place;
+    let Position { view, sequence, role } = place;
     let (outcome, digest) = (applied.outcome(), machine.digest());
     out.observe(Event::Executed { view, sequence, role, client, request, outcome, digest });
     applied

@@ -15,11 +15,11 @@ use crate::service::{Machine, Service};
 use crate::slot::Slot;
 
 impl Flawed for Node {
-    fn find(config: &Config, records: Vec<Record>) -> Vec<Record> {
+    fn filter_records(config: &Config, records: Vec<Record>) -> Vec<Record> {
         if config.has(Flaw::Volatile) { Vec::new() } else { records }
     }
 
-    fn hear(&mut self, input: Input<Self>, out: &mut Outbox<Self>) -> Option<Input<Self>> {
+    fn filter_input(&mut self, input: Input<Self>, out: &mut Outbox<Self>) -> Option<Input<Self>> {
         match self {
             Self::ViewService(service) => Some(hear_ping(service, input, out)),
             Self::Server(server) => match server.gives_up(&input) {
@@ -30,13 +30,13 @@ impl Flawed for Node {
                     *self = Self::Halted;
                     None
                 }
-                None => server.hear(input, out),
+                None => server.filter_input(input, out),
             },
             Self::Halted => None,
         }
     }
 
-    fn act(&self, mut effect: Effect<Self>) -> Option<Effect<Self>> {
+    fn filter_effect(&self, mut effect: Effect<Self>) -> Option<Effect<Self>> {
         if let Self::Server(server) = self
             && let Effect::Send { message: Message::Ping { acknowledged, .. }, .. } = &mut effect
         {
@@ -60,7 +60,7 @@ fn hear_ping(service: &mut ViewService, input: Input<Node>, out: &mut Outbox<Nod
     // Every ping without a number counts as a restart, no matter which incarnation sent it.
     if service.config().has(Flaw::FailedPingZeroesView)
         && acknowledged == ViewNumber::NONE
-        && service.sign_of_life(member, echo).is_some()
+        && service.recent_echo(member, echo).is_some()
         && let Some(&View { number, primary, backup: Some(backup) }) = service.view()
         && primary == member
     {
@@ -90,7 +90,7 @@ impl Server {
     }
 
     /// Changes or drops an `input` before the protocol code handles it.
-    fn hear(&mut self, input: Input<Node>, out: &mut Outbox<Node>) -> Option<Input<Node>> {
+    fn filter_input(&mut self, input: Input<Node>, out: &mut Outbox<Node>) -> Option<Input<Node>> {
         match input {
             Input::Message { from, message } => {
                 let message = self.hear_message(message, out)?;

@@ -1,7 +1,6 @@
 //! Messages between primary and backup. A server checks whether the sender has the right role in the view of the message, and handles the
 //! message as primary or as backup.
 
-use crate::copying::{Arrival, Piece};
 use crate::node_id::NodeId;
 use crate::pb::Node;
 use crate::pb::event::{Event, Reason};
@@ -13,6 +12,7 @@ use crate::replica::Outbox;
 use crate::service::kv::{KeyValue, Op};
 use crate::service::{Digest, Machine};
 use crate::slot::Slot;
+use crate::state_transfer::{Arrival, Piece};
 
 impl Server {
     /// A primary sends a piece of the state that the backup of its view needs.

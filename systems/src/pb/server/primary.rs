@@ -6,18 +6,18 @@
 
 use std::collections::VecDeque;
 
-use crate::copying::{Received, Whole, fitting};
 use crate::node_id::NodeId;
 use crate::pb::event::Event;
 use crate::pb::message::{Command, Message, Refusal, Response, SyncPiece, Timer};
-use crate::pb::reminder::Reminder;
-use crate::pb::server::execution::{Place, execute};
+use crate::pb::resend_timer::ResendTimer;
+use crate::pb::server::execution::{Position, execute};
 use crate::pb::view::{Role, View};
 use crate::pb::{Config, FORWARD_BYTES_MAX, FORWARD_OPS_MAX, Node, rules};
 use crate::replica::Outbox;
 use crate::service::kv::{KeyValue, Op};
 use crate::service::{Applied, Machine};
 use crate::slot::Slot;
+use crate::state_transfer::{Received, Whole, fitting};
 
 #[derive(Debug, Clone)]
 pub(super) struct Primary {
@@ -36,9 +36,9 @@ pub(super) enum Link {
     /// There is no backup.
     Alone,
     /// The backup does not have the complete state yet.
-    Synchronising { backup: NodeId, state: Whole, reminder: Reminder },
+    Synchronising { backup: NodeId, state: Whole, resend_timer: ResendTimer },
     /// The backup has the complete state. The first `sent` operations of the queue were sent to it.
-    Replicating { backup: NodeId, sent: usize, reminder: Reminder },
+    Replicating { backup: NodeId, sent: usize, resend_timer: ResendTimer },
 }
 
 impl Primary {
@@ -56,9 +56,9 @@ impl Primary {
             None => Link::Alone,
             Some(backup) if rules::synchronises(former, &view, config) => {
                 let state = Whole::new(rules::snapshot(&machine, config));
-                Link::Synchronising { backup, state, reminder: Reminder::new(config) }
+                Link::Synchronising { backup, state, resend_timer: ResendTimer::new(config) }
             }
-            Some(backup) => Link::Replicating { backup, sent: 0, reminder: Reminder::new(config) },
+            Some(backup) => Link::Replicating { backup, sent: 0, resend_timer: ResendTimer::new(config) },
         };
         let mut primary = Self { view, machine, queue, executed: Slot::ZERO, link };
         if primary.is_ready() {
@@ -88,8 +88,8 @@ impl Primary {
 
     /// The backup has received a part of the state, and asks for the next piece.
     pub(super) fn on_progress(&mut self, received: Received, config: &Config, out: &mut Outbox<Node>) {
-        if let Link::Synchronising { reminder, .. } = &mut self.link {
-            reminder.progressed();
+        if let Link::Synchronising { resend_timer, .. } = &mut self.link {
+            resend_timer.progressed();
             self.send_piece(received, config, out);
         }
     }
@@ -99,18 +99,18 @@ impl Primary {
         let Link::Synchronising { backup, .. } = self.link else {
             return;
         };
-        self.link = Link::Replicating { backup, sent: 0, reminder: Reminder::new(config) };
+        self.link = Link::Replicating { backup, sent: 0, resend_timer: ResendTimer::new(config) };
         self.begin_service(config, out);
     }
 
     /// The backup has executed everything through `through`, so the primary may execute it, too.
     pub(super) fn on_executed(&mut self, through: Slot, config: &Config, out: &mut Outbox<Node>) {
-        let Link::Replicating { sent, reminder, .. } = &mut self.link else {
+        let Link::Replicating { sent, resend_timer, .. } = &mut self.link else {
             return;
         };
         let confirmed = through.since(self.executed).min(self.queue.len());
         if confirmed == 0 {
-            if reminder.stalled() {
+            if resend_timer.stalled() {
                 *sent = 0;
                 self.forward_next(out);
             }
@@ -118,7 +118,7 @@ impl Primary {
         }
 
         *sent = sent.saturating_sub(confirmed);
-        reminder.progressed();
+        resend_timer.progressed();
         for _ in 0..confirmed {
             self.execute_next(config, out);
         }
@@ -131,16 +131,16 @@ impl Primary {
         let wait = match &mut self.link {
             Link::Alone => return,
             Link::Replicating { .. } if self.queue.is_empty() => return,
-            Link::Synchronising { backup, state, reminder } => {
-                reminder.ask();
+            Link::Synchronising { backup, state, resend_timer } => {
+                resend_timer.ask();
                 let piece = state.piece(0, 0);
                 out.send(*backup, Message::Sync(SyncPiece { view: self.view.clone(), piece }));
-                reminder.wait()
+                resend_timer.wait()
             }
-            Link::Replicating { backup, reminder, .. } => {
-                reminder.ask();
+            Link::Replicating { backup, resend_timer, .. } => {
+                resend_timer.ask();
                 out.send(*backup, Message::Forward { view, first, commands: Vec::new() });
-                reminder.wait()
+                resend_timer.wait()
             }
         };
         out.arm(Timer::Resend, wait);
@@ -164,12 +164,12 @@ impl Primary {
 
     /// Sends the piece that follows what the backup has `received`.
     fn send_piece(&self, received: Received, config: &Config, out: &mut Outbox<Node>) {
-        let Link::Synchronising { backup, state, reminder } = &self.link else {
+        let Link::Synchronising { backup, state, resend_timer } = &self.link else {
             return;
         };
         let piece = state.next_piece(received, config.sync_piece_bytes_max.max(1));
         out.send(*backup, Message::Sync(SyncPiece { view: self.view.clone(), piece }));
-        out.arm(Timer::Resend, reminder.wait());
+        out.arm(Timer::Resend, resend_timer.wait());
     }
 
     /// Sends all operations that have not been sent yet, in bounded messages.
@@ -202,8 +202,8 @@ impl Primary {
     }
 
     fn await_confirmation(&self, out: &mut Outbox<Node>) {
-        if let Link::Replicating { reminder, .. } = &self.link {
-            out.arm(Timer::Resend, reminder.wait());
+        if let Link::Replicating { resend_timer, .. } = &self.link {
+            out.arm(Timer::Resend, resend_timer.wait());
         }
     }
 
@@ -217,7 +217,7 @@ impl Primary {
     }
 
     pub(super) fn execute(&mut self, command: &Command<Op>, config: &Config, out: &mut Outbox<Node>) {
-        let place = Place { view: self.view.number, sequence: self.executed, role: Role::Primary };
+        let place = Position { view: self.view.number, sequence: self.executed, role: Role::Primary };
         match execute(&mut self.machine, command, place, config, out) {
             Applied::Now(answer) | Applied::Before(answer) => {
                 out.reply(command.client, Response::Done { request: command.number, answer });

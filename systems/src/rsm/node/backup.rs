@@ -2,24 +2,24 @@
 
 use std::iter;
 
-use super::{Node, Part, ignore};
-use crate::copying::Fetching;
+use super::{Node, Status, ignore};
 use crate::group::Command;
 use crate::node_id::NodeId;
 use crate::replica::Outbox;
 use crate::rsm::event::{Reason, Role};
+use crate::rsm::failure_detector::FailureDetector;
 use crate::rsm::message::{Beat, Message};
 use crate::rsm::view::Viewstamp;
-use crate::rsm::watch::Watch;
 use crate::rsm::{Config, rules};
 use crate::service::Service;
 use crate::slot::Slot;
+use crate::state_transfer::Fetching;
 use crate::time::Time;
 
 /// A backup in its view.
 #[derive(Debug, Clone)]
 pub(super) struct Backup {
-    pub(super) watch: Watch,
+    pub(super) failure_detector: FailureDetector,
     /// The last heartbeat of the primary.
     beat: Beat,
     /// The state transfer from the primary; `None` once it is in sync.
@@ -30,27 +30,31 @@ impl Backup {
     /// A backup of `primary` that is not in sync.
     pub(super) fn new(now: Time, primary: NodeId, config: &Config) -> Self {
         let fetching = Some(config.fetching());
-        Self { watch: Watch::new(now, iter::once(primary)), beat: Beat::default(), fetching }
+        Self {
+            failure_detector: FailureDetector::new(now, iter::once(primary)),
+            beat: Beat::default(),
+            fetching,
+        }
     }
 }
 
 impl<S: Service> Node<S> {
     /// The primary is alive.
     pub(super) fn on_heartbeat(&mut self, now: Time, from: NodeId, beat: Beat, out: &mut Outbox<Self>) {
-        let Part::Backup(backup) = &mut self.part else {
+        let Status::Backup(backup) = &mut self.status else {
             return ignore(from, Reason::OtherRole, out);
         };
         backup.beat = backup.beat.max(beat);
         match backup.fetching {
-            Some(_) => backup.watch.hear(now, from),
-            None => backup.watch.progress(now, from),
+            Some(_) => backup.failure_detector.hear(now, from),
+            None => backup.failure_detector.progress(now, from),
         }
-        self.tell_executed(out);
+        self.report_executed(out);
     }
 
     /// Tells the primary which requests it has executed.
-    pub(super) fn tell_executed(&self, out: &mut Outbox<Self>) {
-        if let Part::Backup(Backup { beat, fetching, .. }) = &self.part {
+    pub(super) fn report_executed(&self, out: &mut Outbox<Self>) {
+        if let Status::Backup(Backup { beat, fetching, .. }) = &self.status {
             let through = fetching.is_none().then_some(self.synced.number);
             out.send(self.view.primary, Message::Executed { view: self.view.number, beat: *beat, through });
         }
@@ -65,10 +69,10 @@ impl<S: Service> Node<S> {
         mut commands: Vec<Command<S::Op>>,
         out: &mut Outbox<Self>,
     ) {
-        let Part::Backup(Backup { fetching: None, watch, .. }) = &mut self.part else {
+        let Status::Backup(Backup { fetching: None, failure_detector, .. }) = &mut self.status else {
             return ignore(from, Reason::OtherRole, out);
         };
-        watch.progress(now, from);
+        failure_detector.progress(now, from);
         let next = self.synced.number.next();
         if next < first {
             return ignore(from, Reason::Gap, out);
@@ -82,7 +86,7 @@ impl<S: Service> Node<S> {
                 self.execute(command, Role::Backup, stamp, out);
             }
         }
-        self.tell_executed(out);
+        self.report_executed(out);
         self.compact_when_long(out);
     }
 }

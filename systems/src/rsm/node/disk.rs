@@ -6,9 +6,8 @@ use fastrand::Rng;
 
 use super::backup::Backup;
 use super::primary::Primary;
-use super::{Node, Part};
+use super::{Node, Status};
 use crate::codec;
-use crate::copying::{Arrival, Incoming, Whole};
 use crate::group::Command;
 use crate::replica::{Boot, Outbox};
 use crate::rsm::agreement::Agreement;
@@ -19,6 +18,7 @@ use crate::rsm::view::{View, Viewstamp};
 use crate::rsm::{Config, SNAPSHOT_RECORD_BYTES_MAX, rules};
 use crate::service::{CLIENTS_MAX, Machine, Service};
 use crate::slot::Slot;
+use crate::state_transfer::{Arrival, Incoming, Whole};
 use crate::time::Time;
 
 /// The disk holds a damaged snapshot.
@@ -38,7 +38,7 @@ impl<S: Service> Node<S> {
             synced: Viewstamp::default(),
             agreement: Agreement::default(),
             state: State::of(Slot::ZERO, Machine::new(CLIENTS_MAX)),
-            part: Part::Restarted,
+            status: Status::Restarted,
             goal: None,
             last_tick: Time::ZERO,
             proposes_after: Time::ZERO,
@@ -47,20 +47,20 @@ impl<S: Service> Node<S> {
             snapshot_bytes: 0,
         };
         let replayed = node.replay(records);
-        node.part = match replayed {
-            Err(Unreadable) => Part::Halted,
+        node.status = match replayed {
+            Err(Unreadable) => Status::Halted,
             Ok(()) if is_new && founder == node.me => {
-                Part::Primary(Primary::new(Time::ZERO, std::iter::empty(), Vec::new()))
+                Status::Primary(Primary::new(Time::ZERO, std::iter::empty(), Vec::new()))
             }
-            Ok(()) if node.view.primary == node.me => Part::Restarted,
+            Ok(()) if node.view.primary == node.me => Status::Restarted,
             Ok(()) if node.view.has(node.me) => {
                 let mut backup = Backup::new(Time::ZERO, node.view.primary, config);
                 if node.synced.view == node.view.number {
                     backup.fetching = None;
                 }
-                Part::Backup(backup)
+                Status::Backup(backup)
             }
-            Ok(()) => Part::Joiner(config.fetching()),
+            Ok(()) => Status::Joiner(config.fetching()),
         };
         node
     }
@@ -121,9 +121,9 @@ impl<S: Service> Node<S> {
 
     /// Replaces everything on disk by the current state.
     pub(super) fn compact(&mut self, out: &mut Outbox<Self>) {
-        let forwarded: VecDeque<Command<S::Op>> = match &self.part {
-            Part::Primary(primary) => primary.forwarded.clone(),
-            Part::Backup(_) | Part::Joiner(_) | Part::Restarted | Part::Halted => VecDeque::new(),
+        let forwarded: VecDeque<Command<S::Op>> = match &self.status {
+            Status::Primary(primary) => primary.forwarded.clone(),
+            Status::Backup(_) | Status::Joiner(_) | Status::Restarted | Status::Halted => VecDeque::new(),
         };
         let number = self.synced.number.0.saturating_sub(forwarded.len() as u64);
         let synced = Viewstamp { number: Slot(number), ..self.synced };

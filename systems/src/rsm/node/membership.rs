@@ -1,6 +1,6 @@
 //! When a node proposes another view, and how the attempt continues.
 
-use super::{Node, Part};
+use super::{Node, Status};
 use crate::node_id::NodeId;
 use crate::paxos::{Ballot, Entry};
 use crate::replica::Outbox;
@@ -11,8 +11,8 @@ use crate::rsm::view::{View, ViewNumber};
 use crate::service::Service;
 use crate::time::Time;
 
-/// A proposal that was accepted but not decided is proposed again after this many times the patience.
-const UNDECIDED_PATIENCES_MAX: u32 = 2;
+/// A proposal that was accepted but not decided is proposed again after this many times the timeout.
+const UNDECIDED_TIMEOUTS_MAX: u32 = 2;
 
 /// A node that missed this many ticks was paused itself.
 const MISSED_TICKS_MAX: u32 = 3;
@@ -21,16 +21,16 @@ impl<S: Service> Node<S> {
     pub(super) fn on_tick(&mut self, now: Time, out: &mut Outbox<Self>) {
         out.arm(Timer::Tick, self.config.beat_interval);
         if self.config.beat_interval * MISSED_TICKS_MAX <= now.since(self.last_tick) {
-            self.excuse_all(now);
+            self.reset_after_pause(now);
         }
         self.last_tick = now;
-        match &mut self.part {
-            Part::Primary(primary) => {
+        match &mut self.status {
+            Status::Primary(primary) => {
                 primary.sending.drop_unasked(now);
                 primary.beat(self.view.number, out);
             }
-            Part::Backup(_) | Part::Joiner(_) => self.fetch_again(now, out),
-            Part::Restarted | Part::Halted => (),
+            Status::Backup(_) | Status::Joiner(_) => self.fetch_again(now, out),
+            Status::Restarted | Status::Halted => (),
         }
         if let Some(members) = self.wanted_members(now).or_else(|| self.undecided_members(now)) {
             self.attempt(now, members, out);
@@ -38,32 +38,32 @@ impl<S: Service> Node<S> {
     }
 
     /// This node was paused, so it does not know which nodes were silent in the meantime.
-    pub(super) fn excuse_all(&mut self, now: Time) {
-        match &mut self.part {
-            Part::Primary(primary) => primary.watch.excuse_all(now),
-            Part::Backup(backup) => backup.watch.excuse_all(now),
-            Part::Joiner(_) | Part::Restarted | Part::Halted => (),
+    pub(super) fn reset_after_pause(&mut self, now: Time) {
+        match &mut self.status {
+            Status::Primary(primary) => primary.failure_detector.reset_after_pause(now),
+            Status::Backup(backup) => backup.failure_detector.reset_after_pause(now),
+            Status::Joiner(_) | Status::Restarted | Status::Halted => (),
         }
     }
 
     /// The members of the next view, if there should be one: one node less, or one more.
     fn wanted_members(&self, now: Time) -> Option<Vec<NodeId>> {
-        let patience = self.config.patience;
-        match &self.part {
-            Part::Primary(primary) => {
-                let gone = primary.watch.gone(now, patience, &self.config);
+        let timeout = self.config.patience;
+        match &self.status {
+            Status::Primary(primary) => {
+                let gone = primary.failure_detector.suspect(now, timeout, &self.config);
                 let smaller = gone.map(|gone| self.view.without(gone));
                 smaller.or_else(|| Some(self.view.with(primary.joiner()?)))
             }
-            Part::Backup(backup) => {
+            Status::Backup(backup) => {
                 // Each backup waits for a different time, because simultaneous proposals would disturb each other.
                 let rank = self.view.others(self.view.primary).position(|member| member == self.me)?;
-                let patience = patience + patience * rank as u32 / 4;
-                let gone = backup.watch.gone(now, patience, &self.config)?;
+                let timeout = timeout + timeout * rank as u32 / 4;
+                let gone = backup.failure_detector.suspect(now, timeout, &self.config)?;
                 Some(self.view.without(gone))
             }
-            Part::Restarted => Some(self.view.members.clone()),
-            Part::Joiner(_) | Part::Halted => None,
+            Status::Restarted => Some(self.view.members.clone()),
+            Status::Joiner(_) | Status::Halted => None,
         }
     }
 
@@ -78,7 +78,7 @@ impl<S: Service> Node<S> {
             return None;
         };
         let since = *self.undecided_since.get_or_insert(now);
-        let is_old = self.config.patience * UNDECIDED_PATIENCES_MAX <= now.since(since);
+        let is_old = self.config.patience * UNDECIDED_TIMEOUTS_MAX <= now.since(since);
         is_old.then_some(accepted.value.members)
     }
 

@@ -6,26 +6,26 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use super::{Node, Part, ignore};
+use super::{Node, Status, ignore};
 use crate::codec;
-use crate::copying::Outgoing;
 use crate::group::{Command, Refusal, Response};
 use crate::node_id::NodeId;
 use crate::replica::Outbox;
 use crate::rsm::event::{Event, Reason, Role};
+use crate::rsm::failure_detector::FailureDetector;
 use crate::rsm::message::{Beat, Message, Timer};
 use crate::rsm::state::StateId;
 use crate::rsm::view::{ViewNumber, Viewstamp};
-use crate::rsm::watch::Watch;
 use crate::rsm::{BATCH_BYTES_MAX, BATCH_OPS_MAX, Config, QUEUE_OPS_MAX, WINDOW_OPS, rules};
 use crate::service::{Applied, RequestNumber, Service};
 use crate::slot::Slot;
+use crate::state_transfer::Outgoing;
 use crate::time::Time;
 
 /// A primary in its view.
 #[derive(Debug, Clone)]
 pub(super) struct Primary<O> {
-    pub(super) watch: Watch,
+    pub(super) failure_detector: FailureDetector,
     backups: BTreeMap<NodeId, Progress>,
     beat: Beat,
     /// Whether all members are in sync, so that it serves clients.
@@ -57,7 +57,7 @@ impl<O: Clone + Serialize> Primary<O> {
     pub(super) fn new(now: Time, backups: impl Iterator<Item = NodeId>, waiting: Vec<Command<O>>) -> Self {
         let backups: BTreeMap<NodeId, Progress> = backups.map(|node| (node, Progress::default())).collect();
         Self {
-            watch: Watch::new(now, backups.keys().copied()),
+            failure_detector: FailureDetector::new(now, backups.keys().copied()),
             backups,
             beat: Beat::default(),
             serving: false,
@@ -85,7 +85,7 @@ impl<O: Clone + Serialize> Primary<O> {
     }
 
     /// `node` lacks so little that it can become a member.
-    pub(super) fn welcome(&mut self, node: NodeId) {
+    pub(super) fn admit(&mut self, node: NodeId) {
         self.joiner = Some(self.joiner.map_or(node, |joiner| joiner.min(node)));
     }
 
@@ -139,7 +139,7 @@ fn fitting<'a, O: Serialize + 'a>(commands: impl Iterator<Item = &'a Command<O>>
 
 impl<S: Service> Node<S> {
     pub(super) fn take(&mut self, command: Command<S::Op>, out: &mut Outbox<Self>) {
-        let Part::Primary(primary) = &mut self.part else {
+        let Status::Primary(primary) = &mut self.status else {
             return;
         };
         if !primary.serving || QUEUE_OPS_MAX <= primary.waiting.len() {
@@ -153,7 +153,7 @@ impl<S: Service> Node<S> {
 
     /// Ends the view change when all members have the state of this primary.
     pub(super) fn serve_when_in_sync(&mut self, out: &mut Outbox<Self>) {
-        let Part::Primary(primary) = &mut self.part else {
+        let Status::Primary(primary) = &mut self.status else {
             return;
         };
         let all_in_sync = primary.backups.values().all(|backup| backup.through.is_some());
@@ -168,7 +168,7 @@ impl<S: Service> Node<S> {
 
     /// Numbers the requests that wait, and forwards them to all backups.
     pub(super) fn forward(&mut self, out: &mut Outbox<Self>) {
-        while let Part::Primary(primary) = &mut self.part
+        while let Status::Primary(primary) = &mut self.status
             && primary.serving
             && !primary.calls.waits()
         {
@@ -189,7 +189,7 @@ impl<S: Service> Node<S> {
 
     /// Executes what all backups have executed, and answers the clients.
     fn execute_forwarded(&mut self, out: &mut Outbox<Self>) {
-        while let Part::Primary(primary) = &mut self.part
+        while let Status::Primary(primary) = &mut self.status
             && primary.executed < primary.executed_by_all(&self.config)
         {
             let command = primary.forwarded.pop_front().expect("backups execute only what was forwarded");
@@ -207,7 +207,7 @@ impl<S: Service> Node<S> {
     /// Sends the notices of the service to other clients, and waits for no answer.
     fn send_notices(&mut self, out: &mut Outbox<Self>) {
         for (client, notice) in self.state.machine().service().notices() {
-            if let Part::Primary(primary) = &mut self.part
+            if let Status::Primary(primary) = &mut self.status
                 && let Err(why) = primary.calls.call(*client, &self.config)
             {
                 return self.halt(why, out);
@@ -226,7 +226,7 @@ impl<S: Service> Node<S> {
         through: Option<Slot>,
         out: &mut Outbox<Self>,
     ) {
-        let Part::Primary(primary) = &mut self.part else {
+        let Status::Primary(primary) = &mut self.status else {
             return ignore(from, Reason::OtherRole, out);
         };
         let last = primary.last();
@@ -234,9 +234,9 @@ impl<S: Service> Node<S> {
             return ignore(from, Reason::Stranger, out);
         };
         let repeats = rules::repeats(&self.config);
-        primary.watch.hear(now, from);
+        primary.failure_detector.hear(now, from);
         if progress.through < through || through == Some(last) || !repeats {
-            primary.watch.progress(now, from);
+            primary.failure_detector.progress(now, from);
         }
         progress.through = progress.through.max(through);
         // The heartbeat was sent after the requests. Those that the backup has not executed by now were lost.

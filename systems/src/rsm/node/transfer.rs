@@ -2,8 +2,7 @@
 //! it becomes a member, so that the view change is short.
 
 use super::backup::Backup;
-use super::{Node, Part, ignore};
-use crate::copying::{Arrival, Fetching, Piece, Wanted, Whole};
+use super::{Node, Status, ignore};
 use crate::group::Command;
 use crate::node_id::NodeId;
 use crate::replica::Outbox;
@@ -12,14 +11,15 @@ use crate::rsm::message::Message;
 use crate::rsm::state::{State, StateId};
 use crate::rsm::{JOIN_LAG_MAX, rules};
 use crate::service::{Machine, Service};
+use crate::state_transfer::{Arrival, Fetching, Piece, Wanted, Whole};
 use crate::time::Time;
 
 impl<S: Service> Node<S> {
     fn fetching(&mut self) -> Option<&mut Fetching> {
-        match &mut self.part {
-            Part::Backup(Backup { fetching, .. }) => fetching.as_mut(),
-            Part::Joiner(fetching) => Some(fetching),
-            Part::Primary(_) | Part::Restarted | Part::Halted => None,
+        match &mut self.status {
+            Status::Backup(Backup { fetching, .. }) => fetching.as_mut(),
+            Status::Joiner(fetching) => Some(fetching),
+            Status::Primary(_) | Status::Restarted | Status::Halted => None,
         }
     }
 
@@ -37,7 +37,7 @@ impl<S: Service> Node<S> {
             return;
         }
         self.fetch(now, out);
-        if let Part::Joiner(_) = self.part {
+        if let Status::Joiner(_) = self.status {
             let (me, primary) = (self.me, self.view.primary);
             for &node in self.config.nodes.iter().filter(|&&node| node != me && node != primary) {
                 out.send(node, Message::GetView { view: self.view.number });
@@ -56,7 +56,7 @@ impl<S: Service> Node<S> {
     ) {
         let is_member = self.view.has(from);
         let (view, mine) = (self.view.number, self.state.id());
-        let Part::Primary(primary) = &mut self.part else {
+        let Status::Primary(primary) = &mut self.status else {
             return ignore(from, Reason::OtherRole, out);
         };
         if is_member && primary.is_serving() {
@@ -70,7 +70,7 @@ impl<S: Service> Node<S> {
         if let Some(commands) = self.state.since(state, wanted.bytes_within(self.config.page_bytes_max)) {
             let hears = goal.is_some();
             if !is_member && hears && mine.executed.since(state.executed) <= JOIN_LAG_MAX {
-                primary.welcome(from);
+                primary.admit(from);
             }
             return out.send(from, Message::Commands { view, after: state, commands, goal: mine });
         }
@@ -120,21 +120,21 @@ impl<S: Service> Node<S> {
         if let Some(fetching) = self.fetching() {
             fetching.answered();
         }
-        if let Part::Backup(backup) = &mut self.part {
-            backup.watch.progress(now, primary);
+        if let Status::Backup(backup) = &mut self.status {
+            backup.failure_detector.progress(now, primary);
         }
     }
 
     /// This backup has the state in which the view begins.
     fn get_in_sync(&mut self, now: Time, out: &mut Outbox<Self>) {
-        let Part::Backup(backup) = &mut self.part else {
+        let Status::Backup(backup) = &mut self.status else {
             return;
         };
         backup.fetching = None;
-        backup.watch.progress(now, self.view.primary);
+        backup.failure_detector.progress(now, self.view.primary);
         self.note_synced(out);
         out.observe(Event::Synced { view: self.view.number, state: self.state.id() });
-        self.tell_executed(out);
+        self.report_executed(out);
     }
 
     /// A piece of the primary's state arrives.
@@ -158,8 +158,8 @@ impl<S: Service> Node<S> {
             Arrival::Partial | Arrival::Broken => (),
             Arrival::Whole(bytes) => self.replace_state(from, state, &bytes, out),
         }
-        if let Part::Backup(backup) = &mut self.part {
-            backup.watch.progress(now, from);
+        if let Status::Backup(backup) = &mut self.status {
+            backup.failure_detector.progress(now, from);
         }
         self.fetch(now, out);
     }

@@ -14,18 +14,18 @@ use crate::vr::{Beginning, Config, Entry, Excerpt, Flaw, Node, Operation, Reques
 
 impl<S: Service> Flawed for Node<S> {
     /// A replica without a disk finds nothing.
-    fn find(config: &Config, records: Vec<Record<S::Op>>) -> Vec<Record<S::Op>> {
+    fn filter_records(config: &Config, records: Vec<Record<S::Op>>) -> Vec<Record<S::Op>> {
         if rules::has_disk(config) { records } else { Vec::new() }
     }
 
-    fn hear(&mut self, mut input: Input<Self>, out: &mut Outbox<Self>) -> Option<Input<Self>> {
+    fn filter_input(&mut self, mut input: Input<Self>, out: &mut Outbox<Self>) -> Option<Input<Self>> {
         match &mut input {
             Input::Message { from, message } => {
                 self.misread(message);
                 (!self.mishandles(*from, message, out)).then_some(input)
             }
             Input::Request { from, request: Request { request, .. } } => match &request.op {
-                Operation::Service(op) if self.reads_alone(op) => {
+                Operation::Service(op) if self.reads_locally(op) => {
                     self.store.read(CommandId { client: *from, number: request.number }, op, out);
                     None
                 }
@@ -75,7 +75,7 @@ impl<S: Service> Node<S> {
         true
     }
 
-    fn reads_alone(&self, op: &S::Op) -> bool {
+    fn reads_locally(&self, op: &S::Op) -> bool {
         let is_read = matches!(S::footprint(op), Footprint::Reads) && S::refuse(op).is_none();
         self.config.has(Flaw::ReadWithoutLease) && is_read && self.normal() == Some(Role::Primary)
     }

@@ -8,7 +8,7 @@ use crate::vr::event::{Event, Reason};
 use crate::vr::message::{Beat, Message};
 use crate::vr::node::{Status, ignore};
 use crate::vr::primary::Confirmation;
-use crate::vr::store::Done;
+use crate::vr::store::Executed;
 use crate::vr::{ECHO_AGE_SILENCES, Entry, Node, Operation, View, rules};
 
 impl<S: Service> Node<S> {
@@ -87,7 +87,7 @@ impl<S: Service> Node<S> {
     }
 
     fn execute_next(&mut self, out: &mut Outbox<Self>) {
-        let Done { command, applied } = self.store.execute_next(self.normal(), &self.config, out);
+        let Executed { command, applied } = self.store.execute_next(self.normal(), &self.config, out);
         match (&*command.op, applied, &mut self.status) {
             (_, Some(applied), Status::Primary(primary)) => {
                 primary.note_done(command.id());
@@ -123,7 +123,7 @@ impl<S: Service> Node<S> {
         if let Status::Backup(backup) = &mut self.status {
             backup.hear(beat);
         }
-        self.note_sign_of_life(echo);
+        self.note_primary_alive(echo);
         self.promise.renew(self.now, &self.config);
         self.acknowledge(from, self.view(), self.log().op(), out);
         self.commit_through(commit, out);
@@ -131,7 +131,7 @@ impl<S: Service> Node<S> {
 
     /// Records that the primary is alive, if it has received a recent message of this replica. A slow link may deliver heartbeats long
     /// after their sender died.
-    fn note_sign_of_life(&mut self, echo: Option<Beat>) {
+    fn note_primary_alive(&mut self, echo: Option<Beat>) {
         let beats = self.config.suspect_after_beats.saturating_mul(ECHO_AGE_SILENCES);
         if echo.is_some_and(|echo| echo.is_recent(self.beat, beats)) {
             self.suspicion.hear(self.me);

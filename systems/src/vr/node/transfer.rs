@@ -4,11 +4,11 @@
 //! that has the log of that view answers: either it was last normal in that view, or it has reported its log to the new primary and waits
 //! for the view to start.
 
-use crate::copying::{Piece, Wanted};
 use crate::node_id::NodeId;
 use crate::replica::Outbox;
 use crate::service::Service;
 use crate::slot::Slot;
+use crate::state_transfer::{Piece, Wanted};
 use crate::vr::event::{Event, Reason, Recovery};
 use crate::vr::fetch::{Fetch, Fetched};
 use crate::vr::node::{Status, ignore};
@@ -64,9 +64,9 @@ impl<S: Service> Node<S> {
             return ignore(from, Reason::OtherStatus, out);
         }
         if let Status::Primary(primary) = &mut self.status
-            && primary.note_asking(from)
+            && primary.note_fetching(from)
         {
-            self.suspicion.excuse_stall();
+            self.suspicion.reset_stall();
         }
         if let Some(answer) = self.catch_up.answer(self.now, view, after, wanted, &self.store, &self.config) {
             out.send(from, answer);

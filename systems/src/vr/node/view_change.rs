@@ -105,7 +105,7 @@ impl<S: Service> Node<S> {
     pub(super) fn on_view_change_beat(&mut self, out: &mut Outbox<Self>) {
         self.announce_change(out);
         self.fetch_again(out);
-        self.vote_after(self.suspicion.patience(self.config.suspect_after_beats), out);
+        self.vote_after(self.suspicion.timeout_beats(self.config.suspect_after_beats), out);
     }
 
     pub(super) fn on_do_view_change(

@@ -1,10 +1,10 @@
 //! Reads a replica's records after a restart, and rewrites them when there are many.
 
-use crate::copying::{Arrival, Incoming, Whole};
 use crate::group::{Epoch, Members};
 use crate::node_id::NodeId;
 use crate::service::{CLIENTS_MAX, Machine, Service};
 use crate::slot::Slot;
+use crate::state_transfer::{Arrival, Incoming, Whole};
 use crate::vr::checkpoint::Checkpoint;
 use crate::vr::message::Record;
 use crate::vr::store::Store;

@@ -5,7 +5,7 @@ use oracles::paxos::PaxosOracle;
 use systems::NodeId;
 use systems::group::LeaderFinder;
 use systems::paxos::{Config, Flaw, Message, Node, Proposal};
-use systems::session::{Patience, Retry};
+use systems::session::{ClientTimeouts, Retry};
 
 use super::Paxos;
 use crate::cluster::Cluster;
@@ -62,8 +62,8 @@ impl Cluster for Paxos {
         PaxosOracle::new(&world.config)
     }
 
-    fn session(world: &World<Self>, patience: Patience) -> Self::Session {
-        Retry::new(LeaderFinder::new(world.config.members.clone()), patience)
+    fn session(world: &World<Self>, timeouts: ClientTimeouts) -> Self::Session {
+        Retry::new(LeaderFinder::new(world.config.members.clone()), timeouts)
     }
 
     /// Whether all running nodes have applied the same log to the same slot.

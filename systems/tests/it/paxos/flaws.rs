@@ -7,7 +7,7 @@ use super::cluster::{FIRST, config, proposes_slot};
 use super::{Paxos, is_accept, is_accepted, is_answered, is_heartbeat, is_promise};
 use crate::flaws::{check_liveness, check_safety};
 use crate::kv::{append, get, put};
-use crate::patience::STUBBORN;
+use crate::timeouts::STUBBORN;
 use crate::world::{Place, World, ms, n};
 
 impl World<Paxos> {

@@ -10,7 +10,7 @@ use systems::session::Retry;
 use systems::{NodeId, Slot, Time};
 
 use super::cluster::config;
-use crate::world::{Chances, System, World, ms, n};
+use crate::world::{FaultRates, System, World, ms, n};
 
 /// The nodes of such a log, as a [`System`] of the test world.
 enum Instances {}
@@ -108,7 +108,7 @@ fn at_the_high_rate_all_five_nodes_have_the_same_number_and_more_than_in_the_cou
 #[test]
 fn the_third_rule_also_holds_on_an_unreliable_network() {
     let logs = run(100, |world| {
-        world.chances = Chances::UNRELIABLE;
+        world.chances = FaultRates::UNRELIABLE;
         for victim in 1..=4 {
             world.run(ms(500));
             world.kill(n(victim));
@@ -116,7 +116,7 @@ fn the_third_rule_also_holds_on_an_unreliable_network() {
             world.start(n(victim));
         }
         world.run(ms(500));
-        world.chances = Chances::default();
+        world.chances = FaultRates::default();
     });
     assert_eq!(logs.broken(), [""; 0]);
     let counts = logs.counts();

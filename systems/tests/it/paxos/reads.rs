@@ -6,7 +6,7 @@ use systems::service::kv::Answer;
 use super::cluster::{FIRST, config};
 use super::{Paxos, is_accepted, is_confirmed, is_heartbeat};
 use crate::kv::{append, get, put, value};
-use crate::patience::STUBBORN;
+use crate::timeouts::STUBBORN;
 use crate::world::{Place, World, ms, n};
 
 fn cluster(nodes: usize) -> World<Paxos> {

@@ -11,7 +11,7 @@ use super::cluster::{config, proposes_slot};
 use super::{Paxos, is_accept, is_heartbeat, is_heartbeat_ack, is_promise, is_snapshot};
 use crate::cluster::Cluster;
 use crate::kv::{append, get, put, token, tokens, value};
-use crate::world::{Chances, Packet, World, ms, n};
+use crate::world::{FaultRates, Packet, World, ms, n};
 
 /// A cluster of five nodes, and this many clients.
 fn five_nodes_and(clients: usize) -> (World<Paxos>, Vec<ClientId>) {
@@ -48,7 +48,7 @@ impl World<Paxos> {
 
     /// Checks that all clients are answered, all nodes agree, and all invariants hold.
     fn conclude(&mut self, clients: &[ClientId]) {
-        self.chances = Chances::default();
+        self.chances = FaultRates::default();
         self.end_all_rules();
         self.wait_answered(clients);
         self.settle();
@@ -145,7 +145,7 @@ fn dslabs_11_and_mit_forgetting_old_commands_are_dropped_even_while_a_node_is_do
 #[test]
 fn dslabs_12_and_13_clients_are_served_on_an_unreliable_network() {
     let (mut world, clients) = five_nodes_and(5);
-    world.chances = Chances::UNRELIABLE;
+    world.chances = FaultRates::UNRELIABLE;
     world.keep_busy(&clients, ms(10_000));
     world.conclude(&clients);
     assert!(100 < world.calls.len(), "{} calls", world.calls.len());
@@ -165,7 +165,7 @@ fn dslabs_16_no_client_waits_three_seconds_during_and_after_a_partition() {
 
 #[test]
 fn dslabs_17_and_18_no_client_waits_two_seconds_under_partitions_that_change_every_two() {
-    for chances in [Chances::default(), Chances { lose: 0.02, ..Chances::default() }] {
+    for chances in [FaultRates::default(), FaultRates { lose: 0.02, ..FaultRates::default() }] {
         let (mut world, clients) = five_nodes_and(3);
         world.chances = chances;
         for _ in 0..15 {

@@ -6,7 +6,7 @@ use systems::paxos::{Config, Reads};
 
 use super::cluster::config;
 use super::{Paxos, is_accept, is_snapshot};
-use crate::storm::{self, RandomlyTested};
+use crate::random_runs::{self, RandomlyTested};
 use crate::world::Packet;
 
 impl RandomlyTested for Paxos {
@@ -19,8 +19,8 @@ impl RandomlyTested for Paxos {
 fn check(seeds: Range<u64>, nodes: usize) {
     let small =
         Config { kept_bytes_max: 2_000, page_bytes_max: 300, piece_bytes_max: 200, ..config(nodes, None) };
-    storm::check::<Paxos>(seeds.clone().skip(1).step_by(2), &small);
-    storm::check::<Paxos>(seeds.step_by(2), &Config { reads: Reads::Confirmed, ..small });
+    random_runs::check::<Paxos>(seeds.clone().skip(1).step_by(2), &small);
+    random_runs::check::<Paxos>(seeds.step_by(2), &Config { reads: Reads::Confirmed, ..small });
 }
 
 #[test]

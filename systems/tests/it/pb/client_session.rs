@@ -3,17 +3,17 @@
 use std::collections::BTreeSet;
 
 use systems::pb::Observer;
-use systems::session::{Patience, Persistence};
+use systems::session::{ClientTimeouts, RetryPolicy};
 use systems::{Conclusion, NodeId};
 
 use super::cluster::{config, formed, vs};
 use super::{Pb, is_do, is_done, is_question, is_sync};
 use crate::kv::{append, get, put, value};
-use crate::patience::{HASTY, STUBBORN};
+use crate::timeouts::{HASTY, STUBBORN};
 use crate::world::{World, ms, n};
 
-const SHORT: Patience =
-    Patience { resend_after: ms(100), give_up_after: ms(1000), persistence: Persistence::Retry };
+const SHORT: ClientTimeouts =
+    ClientTimeouts { resend_after: ms(100), give_up_after: ms(1000), persistence: RetryPolicy::Retry };
 
 #[test]
 fn an_operation_that_was_never_sent_surely_did_not_take_effect() {
@@ -70,7 +70,7 @@ fn a_client_asks_the_view_service_at_most_twice_per_ping_interval() {
 #[test]
 fn a_client_whose_primary_is_unreachable_moves_to_the_next_one_at_once() {
     let mut world = formed(2);
-    let slow = Patience { resend_after: ms(10_000), ..STUBBORN };
+    let slow = ClientTimeouts { resend_after: ms(10_000), ..STUBBORN };
     let client = world.client(slow);
     world.ask(client, put("x", "1"));
     world.kill(n(1));

@@ -4,7 +4,7 @@ use oracles::Oracle;
 use oracles::pb::PbOracle;
 use systems::NodeId;
 use systems::pb::{Config, Flaw, Node, PrimaryFinder, View};
-use systems::session::{Patience, Retry};
+use systems::session::{ClientTimeouts, Retry};
 
 use super::{Pb, is_sync};
 use crate::cluster::Cluster;
@@ -79,8 +79,8 @@ impl Cluster for Pb {
         PbOracle::new(&world.config)
     }
 
-    fn session(world: &World<Self>, patience: Patience) -> Self::Session {
-        Retry::new(PrimaryFinder::new(world.config.service), patience)
+    fn session(world: &World<Self>, timeouts: ClientTimeouts) -> Self::Session {
+        Retry::new(PrimaryFinder::new(world.config.service), timeouts)
     }
 
     /// Whether primary and backup have the same state, in the view that the view service has.

@@ -5,7 +5,7 @@ use systems::pb::{Event, Flaw};
 use super::cluster::{config, vs};
 use super::{Pb, is_do, is_done, is_forward, is_ping, is_sync};
 use crate::kv::{append, get, not_linearizable, put};
-use crate::patience::{HASTY, STUBBORN};
+use crate::timeouts::{HASTY, STUBBORN};
 use crate::world::{Place, World, ms, n};
 
 fn world(flaw: Option<Flaw>, running: usize) -> World<Pb> {

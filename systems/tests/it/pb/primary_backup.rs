@@ -7,16 +7,16 @@ use systems::service::kv::Op;
 use super::cluster::{formed, vs};
 use super::{Pb, is_do, is_done, is_question};
 use crate::kv::{append, get, put, token, tokens, value};
-use crate::patience::STUBBORN;
-use crate::world::{Chances, World, ms, n};
+use crate::timeouts::STUBBORN;
+use crate::world::{FaultRates, World, ms, n};
 
 /// A reliable network, the unreliable one of MIT 6.824, and that of dslabs.
-fn networks() -> [Chances; 3] {
-    [Chances::default(), Chances::UNRELIABLE, Chances { lose: 0.2, ..Chances::default() }]
+fn networks() -> [FaultRates; 3] {
+    [FaultRates::default(), FaultRates::UNRELIABLE, FaultRates { lose: 0.2, ..FaultRates::default() }]
 }
 
 /// Three clients do 60 operations each, all at the same time. Then primary and backup are compared by reading from both.
-fn concurrently(chances: Chances, op: fn(&str, &str) -> Op, keys: &[&str]) {
+fn concurrently(chances: FaultRates, op: fn(&str, &str) -> Op, keys: &[&str]) {
     let mut world = formed(3);
     world.chances = chances;
     let (clients, mut left) = (world.clients(3), [60; 3]);
@@ -31,7 +31,7 @@ fn concurrently(chances: Chances, op: fn(&str, &str) -> Op, keys: &[&str]) {
         world.run(ms(1));
     }
     world.wait_answered(&clients);
-    world.chances = Chances::default();
+    world.chances = FaultRates::default();
     assert!(keys.iter().all(|key| world.read_at_last(key)));
     world.kill(n(1));
     assert!(keys.iter().all(|key| world.read_at_last(key)));
@@ -84,7 +84,7 @@ fn pb10_pb11_dslabs_11_and_13_concurrent_appends_take_effect_once_and_in_the_ord
 }
 
 /// One of three servers is killed every second and restarted; each client writes and reads its own key. Checks how long clients wait.
-fn repeated_crashes(seconds: u64, chances: Chances, op: impl Fn(usize, usize) -> Op) -> World<Pb> {
+fn repeated_crashes(seconds: u64, chances: FaultRates, op: impl Fn(usize, usize) -> Op) -> World<Pb> {
     let mut world = formed(3);
     world.chances = chances;
     let clients = [world.client(STUBBORN), world.client(STUBBORN)];
@@ -108,7 +108,7 @@ fn repeated_crashes(seconds: u64, chances: Chances, op: impl Fn(usize, usize) ->
         }
         world.run(ms(1));
     }
-    world.chances = Chances::default();
+    world.chances = FaultRates::default();
     dead.into_iter().for_each(|node| world.start(node));
     world.wait_answered(&clients);
     for call in &world.calls {
@@ -126,7 +126,7 @@ fn put_then_get(client: usize, i: usize) -> Op {
 
 #[test]
 fn pb12_repeated_crashes_lose_nothing() {
-    let mut world = repeated_crashes(20, Chances::default(), put_then_get);
+    let mut world = repeated_crashes(20, FaultRates::default(), put_then_get);
     world.check();
     let client = world.new_client_does(put("aaa", "bbb"));
     assert_eq!(world.ask(client, get("aaa")), value("bbb"));
@@ -135,7 +135,7 @@ fn pb12_repeated_crashes_lose_nothing() {
 #[test]
 fn pb13_repeated_crashes_and_an_unreliable_network_lose_no_append() {
     let mut world =
-        repeated_crashes(20, Chances::UNRELIABLE, |client, i| append("k", &format!("c{client}i{i} ")));
+        repeated_crashes(20, FaultRates::UNRELIABLE, |client, i| append("k", &format!("c{client}i{i} ")));
     world.new_client_does(get("k"));
     world.check();
 }
@@ -175,7 +175,7 @@ fn dslabs_08_at_most_once_append_with_80_percent_delivery() {
 
 #[test]
 fn dslabs_14_and_15_repeated_crashes_for_30_seconds() {
-    for chances in [Chances::default(), Chances { lose: 0.2, ..Chances::default() }] {
+    for chances in [FaultRates::default(), FaultRates { lose: 0.2, ..FaultRates::default() }] {
         repeated_crashes(30, chances, put_then_get).check();
     }
 }

@@ -10,9 +10,9 @@ use super::cluster::{config, vs};
 use super::{Pb, is_forward, is_sync};
 use crate::cluster::Cluster;
 use crate::kv::{append, cas, get, not_linearizable, put, value};
-use crate::patience::{HASTY, STUBBORN};
-use crate::storm::{KEYS, RandomRun, RandomlyTested, run};
-use crate::world::{Chances, Packet, World, ms, n};
+use crate::random_runs::{KEYS, RandomRun, RandomlyTested, run};
+use crate::timeouts::{HASTY, STUBBORN};
+use crate::world::{FaultRates, Packet, World, ms, n};
 
 impl RandomlyTested for Pb {
     fn replicates(packet: &Packet<Self::Replica>) -> bool {
@@ -32,7 +32,7 @@ const BUSY: RandomRun = RandomRun {
     clients: 4,
     reader: Some(3),
     operations: 80,
-    chances: Chances::UNRELIABLE,
+    chances: FaultRates::UNRELIABLE,
     trouble_every_ms: 300,
 };
 
@@ -78,12 +78,12 @@ fn dslabs_16_and_17_one_client_with_one_server_and_with_three_in_any_schedule() 
 
 #[test]
 fn dslabs_20_many_clients_and_every_fault_at_once() {
-    let reliable = RandomRun { chances: Chances::default(), ..BUSY };
+    let reliable = RandomRun { chances: FaultRates::default(), ..BUSY };
     check(0..200, 3, reliable);
     check(200..400, 3, BUSY);
     check(400..500, 2, reliable);
     check(500..600, 4, RandomRun { clients: 5, ..reliable });
-    check(600..700, 3, RandomRun { chances: Chances { crash: 0.001, ..Chances::default() }, ..BUSY });
+    check(600..700, 3, RandomRun { chances: FaultRates { crash: 0.001, ..FaultRates::default() }, ..BUSY });
 }
 
 /// Changes the answer of one of a few operations, and checks that this is noticed.

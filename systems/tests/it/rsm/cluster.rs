@@ -6,7 +6,7 @@ use oracles::Oracle;
 use oracles::rsm::RsmOracle;
 use systems::rsm::{Client, Config, Event, Flaw, Node, View, ViewNumber};
 use systems::service::kv::KeyValue;
-use systems::session::Patience;
+use systems::session::ClientTimeouts;
 use systems::{NodeId, Session};
 
 use super::Rsm;
@@ -68,8 +68,8 @@ impl Cluster for Rsm {
         RsmOracle::new(&world.config)
     }
 
-    fn session(world: &World<Self>, patience: Patience) -> Self::Session {
-        Client::new(world.config.nodes.clone(), patience, world.config.flaw)
+    fn session(world: &World<Self>, timeouts: ClientTimeouts) -> Self::Session {
+        Client::new(world.config.nodes.clone(), timeouts, world.config.flaw)
     }
 
     /// Whether all nodes that run are members in the same state.

@@ -40,10 +40,10 @@ impl Step {
             Work(span) => return ms(span),
             Kill(node) => world.kill(n(node)),
             Start(node) => world.start(n(node)),
-            DieAfterExecuting(node) => world.doom(n(node), Moment::AfterEffect, |effect| {
+            DieAfterExecuting(node) => world.kill_point(n(node), Moment::AfterEffect, |effect| {
                 matches!(effect, Effect::Observe(Event::Executed { .. }))
             }),
-            DieInViewChange(node) => world.doom(n(node), Moment::AfterEffect, |effect| {
+            DieInViewChange(node) => world.kill_point(n(node), Moment::AfterEffect, |effect| {
                 matches!(effect, Effect::Observe(Event::Installed { .. }))
             }),
             HoldAnswersOf(node) => {

@@ -9,7 +9,7 @@ use super::cluster::config;
 use super::{Rsm, is_accept, is_invoke, is_transfer};
 use crate::flaws::{check_liveness, check_safety};
 use crate::kv::{acquire, append, get, put, release};
-use crate::patience::STUBBORN;
+use crate::timeouts::STUBBORN;
 use crate::world::{Body, Moment, Packet, World, ms, n};
 
 fn nodes(count: usize) -> impl Fn(Option<Flaw>) -> World<Rsm> {
@@ -136,7 +136,7 @@ fn rsm_accepted_before_written() {
             packet.is_among_nodes() && nodes.into_iter().any(|node| packet.concerns(n(node)))
         };
         let first = world.lose(move |packet| concerns(packet, [4, 5]));
-        world.doom(n(3), Moment::AfterEffect, |effect| {
+        world.kill_point(n(3), Moment::AfterEffect, |effect| {
             matches!(effect, Effect::Send { message: Message::Accepted { .. }, .. })
         });
         let before = world.view().number;

@@ -12,8 +12,8 @@ use systems::{ClientId, Conclusion, Time};
 
 use super::Rsm;
 use super::cluster::config;
-use crate::patience::STUBBORN;
-use crate::world::{Call, Chances, World, ms, n};
+use crate::timeouts::STUBBORN;
+use crate::world::{Call, FaultRates, World, ms, n};
 
 /// How long a client waits before it asks again for a lock that another one has.
 const ASK_AGAIN_AFTER: Duration = Duration::from_millis(500);
@@ -181,14 +181,14 @@ fn t4_and_t5_threads_of_one_client_and_other_clients_exclude_each_other() {
 #[test]
 fn locks_exclude_each_other_while_nodes_die_and_messages_get_lost() {
     let mut tester = Tester::on(3, 6);
-    tester.world.chances = Chances::UNRELIABLE;
+    tester.world.chances = FaultRates::UNRELIABLE;
     for victim in [1, 2, 3, 1, 3] {
         tester.run(&["a", "b"], ms(20), ms(1_500));
         tester.world.kill(n(victim));
         tester.run(&["a", "b"], ms(20), ms(1_500));
         tester.world.start(n(victim));
     }
-    tester.world.chances = Chances::default();
+    tester.world.chances = FaultRates::default();
     tester.run(&["a", "b"], ms(20), ms(5_000));
     let before = tester.check();
     tester.run(&["a", "b"], ms(20), ms(5_000));

@@ -4,13 +4,13 @@
 use std::time::Duration;
 
 use systems::Effect;
-use systems::rsm::{Config, Event, Message, Node, PATIENCE};
+use systems::rsm::{Config, Event, FAILURE_TIMEOUT, Message, Node};
 use systems::service::kv::{Answer, KeyValue};
 
 use super::cluster::{config, views};
 use super::{Rsm, is_accepted, is_invoke};
 use crate::kv::{append, get, put, value};
-use crate::patience::STUBBORN;
+use crate::timeouts::STUBBORN;
 use crate::world::{Moment, World, ms, n};
 
 /// A proposer dies between `Prepare` and `Accept` (breakpoint 3).
@@ -30,7 +30,7 @@ fn formed(nodes: usize) -> World<Rsm> {
 /// The last of `nodes` nodes has died. n1 has proposed a view without it, and has died before the effect `last`.
 fn without_proposer(nodes: usize, last: fn(&Effect<Node<KeyValue>>) -> bool) -> World<Rsm> {
     let mut world = formed(nodes);
-    world.doom(n(1), Moment::BeforeEffect, last);
+    world.kill_point(n(1), Moment::BeforeEffect, last);
     world.kill(n(nodes));
     world.wait("n1 is dead", |world| !world.running().contains(&n(1)));
     world
@@ -72,7 +72,7 @@ fn after_the_death_of_the_primary_another_one_serves_within_three_times_the_pati
         world.kill(n(1));
         world.wait("another primary serves", |world| world.primary().is_some());
         let took = world.now.since(died);
-        assert!(took <= 3 * PATIENCE, "{took:?}, {after} ms after a heartbeat");
+        assert!(took <= 3 * FAILURE_TIMEOUT, "{took:?}, {after} ms after a heartbeat");
     }
 }
 

@@ -4,7 +4,7 @@ use systems::rsm::Config;
 
 use super::cluster::config;
 use super::{Rsm, is_invoke, is_transfer};
-use crate::storm::{RandomlyTested, check};
+use crate::random_runs::{RandomlyTested, check};
 use crate::world::Packet;
 
 impl RandomlyTested for Rsm {

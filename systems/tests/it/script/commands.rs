@@ -9,7 +9,7 @@ use super::stage::EVERYTHING;
 use super::words::duration;
 use super::{Scripted, Stage, Words};
 use crate::kv;
-use crate::patience::{HASTY, PATIENT, STUBBORN};
+use crate::timeouts::{HASTY, PATIENT, STUBBORN};
 use crate::world::{Delivery, Moment, Packet, Place, RuleId, World};
 
 /// The packets that a rule applies to.
@@ -78,7 +78,7 @@ impl<S: Scripted> Stage<S> {
         };
         let effect = words.need("an effect")?.to_owned();
         let wanted = words.next().map(str::to_owned);
-        self.world.doom(node, moment, move |it| {
+        self.world.kill_point(node, moment, move |it| {
             let (name, kind) = effect_kind(it);
             name == effect && wanted.as_ref().is_none_or(|wanted| *wanted == kind)
         });

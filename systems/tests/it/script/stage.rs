@@ -9,9 +9,9 @@ use systems::{ClientId, Conclusion, Replica, Session, Time};
 
 use super::Words;
 use super::kinds::{content, packet_kind};
-use super::prose::Prose;
+use super::printer::Printer;
 use crate::cluster::Cluster;
-use crate::world::{Packet, Place, RuleId, Sight, Way, World};
+use crate::world::{Observation, Packet, Place, RuleId, Way, World};
 
 /// What a system must implement for scripts.
 pub(crate) trait Scripted: Cluster {
@@ -78,21 +78,21 @@ impl<S: Scripted> Stage<S> {
     /// The output since the last command.
     fn seen(&mut self) -> String {
         let seen = self.world.seen();
-        let line = |(at, sight)| Some(format!("{:>9}  {}\n", shown_time(at), self.line(&sight)?));
+        let line = |(at, observation)| Some(format!("{:>9}  {}\n", shown_time(at), self.line(&observation)?));
         seen.into_iter().filter_map(line).collect()
     }
 
-    fn line(&self, sight: &Sight<S>) -> Option<String> {
-        let prose = Self::prose();
-        match sight {
-            Sight::Event { node, event } => Some(format!("{node}  {}", prose.variant(event))),
-            Sight::Sent { packet, way } => self.packet_line(packet, *way),
-            Sight::Died { node } => Some(format!("{node}  dies")),
-            Sight::Called { call } => {
+    fn line(&self, observation: &Observation<S>) -> Option<String> {
+        let printer = Self::printer();
+        match observation {
+            Observation::Event { node, event } => Some(format!("{node}  {}", printer.variant(event))),
+            Observation::Sent { packet, way } => self.packet_line(packet, *way),
+            Observation::Died { node } => Some(format!("{node}  dies")),
+            Observation::Called { call } => {
                 let call = &self.world.calls[call.0];
-                Some(format!("c{}  {}", call.client.0, prose.variant(&call.op)))
+                Some(format!("c{}  {}", call.client.0, printer.variant(&call.op)))
             }
-            Sight::Ended { call } => {
+            Observation::Ended { call } => {
                 let call = &self.world.calls[call.0];
                 let (_, conclusion) = call.ended.as_ref()?;
                 Some(format!("c{}  => {}", call.client.0, Self::conclusion(conclusion)))
@@ -109,21 +109,21 @@ impl<S: Scripted> Stage<S> {
             Way::Doubled => "  (twice)",
             Way::Released => "  (released)",
         };
-        let content = Self::prose().variant(&content(packet));
+        let content = Self::printer().variant(&content(packet));
         let (from, to) = (shown_place(packet.from), shown_place(packet.to));
         is_watched.then(|| format!("{from} -> {to}  {content}{fate}"))
     }
 
     fn conclusion(conclusion: &Conclusion<<S::Session as Session>::Answer>) -> String {
         match conclusion {
-            Conclusion::Answered(answer) => Self::prose().variant(answer),
+            Conclusion::Answered(answer) => Self::printer().variant(answer),
             Conclusion::NeverSent => "never sent".to_owned(),
             Conclusion::Unknown => "unknown".to_owned(),
         }
     }
 
-    fn prose() -> Prose {
-        Prose { noise: S::NOISE, first: S::FIRST, abbreviate: S::abbreviate }
+    fn printer() -> Printer {
+        Printer { noise: S::NOISE, first: S::FIRST, abbreviate: S::abbreviate }
     }
 }
 

@@ -6,7 +6,7 @@ use oracles::Oracle;
 use oracles::vr::VrOracle;
 use systems::group::LeaderFinder;
 use systems::service::kv::{Answer, Op};
-use systems::session::{Patience, Retry};
+use systems::session::{ClientTimeouts, Retry};
 use systems::vr::{Beginning, Config, Flaw, Role, View};
 use systems::{ClientId, NodeId, Slot};
 
@@ -37,16 +37,16 @@ impl World<Vr> {
     }
 
     /// A client that asks `first` first, and then the others in turn.
-    pub(super) fn client_of(&mut self, first: NodeId, patience: Patience) -> ClientId {
+    pub(super) fn client_of(&mut self, first: NodeId, timeouts: ClientTimeouts) -> ClientId {
         let mut replicas = self.config.members.clone();
         let place = replicas.iter().position(|&node| node == first).unwrap();
         replicas.rotate_left(place);
-        self.add_client(Retry::new(LeaderFinder::new(replicas), patience))
+        self.add_client(Retry::new(LeaderFinder::new(replicas), timeouts))
     }
 
     /// Such a client begins `op`.
-    pub(super) fn begin_at(&mut self, first: NodeId, patience: Patience, op: Op) -> ClientId {
-        let client = self.client_of(first, patience);
+    pub(super) fn begin_at(&mut self, first: NodeId, timeouts: ClientTimeouts, op: Op) -> ClientId {
+        let client = self.client_of(first, timeouts);
         self.invoke(client, op);
         client
     }
@@ -115,8 +115,8 @@ impl Cluster for Vr {
         VrOracle::new(&world.config)
     }
 
-    fn session(world: &World<Self>, patience: Patience) -> Self::Session {
-        Retry::new(LeaderFinder::new(world.config.members.clone()), patience)
+    fn session(world: &World<Self>, timeouts: ClientTimeouts) -> Self::Session {
+        Retry::new(LeaderFinder::new(world.config.members.clone()), timeouts)
     }
 
     /// Whether all running members are normal in one view and have executed the same complete log, and no other replica takes part.

@@ -11,7 +11,7 @@ use systems::{NodeId, Slot};
 use super::cluster::config;
 use super::{Node, Vr, is_answer, is_beat, is_change, is_prepare, is_report, is_response, is_start_view};
 use crate::kv::{append, get, not_linearizable, put};
-use crate::patience::{HASTY, PATIENT, STUBBORN};
+use crate::timeouts::{HASTY, PATIENT, STUBBORN};
 use crate::world::{Packet, Place, RuleId, World, ms, n};
 
 /// Checks that the schedule fails with `flaw` and succeeds without it.

@@ -11,7 +11,7 @@ use systems::{ClientId, Effect, NodeId, Slot};
 use super::cluster::{append_all, config, with_reserve};
 use super::{Node, Vr, is_answer, is_piece, is_prepare, is_prepare_ok, is_start_epoch};
 use crate::kv::{append, get, put, tokens, value};
-use crate::patience::{PATIENT, STUBBORN};
+use crate::timeouts::{PATIENT, STUBBORN};
 use crate::world::{Moment, World, ms, n};
 
 /// Client ids of administrators start here. Each administrator requests one change, and its id contains the millisecond in which it does
@@ -268,25 +268,25 @@ fn a_change_in_enough_logs_takes_place_even_if_its_primary_is_gone() {
 /// Replicas die at any effect of the step that ends the epoch. None continues without the others, and all return.
 #[test]
 fn a_group_whose_replicas_all_die_during_a_change_recovers() {
-    type Doom = fn(&Effect<Node>) -> bool;
-    let dooms: [Doom; 4] = [
+    type KillPoint = fn(&Effect<Node>) -> bool;
+    let dooms: [KillPoint; 4] = [
         |effect| matches!(effect, Effect::Persist(Record::Epoch(_))),
         |effect| matches!(effect, Effect::Observe(Event::EpochBegan { .. })),
         |effect| matches!(effect, Effect::Send { message: Message::StartEpoch { .. }, .. }),
         |effect| matches!(effect, Effect::Compact(_)),
     ];
-    for doom in dooms {
+    for kill_point in dooms {
         for moment in [Moment::BeforeEffect, Moment::AfterEffect] {
             for after in [&[1, 2, 4][..], &[4, 5, 6]] {
-                die_in_the_middle(doom, moment, after);
+                die_in_the_middle(kill_point, moment, after);
             }
         }
     }
 }
 
-fn die_in_the_middle(doom: fn(&Effect<Node>) -> bool, moment: Moment, after: &[usize]) {
+fn die_in_the_middle(kill_point: fn(&Effect<Node>) -> bool, moment: Moment, after: &[usize]) {
     let (mut world, client) = with_tokens(group(3, 3), 3);
-    (1..=6).for_each(|number| world.doom(n(number), moment, doom));
+    (1..=6).for_each(|number| world.kill_point(n(number), moment, kill_point));
     world.ask_for_members(n(1), Epoch::FIRST, group_of(after));
     world.wait("a replica died at this effect", |world| !world.crashed.is_empty());
     for number in 1..=6 {

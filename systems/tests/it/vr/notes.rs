@@ -11,7 +11,7 @@ use systems::vr::{Config, Event, Operation};
 use super::cluster::{append_all, config};
 use super::{is_beat, is_prepare, is_prepare_ok, is_start_view, is_state};
 use crate::kv::{append, token};
-use crate::patience::{PATIENT, STUBBORN};
+use crate::timeouts::{PATIENT, STUBBORN};
 use crate::world::{World, ms, n};
 
 #[test]

@@ -6,7 +6,7 @@ use systems::vr::{Config, Event};
 use super::cluster::{append_all, config};
 use super::{is_beat, is_prepare, is_state};
 use crate::kv::append;
-use crate::patience::STUBBORN;
+use crate::timeouts::STUBBORN;
 use crate::world::{World, ms, n};
 
 /// Heartbeats that wait on a slow link can arrive after their sender has died.

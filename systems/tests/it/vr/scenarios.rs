@@ -9,8 +9,8 @@ use systems::{ClientId, Conclusion, Slot};
 use super::cluster::{append_all, config};
 use super::{Vr, is_answer};
 use crate::kv::{get, put, token, tokens, value};
-use crate::patience::{HASTY, STUBBORN};
-use crate::world::{Chances, World, ms, n};
+use crate::timeouts::{HASTY, STUBBORN};
+use crate::world::{FaultRates, World, ms, n};
 
 /// Runs the scenario with single commands and with batches.
 fn with_and_without_batches(scenario: impl Fn(&mut World<Vr>, ClientId)) {
@@ -156,9 +156,9 @@ fn uw_recovery_gives_a_restarted_replica_the_complete_log() {
 #[test]
 fn uw_stress_with_a_tenth_of_all_packets_lost() {
     with_and_without_batches(|world, _| {
-        world.chances = Chances { lose: 0.1, ..Chances::default() };
+        world.chances = FaultRates { lose: 0.1, ..FaultRates::default() };
         append_in_rounds(world, 30);
-        world.chances = Chances::default();
+        world.chances = FaultRates::default();
         world.settle();
         let is_executed = |event: &&Event| matches!(event, Event::Executed { outcome: Outcome::Now, .. });
         assert_eq!(world.events_of(n(1)).filter(is_executed).count(), 300);

@@ -6,8 +6,8 @@ use systems::vr::{Batching, Config, Reads};
 
 use super::cluster::{config, with_reserve};
 use super::{Vr, is_prepare, is_state};
-use crate::patience::{HASTY, STUBBORN};
-use crate::storm::{RandomlyTested, check};
+use crate::random_runs::{RandomlyTested, check};
+use crate::timeouts::{HASTY, STUBBORN};
 use crate::world::{Packet, System, World, ms, n};
 
 impl RandomlyTested for Vr {

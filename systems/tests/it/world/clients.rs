@@ -7,7 +7,7 @@ use systems::{
     ClientId, Conclusion, NodeId, Replica, Session, SessionEffect, SessionInput, SessionOutbox, Time,
 };
 
-use super::{Body, Call, CallId, Packet, Place, Sight, System, World};
+use super::{Body, Call, CallId, Observation, Packet, Place, System, World};
 
 pub(super) struct Client<S: Session> {
     session: S,
@@ -36,7 +36,7 @@ impl<S: System> World<S> {
         self.now = self.now + Duration::from_nanos(1);
         let id = CallId(self.calls.len());
         self.calls.push(Call { client, op: op.clone(), called: self.now, ended: None });
-        self.sees(|| Sight::Called { call: id });
+        self.sees(|| Observation::Called { call: id });
         self.clients.get_mut(&client).unwrap().current = Some(id);
         self.step_client(client, SessionInput::Invoke(op));
         id
@@ -111,7 +111,7 @@ impl<S: System> World<S> {
             SessionEffect::Conclude(conclusion) => {
                 let call = client.current.take().expect("an operation is concluded once");
                 self.calls[call.0].ended = Some((self.now, conclusion));
-                self.sees(|| Sight::Ended { call });
+                self.sees(|| Observation::Ended { call });
             }
         }
     }

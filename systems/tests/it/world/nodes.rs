@@ -7,7 +7,7 @@ use systems::server::EventLine;
 use systems::{Boot, Effect, Incarnation, Input, NodeId, Outbox, Replica, Time};
 
 use super::filter::Filter;
-use super::{Body, Packet, Place, Sight, System, World};
+use super::{Body, Observation, Packet, Place, System, World};
 
 /// A host on which a node may run.
 pub(super) struct Host<R: Replica> {
@@ -28,7 +28,7 @@ pub(crate) enum Moment {
 }
 
 /// A planned death at a certain effect.
-pub(super) struct Doom<R: Replica> {
+pub(super) struct KillPoint<R: Replica> {
     node: NodeId,
     moment: Moment,
     matches: Box<dyn Filter<Effect<R>>>,
@@ -65,8 +65,13 @@ impl<S: System> World<S> {
     }
 
     /// Kills `node` at the first effect that matches: a send, a record, an event.
-    pub(crate) fn doom(&mut self, node: NodeId, moment: Moment, matches: impl Filter<Effect<S::Replica>>) {
-        self.dooms.push(Doom { node, moment, matches: Box::new(matches) });
+    pub(crate) fn kill_point(
+        &mut self,
+        node: NodeId,
+        moment: Moment,
+        matches: impl Filter<Effect<S::Replica>>,
+    ) {
+        self.dooms.push(KillPoint { node, moment, matches: Box::new(matches) });
     }
 
     pub(crate) fn pause(&mut self, node: NodeId) {
@@ -111,13 +116,13 @@ impl<S: System> World<S> {
         };
         core.step(now, input, &mut out);
         for effect in out.drain().collect::<Vec<_>>() {
-            let doom = self.doom_of(node, &effect);
-            if doom != Some(Moment::BeforeEffect) {
+            let kill_point = self.doom_of(node, &effect);
+            if kill_point != Some(Moment::BeforeEffect) {
                 self.carry_out(node, effect);
             }
-            if doom.is_some() || self.dies_by_chance(node) {
+            if kill_point.is_some() || self.dies_by_chance(node) {
                 self.crashed.push(node);
-                self.sees(|| Sight::Died { node });
+                self.sees(|| Observation::Died { node });
                 return self.kill(node);
             }
         }
@@ -130,7 +135,7 @@ impl<S: System> World<S> {
     /// Whether `node` dies at `effect`, and when. A planned death happens once.
     fn doom_of(&mut self, node: NodeId, effect: &Effect<S::Replica>) -> Option<Moment> {
         let mut dooms = self.dooms.iter();
-        let index = dooms.position(|doom| doom.node == node && (doom.matches)(effect))?;
+        let index = dooms.position(|kill_point| kill_point.node == node && (kill_point.matches)(effect))?;
         Some(self.dooms.remove(index).moment)
     }
 
@@ -147,7 +152,7 @@ impl<S: System> World<S> {
             }
             Effect::Observe(event) => {
                 S::note(&mut self.observer, node, &event);
-                self.sees(|| Sight::Event { node, event: event.clone() });
+                self.sees(|| Observation::Event { node, event: event.clone() });
                 let (t, incarnation) = (self.now.as_nanos(), self.hosts[&node].incarnation);
                 self.log.push(EventLine { t, wall: 0, node, incarnation, event });
             }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use systems::{NodeId, Replica};
 
 use super::filter::Filter;
-use super::{Chances, LATENCY, Packet, Sight, System, Way, World};
+use super::{FaultRates, LATENCY, Observation, Packet, System, Way, World};
 
 /// What a rule does with the packets it matches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -162,7 +162,7 @@ impl<S: System> World<S> {
     }
 
     fn sees_sent(&mut self, packet: &Packet<S::Replica>, way: Way) {
-        self.sees(|| Sight::Sent { packet: packet.clone(), way });
+        self.sees(|| Observation::Sent { packet: packet.clone(), way });
     }
 
     pub(super) fn put_on_wire(&mut self, packet: Packet<S::Replica>, takes: Duration) {
@@ -205,7 +205,7 @@ impl<S: System> World<S> {
                 continue;
             }
             let late = if self.happens(self.chances.late) {
-                self.rng.u64(0..Chances::LATE_MAX.as_nanos() as u64)
+                self.rng.u64(0..FaultRates::LATE_MAX.as_nanos() as u64)
             } else {
                 0
             };

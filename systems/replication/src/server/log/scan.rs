@@ -141,7 +141,7 @@ impl<'a> Scan<'a> {
                 {
                     return Ok(Found::Torn(CodecError::PayloadDamaged.to_string()));
                 }
-                Err(CodecError::HeaderDamaged) => return self.judge_header(),
+                Err(CodecError::HeaderDamaged) => return self.classify_header(),
                 Err(error) => return Err(self.damaged(self.position, error.to_string())),
             }
         }
@@ -155,7 +155,7 @@ impl<'a> Scan<'a> {
 
     /// A damaged header does not show where its frame ends. It counts as a torn tail if it was not written as a whole, no complete frame
     /// follows, and the rest is no longer than one frame can be.
-    fn judge_header(&mut self) -> Result<Found, LogError> {
+    fn classify_header(&mut self) -> Result<Found, LogError> {
         let begin = self.position.0;
         if (FRAME_LENGTH_MAX as u64) < self.length - begin {
             return Err(self.damaged_header("more than one frame follows"));

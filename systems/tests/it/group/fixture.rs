@@ -7,7 +7,8 @@ use systems::node_id::NodeId;
 use systems::replica::Replica;
 use systems::service::RequestNumber;
 use systems::session::{
-    Conclusion, Patience, Persistence, Retry, RetryTimer, Session, SessionEffect, SessionInput, SessionOutbox,
+    ClientTimeouts, Conclusion, Retry, RetryPolicy, RetryTimer, Session, SessionEffect, SessionInput,
+    SessionOutbox,
 };
 use systems::time::Time;
 
@@ -20,7 +21,7 @@ pub(crate) enum Action<A> {
 }
 
 /// A client that makes requests of the kind `K`.
-pub(crate) struct Scene<K: RequestKind> {
+pub(crate) struct Fixture<K: RequestKind> {
     client: Retry<LeaderFinder<K>>,
     /// The number of the last request.
     pub(crate) number: RequestNumber,
@@ -28,11 +29,11 @@ pub(crate) struct Scene<K: RequestKind> {
     pub(crate) sent: Vec<<K::Replica as Replica>::Request>,
 }
 
-impl<K: RequestKind> Scene<K> {
-    pub(crate) fn new(persistence: Persistence) -> Self {
+impl<K: RequestKind> Fixture<K> {
+    pub(crate) fn new(persistence: RetryPolicy) -> Self {
         let (resend_after, give_up_after) = (Duration::from_millis(400), Duration::from_secs(3));
         let finder = LeaderFinder::new((1..=3).map(NodeId::replica).collect());
-        let client = Retry::new(finder, Patience { resend_after, give_up_after, persistence });
+        let client = Retry::new(finder, ClientTimeouts { resend_after, give_up_after, persistence });
         Self { client, number: RequestNumber(0), sent: Vec::new() }
     }
 

@@ -9,7 +9,7 @@ use systems::NodeId;
 use systems::pb::event::Acknowledgement;
 use systems::pb::{Event, Member, Stamp, View};
 
-use super::Office;
+use super::ViewServiceDriver;
 use crate::script::{Words, run_all};
 
 /// A single view service that a script controls.
@@ -20,13 +20,13 @@ use crate::script::{Words, run_all};
 /// `lose-disk`, `stand-still 100`: restarts the view service, deletes its disk, pauses it. `look`: it checks which servers are silent.
 /// `ask`: the answer to a client. `open`: another view service; `open two`: one in view 2(n1, n2), which is acknowledged.
 struct Counter {
-    office: Office,
+    driver: ViewServiceDriver,
     ghosts: BTreeMap<NodeId, Stamp>,
 }
 
 impl Counter {
     fn open() -> Self {
-        Self { office: Office::open(), ghosts: BTreeMap::new() }
+        Self { driver: ViewServiceDriver::open(), ghosts: BTreeMap::new() }
     }
 
     fn carry_out(&mut self, name: &str, words: &mut Words<'_>) -> Result<String, Box<dyn Error>> {
@@ -35,12 +35,12 @@ impl Counter {
             "ping" => return self.ping(words),
             "ghost" => return self.ghost(words),
             "remember" => self.remember(words)?,
-            "reborn" => self.office.reborn(words.parse("node")?),
+            "reborn" => self.driver.reborn(words.parse("node")?),
             "wait" => return self.wait(words),
-            "restart" => self.office.restart(),
-            "lose-disk" => self.office.disk.clear(),
-            "stand-still" => self.office.stand_still(words.parse("number of intervals")?),
-            "look" => self.office.check_servers(),
+            "restart" => self.driver.restart(),
+            "lose-disk" => self.driver.disk.clear(),
+            "stand-still" => self.driver.stand_still(words.parse("number of intervals")?),
+            "look" => self.driver.check_servers(),
             "ask" => return Ok(self.asked()),
             other => return Err(format!("{other} is no command").into()),
         }
@@ -56,15 +56,15 @@ impl Counter {
         }
         let (n1, n2) = ("n1".parse()?, "n2".parse()?);
         for (node, acknowledged) in [(n1, 0), (n1, 1), (n2, 0), (n2, 2), (n1, 2)] {
-            self.office.ping(node, acknowledged);
+            self.driver.ping(node, acknowledged);
         }
-        self.office.events.clear();
+        self.driver.events.clear();
         Ok(())
     }
 
     fn ping(&mut self, words: &mut Words<'_>) -> Result<String, Box<dyn Error>> {
         let node: NodeId = words.parse("node")?;
-        let told = self.office.ping(node, words.parse("number")?);
+        let told = self.driver.ping(node, words.parse("number")?);
         Ok(self.events() + &answer(node, told.as_ref()))
     }
 
@@ -75,14 +75,14 @@ impl Counter {
             Some("none") => None,
             Some(other) => return Err(format!("{other} cannot be echoed").into()),
         };
-        let told = self.office.ping_once(node, 0, words.parse("number")?, echo);
+        let told = self.driver.ping_once(node, 0, words.parse("number")?, echo);
         Ok(self.events() + &answer(node, told.as_ref()))
     }
 
     fn remember(&mut self, words: &mut Words<'_>) -> Result<(), Box<dyn Error>> {
         let node: NodeId = words.parse("node")?;
-        let life = self.office.life(node);
-        let echo = self.office.echo(node, life).ok_or("it was never answered")?;
+        let life = self.driver.life(node);
+        let echo = self.driver.echo(node, life).ok_or("it was never answered")?;
         self.ghosts.insert(node, echo);
         Ok(())
     }
@@ -95,7 +95,7 @@ impl Counter {
         }
         let mut seen = String::new();
         for interval in 1..=intervals {
-            self.office.wait(&pings);
+            self.driver.wait(&pings);
             for line in self.events().lines() {
                 writeln!(seen, "interval {interval}: {line}")?;
             }
@@ -104,8 +104,8 @@ impl Counter {
     }
 
     fn asked(&mut self) -> String {
-        let view = self.office.view();
-        let state = match self.office.acknowledgement() {
+        let view = self.driver.view();
+        let state = match self.driver.acknowledgement() {
             None => "",
             Some(Acknowledgement::Pending) => ", not acknowledged",
             Some(Acknowledgement::Given) => ", acknowledged",
@@ -115,7 +115,7 @@ impl Counter {
 
     /// The events of the view service since the last command.
     fn events(&mut self) -> String {
-        let events = std::mem::take(&mut self.office.events);
+        let events = std::mem::take(&mut self.driver.events);
         let lines = events.iter().filter_map(|event| match event {
             Event::ViewAnnounced { view } => Some(format!("announces {}\n", shown(view))),
             Event::ViewAcknowledged { view } => Some(format!("view {view} is acknowledged\n")),

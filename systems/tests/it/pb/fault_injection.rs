@@ -28,7 +28,7 @@ fn a_duplicated_request_arrives_twice() {
 /// The state that a view service recovers after it died at its next record.
 fn recovered_after_death(moment: Moment) -> String {
     let mut world = formed();
-    world.doom(vs(), moment, |effect| matches!(effect, Effect::Persist(_)));
+    world.kill_point(vs(), moment, |effect| matches!(effect, Effect::Persist(_)));
     world.kill(n(2));
     world.wait("the view service dies", |world| world.crashed == [vs()]);
     world.start(vs());

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::copying::{Arrival, Incoming, Piece, Received};
+use crate::state_transfer::{Arrival, Incoming, Piece, Received};
 use crate::time::Time;
 
 /// How much more a node can take.

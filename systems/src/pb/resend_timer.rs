@@ -11,7 +11,7 @@ use crate::pb::Config;
 
 /// Resend timer with back-off.
 #[derive(Debug, Clone)]
-pub(crate) struct Reminder {
+pub(crate) struct ResendTimer {
     wait: Duration,
     wait_min: Duration,
     wait_max: Duration,
@@ -19,7 +19,7 @@ pub(crate) struct Reminder {
     is_asking: bool,
 }
 
-impl Reminder {
+impl ResendTimer {
     pub(crate) fn new(config: &Config) -> Self {
         let (wait_min, wait_max) = (config.resend_after, config.resend_after_max);
         Self { wait: wait_min, wait_min, wait_max, is_asking: false }
@@ -52,29 +52,29 @@ impl Reminder {
 
 #[cfg(test)]
 mod tests {
-    use super::Reminder;
+    use super::ResendTimer;
     use crate::node_id::NodeId;
     use crate::pb::Config;
 
     #[test]
     fn a_message_is_repeated_once_for_each_question_that_showed_no_progress() {
-        let mut reminder = Reminder::new(&Config::new(NodeId::replica(9), Vec::new()));
-        assert!(!reminder.stalled(), "an answer without a question");
-        reminder.ask();
-        assert!(reminder.stalled());
-        assert!(!reminder.stalled(), "the same question again");
-        reminder.ask();
-        reminder.progressed();
-        assert!(!reminder.stalled(), "what was asked for has come");
+        let mut resend_timer = ResendTimer::new(&Config::new(NodeId::replica(9), Vec::new()));
+        assert!(!resend_timer.stalled(), "an answer without a question");
+        resend_timer.ask();
+        assert!(resend_timer.stalled());
+        assert!(!resend_timer.stalled(), "the same question again");
+        resend_timer.ask();
+        resend_timer.progressed();
+        assert!(!resend_timer.stalled(), "what was asked for has come");
     }
 
     #[test]
     fn the_time_between_unanswered_questions_grows_up_to_a_limit() {
         let config = Config::new(NodeId::replica(9), Vec::new());
-        let mut reminder = Reminder::new(&config);
+        let mut resend_timer = ResendTimer::new(&config);
         let waits = [(); 10].map(|()| {
-            reminder.ask();
-            reminder.wait()
+            resend_timer.ask();
+            resend_timer.wait()
         });
         assert!(waits.is_sorted());
         assert_eq!(waits.last(), Some(&config.resend_after_max));

@@ -5,7 +5,7 @@ use systems::{NodeId, Replica, Time};
 use super::{CallId, Packet, System, World};
 
 /// A visible event.
-pub(crate) enum Sight<S: System> {
+pub(crate) enum Observation<S: System> {
     /// A node logged an event.
     Event { node: NodeId, event: <S::Replica as Replica>::Event },
     /// A packet was sent; `way` says what happens to it.
@@ -36,13 +36,13 @@ impl<S: System> World<S> {
     }
 
     /// The visible events since the last call; empty if they are not recorded.
-    pub(crate) fn seen(&mut self) -> Vec<(Time, Sight<S>)> {
+    pub(crate) fn seen(&mut self) -> Vec<(Time, Observation<S>)> {
         self.sights.as_mut().map(std::mem::take).unwrap_or_default()
     }
 
-    pub(super) fn sees(&mut self, sight: impl FnOnce() -> Sight<S>) {
+    pub(super) fn sees(&mut self, observation: impl FnOnce() -> Observation<S>) {
         if let Some(sights) = &mut self.sights {
-            sights.push((self.now, sight()));
+            sights.push((self.now, observation()));
         }
     }
 }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use crate::copying::{Piece, Wanted, Whole};
+use crate::state_transfer::{Piece, Wanted, Whole};
 use crate::time::Time;
 
 /// Maximum number of states that are kept. A node that needs another one has to ask again later.
@@ -87,7 +87,7 @@ impl<P: Copy> Outgoing<P> {
 #[cfg(test)]
 mod tests {
     use super::{Outgoing, SILENCE_MAX};
-    use crate::copying::{Piece, Received, Wanted, Whole};
+    use crate::state_transfer::{Piece, Received, Wanted, Whole};
     use crate::time::Time;
 
     fn state(seed: u8) -> (u8, Whole) {

@@ -2,21 +2,21 @@
 //! others are scripts (`testdata/pb/findings.txt`), as are V1 to V9, those of the view service. Several are also the schedule of a flaw in
 //! `flaws`, which must succeed without the flaw.
 
-use systems::copying::Whole;
 use systems::pb::{
     Config, Event, Member, Message, Node, Refusal, Request, Response, Role, Stamp, SyncPiece, View,
     ViewNumber,
 };
 use systems::service::RequestNumber;
 use systems::service::kv::{Answer, Rule};
+use systems::state_transfer::Whole;
 use systems::{ClientId, Conclusion, Effect, Incarnation, Input, Replica, Time};
 
 use super::cluster::{config, formed, vs};
-use super::office::{boot, step};
+use super::view_service_driver::{boot, step};
 use super::{Pb, is_busy, is_expired, is_moved, is_ping};
 use crate::cluster::Cluster;
 use crate::kv::{append, get, put, value};
-use crate::patience::HASTY;
+use crate::timeouts::HASTY;
 use crate::world::{Body, Place, World, ms, n};
 
 fn executed_by(world: &World<Pb>, node: usize) -> usize {

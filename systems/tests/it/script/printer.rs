@@ -14,7 +14,7 @@ const TAG: &str = "event";
 const NUMBERS_SHOWN_MAX: usize = 8;
 
 /// How a system prints its values.
-pub(super) struct Prose {
+pub(super) struct Printer {
     /// Fields that are left out.
     pub(super) noise: &'static [&'static str],
     /// Fields that are shown before the others, in this order.
@@ -23,7 +23,7 @@ pub(super) struct Prose {
     pub(super) abbreviate: fn(&Value) -> Option<String>,
 }
 
-impl Prose {
+impl Printer {
     /// An enum's variant with its fields: `view-installed view=2(n1, n2) role=primary`.
     pub(super) fn variant(&self, it: &impl Serialize) -> String {
         match &serde_json::to_value(it).unwrap() {

@@ -2,25 +2,25 @@
 
 use std::time::Duration;
 
-use systems::session::{Patience, Persistence};
+use systems::session::{ClientTimeouts, RetryPolicy};
 
 /// Repeats a request until it is answered.
-pub(crate) const STUBBORN: Patience = Patience {
+pub(crate) const STUBBORN: ClientTimeouts = ClientTimeouts {
     resend_after: Duration::from_millis(150),
     give_up_after: Duration::from_secs(600),
-    persistence: Persistence::Retry,
+    persistence: RetryPolicy::Retry,
 };
 
 /// Gives up after the first time-out.
-pub(crate) const HASTY: Patience = Patience {
+pub(crate) const HASTY: ClientTimeouts = ClientTimeouts {
     resend_after: Duration::from_millis(250),
     give_up_after: Duration::from_secs(5),
-    persistence: Persistence::GiveUp,
+    persistence: RetryPolicy::GiveUp,
 };
 
 /// Sends a request once and waits for long.
-pub(crate) const PATIENT: Patience = Patience {
+pub(crate) const PATIENT: ClientTimeouts = ClientTimeouts {
     resend_after: Duration::from_secs(60),
     give_up_after: Duration::from_secs(60),
-    persistence: Persistence::GiveUp,
+    persistence: RetryPolicy::GiveUp,
 };

@@ -7,8 +7,8 @@ use systems::{ClientId, Conclusion, NodeId, Replica, Time};
 
 use crate::cluster::Cluster;
 use crate::kv::{append, cas, get, put};
-use crate::patience::{HASTY, STUBBORN};
-use crate::world::{Body, Chances, Packet, RuleId, World, ms};
+use crate::timeouts::{HASTY, STUBBORN};
+use crate::world::{Body, FaultRates, Packet, RuleId, World, ms};
 
 /// A system for random schedules.
 pub(crate) trait RandomlyTested: Cluster {
@@ -37,7 +37,7 @@ pub(crate) struct RandomRun {
     pub(crate) reader: Option<usize>,
     /// Total number of operations.
     pub(crate) operations: usize,
-    pub(crate) chances: Chances,
+    pub(crate) chances: FaultRates,
     /// Mean time between two faults (cuts, holds, pauses, kills) in milliseconds.
     pub(crate) trouble_every_ms: u64,
 }
@@ -47,7 +47,7 @@ pub(crate) const STORM: RandomRun = RandomRun {
     clients: 4,
     reader: None,
     operations: 60,
-    chances: Chances { crash: 0.0005, ..Chances::UNRELIABLE },
+    chances: FaultRates { crash: 0.0005, ..FaultRates::UNRELIABLE },
     trouble_every_ms: 150,
 };
 
@@ -66,10 +66,10 @@ struct Run<S: RandomlyTested> {
     settings: RandomRun,
     clients: Vec<ClientId>,
     begun: usize,
-    troubles: Vec<Trouble>,
+    troubles: Vec<Fault>,
 }
 
-enum Trouble {
+enum Fault {
     Rule(RuleId),
     Paused(NodeId),
     Dead(NodeId),
@@ -144,7 +144,7 @@ impl<S: RandomlyTested> Run<S> {
     }
 
     fn trouble(&mut self) {
-        self.troubles.extend(self.world.crashed.drain(..).map(Trouble::Dead));
+        self.troubles.extend(self.world.crashed.drain(..).map(Fault::Dead));
         let every = self.settings.trouble_every_ms;
         if self.troubles.len() < TROUBLES_MAX && self.world.rng.u64(0..every) < 20 {
             self.begin_trouble();
@@ -162,42 +162,42 @@ impl<S: RandomlyTested> Run<S> {
         let spares_clients = self.world.rng.bool();
         let lose = |world: &mut World<S>, concerns: fn(&Packet<S::Replica>, NodeId) -> bool| {
             let is_hit = move |packet: &Packet<_>| packet.is_among_nodes() || !spares_clients;
-            Trouble::Rule(world.lose(move |packet| is_hit(packet) && concerns(packet, one)))
+            Fault::Rule(world.lose(move |packet| is_hit(packet) && concerns(packet, one)))
         };
         let trouble = match self.world.rng.u8(0..12) {
             0 => lose(&mut self.world, Packet::concerns),
             1 => lose(&mut self.world, Packet::comes_from),
             2 => lose(&mut self.world, Packet::goes_to),
-            3 => Trouble::Rule(self.world.cut(one, other)),
-            4 => Trouble::Rule(self.world.hold(move |packet| packet.goes(one, other))),
-            5 => Trouble::Rule(self.world.hold(move |packet| packet.comes_from(one))),
+            3 => Fault::Rule(self.world.cut(one, other)),
+            4 => Fault::Rule(self.world.hold(move |packet| packet.goes(one, other))),
+            5 => Fault::Rule(self.world.hold(move |packet| packet.comes_from(one))),
             6 | 7 if running.contains(&one) && !self.world.is_paused(one) => {
                 self.world.pause(one);
-                Trouble::Paused(one)
+                Fault::Paused(one)
             }
             8 | 9 if S::expendable(&self.world.observer, &running).contains(&one) => {
                 self.world.kill(one);
-                Trouble::Dead(one)
+                Fault::Dead(one)
             }
-            10 => Trouble::Rule(self.world.hold_next(2, |packet| matches!(packet.body, Body::Request(_)))),
-            11 => Trouble::Rule(self.world.hold(S::replicates)),
+            10 => Fault::Rule(self.world.hold_next(2, |packet| matches!(packet.body, Body::Request(_)))),
+            11 => Fault::Rule(self.world.hold(S::replicates)),
             _ => return,
         };
         self.troubles.push(trouble);
     }
 
-    fn end_trouble(&mut self, trouble: Trouble) {
+    fn end_trouble(&mut self, trouble: Fault) {
         match trouble {
-            Trouble::Rule(rule) if self.world.rng.bool() => self.world.end(rule),
-            Trouble::Rule(rule) => self.world.end_reversed(rule),
-            Trouble::Paused(node) => self.world.resume(node),
-            Trouble::Dead(node) => self.world.start(node),
+            Fault::Rule(rule) if self.world.rng.bool() => self.world.end(rule),
+            Fault::Rule(rule) => self.world.end_reversed(rule),
+            Fault::Paused(node) => self.world.resume(node),
+            Fault::Dead(node) => self.world.start(node),
         }
     }
 
     fn heal(&mut self) {
-        self.world.chances = Chances::default();
-        self.troubles.extend(self.world.crashed.drain(..).map(Trouble::Dead));
+        self.world.chances = FaultRates::default();
+        self.troubles.extend(self.world.crashed.drain(..).map(Fault::Dead));
         for trouble in std::mem::take(&mut self.troubles) {
             self.end_trouble(trouble);
         }

@@ -6,9 +6,9 @@ use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
 
-use crate::copying::fitting;
 use crate::service::Digest;
 use crate::slot::Slot;
+use crate::state_transfer::fitting;
 
 /// The entries after a base, in order.
 #[derive(Debug, Clone)]

@@ -1,4 +1,4 @@
-//! A single view service and the pings to it, one by one. Time passes only in [`Office::wait`].
+//! A single view service and the pings to it, one by one. Time passes only in [`ViewServiceDriver::wait`].
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use crate::world::n;
 
 mod script;
 
-pub(super) struct Office {
+pub(super) struct ViewServiceDriver {
     node: Node,
     config: Config,
     now: Time,
@@ -24,10 +24,10 @@ pub(super) struct Office {
     pub(super) events: Vec<Event>,
 }
 
-impl Office {
+impl ViewServiceDriver {
     pub(super) fn open() -> Self {
         let config = Config::new(vs(), (1..=4).map(n).collect());
-        let mut office = Self {
+        let mut driver = Self {
             node: Node::recover(&config, boot(vs(), 1), Vec::new()),
             config,
             now: Time::from_nanos(1),
@@ -36,8 +36,8 @@ impl Office {
             echoes: BTreeMap::new(),
             events: Vec::new(),
         };
-        office.step(Input::Start);
-        office
+        driver.step(Input::Start);
+        driver
     }
 
     /// The view service dies and restarts with its disk.
