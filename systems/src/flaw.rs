@@ -1,4 +1,4 @@
-//! Known bugs that can be injected into a system. Each system declares its own bugs in one table, with [`flaws!`].
+//! Flaws that can be injected into a system. Each system declares its own bugs in one table, with [`flaws!`].
 //!
 //! They come from published papers, courses and programs. A test injects one and checks that it is found.
 

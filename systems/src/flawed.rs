@@ -1,4 +1,4 @@
-//! Known bugs that need no change of the protocol code: they only change what a restarted node finds on its disk, what it receives, or what
+//! Flaws that need no change of the protocol code: they only change what a restarted node finds on its disk, what it receives, or what
 //! it does. They are applied between the protocol code and the program that runs it, so that the protocol does not mention them.
 
 use crate::replica::{Effect, Input, Outbox, Replica};

@@ -98,7 +98,7 @@ pub struct Config {
     pub patience: Duration,
     /// Maximum time after many rounds without a leader.
     pub patience_max: Duration,
-    /// How often a leader sends a heartbeat; well below the patience.
+    /// How often a leader sends a heartbeat; well below the timeout.
     pub beat_interval: Duration,
     /// How long to wait before the first repetition of a request.
     pub resend_after: Duration,
@@ -113,7 +113,7 @@ pub struct Config {
     pub reads: Reads,
     /// Whether a node asks a quorum before it begins another round. Without that, one node that hears nothing ends every turn.
     pub pre_vote: bool,
-    /// The known bug to inject, if any.
+    /// The flaw to inject, if any.
     pub flaw: Option<Flaw>,
 }
 
@@ -152,7 +152,7 @@ impl Config {
         rules::quorum(self)
     }
 
-    /// For how long after a message of its leader a node ignores other candidates; a little less than the patience of any node.
+    /// For how long after a message of its leader a node ignores other candidates; a little less than the election timeout of any node.
     pub(crate) fn leader_protection(&self) -> Duration {
         self.patience * 3 / 4
     }

@@ -90,7 +90,7 @@ pub struct Config {
     pub queue_ops_max: usize,
     /// Maximum number of clients whose last answer is remembered; at least 1.
     pub clients_max: usize,
-    /// The known bug to inject, if any.
+    /// The flaw to inject, if any.
     pub flaw: Option<Flaw>,
 }
 
@@ -101,7 +101,7 @@ pub enum Node {
     ViewService(Box<ViewService>),
     /// Stores the data.
     Server(Box<Server>),
-    /// Has stopped for good. Only a known bug does that.
+    /// Has stopped for good. Only a flaw does that.
     Halted,
 }
 

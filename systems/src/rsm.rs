@@ -84,7 +84,7 @@ pub struct Config {
     pub patience: Duration,
     /// How long a member may make no progress.
     pub stall_after: Duration,
-    /// How often the primary sends heartbeats; well below the patience.
+    /// How often the primary sends heartbeats; well below the timeout.
     pub beat_interval: Duration,
     /// How long to wait before a request for state is repeated.
     pub resend_after: Duration,
@@ -94,7 +94,7 @@ pub struct Config {
     pub page_bytes_max: usize,
     /// Maximum size of a piece of a snapshot in one message, in bytes; at least 1.
     pub piece_bytes_max: usize,
-    /// The known bug to inject, if any.
+    /// The flaw to inject, if any.
     pub flaw: Option<Flaw>,
 }
 
@@ -117,7 +117,8 @@ impl Config {
 
     /// A transfer of state that begins now.
     pub(crate) fn fetching(&self) -> Fetching {
-        let (wait, wait_max) = (self.resend_after, self.patience.max(self.resend_after));
+        let wait = self.resend_after;
+        let wait_max = self.patience.max(self.resend_after);
         let bytes_max = self.page_bytes_max;
         Fetching::new(Pace { wait, wait_max, bytes: FIRST_PAGE_BYTES.min(bytes_max), bytes_max })
     }

@@ -226,7 +226,8 @@ mod tests {
 
     #[test]
     fn a_state_arrives_complete_even_if_every_piece_comes_twice() {
-        let (whole, mut incoming) = (whole(3), Incoming::default());
+        let whole = whole(3);
+        let mut incoming = Incoming::default();
         let mut arrived = None;
         for piece in whole.pieces(64) {
             assert!(piece.bytes.len() <= 64);
@@ -243,7 +244,9 @@ mod tests {
 
     #[test]
     fn pieces_of_two_states_are_never_mixed() {
-        let (one, other, mut incoming) = (whole(3), whole(5), Incoming::default());
+        let one = whole(3);
+        let other = whole(5);
+        let mut incoming = Incoming::default();
         assert_eq!(incoming.accept(&one.piece(0, 64)), Arrival::Partial);
         assert_eq!(incoming.accept(&other.piece(64, 64)), Arrival::Known);
         assert_eq!(incoming.bytes(), 64);
@@ -257,7 +260,9 @@ mod tests {
 
     #[test]
     fn a_sender_continues_after_the_received_part_and_starts_again_with_another_state() {
-        let (one, other, mut incoming) = (whole(3), whole(5), Incoming::default());
+        let one = whole(3);
+        let other = whole(5);
+        let mut incoming = Incoming::default();
         incoming.accept(&one.next_piece(incoming.received(), 64));
         assert_eq!(one.next_piece(incoming.received(), 64).offset, 64);
         assert_eq!(other.next_piece(incoming.received(), 64).offset, 0);

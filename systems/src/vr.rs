@@ -24,7 +24,7 @@
 //! * **No replica enters an epoch until it has everything that was committed before it.** Until then, a new member answers nothing, and an
 //!   old member is still in the old epoch, also on disk, and counts there ([`Flaw::EpochWithoutTransfer`]).
 //! * **A primary that hears too few backups stops sending heartbeats.** Otherwise, if a link carried its heartbeats but not the answers,
-//!   the group would wait for it for ever.
+//!   the group would wait for it forever.
 //!
 //! Invariants, and the functions that keep them. They are also checked at every change of status (`Node::change_status`):
 //! * v' <= v, and v never decreases, also over restarts (`Node::enter`, `Store::install`). Both belong to one epoch (`Node::end_epoch`,
@@ -134,7 +134,7 @@ pub struct Config {
     pub entries_bytes_max: usize,
     /// Number of commands after which a snapshot is taken, at the earliest; at least 1. As many are kept before it.
     pub checkpoint_ops: usize,
-    /// The known bug to inject, if any.
+    /// The flaw to inject, if any.
     pub flaw: Option<Flaw>,
 }
 

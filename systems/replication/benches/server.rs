@@ -119,7 +119,8 @@ fn report(what: &str, requests: usize, body: impl FnOnce(usize)) {
     let begun = Instant::now();
     body(requests);
     let took = begun.elapsed().as_secs_f64();
-    let (rate, each) = (requests as f64 / took, took / requests as f64 * 1e6);
+    let rate = requests as f64 / took;
+    let each = took / requests as f64 * 1e6;
     println!("{what:50} {rate:>10.0} requests/s {each:>10.2} us each");
 }
 
@@ -139,7 +140,9 @@ async fn pipeline(address: SocketAddr, requests: usize) {
     let client = u64::from(stream.local_addr().unwrap().port());
     stream.write_all(&Hello { from: Initiator::Client(ClientId(client)) }.encode()).await.unwrap();
     let frame = encode(&0_u64, Position::WIRE).unwrap();
-    let (mut asked, mut answered, mut buffer) = (0, 0, vec![0; 64 * 1024]);
+    let mut asked = 0;
+    let mut answered = 0;
+    let mut buffer = vec![0; 64 * 1024];
     while answered < requests * frame.len() {
         let more = (WINDOW - (asked - answered / frame.len())).min(requests - asked);
         stream.write_all(&frame.repeat(more)).await.unwrap();

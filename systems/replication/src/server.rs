@@ -120,7 +120,7 @@ pub fn serve<R: Replica + 'static>(
 #[derive(Debug, Clone, Copy)]
 pub struct ServeOptions<E> {
     pub event_format: EventFormat<E>,
-    /// How long it runs; `None` for ever.
+    /// How long it runs; `None` forever.
     pub lasts: Option<Duration>,
 }
 
@@ -191,7 +191,8 @@ impl<R: Replica + 'static> Server<R> {
             .iter()
             .map(|entry| {
                 codec::decode(&entry.record).map_err(|source| {
-                    let (path, position) = (log.path().to_owned(), entry.position.0);
+                    let path = log.path().to_owned();
+                    let position = entry.position.0;
                     ServerError::Record { path, position, source }
                 })
             })

@@ -1,4 +1,4 @@
-//! The client's part of a protocol, also sans-IO. It includes request numbers, retries and time-outs, because these cause duplicates.
+//! The client's part of a protocol, also sans-IO. It includes request numbers, retries and timeouts, because these cause duplicates.
 
 use std::fmt::Debug;
 use std::time::Duration;
@@ -19,7 +19,7 @@ pub use timeouts::{ClientTimeouts, RetryPolicy};
 pub enum Conclusion<A> {
     /// It took effect, with this answer.
     Answered(A),
-    /// It surely did not and will not take effect: no request for it was ever sent.
+    /// It definitely did not and will not take effect: no request for it was ever sent.
     NeverSent,
     /// It may have taken effect, or may still do so at any later time.
     Unknown,

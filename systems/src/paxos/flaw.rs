@@ -1,9 +1,9 @@
-//! Known bugs of Paxos implementations. Each changes one rule of the protocol, and is off by default.
+//! Flaws of Paxos implementations. Each changes one rule of the protocol, and is off by default.
 
 use crate::flaw::flaws;
 
 flaws! {
-    /// A known bug of the Paxos log.
+    /// A flaw of the Paxos log.
     pub enum Flaw {
         GatherCommittedOnly = "px-gather-committed-only" {
             summary: "a promise reports committed values, not accepted ones",
@@ -92,7 +92,7 @@ flaws! {
         BroadcastSubset = "px-broadcast-subset" {
             summary: "a leader sends only to as many nodes as a quorum needs",
             source: "YASP, genconfig.py: bcpeers",
-            anomaly: "unavailable with a majority up, nodes that lag for ever"
+            anomaly: "unavailable with a majority up, nodes that lag forever"
         }
 
         RoundWithoutQuorum = "px-round-without-quorum" {
@@ -102,15 +102,15 @@ flaws! {
         }
 
         BlockingSend = "px-blocking-send" {
-            summary: "a leader waits for every peer's answer before it sends anything else",
+            summary: "a leader waits forevery peer's answer before it sends anything else",
             source: "YASP, synchronous Call",
             anomaly: "unavailable with a majority up"
         }
 
         SyncLongerThanTimeout = "px-sync-longer-than-timeout" {
-            summary: "a new leader has to read the whole history within one fixed time-out",
+            summary: "a new leader has to read the whole history within one fixed timeout",
             source: "YASP, Sync",
-            anomaly: "unavailable for ever once the log is long"
+            anomaly: "unavailable forever once the log is long"
         }
 
         StartNeedsAllPeers = "px-start-needs-all-peers" {

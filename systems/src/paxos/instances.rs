@@ -22,7 +22,7 @@ use crate::service::kv::{KeyValue, Op};
 use crate::slot::Slot;
 use crate::time::Time;
 
-/// The size of an instance's data in the course's runs, in bytes.
+/// The size of an instance's data in the logs of `node instances`, in bytes.
 pub const INSTANCE_BYTES: usize = 1000;
 
 /// Maximum number of a node's instances that are not committed yet.
@@ -132,7 +132,8 @@ impl InstanceNode {
     fn propose(&mut self, now: Time, out: &mut Outbox<Self>) {
         let leading = self.node.leading();
         if leading != self.turn {
-            (self.turn, self.in_turn) = (leading, 0);
+            self.turn = leading;
+            self.in_turn = 0;
         }
         let is_over = self.started.is_none_or(|started| self.config.proposes_for <= now.since(started));
         let most = self.config.log.turn.map_or(u64::MAX, |turn| turn.commands_max);

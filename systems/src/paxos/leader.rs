@@ -160,7 +160,8 @@ impl Leader {
         }
         let quorum = preparing.quorum();
         let (imposed, through) = preparing.impose(log, &mut self.waiting, config);
-        let (ballot, committed) = (self.ballot, log.committed());
+        let ballot = self.ballot;
+        let committed = log.committed();
         out.observe(Event::TookOver { ballot, quorum, committed, imposed: through });
         self.stage = Stage::Leading(Proposing::begin(committed.next(), imposed));
         Missing::Nothing

@@ -194,7 +194,8 @@ impl Log {
     pub(super) fn commit(&mut self, role: Role, config: &Config, out: &mut Outbox<Node>) -> Option<Executed> {
         let slot = self.committed.next();
         let entry = self.acceptor.entry(slot).expect("a slot is decided by a node that holds its value");
-        let (value, ballot) = (entry.value.digest(), entry.ballot);
+        let value = entry.value.digest();
+        let ballot = entry.ballot;
         let command = entry.value.command().cloned();
         self.committed = slot;
         let done = command.map(|command| {

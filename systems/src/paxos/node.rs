@@ -40,7 +40,7 @@ pub struct Node {
     status: Status,
     /// The time of the last message from each peer.
     heard: BTreeMap<NodeId, Time>,
-    /// The peers it waits for before it takes part. Used only by a known bug.
+    /// The peers it waits for before it takes part. Used only by a flaw.
     start_up: Option<StartUp>,
 }
 

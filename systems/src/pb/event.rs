@@ -58,7 +58,7 @@ pub enum Event {
     },
     /// A message was ignored.
     Ignored { from: NodeId, reason: Reason },
-    /// The node stopped for good without exiting. Only a known bug does that.
+    /// The node stopped for good without exiting. Only a flaw does that.
     Halted { why: String },
 }
 

@@ -1,10 +1,10 @@
-//! Known bugs of primary/backup services, from published courses, lecture notes and their solutions. Each changes one rule of the protocol,
+//! Flaws of primary/backup services, from published courses, lecture notes and their solutions. Each changes one rule of the protocol,
 //! and is off by default.
 
 use crate::flaw::flaws;
 
 flaws! {
-    /// A known bug of the primary/backup service.
+    /// A flaw of the primary/backup service.
     pub enum Flaw {
         GetLocalRead = "pb-get-local-read" {
             summary: "a get is answered from the primary's own store without asking the backup",

@@ -21,7 +21,7 @@ pub enum Message {
         /// The last view that it has acknowledged; [`ViewNumber::NONE`] after a restart. From a primary this means that its backup, if
         /// there is one, has the complete state.
         acknowledged: ViewNumber,
-        /// The last answer that this incarnation received. A ping without a recent echo does not count as a sign of life, because it may
+        /// The last answer that this incarnation received. A ping without a recent echo does not count as proof of liveness, because it may
         /// have been delayed for long.
         echo: Option<Stamp>,
     },

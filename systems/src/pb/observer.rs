@@ -98,7 +98,7 @@ impl Observer {
         let Some((view, acknowledgement)) = &self.newest else {
             return BTreeSet::new();
         };
-        let backup = view.backup.filter(|_| *acknowledgement == Acknowledgement::Given);
+        let backup = if *acknowledgement == Acknowledgement::Given { view.backup } else { None };
         let members = [Some(view.primary), backup].into_iter().flatten();
         members.filter(|member| self.is_running(*member, running)).map(|member| member.node).collect()
     }

@@ -21,7 +21,8 @@ pub(crate) struct ResendTimer {
 
 impl ResendTimer {
     pub(crate) fn new(config: &Config) -> Self {
-        let (wait_min, wait_max) = (config.resend_after, config.resend_after_max);
+        let wait_min = config.resend_after;
+        let wait_max = config.resend_after_max;
         Self { wait: wait_min, wait_min, wait_max, is_asking: false }
     }
 

@@ -36,7 +36,7 @@ pub struct Server {
     status: Status,
     /// The last answer of the view service to this incarnation.
     echo: Option<Stamp>,
-    /// Whether the view service has not answered the last ping yet. Used only by a known bug.
+    /// Whether the view service has not answered the last ping yet. Used only by a flaw.
     awaits_answer: bool,
 }
 
@@ -104,7 +104,9 @@ impl Server {
     }
 
     fn ping(&mut self, out: &mut Outbox<Node>) {
-        let (incarnation, acknowledged, echo) = (self.me.incarnation, self.acknowledged, self.echo);
+        let incarnation = self.me.incarnation;
+        let acknowledged = self.acknowledged;
+        let echo = self.echo;
         out.send(self.config.service, Message::Ping { incarnation, acknowledged, echo });
         self.awaits_answer = true;
     }

@@ -13,7 +13,7 @@
 //! **Why these rules are safe.** Only a server with the complete state may become primary. The acknowledgement of a view says that its
 //! backup has the complete state, so a change of primary waits for it. A change that keeps the primary lets no other server act, so it
 //! would be safe at any time. It still waits for the acknowledgement, because a second change during the first one is useless, with one
-//! exception: the backup dies while it is being synchronised. Then the primary would wait for the backup for ever, and the view service for
+//! exception: the backup dies while it is being synchronised. Then the primary would wait for the backup forever, and the view service for
 //! the acknowledgement. The only way out is to drop the backup. That is safe: the primary stays, and has the complete state however far the
 //! synchronisation got; no other server may act in either view; and if the primary had acknowledged the old view without this service
 //! knowing, it has itself executed every operation that was answered in that view. Its late acknowledgement names another number and has no

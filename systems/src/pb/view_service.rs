@@ -7,7 +7,7 @@
 //! Invariants:
 //! * A view or an acknowledgement has no outside effect until it is on disk.
 //! * Silence is measured on its own clock, and only while it runs. After a restart it gives every server the full time again.
-//! * A ping counts as a sign of life of one incarnation of a server, and only if it echoes a recent answer to that incarnation. Answers are
+//! * A ping counts as proof of liveness of one incarnation of a server, and only if it echoes a recent answer to that incarnation. Answers are
 //!   numbered, so of two incarnations, the one that echoes the later answer is the later one. Its first such ping declares the earlier one
 //!   dead, and delayed pings of the earlier one have no effect any more.
 //! * A view changes only in answer to a ping of its next primary. That server was alive a moment ago, and learns of the view first.
@@ -50,7 +50,7 @@ struct Decided {
     acknowledgement: Acknowledgement,
 }
 
-/// The last sign of life of a server.
+/// When a server was last heard from.
 #[derive(Debug, Clone, Copy)]
 struct LastSeen {
     incarnation: Incarnation,
@@ -118,7 +118,8 @@ impl ViewService {
         // An acknowledgement counts even if it is late.
         self.acknowledge(member, acknowledged, out);
         if let Some(echoed_ns) = self.recent_echo(member, echo) {
-            let (incarnation, at) = (member.incarnation, self.clock.time());
+            let incarnation = member.incarnation;
+            let at = self.clock.time();
             self.heard.insert(member.node, LastSeen { incarnation, at, echoed_ns });
             self.start_first_view(member, out);
             self.change_view(member, out);
@@ -194,7 +195,8 @@ impl ViewService {
 
     /// The servers with a recent sign of life.
     fn alive(&self) -> BTreeSet<Member> {
-        let (now, silence_max) = (self.clock.time(), self.config.dead_after());
+        let now = self.clock.time();
+        let silence_max = self.config.dead_after();
         let live = self.heard.iter().filter(|(_, heard)| now.since(heard.at) <= silence_max);
         live.map(|(&node, heard)| Member { node, incarnation: heard.incarnation }).collect()
     }

@@ -70,7 +70,9 @@ impl Agreement {
     pub(super) fn begin(&mut self, now: Time, me: NodeId, members: Vec<NodeId>) -> Ballot {
         let promised = self.acceptor.promised().map_or(Round::ZERO, |ballot| ballot.round);
         let ballot = Ballot { round: promised.max(self.heard).next(), node: me };
-        let (promises, reported, proposal) = (BTreeMap::new(), None, None);
+        let promises = BTreeMap::new();
+        let reported = None;
+        let proposal = None;
         self.attempt = Some(Attempt { ballot, began: now, members, promises, reported, proposal });
         ballot
     }

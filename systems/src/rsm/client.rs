@@ -1,4 +1,4 @@
-//! A client: finds the primary, and repeats its request until it is answered. It does so like the clients of other groups; only known bugs of
+//! A client: finds the primary, and repeats its request until it is answered. It does so like the clients of other groups; only flaws of
 //! clients are added here.
 
 use std::collections::BTreeSet;
@@ -16,9 +16,9 @@ use crate::time::Time;
 #[derive(Debug, Clone)]
 pub struct Client<S: Service> {
     session: Retry<LeaderFinder<Node<S>>>,
-    /// The known bug that it has, if any.
+    /// The flaw that it has, if any.
     flaw: Option<Flaw>,
-    /// The nodes that it could not reach and never asks again, because of a known bug.
+    /// The nodes that it could not reach and never asks again, because of a flaw.
     unreachable: BTreeSet<NodeId>,
 }
 

@@ -17,7 +17,7 @@ pub(super) struct FailureDetector {
     peers: BTreeMap<NodeId, LastSeen>,
 }
 
-/// The last signs of life of a member.
+/// When a member was last heard from.
 #[derive(Debug, Clone, Copy)]
 struct LastSeen {
     /// When any message of it arrived.
@@ -72,7 +72,8 @@ mod tests {
     #[test]
     fn a_member_is_gone_when_it_is_silent_and_when_it_does_nothing() {
         let config = Config::new((1..=3).map(NodeId::replica).collect());
-        let (timeout, at) = (config.patience, |ms| Time::ZERO + Duration::from_millis(ms));
+        let timeout = config.patience;
+        let at = |ms| Time::ZERO + Duration::from_millis(ms);
         let mut failure_detector = FailureDetector::new(Time::ZERO, (2..=3).map(NodeId::replica));
         assert_eq!(failure_detector.suspect(at(100), timeout, &config), None);
         failure_detector.hear(at(200), NodeId::replica(2));

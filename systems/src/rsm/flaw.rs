@@ -1,9 +1,9 @@
-//! Known bugs of replicated state machines whose members agree on each view. Each changes one rule of the protocol, and is off by default.
+//! Flaws of replicated state machines whose members agree on each view. Each changes one rule of the protocol, and is off by default.
 
 use crate::flaw::flaws;
 
 flaws! {
-    /// A known bug of the replicated state machine.
+    /// A flaw of the replicated state machine.
     pub enum Flaw {
         PrimaryExecutesFirst = "rsm-primary-executes-first" {
             summary: "the primary executes and answers before the backups have executed",
@@ -62,7 +62,7 @@ flaws! {
         RpcInHandler = "rsm-rpc-in-handler" {
             summary: "the primary tells a client that others want its lock, and serves no other client until that one has answered",
             source: "yfs lab 7, step one: no calls inside a handler",
-            anomaly: "unavailable for ever"
+            anomaly: "unavailable forever"
         }
 
         RetryLostOnFailover = "rsm-retry-lost-on-failover" {

@@ -67,7 +67,8 @@ enum Status<S: Service> {
 
 impl<S: Service> Node<S> {
     fn on_start(&mut self, now: Time, out: &mut Outbox<Self>) {
-        (self.last_tick, self.proposes_after) = (now, now);
+        self.last_tick = now;
+        self.proposes_after = now;
         out.observe(Event::Started {
             node: self.me,
             incarnation: self.incarnation,
@@ -153,7 +154,8 @@ impl<S: Service> Node<S> {
         out.persist(Record::Installed(view.clone()));
         out.observe(Event::Installed { view: view.clone() });
         self.agreement.install(&view);
-        (self.view, self.goal) = (view, None);
+        self.view = view;
+        self.goal = None;
 
         if self.view.primary == self.me {
             let primary = Primary::new(now, self.view.others(self.me), former);

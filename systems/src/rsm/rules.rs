@@ -1,4 +1,4 @@
-//! The rules that a known bug replaces. Each comment states the rule of the protocol. The bugs of clients are in `client.rs`.
+//! The rules that a flaw replaces. Each comment states the rule of the protocol. The bugs of clients are in `client.rs`.
 
 use std::any::Any;
 use std::cmp::Reverse;

@@ -93,7 +93,8 @@ mod tests {
 
     #[test]
     fn a_node_that_lags_gets_the_commands_it_lacks() {
-        let (ahead, behind) = (state(1..=5, 10_000), state(1..=3, 10_000));
+        let ahead = state(1..=5, 10_000);
+        let behind = state(1..=3, 10_000);
         assert_eq!(ahead.since(behind.id(), 10_000), Some(vec![command(4), command(5)]));
         assert_eq!(ahead.since(behind.id(), 1), Some(vec![command(4)]), "at least one");
         assert_eq!(ahead.since(ahead.id(), 10_000), Some(Vec::new()));
@@ -102,7 +103,8 @@ mod tests {
 
     #[test]
     fn a_node_that_is_ahead_or_executed_something_else_gets_no_commands() {
-        let (one, other) = (state(1..=3, 10_000), state(2..=4, 10_000));
+        let one = state(1..=3, 10_000);
+        let other = state(2..=4, 10_000);
         assert_eq!(one.since(other.id(), 10_000), None);
         assert_eq!(one.since(state(1..=4, 10_000).id(), 10_000), None);
     }

@@ -80,7 +80,9 @@ impl Fetching {
 
     /// The node has caught up. The next time it starts with small requests again, because the links may be slower by then.
     pub const fn restart(&mut self) {
-        (self.asked_at, self.wait, self.bytes) = (Time::ZERO, self.pace.wait, self.pace.bytes);
+        self.asked_at = Time::ZERO;
+        self.wait = self.pace.wait;
+        self.bytes = self.pace.bytes;
     }
 
     /// Adds a piece of a snapshot.

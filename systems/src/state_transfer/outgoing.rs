@@ -44,7 +44,8 @@ impl<P: Copy> Outgoing<P> {
         newest: impl Fn() -> (P, Whole),
     ) -> Option<(P, Piece)> {
         self.drop_unasked(now);
-        let (received, bytes_max) = (wanted.received, wanted.bytes_within(limit));
+        let received = wanted.received;
+        let bytes_max = wanted.bytes_within(limit);
         let has_part = |state: &Frozen<P>| state.whole.digest() == received.digest && helps(state.place);
         let newest = || {
             let (place, whole) = newest();
@@ -52,7 +53,10 @@ impl<P: Copy> Outgoing<P> {
         };
         let has_room = self.states.len() < STATES_MAX;
         if has_room && received.bytes != 0 && !self.states.iter().any(has_part) {
-            self.states.extend(Some(newest()).filter(has_part));
+            let state = newest();
+            if has_part(&state) {
+                self.states.push(state);
+            }
         }
         let begun = self.states.iter().position(has_part);
         let index = match begun.or_else(|| self.states.iter().rposition(|state| helps(state.place))) {

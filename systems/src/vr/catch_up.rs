@@ -70,7 +70,8 @@ impl<S: Service> CatchUp<S> {
         store: &Store<S>,
         config: &Config,
     ) -> Option<Message<S::Op>> {
-        let (op, commit) = (store.log().op(), store.commit());
+        let op = store.log().op();
+        let commit = store.commit();
         if let Some(entries) = store.log().after(after, wanted.bytes_within(config.entries_bytes_max)) {
             return Some(Message::NewState(Excerpt { view, after: after.min(op), entries, op, commit }));
         }
@@ -92,6 +93,7 @@ impl<S: Service> CatchUp<S> {
 
 fn pace(config: &Config) -> Pace {
     let bytes = config.entries_bytes_max.max(config.piece_bytes_max);
-    let (wait, wait_max) = (config.beat_interval * ASK_AGAIN_AFTER_BEATS, config.suspect_after() * 4);
+    let wait = config.beat_interval * ASK_AGAIN_AFTER_BEATS;
+    let wait_max = config.suspect_after() * 4;
     Pace { wait, wait_max, bytes, bytes_max: bytes }
 }

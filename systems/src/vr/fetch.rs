@@ -61,7 +61,8 @@ impl<S: Service> Fetched<S> {
 impl<S: Service> Fetch<S> {
     /// Fetches what follows `after` in the log of `view` from `source`.
     pub(super) fn new(source: NodeId, view: View, after: Slot, pace: Pace) -> Self {
-        let (fetched, fetching) = (Fetched::nothing(after), Fetching::new(pace));
+        let fetched = Fetched::nothing(after);
+        let fetching = Fetching::new(pace);
         Self { source, view, fetched, fetching, committed: Slot::ZERO }
     }
 
@@ -96,7 +97,9 @@ impl<S: Service> Fetch<S> {
 
     /// Asks for the next part.
     pub(super) fn ask(&mut self, now: Time, out: &mut Outbox<Node<S>>) {
-        let (view, after, wanted) = (self.view, self.reached(), self.fetching.ask(now));
+        let view = self.view;
+        let after = self.reached();
+        let wanted = self.fetching.ask(now);
         out.send(self.source, Message::GetState { view, after, wanted });
     }
 

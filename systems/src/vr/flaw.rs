@@ -1,4 +1,4 @@
-//! Known bugs of viewstamped replication, from the published protocol itself, from notes on it and from systems based on it. Each changes
+//! Flaws of viewstamped replication, from the published protocol itself, from notes on it and from systems based on it. Each changes
 //! one rule of the protocol, and is off by default.
 //!
 //! With the bugs of recovery, a replica restarts with an empty disk, as in the paper, because only then the bug shows.
@@ -6,7 +6,7 @@
 use crate::flaw::flaws;
 
 flaws! {
-    /// A known bug of viewstamped replication.
+    /// A flaw of viewstamped replication.
     pub enum Flaw {
         DvcLongestLog = "vr-dvc-longest-log" {
             summary: "a new primary takes the longest log, whichever view it comes from",

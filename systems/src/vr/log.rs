@@ -91,7 +91,8 @@ mod tests {
 
     #[test]
     fn dropping_the_beginning_changes_no_slot_and_no_digest() {
-        let (whole, mut short) = (log(5), log(5));
+        let whole = log(5);
+        let mut short = log(5);
         short.forget_through(Slot(3));
         assert_eq!(short.op(), Slot(5));
         assert_eq!(short.get(Slot(4)), whole.get(Slot(4)));
@@ -104,7 +105,8 @@ mod tests {
 
     #[test]
     fn a_truncated_log_with_other_entries_has_other_digests_from_there_on() {
-        let (one, mut other) = (log(3), log(3));
+        let one = log(3);
+        let mut other = log(3);
         other.truncate(Slot(2));
         other.push(entry(9));
         assert_eq!(one.prefix(Slot(2)), other.prefix(Slot(2)));

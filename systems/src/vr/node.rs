@@ -154,8 +154,9 @@ impl<S: Service> Node<S> {
     }
 
     /// Whether `message` belongs to this replica's epoch and goes from a member to a member. Some kinds are checked where they are handled.
-    fn admits(&self, from: NodeId, message: &Message<S::Op>, out: &mut Outbox<Self>) -> bool {
-        let (view, mine) = (message.view(), self.store.beginning().epoch);
+    fn admit(&self, from: NodeId, message: &Message<S::Op>, out: &mut Outbox<Self>) -> bool {
+        let view = message.view();
+        let mine = self.store.beginning().epoch;
         match message {
             Message::StartEpoch { .. }
             | Message::EpochStarted { .. }
@@ -177,12 +178,19 @@ impl<S: Service> Node<S> {
     }
 
     fn on_message(&mut self, from: NodeId, message: Message<S::Op>, out: &mut Outbox<Self>) {
-        if !self.admits(from, &message, out) {
+        let is_admitted = self.admit(from, &message, out);
+        if !is_admitted {
             return;
         }
+        if let Message::Prepare { view, .. } | Message::Commit { view, .. } | Message::Compacted { view } =
+            &message
+        {
+            let is_following = self.try_follow(from, *view, out);
+            if !is_following {
+                return;
+            }
+        }
         match message {
-            Message::Prepare { view, .. } | Message::Commit { view, .. } | Message::Compacted { view }
-                if !self.follows(from, view, out) => {}
             Message::Prepare { view, after, entries, commit } => {
                 self.on_prepare(from, view, after, entries, commit, out)
             }
@@ -265,7 +273,8 @@ impl<S: Service> Node<S> {
 
     /// Starts its role in its view, or none if it is not a member.
     fn become_normal(&mut self, out: &mut Outbox<Self>) {
-        let (view, role) = (self.store.view(), self.store.role());
+        let view = self.store.view();
+        let role = self.store.role();
         if !self.is_member() {
             self.change_status(Status::Outside);
             return out.observe(Event::Outside { view });

@@ -47,7 +47,8 @@ impl Observer {
     pub fn note(&mut self, node: NodeId, event: &Event) {
         match event {
             Event::Normal { view, role } => {
-                let (view, role) = (*view, *role);
+                let view = *view;
+                let role = *role;
                 self.normal.insert(node, Position { view, role });
             }
             Event::EpochBegan { view, members, .. } => self.note_epoch(node, view.epoch, members),
@@ -81,7 +82,8 @@ impl Observer {
         if self.epoch < epoch
             && let Some(members) = Members::of(members.iter().copied())
         {
-            (self.epoch, self.members) = (epoch, members);
+            self.epoch = epoch;
+            self.members = members;
             self.entered.clear();
         }
         if epoch == self.epoch {

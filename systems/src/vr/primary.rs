@@ -172,7 +172,10 @@ impl<S: Service> Primary<S> {
         out: &mut Outbox<Node<S>>,
     ) -> Result<(), Reason> {
         let op = store.log().op();
-        let backup = self.backups.get_mut(&from).filter(|_| through <= op).ok_or(Reason::Malformed)?;
+        if op < through {
+            return Err(Reason::Malformed);
+        }
+        let backup = self.backups.get_mut(&from).ok_or(Reason::Malformed)?;
         backup.at = Some(at);
         backup.granted = self.beats.get(&beat).copied().max(backup.granted);
         if backup.on_answer(through, beat, op) {
@@ -227,7 +230,9 @@ impl<S: Service> Primary<S> {
         if BEATS_MAX < self.beats.len() {
             self.beats.pop_first();
         }
-        let (view, commit, beat) = (store.view(), store.commit(), self.beat);
+        let view = store.view();
+        let commit = store.commit();
+        let beat = self.beat;
         for (&node, backup) in &self.backups {
             out.send(node, Message::Commit { view, commit, beat, echo: backup.at });
         }
@@ -248,7 +253,9 @@ fn next_entries<S: Service>(
     bytes_max: usize,
     beat: Beat,
 ) -> Message<S::Op> {
-    let (view, after, commit) = (store.view(), backup.sent, store.commit());
+    let view = store.view();
+    let after = backup.sent;
+    let commit = store.commit();
     let Some(entries) = store.log().after(after, bytes_max) else { return Message::Compacted { view } };
     backup.note_sent(after.plus(entries.len()), beat.next());
     Message::Prepare { view, after, entries, commit }

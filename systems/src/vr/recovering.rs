@@ -53,7 +53,11 @@ impl Recovering {
         let newest = answers.values().map(|answer| answer.view).max()?;
         let has_primary =
             answers.values().any(|answer| answer.view == newest && answer.role == Role::Primary);
-        self.answers.take_if(|answers| has_primary && quorum <= answers.len() && own <= newest)?;
+        let is_complete = has_primary && quorum <= answers.len() && own <= newest;
+        if !is_complete {
+            return None;
+        }
+        self.answers = None;
         self.note_progress();
         Some(newest)
     }

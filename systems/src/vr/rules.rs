@@ -1,4 +1,4 @@
-//! The rules that a known bug replaces. Each comment states the rule of the protocol. The other bugs are in `node/flawed.rs`.
+//! The rules that a flaw replaces. Each comment states the rule of the protocol. The other bugs are in `node/flawed.rs`.
 
 use std::time::Duration;
 

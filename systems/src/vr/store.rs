@@ -133,7 +133,9 @@ impl<S: Service> Store<S> {
         bytes_max: usize,
         out: &mut Outbox<Node<S>>,
     ) {
-        let (after, before, mut appended) = (self.log.op(), self.log.bytes(), Vec::new());
+        let after = self.log.op();
+        let before = self.log.bytes();
+        let mut appended = Vec::new();
         while self.log.bytes() - before < bytes_max.max(1)
             && let Some(entry) = entries.next()
         {
@@ -165,7 +167,8 @@ impl<S: Service> Store<S> {
         }
         self.log.truncate(after);
         entries.iter().for_each(|entry| self.log.push(entry.clone()));
-        (self.view, self.log_view) = (view, view);
+        self.view = view;
+        self.log_view = view;
         if replaces_all || ENTRIES_BYTES_MAX < self.log.bytes_after(after) {
             out.compact(self.records());
         } else {
@@ -181,7 +184,8 @@ impl<S: Service> Store<S> {
     /// Enters an epoch that begins at the end of the log, in its first view.
     pub(super) fn begin_epoch(&mut self, beginning: Beginning, out: &mut Outbox<Node<S>>) {
         out.persist(Record::Epoch(beginning.clone()));
-        (self.view, self.log_view) = (beginning.view(), beginning.view());
+        self.view = beginning.view();
+        self.log_view = beginning.view();
         self.beginning = beginning;
     }
 
@@ -215,7 +219,8 @@ impl<S: Service> Store<S> {
         };
         self.commit = op;
         self.checkpoint.note(self.log.bytes_at(op));
-        let (CommandId { client, number }, digest) = (command.id(), self.machine.digest());
+        let CommandId { client, number } = command.id();
+        let digest = self.machine.digest();
         let outcome = applied.as_ref().map_or(Outcome::Now, Applied::outcome);
         out.observe(Event::Executed {
             view: self.view,
@@ -269,7 +274,9 @@ impl<S: Service> Store<S> {
     }
 
     pub(super) fn assert_invariants(&self) {
-        let (op, commit, snapshot) = (self.log.op(), self.commit, self.checkpoint.base.op);
+        let op = self.log.op();
+        let commit = self.commit;
+        let snapshot = self.checkpoint.base.op;
         assert!(self.log_view <= self.view, "the last normal view is not later than the view");
         assert!(self.log_view.epoch == self.beginning.epoch, "the log is of this epoch");
         assert!(self.view.epoch == self.beginning.epoch, "the view is of this epoch");
@@ -283,7 +290,8 @@ impl<S: Service> Store<S> {
         let Snapshot { base, machine, whole } = snapshot;
         out.observe(Event::SnapshotInstalled { base, digest: machine.digest() });
         self.log = Log::new(base);
-        (self.machine, self.commit) = (machine, base.op);
+        self.machine = machine;
+        self.commit = base.op;
         self.checkpoint = Checkpoint::new(base, whole);
     }
 
@@ -332,7 +340,8 @@ mod tests {
 
     #[test]
     fn a_read_does_not_copy_the_state() {
-        let (me, mut out) = (NodeId::replica(1), Outbox::new());
+        let me = NodeId::replica(1);
+        let mut out = Outbox::new();
         let mut store = Store::<Huge>::new(me, &Config::new(vec![me]));
         store.read(CommandId { client: ClientId(1), number: RequestNumber(1) }, &(), &mut out);
         assert!(out.drain().any(|effect| matches!(effect, Effect::Reply { .. })));

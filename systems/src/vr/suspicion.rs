@@ -46,9 +46,10 @@ struct Vote {
 }
 
 impl Suspicion {
-    /// A sign of life arrived: `me` withdraws its vote.
+    /// The primary was heard from: `me` withdraws its vote.
     pub(super) fn hear(&mut self, me: NodeId) {
-        (self.silent, self.voted) = (0, None);
+        self.silent = 0;
+        self.voted = None;
         self.votes.remove(&me);
     }
 

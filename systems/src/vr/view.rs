@@ -130,7 +130,8 @@ mod tests {
 
     #[test]
     fn a_view_is_parsed_from_its_text_and_from_its_bytes() {
-        let (early, late) = (View::in_first_epoch(7), View { epoch: Epoch(2), number: 5 });
+        let early = View::in_first_epoch(7);
+        let late = View { epoch: Epoch(2), number: 5 };
         for (view, text) in [(early, "7"), (late, "\"2.5\"")] {
             assert_eq!(serde_json::to_string(&view).unwrap(), text);
             assert_eq!(serde_json::from_str::<View>(text).unwrap(), view);

@@ -55,12 +55,13 @@ impl<S: Cluster> World<S> {
 
     /// Does an operation that must be answered in less than `limit`.
     pub(crate) fn ask_within(&mut self, limit: Duration, client: ClientId, op: Op) -> Answer {
-        let (begun, answer) = (self.now, self.ask(client, op));
+        let begun = self.now;
+        let answer = self.ask(client, op);
         assert!(self.now.since(begun) < limit, "it took {:?}\n{self:?}", self.now.since(begun));
         answer
     }
 
-    /// Every idle client appends its next token, again and again for `span`.
+    /// Every idle client appends its next token, repeatedly for `span`.
     pub(crate) fn keep_busy(&mut self, clients: &[ClientId], span: Duration) {
         let end = self.now + span;
         while self.now < end {
@@ -110,7 +111,8 @@ impl<S: Cluster> World<S> {
 
     /// Checks five times that no append is lost when all nodes die at once.
     pub(crate) fn check_death_of_all(mut self) {
-        let (client, nodes) = (self.client(STUBBORN), self.running());
+        let client = self.client(STUBBORN);
+        let nodes = self.running();
         for round in 0..5 {
             assert_eq!(self.ask(client, token(round)), Answer::Done);
             nodes.iter().for_each(|&node| self.kill(node));

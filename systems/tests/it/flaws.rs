@@ -1,4 +1,4 @@
-//! Plays one schedule twice: on a cluster with a known bug, and on a correct one.
+//! Plays one schedule twice: on a cluster with a flaw, and on a correct one.
 
 use crate::cluster::Cluster;
 use crate::world::World;
@@ -9,7 +9,8 @@ pub(crate) fn check_safety<S: Cluster, F>(
     cluster: impl Fn(Option<F>) -> World<S>,
     schedule: impl Fn(&mut World<S>),
 ) {
-    let (mut wrong, mut right) = (cluster(Some(flaw)), cluster(None));
+    let mut wrong = cluster(Some(flaw));
+    let mut right = cluster(None);
     schedule(&mut wrong);
     assert!(!wrong.violations().is_empty(), "it went unnoticed: {:#?}\n{wrong:?}", wrong.calls);
     schedule(&mut right);
@@ -24,7 +25,8 @@ pub(crate) fn check_liveness<S: Cluster, F>(
     cluster: impl Fn(Option<F>) -> World<S>,
     schedule: impl Fn(&mut World<S>),
 ) {
-    let (mut wrong, mut right) = (cluster(Some(flaw)), cluster(None));
+    let mut wrong = cluster(Some(flaw));
+    let mut right = cluster(None);
     schedule(&mut wrong);
     assert!(!wrong.read_at_last("a"), "it went unnoticed");
     schedule(&mut right);

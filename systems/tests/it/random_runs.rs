@@ -157,7 +157,8 @@ impl<S: RandomlyTested> Run<S> {
     }
 
     fn begin_trouble(&mut self) {
-        let (nodes, running) = (S::nodes(&self.world.config), self.world.running());
+        let nodes = S::nodes(&self.world.config);
+        let running = self.world.running();
         let [one, other] = [(); 2].map(|()| nodes[self.world.rng.usize(..nodes.len())]);
         let spares_clients = self.world.rng.bool();
         let lose = |world: &mut World<S>, concerns: fn(&Packet<S::Replica>, NodeId) -> bool| {

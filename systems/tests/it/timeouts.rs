@@ -1,4 +1,4 @@
-//! How patient the clients of the tests are.
+//! The timeouts of the clients in these tests.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ pub(crate) const STUBBORN: ClientTimeouts = ClientTimeouts {
     persistence: RetryPolicy::Retry,
 };
 
-/// Gives up after the first time-out.
+/// Gives up after the first timeout.
 pub(crate) const HASTY: ClientTimeouts = ClientTimeouts {
     resend_after: Duration::from_millis(250),
     give_up_after: Duration::from_secs(5),

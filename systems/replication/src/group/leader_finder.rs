@@ -2,7 +2,7 @@
 //!
 //! They search in *rounds*. In a round, a client asks each replica at most once: first the one that it believes to be the leader, then the
 //! one that a refusal names, then the others in turn. Between two rounds there is a pause, so two replicas that name each other are not
-//! asked again and again without a pause. After a time-out the client asks all replicas at once, because the silent one may be dead.
+//! asked repeatedly without a pause. After a timeout the client asks all replicas at once, because the silent one may be dead.
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -97,7 +97,8 @@ impl<E: RequestKind> LeaderFinder<E> {
     /// The group has other members, and from now on the client asks those. Epochs only rise, and there are few of them, so this needs no
     /// pause.
     fn move_to(&mut self, configuration: Configuration, call: &mut Call<'_, Self>) {
-        (self.epoch, self.replicas) = (configuration.epoch, configuration.members);
+        self.epoch = configuration.epoch;
+        self.replicas = configuration.members;
         self.leader = None;
         self.asked.clear();
         self.ask(self.replicas[0], call);
@@ -176,8 +177,9 @@ impl<E: RequestKind> Finder for LeaderFinder<E> {
     ) {
         if let Some(conclusion) = E::conclusion(&response, self.epoch) {
             self.epoch = response.configuration().map_or(self.epoch, |now| self.epoch.max(now.epoch));
-            self.leader =
-                Some(from).filter(|_| matches!(response, Response::Answered { .. })).or(self.leader);
+            if matches!(response, Response::Answered { .. }) {
+                self.leader = Some(from);
+            }
             return call.conclude(conclusion);
         }
         if let Response::Refused { refusal, .. } = response {

@@ -62,7 +62,7 @@ pub(super) struct Inbound {
     pub(super) clients: mpsc::Sender<Arrival>,
 }
 
-/// Accepts connections for ever.
+/// Accepts connections forever.
 pub(super) async fn accept(listener: TcpListener, inbound: Rc<Inbound>) {
     let mut connections = JoinSet::new();
     loop {

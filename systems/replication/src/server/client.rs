@@ -18,7 +18,7 @@ use crate::replica::{ClientId, Replica};
 use crate::session::{Conclusion, Session, SessionEffect, SessionInput, SessionOutbox};
 use crate::time::Time;
 
-/// Minimum time between two attempts to connect to a node, so that a retrying session does not use up the processor.
+/// Minimum time between two attempts to connect to a node, so that a retrying session does not use up the CPU.
 const RETRY_AFTER: Duration = Duration::from_millis(5);
 
 /// A client of a cluster, which drives one session over TCP. Dropping it closes its connections.
@@ -53,8 +53,12 @@ impl<S: Session> Client<S> {
     /// A client that knows the addresses of these nodes, and has not connected yet.
     #[must_use]
     pub fn new(session: S, id: ClientId, peers: BTreeMap<NodeId, SocketAddr>) -> Self {
-        let (links, failed, arrived) = (BTreeMap::new(), BTreeMap::new(), VecDeque::new());
-        let (timers, outbox, operation) = (Timers::new(), SessionOutbox::new(), Operation::None);
+        let links = BTreeMap::new();
+        let failed = BTreeMap::new();
+        let arrived = VecDeque::new();
+        let timers = Timers::new();
+        let outbox = SessionOutbox::new();
+        let operation = Operation::None;
         let answered_by = None;
         Self { session, id, peers, links, failed, timers, outbox, arrived, operation, answered_by }
     }
@@ -187,7 +191,8 @@ impl<S: Session> Client<S> {
             debug!(%to, "dropped a connection that was silent for too long");
             self.links.remove(&to);
         }
-        let (id, address) = (self.id, self.peers.get(&to).copied());
+        let id = self.id;
+        let address = self.peers.get(&to).copied();
         let not_before = self.failed.get(&to).map(|&failed| failed + RETRY_AFTER);
         let link = self.links.entry(to).or_insert_with(|| Link::open(id, address, not_before));
         link.send(&frame, now);

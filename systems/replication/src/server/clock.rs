@@ -9,7 +9,8 @@ use crate::time::Time;
 /// The machine's monotonic clock. All processes of one machine share it, so their events can be ordered.
 pub(super) fn now() -> Time {
     let now = clock_gettime(ClockId::Monotonic);
-    let (seconds, ns) = (u64::try_from(now.tv_sec).unwrap_or(0), u64::try_from(now.tv_nsec).unwrap_or(0));
+    let seconds = u64::try_from(now.tv_sec).unwrap_or(0);
+    let ns = u64::try_from(now.tv_nsec).unwrap_or(0);
     Time::from_nanos(seconds.saturating_mul(1_000_000_000).saturating_add(ns))
 }
 
@@ -19,7 +20,7 @@ pub(super) fn wall_ns() -> u64 {
     u64::try_from(since_epoch.as_nanos()).unwrap_or(u64::MAX)
 }
 
-/// Waits until `deadline`; for ever if there is none.
+/// Waits until `deadline`; forever if there is none.
 pub(super) async fn until(deadline: Option<Time>) {
     let Some(deadline) = deadline else {
         return std::future::pending().await;

@@ -78,7 +78,9 @@ impl<R: Replica> Engine<R> {
         events: EventLog,
         event_format: EventFormat<R::Event>,
     ) -> Self {
-        let (outbox, timers, routes) = (Outbox::new(), Timers::new(), BTreeMap::new());
+        let outbox = Outbox::new();
+        let timers = Timers::new();
+        let routes = BTreeMap::new();
         Self {
             node,
             replica,
@@ -94,7 +96,7 @@ impl<R: Replica> Engine<R> {
         }
     }
 
-    /// Runs for ever, or until the disk fails.
+    /// Runs forever, or until the disk fails.
     pub(super) async fn run(mut self, mut arrivals: Arrivals) -> Result<(), ServerError> {
         self.step(Input::Start)?;
         loop {
@@ -336,7 +338,8 @@ mod tests {
     impl Scene {
         fn new() -> Self {
             let directory = tempfile::tempdir().unwrap();
-            let (node, peer) = (NodeId::replica(1), Rc::new(Queue::default()));
+            let node = NodeId::replica(1);
+            let peer = Rc::new(Queue::default());
             let (log, _) = Log::open(directory.path(), node).unwrap();
             let events = EventLog::open(&directory.path().join("events"), node, Incarnation(1)).unwrap();
             let peers = BTreeMap::from([(NodeId::replica(2), Rc::clone(&peer))]);
@@ -369,7 +372,8 @@ mod tests {
     fn the_end_of_an_old_connection_does_not_affect_the_new_one() {
         let mut scene = Scene::new();
         scene.request(&[1]);
-        let (old, node) = (Rc::clone(&scene.client), connection(Initiator::Node(NodeId::replica(2))));
+        let old = Rc::clone(&scene.client);
+        let node = connection(Initiator::Node(NodeId::replica(2)));
         scene.client = connection(old.initiator);
         scene.request(&[2]);
         scene.engine.arrive(Arrival::Ended(old)).unwrap();

@@ -48,7 +48,8 @@ impl EventLog {
 
     /// Adds `event` to the events that the next [`EventLog::flush`] writes.
     pub(super) fn stage(&mut self, now: Time, wall: u64, event: &impl Serialize) {
-        let (node, incarnation) = (self.node, self.incarnation);
+        let node = self.node;
+        let incarnation = self.incarnation;
         let before = self.staged.len();
         let line = EventLine { t: now.as_nanos(), wall, node, incarnation, event };
         match serde_json::to_writer(&mut self.staged, &line) {
@@ -109,7 +110,8 @@ mod tests {
         assert_eq!(lines.len(), 4);
         for (line, life) in [(&lines[0], 1), (&lines[2], 2)] {
             let event = ("became".to_owned(), life);
-            let (node, incarnation) = (NodeId::replica(1), Incarnation(life));
+            let node = NodeId::replica(1);
+            let incarnation = Incarnation(life);
             assert_eq!(line.as_ref().unwrap(), &EventLine { t: 7, wall: 9, node, incarnation, event });
         }
         assert!(text.starts_with(

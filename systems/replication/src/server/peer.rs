@@ -21,7 +21,7 @@ const PAUSE_MIN: Duration = Duration::from_millis(10);
 /// Maximum time between two attempts to connect.
 const PAUSE_MAX: Duration = Duration::from_millis(200);
 
-/// Sends everything in `queue` to `peer`, for ever, and reconnects when the connection ends.
+/// Sends everything in `queue` to `peer`, forever, and reconnects when the connection ends.
 pub(super) async fn keep_sending(me: NodeId, peer: NodeId, address: SocketAddr, queue: Rc<Queue>) {
     let mut pause = PAUSE_MIN;
     loop {

@@ -88,7 +88,7 @@ pub enum Rule {
     ValueTooLong,
     /// A store holds at most [`STORE_BYTES_MAX`] bytes.
     StoreFull,
-    /// Numbers can be added to whole numbers of 64 bits only, and so must the result be.
+    /// Numbers can be added to integers of 64 bits only, and so must the result be.
     NoNumber,
 }
 

@@ -175,7 +175,8 @@ mod tests {
 
     #[test]
     fn another_order_of_operations_gives_another_digest() {
-        let (mut one, mut other) = (Machine::new(4), Machine::new(4));
+        let mut one = Machine::new(4);
+        let mut other = Machine::new(4);
         append(&mut one, 1, "a");
         append(&mut one, 2, "b");
         append(&mut other, 1, "b");

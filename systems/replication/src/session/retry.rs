@@ -113,7 +113,7 @@ impl<F: Finder> Call<'_, F> {
         }
     }
 
-    /// Restarts the time-out for an answer.
+    /// Restarts the timeout for an answer.
     pub fn restart_timeout(&mut self) {
         if self.pending.is_some() {
             self.out.arm(RetryTimer::Resend, self.timeouts.resend_after);

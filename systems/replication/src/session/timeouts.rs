@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// The time-outs of a client.
+/// The timeouts of a client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ClientTimeouts {
     /// After this time without an answer, the client repeats its request or gives up.
@@ -17,6 +17,6 @@ pub struct ClientTimeouts {
 pub enum RetryPolicy {
     /// Repeat the request, with the same number, until the limit.
     Retry,
-    /// Give up after the first time-out.
+    /// Give up after the first timeout.
     GiveUp,
 }

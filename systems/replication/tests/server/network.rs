@@ -19,7 +19,8 @@ fn a_restarted_node_gets_messages_again_at_once() {
         let ticks = cluster.ticks(node(1));
         eventually(|| ticks + 150 < cluster.ticks(node(1))).await;
         cluster.start(node(2)).await;
-        let (started, ping) = (Instant::now(), cluster.ticks(node(1)) as u64);
+        let started = Instant::now();
+        let ping = cluster.ticks(node(1)) as u64;
         eventually(|| ping < cluster.last_ping(node(1), node(2))).await;
         println!("spoken to {:?} after the start", started.elapsed());
         assert!(started.elapsed().as_millis() < 1000, "{:?}", started.elapsed());
@@ -66,14 +67,18 @@ fn a_client_is_answered_within_a_second_after_a_cut() {
 /// Cuts two nodes off from each other for this many ticks.
 fn cut_and_heal(ticks: u64) {
     with_running(2, async |cluster| {
-        let (one, two) = (node(1), node(2));
+        let one = node(1);
+        let two = node(2);
         let heard = || (cluster.last_ping(one, two), cluster.last_ping(two, one));
         let ticked = || (cluster.ticks(one) as u64, cluster.ticks(two) as u64);
         eventually(|| 0 < heard().0 && 0 < heard().1).await;
         set_cut(&cluster, Cut::Begin);
-        let (begun, before) = (Instant::now(), heard());
+        let begun = Instant::now();
+        let before = heard();
         eventually(|| before.0 + ticks < ticked().0 && before.1 + ticks < ticked().1).await;
-        let (after, cut, now) = (heard(), begun.elapsed(), ticked());
+        let after = heard();
+        let cut = begun.elapsed();
+        let now = ticked();
         // Data that had arrived before the cut but was not read yet still counts.
         assert!(after.0 <= before.0 + 5 && after.1 <= before.1 + 5, "the cut leaks");
         set_cut(&cluster, Cut::End);
@@ -91,7 +96,8 @@ fn a_node_that_reads_nothing_does_not_delay_the_others() {
         let deaf = TcpListener::bind(cluster.peers[&node(2)]).await.unwrap();
         cluster.start(node(1)).await;
         let (_connection, _) = deaf.accept().await.unwrap();
-        let (mut client, before) = (cluster.client(1), resident_bytes());
+        let mut client = cluster.client(1);
+        let before = resident_bytes();
         for _ in 0..5000 {
             ask(&mut client, node(1), Ask::Tell(node(2), 64 * 1024)).await;
         }
@@ -152,7 +158,8 @@ fn set_cut(cluster: &TestCluster, cut: Cut) {
 /// The socket drops packets that may travel over fewer than this number of hops. Linux sends packets for 64 hops. No privilege is needed,
 /// unlike for a packet filter on some machines.
 fn require_hops(socket: &OwnedFd, hops: libc::c_int) -> io::Result<()> {
-    let (value, length) = (std::ptr::from_ref(&hops).cast(), size_of_val(&hops) as libc::socklen_t);
+    let value = std::ptr::from_ref(&hops).cast();
+    let length = size_of_val(&hops) as libc::socklen_t;
     // SAFETY: the socket is open, and the kernel reads one number of this length.
     let result =
         unsafe { libc::setsockopt(socket.as_raw_fd(), libc::IPPROTO_IP, libc::IP_MINTTL, value, length) };

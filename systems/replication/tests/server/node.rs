@@ -84,7 +84,8 @@ impl TestCluster {
 
     pub(crate) async fn open(&self, node: NodeId) -> Result<Server<Toy>, ServerError> {
         let listen = Listen { address: self.peers[&node], peers: self.peers.clone() };
-        let (data, members) = (self.data(node), self.peers.keys().copied().collect());
+        let data = self.data(node);
+        let members = self.peers.keys().copied().collect();
         Server::open(&members, BootArgs { node, seed: 1 }, listen, &data, &self.events_path(node)).await
     }
 

@@ -10,7 +10,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use crate::node::{TestCluster, ask, node, with_stopped};
 use crate::toy::{Answer, Ask, Toy};
 
-/// This variable makes the process a node. It contains the node's address and the folder of its files.
+/// This variable makes the process a node. It contains the node's address and the directory of its files.
 const BE_A_NODE: &str = "TOY_NODE";
 
 /// A node in its own process, which ends with the test.

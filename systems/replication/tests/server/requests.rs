@@ -103,7 +103,8 @@ fn a_late_answer_is_passed_to_the_session() {
         // A node that answers the first request only after the second has arrived.
         let slow = tokio::task::spawn_local(async move {
             let (mut stream, _) = listener.accept().await.unwrap();
-            let (mut heard, one_answer) = (Vec::new(), frame(&(1_u64, Answer::Seed(1))));
+            let mut heard = Vec::new();
+            let one_answer = frame(&(1_u64, Answer::Seed(1)));
             let two_requests = frame_hello().len() + 2 * frame(&(1_u64, Ask::Seed)).len();
             while heard.len() < two_requests {
                 stream.read_buf(&mut heard).await.unwrap();

@@ -77,7 +77,8 @@ impl Proposing {
         let ahead = self.next.since(log.committed());
         let room = WINDOW_SLOTS.saturating_sub(ahead.saturating_sub(1)).min(BATCH_SLOTS_MAX);
         let room_bytes = WINDOW_BYTES.saturating_sub(self.flying_bytes).min(BATCH_BYTES_MAX);
-        let (mut values, mut bytes) = (Vec::new(), 0);
+        let mut values = Vec::new();
+        let mut bytes = 0;
         while values.len() < room && bytes < room_bytes {
             let Some(value) = self.next_value(waiting, config) else {
                 break;
@@ -126,7 +127,8 @@ impl Proposing {
     /// Records that `batch` was sent after `beat`. The leader itself accepts it.
     pub(super) fn send(&mut self, batch: &Batch, me: NodeId, beat: Beat, config: &Config) {
         for (slot, value) in batch.first.run(batch.values.len()).zip(&batch.values) {
-            let (mut votes, bytes) = (Votes::default(), value.bytes());
+            let mut votes = Votes::default();
+            let bytes = value.bytes();
             votes.add(me, config);
             self.flying_bytes += bytes;
             self.flights.insert(slot, InFlight { votes, beat, bytes });

@@ -1,4 +1,4 @@
-//! Known bugs that the protocol code does not know: they change what a node receives, sends or keeps on disk.
+//! Flaws that the protocol code does not know: they change what a node receives, sends or keeps on disk.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ use crate::service::Service;
 use crate::service::kv::{KeyValue, Op};
 use crate::state_transfer::{Received, Wanted};
 
-/// A node that waits for its peers at start-up gives up after this many time-outs.
+/// A node that waits for its peers at start-up gives up after this many timeouts.
 const SILENCES_MAX: u32 = 8;
 
 /// The state of a node that must hear from every peer before it takes part.
@@ -41,7 +41,8 @@ impl Flawed for Node {
     }
 
     fn filter_effect(&self, effect: Effect<Self>) -> Option<Effect<Self>> {
-        let (me, config) = (self.me, &self.config);
+        let me = self.me;
+        let config = &self.config;
         match effect {
             Effect::Persist(record) if forgets(&record, me, config) => None,
             Effect::Send { to, message } if drops(&message, to, me, config) => None,
@@ -99,7 +100,7 @@ impl Node {
         self.start_up.is_some() && !matches!(message, Message::Fetch { .. })
     }
 
-    /// Returns whether the time-out was only due to a missing peer at start-up. After several of them the node stops for good.
+    /// Returns whether the timeout was only due to a missing peer at start-up. After several of them the node stops for good.
     fn tolerates_missing_peer(&mut self, out: &mut Outbox<Self>) -> bool {
         let Some(start_up) = &mut self.start_up else {
             return false;

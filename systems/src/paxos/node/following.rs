@@ -24,7 +24,8 @@ impl Node {
         if self.ignores_candidate(now, from, ballot) {
             return ignore(from, Reason::LeaderHeard, out);
         }
-        if !self.follow(now, from, ballot, out) {
+        let is_following = self.try_follow(now, from, ballot, out);
+        if !is_following {
             return;
         }
         self.log.promise(ballot, out);
@@ -33,8 +34,11 @@ impl Node {
 
     pub(super) fn on_accept(&mut self, now: Time, from: NodeId, proposal: Proposal, out: &mut Outbox<Self>) {
         let Proposal { ballot, first, values, committed } = proposal;
-        if rules::keeps_promise(&self.config) && !self.follow(now, from, ballot, out) {
-            return;
+        if rules::keeps_promise(&self.config) {
+            let is_following = self.try_follow(now, from, ballot, out);
+            if !is_following {
+                return;
+            }
         }
         match self.log.rejection(ballot, first, &values, &self.config) {
             None => {
@@ -60,7 +64,8 @@ impl Node {
         if phase == Phase::Preparing && self.ignores_candidate(now, from, ballot) {
             return ignore(from, Reason::LeaderHeard, out);
         }
-        if !self.follow(now, from, ballot, out) {
+        let is_following = self.try_follow(now, from, ballot, out);
+        if !is_following {
             return;
         }
         if phase == Phase::Leading {
@@ -82,7 +87,8 @@ impl Node {
         question: Question,
         out: &mut Outbox<Self>,
     ) {
-        if self.follow(now, from, ballot, out) {
+        let is_following = self.try_follow(now, from, ballot, out);
+        if is_following {
             out.send(from, Message::Confirmed { ballot, question });
         }
     }
@@ -98,7 +104,7 @@ impl Node {
     }
 
     /// Follows the leader of `ballot` from now on, unless this node is already in a later round. Returns whether it does.
-    fn follow(&mut self, now: Time, from: NodeId, ballot: Ballot, out: &mut Outbox<Self>) -> bool {
+    fn try_follow(&mut self, now: Time, from: NodeId, ballot: Ballot, out: &mut Outbox<Self>) -> bool {
         if ballot.node != from || ballot.round.leader(&self.config.members) != from {
             ignore(from, Reason::Malformed, out);
             return false;

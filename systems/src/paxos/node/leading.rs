@@ -51,7 +51,8 @@ impl Node {
         let Status::Leader(leader) = &mut self.status else {
             return ignore(from, Reason::OldBallot, out);
         };
-        let (log, config) = (&mut self.log, &self.config);
+        let log = &mut self.log;
+        let config = &self.config;
         match answer {
             Message::Promise(report) if rules::counts_promise(report.ballot, leader.ballot(), config) => {
                 leader.hear(now, from);

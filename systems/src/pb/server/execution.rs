@@ -28,7 +28,8 @@ pub(super) fn execute(
     let Command { client, number: request, .. } = *command;
     let applied = rules::apply(machine, command, place.role, config);
     let Position { view, sequence, role } = place;
-    let (outcome, digest) = (applied.outcome(), machine.digest());
+    let outcome = applied.outcome();
+    let digest = machine.digest();
     out.observe(Event::Executed { view, sequence, role, client, request, outcome, digest });
     applied
 }

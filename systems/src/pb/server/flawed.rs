@@ -1,4 +1,4 @@
-//! Known bugs that the protocol code does not know: they change what a node finds on its disk, receives or sends.
+//! Flaws that the protocol code does not know: they change what a node finds on its disk, receives or sends.
 
 use crate::flawed::Flawed;
 use crate::pb::event::Event;
@@ -100,16 +100,19 @@ impl Server {
                 let command = Command { client: from, number: request, op: op.clone().into() };
                 if let Status::Primary(primary) = &mut self.status
                     && KeyValue::refuse(&command.op).is_none()
-                    && answers_early(primary, &command, &self.config, out)
                 {
-                    return None;
+                    let is_answered = answers_early(primary, &command, &self.config, out);
+                    if is_answered {
+                        return None;
+                    }
                 }
                 Some(Input::Request { from, request: Request::Do { request, op } })
             }
             Input::Timeout(Timer::Ping)
                 if self.config.has(Flaw::FailedPingZeroesView) && self.awaits_answer =>
             {
-                (self.view, self.acknowledged) = (None, ViewNumber::NONE);
+                self.view = None;
+                self.acknowledged = ViewNumber::NONE;
                 Some(input)
             }
             Input::Start | Input::Request { .. } | Input::Timeout(_) => Some(input),

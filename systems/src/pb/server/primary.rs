@@ -127,7 +127,8 @@ impl Primary {
 
     /// The backup has not answered in time: asks how far it is.
     pub(super) fn on_silence(&mut self, out: &mut Outbox<Node>) {
-        let (view, first) = (self.view.number, self.executed.plus(1));
+        let view = self.view.number;
+        let first = self.executed.plus(1);
         let wait = match &mut self.link {
             Link::Alone => return,
             Link::Replicating { .. } if self.queue.is_empty() => return,

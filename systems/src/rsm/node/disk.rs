@@ -127,8 +127,10 @@ impl<S: Service> Node<S> {
         };
         let number = self.synced.number.0.saturating_sub(forwarded.len() as u64);
         let synced = Viewstamp { number: Slot(number), ..self.synced };
-        let (executed, whole) = (self.state.id().executed, Whole::new(self.state.machine().snapshot()));
-        (self.snapshot_bytes, self.written_bytes) = (whole.bytes().len(), 0);
+        let executed = self.state.id().executed;
+        let whole = Whole::new(self.state.machine().snapshot());
+        self.snapshot_bytes = whole.bytes().len();
+        self.written_bytes = 0;
 
         let mut records = vec![Record::Installed(self.view.clone())];
         records.extend(self.agreement.acceptor.promised().map(Record::Promised));

@@ -72,7 +72,7 @@ impl<S: Service> Node<S> {
     /// A later proposer would have to propose this view again, and by then a member of it may be dead. So it is decided while all of them
     /// are alive. A node that it leaves out joins again.
     fn undecided_members(&mut self, now: Time) -> Option<Vec<NodeId>> {
-        let accepted = self.agreement.accepted(&self.view).filter(|_| self.view.has(self.me));
+        let accepted = if self.view.has(self.me) { self.agreement.accepted(&self.view) } else { None };
         let Some(accepted) = accepted else {
             self.undecided_since = None;
             return None;
@@ -98,11 +98,12 @@ impl<S: Service> Node<S> {
         for member in self.view.others(self.me) {
             out.send(member, Message::Prepare { view: self.view.number, ballot });
         }
-        let (accepted, synced) = (self.agreement.accepted(&self.view), self.synced.view);
+        let accepted = self.agreement.accepted(&self.view);
+        let synced = self.synced.view;
         self.on_promise(now, self.me, ballot, accepted, synced, out);
     }
 
-    /// The next attempt begins after a pause of random length, so that two proposers do not disturb each other for ever.
+    /// The next attempt begins after a pause of random length, so that two proposers do not disturb each other forever.
     fn fail_attempt(&mut self, now: Time) {
         self.agreement.give_up();
         self.proposes_after = now + self.config.patience.mul_f64(self.rng.f64() / 2.0);
@@ -120,7 +121,8 @@ impl<S: Service> Node<S> {
             return self.refuse_ballot(from, out);
         }
         self.promise(ballot, out);
-        let (view, synced) = (self.view.number, self.synced.view);
+        let view = self.view.number;
+        let synced = self.synced.view;
         let accepted = self.agreement.accepted(&self.view);
         out.send(from, Message::Promise { view, ballot, accepted, synced });
     }

@@ -81,7 +81,7 @@ impl<O: Clone + Serialize> Primary<O> {
 
     /// The node that can become a member now.
     pub(super) fn joiner(&self) -> Option<NodeId> {
-        self.joiner.filter(|_| self.serving)
+        if self.serving { self.joiner } else { None }
     }
 
     /// `node` lacks so little that it can become a member.
@@ -115,8 +115,10 @@ impl<O: Clone + Serialize> Primary<O> {
 
     /// The number of the last request that all members have executed.
     fn executed_by_all(&self, config: &Config) -> Slot {
-        let through = self.backups.values().filter_map(|backup| backup.through).min();
-        through.filter(|_| rules::waits_for_backups(config)).unwrap_or(self.last())
+        if !rules::waits_for_backups(config) {
+            return self.last();
+        }
+        self.backups.values().filter_map(|backup| backup.through).min().unwrap_or(self.last())
     }
 
     /// The requests after `through`, as many as fit into one message.
@@ -172,13 +174,15 @@ impl<S: Service> Node<S> {
             && primary.serving
             && !primary.calls.waits()
         {
-            let (first, commands) = (primary.last().next(), primary.next_batch());
+            let first = primary.last().next();
+            let commands = primary.next_batch();
             if commands.is_empty() {
                 return;
             }
             for (&backup, progress) in &mut primary.backups {
                 progress.sent_after = primary.beat;
-                let (view, commands) = (self.view.number, commands.clone());
+                let view = self.view.number;
+                let commands = commands.clone();
                 out.send(backup, Message::Invoke { view, first, commands });
             }
             primary.forwarded.extend(commands.iter().cloned());
@@ -212,7 +216,8 @@ impl<S: Service> Node<S> {
             {
                 return self.halt(why, out);
             }
-            let (number, answer) = (RequestNumber::NOTICE, notice.clone());
+            let number = RequestNumber::NOTICE;
+            let answer = notice.clone();
             out.reply(*client, Response::Answered { number, answer });
         }
     }
@@ -230,7 +235,10 @@ impl<S: Service> Node<S> {
             return ignore(from, Reason::OtherRole, out);
         };
         let last = primary.last();
-        let Some(progress) = primary.backups.get_mut(&from).filter(|_| through <= Some(last)) else {
+        if Some(last) < through {
+            return ignore(from, Reason::Stranger, out);
+        }
+        let Some(progress) = primary.backups.get_mut(&from) else {
             return ignore(from, Reason::Stranger, out);
         };
         let repeats = rules::repeats(&self.config);
@@ -246,7 +254,9 @@ impl<S: Service> Node<S> {
             && repeats
         {
             progress.sent_after = primary.beat;
-            let (view, first, commands) = (self.view.number, through.next(), primary.after(through));
+            let view = self.view.number;
+            let first = through.next();
+            let commands = primary.after(through);
             out.send(from, Message::Invoke { view, first, commands });
         }
         self.serve_when_in_sync(out);

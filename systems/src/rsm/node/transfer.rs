@@ -25,7 +25,9 @@ impl<S: Service> Node<S> {
 
     /// Asks the primary for the next part, if anything is missing.
     pub(super) fn fetch(&mut self, now: Time, out: &mut Outbox<Self>) {
-        let (view, state, goal) = (self.view.number, self.state.id(), self.goal);
+        let view = self.view.number;
+        let state = self.state.id();
+        let goal = self.goal;
         let Some(wanted) = self.fetching().map(|fetching| fetching.ask(now)) else { return };
         out.send(self.view.primary, Message::Fetch { view, state, wanted, goal });
     }
@@ -38,7 +40,8 @@ impl<S: Service> Node<S> {
         }
         self.fetch(now, out);
         if let Status::Joiner(_) = self.status {
-            let (me, primary) = (self.me, self.view.primary);
+            let me = self.me;
+            let primary = self.view.primary;
             for &node in self.config.nodes.iter().filter(|&&node| node != me && node != primary) {
                 out.send(node, Message::GetView { view: self.view.number });
             }
@@ -55,7 +58,8 @@ impl<S: Service> Node<S> {
         out: &mut Outbox<Self>,
     ) {
         let is_member = self.view.has(from);
-        let (view, mine) = (self.view.number, self.state.id());
+        let view = self.view.number;
+        let mine = self.state.id();
         let Status::Primary(primary) = &mut self.status else {
             return ignore(from, Reason::OtherRole, out);
         };
@@ -146,8 +150,10 @@ impl<S: Service> Node<S> {
         piece: &Piece,
         out: &mut Outbox<Self>,
     ) {
-        let is_primary = from == self.view.primary;
-        let Some(fetching) = self.fetching().filter(|_| is_primary) else {
+        if from != self.view.primary {
+            return ignore(from, Reason::OtherRole, out);
+        }
+        let Some(fetching) = self.fetching() else {
             return ignore(from, Reason::OtherRole, out);
         };
         let arrival = fetching.accept(piece);

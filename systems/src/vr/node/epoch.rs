@@ -68,7 +68,8 @@ impl<S: Service> Node<S> {
     /// Informs `to` how its epoch began, and which view's log it can fetch from this replica.
     fn send_beginning(&self, to: NodeId, out: &mut Outbox<Self>) {
         if self.can_serve() {
-            let (view, beginning) = (self.store.log_view(), self.store.beginning().clone());
+            let view = self.store.log_view();
+            let beginning = self.store.beginning().clone();
             out.send(to, Message::StartEpoch { view, beginning });
         }
     }
@@ -86,7 +87,10 @@ impl<S: Service> Node<S> {
             return ignore(from, Reason::OldEpoch, out);
         }
         let is_over = self.store.beginning().epoch < view.epoch;
-        if self.handover.take_if(|handover| is_over || handover.note(from, self.store.members())).is_some() {
+        let Some(handover) = &mut self.handover else { return };
+        let is_complete = handover.note(from, self.store.members());
+        if is_over || is_complete {
+            self.handover = None;
             let view = self.store.beginning().view();
             out.observe(Event::HandedOver { view });
         }

@@ -1,4 +1,4 @@
-//! Known bugs that the protocol code does not know: they change what a replica finds on its disk, or handle an input in its place.
+//! Flaws that the protocol code does not know: they change what a replica finds on its disk, or handle an input in its place.
 
 use crate::flawed::Flawed;
 use crate::group::CommandId;

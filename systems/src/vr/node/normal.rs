@@ -14,9 +14,11 @@ use crate::vr::{ECHO_AGE_SILENCES, Entry, Node, Operation, View, rules};
 impl<S: Service> Node<S> {
     /// A primary appends waiting commands to the log as far as batching allows.
     pub(super) fn append_waiting(&mut self, out: &mut Outbox<Self>) {
-        while let Status::Primary(primary) = &mut self.status
-            && primary.append_batch(&mut self.store, &self.config, out)
-        {
+        while let Status::Primary(primary) = &mut self.status {
+            let has_appended = primary.append_batch(&mut self.store, &self.config, out);
+            if !has_appended {
+                return;
+            }
             self.advance_commit(out);
         }
     }
@@ -31,7 +33,8 @@ impl<S: Service> Node<S> {
         commit: Slot,
         out: &mut Outbox<Self>,
     ) {
-        let (top, end) = (self.log().op(), after.plus(entries.len()));
+        let top = self.log().op();
+        let end = after.plus(entries.len());
         if after <= top && top < end {
             self.store.append(view, entries.into_iter().skip(top.since(after)), usize::MAX, out);
         }
@@ -100,7 +103,8 @@ impl<S: Service> Node<S> {
 
     pub(super) fn on_primary_beat(&mut self, out: &mut Outbox<Self>) {
         let Status::Primary(primary) = &mut self.status else { return };
-        let (beats, store) = (self.config.suspect_after_beats, &self.store);
+        let beats = self.config.suspect_after_beats;
+        let store = &self.store;
         primary.tick(self.beat);
         self.suspicion.watch_commits(store.commit(), store.log().op());
         if store.members().majority() <= primary.heard(beats) && !self.suspicion.has_stalled(beats) {
@@ -139,7 +143,7 @@ impl<S: Service> Node<S> {
     }
 
     /// Whether this replica follows `from` as the primary of `view`. If it should but does not yet, it starts to.
-    pub(super) fn follows(&mut self, from: NodeId, view: View, out: &mut Outbox<Self>) -> bool {
+    pub(super) fn try_follow(&mut self, from: NodeId, view: View, out: &mut Outbox<Self>) -> bool {
         match &self.status {
             _ if from != self.store.members().primary_of(view) => ignore(from, Reason::Stranger, out),
             _ if !self.takes_part() => ignore(from, Reason::Recovering, out),

@@ -3,7 +3,7 @@
 //! Its records contain everything that it ever promised, so it could continue as if it had only been slow. It asks first because the others
 //! have probably advanced. f + 1 of them must answer this same attempt, including the primary of the newest view that any of them names.
 //! Until then, it takes no part in the protocol. If too few answer in time, it continues with its own records. Otherwise, a group whose
-//! replicas were all restarted would wait for ever.
+//! replicas were all restarted would wait forever.
 
 use crate::node_id::NodeId;
 use crate::replica::Outbox;
@@ -39,7 +39,8 @@ impl<S: Service> Node<S> {
         let Status::Recovering(recovering) = &mut self.status else {
             return;
         };
-        let (nonce, silent) = (recovering.nonce(), recovering.tick());
+        let nonce = recovering.nonce();
+        let silent = recovering.tick();
         if recovering.is_fetching() {
             self.fetch_again(out);
         } else {

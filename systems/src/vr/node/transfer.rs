@@ -137,7 +137,7 @@ impl<S: Service> Node<S> {
         self.follow(view, fetched, commit, out);
     }
 
-    /// The current fetch, if it is that of the log of `view` from `from`. A replica that gets answers stays patient.
+    /// The current fetch, if it is that of the log of `view` from `from`. A replica that gets replies does not time out.
     fn fetch_from(&mut self, from: NodeId, view: View) -> Option<&mut Fetch<S>> {
         match &mut self.status {
             Status::Recovering(recovering) => recovering.note_progress(),

@@ -85,7 +85,8 @@ impl<S: Service> Node<S> {
     /// Informs all replicas that it has left for its view, and reports to the primary.
     pub(super) fn begin_view_change(&mut self, out: &mut Outbox<Self>) {
         self.change_status(Status::ViewChange(Election::default()));
-        let (view, report) = (self.store.view(), self.store.report(&self.config));
+        let view = self.store.view();
+        let report = self.store.report(&self.config);
         out.observe(Event::Reported { view, report });
         self.announce_change(out);
         if self.store.role() == Role::Primary {
@@ -94,7 +95,8 @@ impl<S: Service> Node<S> {
     }
 
     fn announce_change(&self, out: &mut Outbox<Self>) {
-        let (view, stance) = (self.store.view(), Stance::Left);
+        let view = self.store.view();
+        let stance = Stance::Left;
         self.store.send_to_others(&Message::StartViewChange { view, stance }, out);
         if let Some(primary) = self.store.other_primary(view) {
             let report = self.store.report(&self.config);
@@ -161,7 +163,8 @@ impl<S: Service> Node<S> {
     /// Becomes the primary of its view, with the chosen log.
     fn begin_view(&mut self, fetched: Fetched<S>, out: &mut Outbox<Self>) {
         let Status::ViewChange(election) = &self.status else { return };
-        let (commit, commit_min) = (election.commit(), election.commit_min());
+        let commit = election.commit();
+        let commit_min = election.commit_min();
         self.install(self.store.view(), fetched, out);
         self.send_start_view(commit_min, commit, out);
         self.commit_through(commit, out);
@@ -170,7 +173,8 @@ impl<S: Service> Node<S> {
 
     /// Informs all replicas that the view has started, with as much of the log as fits into one message.
     fn send_start_view(&self, after: Slot, commit: Slot, out: &mut Outbox<Self>) {
-        let (view, op) = (self.store.view(), self.store.log().op());
+        let view = self.store.view();
+        let op = self.store.log().op();
         let after = after.max(self.store.log().base().op).min(op);
         let entries = self.store.log().after(after, self.config.entries_bytes_max).unwrap_or_default();
         let message = Message::StartView(Excerpt { view, after, entries, op, commit: commit.min(op) });

@@ -32,7 +32,8 @@ impl Progress {
 
     /// Records that everything through `sent` was sent before the heartbeat `next`.
     pub(super) fn note_sent(&mut self, sent: Slot, next: Beat) {
-        (self.sent, self.tells_from) = (sent, next);
+        self.sent = sent;
+        self.tells_from = next;
     }
 
     /// Handles an answer: the backup has confirmed everything through `through` and received `beat`. The log ends at `op`. Returns whether

@@ -70,11 +70,13 @@ impl<S: Service> Store<S> {
             Record::Begins(base) => self.log = Log::new(base),
             Record::View(view) => self.view = view,
             Record::Installed { view, after, entries } => {
-                (self.view, self.log_view) = (view, view);
+                self.view = view;
+                self.log_view = view;
                 self.continue_log(after, entries)?;
             }
             Record::Epoch(beginning) => {
-                (self.view, self.log_view) = (beginning.view(), beginning.view());
+                self.view = beginning.view();
+                self.log_view = beginning.view();
                 self.beginning = beginning;
             }
             Record::Appended { after, entries } => self.continue_log(after, entries)?,
@@ -84,7 +86,8 @@ impl<S: Service> Store<S> {
 
     fn restore(&mut self, base: Base, bytes: Vec<u8>) -> Result<(), Contradiction> {
         self.machine = Machine::restore(&bytes).ok_or(Contradiction)?;
-        (self.commit, self.checkpoint) = (base.op, Checkpoint::new(base, Whole::new(bytes)));
+        self.commit = base.op;
+        self.checkpoint = Checkpoint::new(base, Whole::new(bytes));
         Ok(())
     }
 

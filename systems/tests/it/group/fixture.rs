@@ -31,7 +31,8 @@ pub(crate) struct Fixture<K: RequestKind> {
 
 impl<K: RequestKind> Fixture<K> {
     pub(crate) fn new(persistence: RetryPolicy) -> Self {
-        let (resend_after, give_up_after) = (Duration::from_millis(400), Duration::from_secs(3));
+        let resend_after = Duration::from_millis(400);
+        let give_up_after = Duration::from_secs(3);
         let finder = LeaderFinder::new((1..=3).map(NodeId::replica).collect());
         let client = Retry::new(finder, ClientTimeouts { resend_after, give_up_after, persistence });
         Self { client, number: RequestNumber(0), sent: Vec::new() }

@@ -41,7 +41,8 @@ fn judge_text(key: &str, calls: &[histories::Call<Op, Answer>]) -> Option<String
         let end = call.output.as_ref().map(|answer| (call.end, process, &call.input, Some(answer)));
         [(call.start, process, &call.input, None)].into_iter().chain(end)
     });
-    let (mut moments, mut history) = (moments.collect::<Vec<_>>(), Builder::new(Clock::Ranks));
+    let mut moments = moments.collect::<Vec<_>>();
+    let mut history = Builder::new(Clock::Ranks);
     moments.sort_by_key(|&(at, ..)| at);
     for (at, (_, process, op, answer)) in (1..).map(Time).zip(moments) {
         let (f, value) = match (op, answer) {

@@ -88,7 +88,8 @@ fn px_own_value_first() {
 #[test]
 fn px_promise_not_durable() {
     check_safety(Flaw::PromiseNotDurable, nodes(5), |world| {
-        let (one, two) = (world.client(STUBBORN), world.client(STUBBORN));
+        let one = world.client(STUBBORN);
+        let two = world.client(STUBBORN);
         world.mute(one, &[3, 4, 5]);
         world.mute(two, &[1, FIRST]);
         world.separate(&[1, FIRST], &[3, 4, 5]);
@@ -122,7 +123,8 @@ fn px_accept_not_durable() {
 #[test]
 fn px_accept_below_promise() {
     check_safety(Flaw::AcceptBelowPromise, nodes(5), |world| {
-        let (one, two) = (world.client(STUBBORN), world.client(STUBBORN));
+        let one = world.client(STUBBORN);
+        let two = world.client(STUBBORN);
         let held = world.hold(|packet| is_accept(packet) && packet.comes_from(n(FIRST)));
         world.mute(one, &[1, 3, 4, 5]);
         world.invoke(one, append("a", "x "));
@@ -174,7 +176,8 @@ fn px_ack_not_identified() {
 #[test]
 fn px_commit_without_value() {
     check_safety(Flaw::CommitWithoutValue, nodes(5), |world| {
-        let (one, two) = (world.client(STUBBORN), world.client(STUBBORN));
+        let one = world.client(STUBBORN);
+        let two = world.client(STUBBORN);
         world.mute(one, &[1, 3, 4, 5]);
         world.lose(|packet| is_accept(packet) && packet.comes_from(n(FIRST)) && !packet.goes_to(n(1)));
         world.invoke(one, append("a", "minority "));
@@ -223,7 +226,8 @@ fn px_duplicate_command() {
 #[test]
 fn px_leader_local_read() {
     check_safety(Flaw::LeaderLocalRead, nodes(3), |world| {
-        let (one, two) = (world.client(STUBBORN), world.client(STUBBORN));
+        let one = world.client(STUBBORN);
+        let two = world.client(STUBBORN);
         world.ask(one, put("a", "0"));
         world.separate(&[FIRST], &[1, 3]);
         world.mute(two, &[FIRST]);
@@ -237,7 +241,8 @@ fn px_leader_local_read() {
 #[test]
 fn px_quorum_two_of_five() {
     check_safety(Flaw::QuorumTwoOfFive, nodes(5), |world| {
-        let (one, two) = (world.client(STUBBORN), world.client(STUBBORN));
+        let one = world.client(STUBBORN);
+        let two = world.client(STUBBORN);
         world.separate(&[1, FIRST], &[3, 4, 5]);
         world.mute(one, &[3, 4, 5]);
         world.invoke(one, append("a", "x "));

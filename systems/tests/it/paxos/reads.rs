@@ -54,7 +54,8 @@ fn a_single_node_answers_reads_alone() {
 #[test]
 fn an_isolated_leader_answers_no_read() {
     let mut world = cluster(3);
-    let (one, two) = (world.client(STUBBORN), world.client(STUBBORN));
+    let one = world.client(STUBBORN);
+    let two = world.client(STUBBORN);
     world.ask(one, put("a", "0"));
     world.separate(&[FIRST], &[1, 3]);
     world.lose(move |packet| packet.from == Place::Client(one) && !packet.goes_to(n(FIRST)));
@@ -73,7 +74,8 @@ fn an_isolated_leader_answers_no_read() {
 #[test]
 fn a_new_leader_answers_reads_after_it_has_committed_earlier_values() {
     let mut world = cluster(5);
-    let (one, two) = (world.client(STUBBORN), world.client(STUBBORN));
+    let one = world.client(STUBBORN);
+    let two = world.client(STUBBORN);
     // The next leader has the value but does not know that it is decided.
     world.lose(|packet| is_heartbeat(packet) && packet.comes_from(n(FIRST)));
     world.ask(one, append("a", "x "));

@@ -110,7 +110,8 @@ fn counts(packet: &Packet<systems::paxos::Node>) -> bool {
 #[test]
 fn dslabs_10_and_mit_rpc_counts_an_agreement_takes_at_most_fifteen_messages_per_node() {
     let (mut world, clients) = five_nodes_and(1);
-    let (all, without_beats) = (world.count(Packet::is_among_nodes), world.count(counts));
+    let all = world.count(Packet::is_among_nodes);
+    let without_beats = world.count(counts);
     const AGREEMENTS: usize = 100;
     for _ in 0..AGREEMENTS {
         world.ask(clients[0], append("a", "x"));
@@ -326,7 +327,8 @@ fn a_node_far_behind_a_slow_link_catches_up_within_three_seconds_after_the_fault
 fn a_node_that_needs_a_snapshot_lets_a_complete_one_lead() {
     let small = Config { kept_bytes_max: 10_000, piece_bytes_max: 1_000, ..config(3, None) };
     let (mut world, client) = World::<Paxos>::formed(1, small).with_client();
-    let (leader, next) = (n(2), n(3));
+    let leader = n(2);
+    let next = n(3);
     assert_eq!(world.leader(), Some(leader));
     let cut = world.isolate(next);
     for number in 0..50 {

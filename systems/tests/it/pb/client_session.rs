@@ -74,7 +74,7 @@ fn a_client_whose_primary_is_unreachable_moves_to_the_next_one_at_once() {
     let client = world.client(slow);
     world.ask(client, put("x", "1"));
     world.kill(n(1));
-    // It does not wait for its own time-out.
+    // It does not wait for its own timeout.
     assert_eq!(world.ask_within(ms(900), client, get("x")), value("1"));
 }
 

@@ -30,7 +30,8 @@ fn is_acknowledged(world: &World<Pb>, number: u64) -> bool {
 #[test]
 fn pb_get_local_read() {
     check_answers(Flaw::GetLocalRead, 2, |world| {
-        let (one, two) = (world.client(STUBBORN), world.client(STUBBORN));
+        let one = world.client(STUBBORN);
+        let two = world.client(STUBBORN);
         world.ask(one, put("x", "0"));
         world.cut(n(1), vs());
         world.wait_for_view("3(n2, -)");
@@ -151,7 +152,8 @@ fn pb_failed_ping_zeroes_view() {
 #[test]
 fn pb_put_not_deduped() {
     check_answers(Flaw::PutNotDeduped, 2, |world| {
-        let (one, two) = (world.client(STUBBORN), world.client(STUBBORN));
+        let one = world.client(STUBBORN);
+        let two = world.client(STUBBORN);
         world.ask(one, get("x"));
         let late = world.hold(move |packet| is_do(packet) && packet.from == Place::Client(one));
         let call = world.invoke(one, put("x", "1"));
@@ -179,7 +181,8 @@ fn pb_append_dedup_not_atomic() {
 #[test]
 fn pb_execute_before_backup() {
     check_answers(Flaw::ExecuteBeforeBackup, 2, |world| {
-        let (writer, reader) = (world.client(HASTY), world.client(HASTY));
+        let writer = world.client(HASTY);
+        let reader = world.client(HASTY);
         world.ask(writer, put("x", "0"));
         world.ask(reader, get("x"));
         world.cut(n(1), n(2));
@@ -195,7 +198,8 @@ fn pb_execute_before_backup() {
 #[test]
 fn pb_forward_unordered() {
     check_answers(Flaw::ForwardUnordered, 2, |world| {
-        let (one, two) = (world.client(STUBBORN), world.client(STUBBORN));
+        let one = world.client(STUBBORN);
+        let two = world.client(STUBBORN);
         world.ask(one, get("a"));
         world.ask(two, get("a"));
         let held = world.hold(is_forward);

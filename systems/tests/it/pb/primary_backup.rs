@@ -19,7 +19,8 @@ fn networks() -> [FaultRates; 3] {
 fn concurrently(chances: FaultRates, op: fn(&str, &str) -> Op, keys: &[&str]) {
     let mut world = formed(3);
     world.chances = chances;
-    let (clients, mut left) = (world.clients(3), [60; 3]);
+    let clients = world.clients(3);
+    let mut left = [60; 3];
     while left != [0; 3] {
         for (&client, left) in clients.iter().zip(&mut left) {
             if 0 < *left && world.is_idle(client) {

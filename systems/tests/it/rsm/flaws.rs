@@ -33,7 +33,8 @@ fn rsm_viewstamp_advanced_before_exec() {
     check_safety(Flaw::ViewstampBeforeExecution, nodes(3), |world| {
         // n2 executes the request; n3 does not receive it and dies.
         world.lose(|packet| is_invoke(packet) && packet.goes_to(n(3)));
-        let (one, two) = (world.client(STUBBORN), world.client(STUBBORN));
+        let one = world.client(STUBBORN);
+        let two = world.client(STUBBORN);
         world.invoke(one, append("a", "x "));
         world.run(ms(20));
         world.kill(n(3));
@@ -151,7 +152,8 @@ fn rsm_accepted_before_written() {
 #[test]
 fn rsm_rpc_in_handler() {
     check_liveness(Flaw::RpcInHandler, nodes(3), |world| {
-        let (one, two) = (world.client(STUBBORN), world.client(STUBBORN));
+        let one = world.client(STUBBORN);
+        let two = world.client(STUBBORN);
         world.ask(one, acquire("a", one));
         world.ask(two, acquire("a", two));
     });
@@ -160,7 +162,8 @@ fn rsm_rpc_in_handler() {
 #[test]
 fn rsm_revoker_null_client() {
     check_liveness(Flaw::RevokerNullClient, nodes(3), |world| {
-        let (one, two) = (world.client(STUBBORN), world.client(STUBBORN));
+        let one = world.client(STUBBORN);
+        let two = world.client(STUBBORN);
         world.ask(one, acquire("a", one));
         world.kill(n(1));
         world.invoke(two, acquire("a", two));
@@ -173,7 +176,9 @@ fn rsm_retry_lost_on_failover() {
     // The client that waits does not come again, and a third one asks for the free lock.
     let third = |flaw: Option<Flaw>| {
         let mut world = World::<Rsm>::formed(1, config(3, flaw));
-        let (one, two, three) = (world.client(STUBBORN), world.client(STUBBORN), world.client(STUBBORN));
+        let one = world.client(STUBBORN);
+        let two = world.client(STUBBORN);
+        let three = world.client(STUBBORN);
         let granted = world.ask(one, acquire("a", one));
         assert_eq!(granted, Answer::Lock(lock::Answer::Granted(Token(1))));
         world.ask(two, acquire("a", two));
@@ -188,7 +193,8 @@ fn rsm_retry_lost_on_failover() {
 #[test]
 fn rsm_nondeterministic_waiter() {
     check_safety(Flaw::NondeterministicWaiter, nodes(3), |world| {
-        let (one, two) = (world.client(STUBBORN), world.client(STUBBORN));
+        let one = world.client(STUBBORN);
+        let two = world.client(STUBBORN);
         // So that the primary forwards both requests together.
         world.pause(n(1));
         world.invoke(one, acquire("a", one));

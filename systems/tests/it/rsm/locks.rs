@@ -99,7 +99,8 @@ impl Tester {
         let sections = self.sections();
         for (lock, sections) in &sections {
             for pair in sections.windows(2) {
-                let (one, next) = (pair[0], pair[1]);
+                let one = pair[0];
+                let next = pair[1];
                 assert!(one.until <= next.from, "two clients had {lock}: {one:?} {next:?}");
                 let is_fenced =
                     one.token < next.token || (one.client, one.token) == (next.client, next.token);
@@ -123,8 +124,10 @@ fn granted(call: &Call<LockClient<Node<KeyValue>>>) -> Option<(&str, Section)> {
 #[test]
 fn t1_a_client_takes_a_lock_and_another_one_inside() {
     let mut tester = Tester::on(3, 1);
-    let (client, call) = (ClientId(1), |lock: &str| LockCall::Acquire(lock.to_owned()));
-    let (a, b) = (tester.world.ask(client, call("a")), tester.world.ask(client, call("b")));
+    let client = ClientId(1);
+    let call = |lock: &str| LockCall::Acquire(lock.to_owned());
+    let a = tester.world.ask(client, call("a"));
+    let b = tester.world.ask(client, call("b"));
     assert_eq!((a, b), (LockReturn::Acquired(Token(1)), LockReturn::Acquired(Token(2))));
     for lock in ["b", "a"] {
         assert_eq!(tester.world.ask(client, LockCall::Release(lock.to_owned())), LockReturn::Released);
@@ -156,8 +159,10 @@ fn t3_clients_take_one_lock_and_many_as_fast_as_they_can() {
 #[test]
 fn t4_and_t5_threads_of_one_client_and_other_clients_exclude_each_other() {
     let mut world = Tester::on(3, 2).world;
-    let (client, other) = (ClientId(1), ClientId(2));
-    let (acquire, release) = (LockCall::Acquire("a".to_owned()), LockCall::Release("a".to_owned()));
+    let client = ClientId(1);
+    let other = ClientId(2);
+    let acquire = LockCall::Acquire("a".to_owned());
+    let release = LockCall::Release("a".to_owned());
     let first = world.ask(client, acquire.clone());
     assert_eq!(first, LockReturn::Acquired(Token(1)));
     assert_eq!(world.ask(client, acquire.clone()), LockReturn::Taken, "the first thread uses it");

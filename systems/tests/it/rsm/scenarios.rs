@@ -45,7 +45,7 @@ impl World<Rsm> {
     }
 }
 
-/// A simulated run with `--nemesis all` stopped for ever like this: the next view had to be the one that was once proposed, with a node
+/// A simulated run with `--nemesis all` stopped forever like this: the next view had to be the one that was once proposed, with a node
 /// that had died since.
 #[test]
 fn a_proposal_that_was_not_decided_does_not_outlive_its_members() {

@@ -85,7 +85,7 @@ impl<S: Scripted> Stage<S> {
         Ok(())
     }
 
-    /// `client c1` repeats a request until it is answered, `hasty` gives up after the first time-out, `patient` sends it once and waits.
+    /// `client c1` repeats a request until it is answered, `hasty` gives up after the first timeout, `patient` sends it once and waits.
     fn add_client(&mut self, words: &mut Words<'_>) -> Result<(), Box<dyn Error>> {
         let name = words.need("a name")?.to_owned();
         let client = self.world.client(match words.next() {
@@ -121,7 +121,8 @@ impl<S: Scripted> Stage<S> {
     }
 
     fn cut(&mut self, words: &mut Words<'_>) -> Result<(), Box<dyn Error>> {
-        let (one, other): (NodeId, NodeId) = (words.parse("node")?, words.parse("node")?);
+        let one: NodeId = words.parse("node")?;
+        let other: NodeId = words.parse("node")?;
         let rule = self.world.cut(one, other);
         self.rules.insert(format!("{one}-{other}"), rule);
         Ok(())
@@ -132,7 +133,8 @@ impl<S: Scripted> Stage<S> {
         let kind = words.next().unwrap_or(EVERYTHING).to_owned();
         let name = words.key::<String>("as")?.unwrap_or_else(|| kind.clone());
         let next = words.key("next")?.unwrap_or(usize::MAX);
-        let (from, to) = (self.place(words, "from")?, self.place(words, "to")?);
+        let from = self.place(words, "from")?;
+        let to = self.place(words, "to")?;
         let meant = PacketFilter { kind, from, to };
         let matches = move |packet: &Packet<S::Replica>| meant.matches(packet);
         let rule = match what {
@@ -186,7 +188,8 @@ impl<S: Scripted> Stage<S> {
             kind => (Delivery::Only, kind),
         };
         let number = words.key("number")?.unwrap_or(1);
-        let (from, to) = (self.place(words, "from")?, self.place(words, "to")?);
+        let from = self.place(words, "from")?;
+        let to = self.place(words, "to")?;
         let meant = PacketFilter { kind: kind.unwrap_or(EVERYTHING).to_owned(), from, to };
         let arrived = self.world.deliver_by_hand(number, copy, |packet| meant.matches(packet));
         if arrived { Ok(()) } else { Err(format!("no such packet is on its way: {meant:?}").into()) }

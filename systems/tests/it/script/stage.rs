@@ -110,7 +110,8 @@ impl<S: Scripted> Stage<S> {
             Way::Released => "  (released)",
         };
         let content = Self::printer().variant(&content(packet));
-        let (from, to) = (shown_place(packet.from), shown_place(packet.to));
+        let from = shown_place(packet.from);
+        let to = shown_place(packet.to);
         is_watched.then(|| format!("{from} -> {to}  {content}{fate}"))
     }
 

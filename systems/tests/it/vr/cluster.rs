@@ -100,7 +100,8 @@ impl World<Vr> {
     fn are_equal(&self, nodes: &[NodeId]) -> bool {
         let states = nodes.iter().map(|&node| {
             let replica = self.replica(node);
-            let (op, commit) = (replica.log().op(), replica.commit());
+            let op = replica.log().op();
+            let commit = replica.commit();
             let digest = replica.machine().digest();
             (replica.normal().is_some(), replica.view(), op, commit, digest)
         });

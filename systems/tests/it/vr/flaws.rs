@@ -1,4 +1,4 @@
-//! For each known bug, a schedule that fails with it and succeeds without it.
+//! For each flaw, a schedule that fails with it and succeeds without it.
 //!
 //! n1 is primary of view 0, n2 of view 1, and so on in turn. The tests check what clients see: a schedule ends with a read, and all answers
 //! must be linearizable. Only flaws that merely cost time are checked in other ways.

@@ -54,7 +54,8 @@ impl World<Vr> {
 
     /// Changes the group to these members, and waits until all of them have entered the epoch.
     fn change_to(&mut self, members: &[usize]) {
-        let (via, epoch) = (self.wait_for_primary(), self.epoch());
+        let via = self.wait_for_primary();
+        let epoch = self.epoch();
         self.ask_for_members(via, epoch, group_of(members));
         self.wait_begun(epoch.next(), members);
     }
@@ -146,7 +147,8 @@ fn a_member_that_never_returns_is_replaced() {
 #[test]
 fn a_repeated_change_takes_place_once_and_is_answered() {
     let mut world = World::gathered(group(3, 1));
-    let (members, first) = (group_of(&[1, 2, 4]), Epoch::FIRST);
+    let members = group_of(&[1, 2, 4]);
+    let first = Epoch::FIRST;
     let admin = world.ask_for_members(n(1), first, members.clone());
     world.ask_again_for_members(admin, n(1), first, members.clone());
     world.wait_begun(Epoch(1), &[1, 2, 4]);

@@ -53,7 +53,8 @@ fn an_interrupted_fetch_continues_where_it_was() {
         _ => None,
     };
     let begun: Vec<Slot> = world.events_of(n(5)).filter_map(after).collect();
-    let (first, last) = (begun[0], begun[begun.len() - 1]);
+    let first = begun[0];
+    let last = begun[begun.len() - 1];
     assert!(first.plus(8) <= last, "it started again: {begun:?}");
     world.check();
 }

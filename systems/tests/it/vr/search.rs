@@ -24,7 +24,8 @@ impl RandomlyTested for Vr {
         let nodes = Vr::nodes(&world.config);
         let count = world.rng.usize(1..=nodes.len());
         let members = world.rng.choose_multiple(nodes.iter().copied(), count);
-        let (via, whose) = (world.rng.usize(0..nodes.len()), world.rng.usize(0..nodes.len()));
+        let via = world.rng.usize(0..nodes.len());
+        let whose = world.rng.usize(0..nodes.len());
         let epoch = world.node(nodes[whose]).map(|replica| replica.beginning().epoch);
         world.ask_for_members(nodes[via], epoch.unwrap_or_default(), Members::new(members));
     }

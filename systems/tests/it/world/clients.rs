@@ -89,7 +89,8 @@ impl<S: System> World<S> {
     }
 
     pub(super) fn step_client(&mut self, id: ClientId, input: SessionInput<S::Session>) {
-        let (mut out, now) = (SessionOutbox::new(), self.clock(Place::Client(id)));
+        let mut out = SessionOutbox::new();
+        let now = self.clock(Place::Client(id));
         let client = self.clients.get_mut(&id).unwrap();
         client.session.step(now, input, &mut out);
         for effect in out.drain().collect::<Vec<_>>() {

@@ -110,7 +110,8 @@ impl<S: System> World<S> {
     }
 
     pub(super) fn step(&mut self, node: NodeId, input: Input<S::Replica>) {
-        let (mut out, now) = (Outbox::new(), self.clock(Place::Node(node)));
+        let mut out = Outbox::new();
+        let now = self.clock(Place::Node(node));
         let Some(core) = self.hosts.get_mut(&node).and_then(|host| host.node.as_mut()) else {
             return;
         };
@@ -153,7 +154,8 @@ impl<S: System> World<S> {
             Effect::Observe(event) => {
                 S::note(&mut self.observer, node, &event);
                 self.sees(|| Observation::Event { node, event: event.clone() });
-                let (t, incarnation) = (self.now.as_nanos(), self.hosts[&node].incarnation);
+                let t = self.now.as_nanos();
+                let incarnation = self.hosts[&node].incarnation;
                 self.log.push(EventLine { t, wall: 0, node, incarnation, event });
             }
             Effect::Arm { timer, after } => {

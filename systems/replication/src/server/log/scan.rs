@@ -21,7 +21,7 @@ const FRAME_LENGTH_MAX: usize = FRAME_HEADER_LENGTH + FRAME_PAYLOAD_MAX;
 /// The unit that a disk writes as a whole, in bytes.
 const SECTOR_BYTES: usize = 512;
 
-/// So many zeros at the edge of a frame show that their sector was not written. Fewer may be the end of a record.
+/// This many zeros at the edge of a frame show that their sector was not written. Fewer may be the end of a record.
 const ZEROS_MIN: usize = 8;
 
 /// A record that was read from a log.
@@ -79,7 +79,8 @@ impl<'a> Scan<'a> {
 
     /// Reads all following records, and cuts off a torn tail.
     pub(super) fn entries(&mut self) -> Result<Vec<Entry>, LogError> {
-        let (mut entries, mut last) = (Vec::new(), None);
+        let mut entries = Vec::new();
+        let mut last = None;
         loop {
             let position = self.position;
             match self.next()? {
@@ -179,7 +180,9 @@ impl<'a> Scan<'a> {
     }
 
     fn cut(&self, why: &str) -> Result<(), LogError> {
-        let (path, position, lost) = (self.path.display(), self.position.0, self.length - self.position.0);
+        let path = self.path.display();
+        let position = self.position.0;
+        let lost = self.length - self.position.0;
         warn!(%path, position, lost, why, "cut off the torn tail of the log: its write was never finished");
         self.file.get_ref().set_len(position).map_err(io_error("cut the torn tail off", self.path))
     }

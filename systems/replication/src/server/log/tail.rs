@@ -58,7 +58,8 @@ impl Tail {
             .map_err(|error| LogError::RecordTooLong(CodecError::Malformed(error.to_string())))?;
         let length = RECORD_PREFIX + bytes.len();
         if FRAME_PAYLOAD_MAX < length {
-            let (length, bound) = (bytes.len() as u64, FRAME_PAYLOAD_MAX - RECORD_PREFIX);
+            let length = bytes.len() as u64;
+            let bound = FRAME_PAYLOAD_MAX - RECORD_PREFIX;
             return Err(LogError::RecordTooLong(CodecError::TooLong { length, bound }));
         }
         if FRAME_PAYLOAD_MAX < self.staged_bytes() + length {

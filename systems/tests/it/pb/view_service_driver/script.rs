@@ -54,7 +54,8 @@ impl Counter {
             Some("two") => {}
             Some(other) => return Err(format!("{other} is not a way to open a view service").into()),
         }
-        let (n1, n2) = ("n1".parse()?, "n2".parse()?);
+        let n1 = "n1".parse()?;
+        let n2 = "n2".parse()?;
         for (node, acknowledged) in [(n1, 0), (n1, 1), (n2, 0), (n2, 2), (n1, 2)] {
             self.driver.ping(node, acknowledged);
         }
