@@ -1,10 +1,10 @@
 //! Compares the checkers with a search through every order, on the given number of random histories: `cargo run --release --example agree
 //! -- 1000000`. Exits with 1 at the first disagreement or panic.
 
+#[path = "../tests/it/cross_check.rs"]
+mod cross_check;
 #[path = "../tests/it/generate.rs"]
 mod generate;
-#[path = "../tests/it/jury.rs"]
-mod jury;
 #[path = "../tests/it/oracle.rs"]
 mod oracle;
 #[path = "../tests/it/tally.rs"]
@@ -30,11 +30,11 @@ fn main() -> ExitCode {
     for number in 0..asked.unwrap_or(HISTORIES) {
         let sort = Sort::ALL[(number % Sort::ALL.len() as u64) as usize];
         let history = random(&mut Rng::with_seed(number.wrapping_mul(0x9e37_79b9_7f4a_7c15)), sort);
-        let judged = catch_unwind(|| jury::judge(&history, sort));
+        let judged = catch_unwind(|| cross_check::judge(&history, sort));
         match judged.unwrap_or_else(|_| Err("it panics".to_owned())) {
             Ok(found) => tally.add(&history, &found),
             Err(wrong) => {
-                println!("history {}: {sort:?}: {wrong}\n{}", number + 1, jury::show(&history));
+                println!("history {}: {sort:?}: {wrong}\n{}", number + 1, cross_check::show(&history));
                 return ExitCode::FAILURE;
             }
         }

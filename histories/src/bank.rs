@@ -99,8 +99,8 @@ pub fn judge(history: &History, invariant: Invariant) -> Result<Option<Accounts>
             accounts.accounts = balances.0.len();
             accounts.total = i64::try_from(balances.total() / UNIT).unwrap_or(i64::MAX);
         }
-        let objections = balances.objections(firsts.get(&operation.key).unwrap_or(&balances), invariant);
-        accounts.wrong.extend(objections.into_iter().map(|sentence| (event, sentence)));
+        let violations = balances.violations(firsts.get(&operation.key).unwrap_or(&balances), invariant);
+        accounts.wrong.extend(violations.into_iter().map(|sentence| (event, sentence)));
         firsts.entry(operation.key).or_insert(balances);
     }
     Ok(found)
@@ -133,7 +133,7 @@ impl Balances {
         self.0.values().flatten().fold(0, |total, balance| total.saturating_add(*balance))
     }
 
-    fn objections(&self, first: &Self, invariant: Invariant) -> Vec<String> {
+    fn violations(&self, first: &Self, invariant: Invariant) -> Vec<String> {
         let mut sentences = Vec::new();
         if invariant != Invariant::Accounts && self.total() != first.total() {
             let (now, before) = (shown(self.total()), shown(first.total()));
@@ -150,14 +150,14 @@ impl Balances {
                 before.difference(&now).next().map(|gone| format!("account {} is missing", one_line(gone))),
             );
         }
-        let objection = |(account, balance): (&String, &Option<i128>)| match *balance {
+        let violation = |(account, balance): (&String, &Option<i128>)| match *balance {
             None => Some(format!("account {} has no balance", one_line(account))),
             Some(debt @ ..0) if invariant == Invariant::Total(Negative::Forbidden) => {
                 Some(format!("account {} has {}", one_line(account), shown(debt)))
             }
             Some(_) => None,
         };
-        sentences.extend(self.0.iter().find_map(objection));
+        sentences.extend(self.0.iter().find_map(violation));
         sentences
     }
 }

@@ -126,12 +126,12 @@ fn spans<'a, M: Model>(
     }
     let mut spans = Vec::with_capacity(calls.len());
     for ((place, call), order) in (0..).zip(calls).zip(orders) {
-        let told = match (&call.output, model.effect(&call.input)) {
+        let reading = match (&call.output, model.effect(&call.input)) {
             (None, Effect::ReadOnly) => Reading::Nothing,
             (None, _) => Reading::May(searched.call(&call.input, None)),
             (Some(output), _) => Reading::Must(searched.call(&call.input, Some(output))),
         };
-        spans.extend(Span::of(told, OperationId(place), order));
+        spans.extend(Span::of(reading, OperationId(place), order));
     }
     spans.sort_unstable_by_key(|span| span.call);
     spans

@@ -67,16 +67,16 @@ impl Reports {
         let known: Vec<_> =
             (0..).zip(operations).filter(|(_, operation)| operation.output.is_known()).collect();
         let revision = known.iter().map(|(_, operation)| operation.output.revision).max()?;
-        let objections = |store: &Store<'_>| -> Vec<(u32, String)> {
+        let violations = |store: &Store<'_>| -> Vec<(u32, String)> {
             known
                 .iter()
-                .filter_map(|(number, operation)| Some((*number, store.objection(operation)?)))
+                .filter_map(|(number, operation)| Some((*number, store.violation(operation)?)))
                 .collect()
         };
         let store = Store::of(operations, revision);
-        let wrong = shared_revisions(&known).chain(objections(&store)).chain(old_states(&known)).collect();
+        let wrong = shared_revisions(&known).chain(violations(&store)).chain(old_states(&known)).collect();
         let unexplained =
-            store.if_nothing_is_missing().and_then(|store| objections(&store).into_iter().next());
+            store.if_nothing_is_missing().and_then(|store| violations(&store).into_iter().next());
         let unanswered = operations.len() - known.len();
         Some(Examined {
             requests: Requests { count: operations.len(), unanswered, revision, wrong },

@@ -1,20 +1,20 @@
 //! File formats: our own journal, Jepsen's EDN, and lines of text.
 
+mod archive;
 pub mod certificate;
+mod decompress;
+mod directory;
 pub mod edn;
 mod elements;
 mod fenced;
-mod folder;
 mod head;
-mod in_threads;
 pub mod log;
 mod options;
-mod packed;
+mod parallel;
 pub mod porcupine;
 mod selection;
 pub(crate) mod sessions;
-mod stranger;
-mod unpacked;
+mod sniff;
 mod utf16;
 mod write;
 
@@ -33,10 +33,10 @@ use head::{Head, is_other_json};
 use utf16::{ByteOrder, Utf16};
 
 pub use crate::history::builder::pairs::Pairs;
-pub use folder::{Found, history_in};
-pub use in_threads::read_file_in;
-pub(crate) use in_threads::read_plain_file;
+pub use directory::{Found, history_in};
 pub use options::{Answers, ReadOptions, Ties};
+pub use parallel::read_file_in;
+pub(crate) use parallel::read_plain_file;
 pub use write::{CannotHold, write, write_under};
 
 /// How a file is read.
@@ -127,7 +127,7 @@ pub fn read_file_with(path: &Path, options: Options) -> Result<Parsed, HistoryEr
         return Ok(parsed);
     }
     let (file, name, member) = open(path)?;
-    packed::read(file, &name, member.as_deref(), options)
+    archive::read(file, &name, member.as_deref(), options)
 }
 
 /// Gives the text of the file at `path` to `reader`, unpacked as by [`read_file`] and as UTF-8. For formats that this crate does not know.
@@ -141,7 +141,7 @@ pub fn read_text<T>(path: &Path, reader: impl Fn(&mut dyn Read) -> io::Result<T>
     };
     let named = |text: &mut dyn BufRead, name: &str| decoded(text).map_err(|error| unreadable(name, &error));
     let (file, name, member) = open(path)?;
-    Ok(packed::unpack(file, &name, member.as_deref(), &named)?.0)
+    Ok(archive::unpack(file, &name, member.as_deref(), &named)?.0)
 }
 
 /// `text` without a byte order mark, a title and Markdown's fences.
@@ -183,7 +183,7 @@ pub fn read_packed(
     file_name: &str,
     options: Options,
 ) -> Result<Parsed, HistoryError> {
-    packed::read(file, file_name, None, options)
+    archive::read(file, file_name, None, options)
 }
 
 /// Reads the history in `input`, which may begin with a title, or stand between Markdown's fences; `file_name` is used in errors.
@@ -243,7 +243,7 @@ pub(crate) fn unpack<T>(
     reader: &impl Fn(&mut dyn BufRead, &str) -> Result<T, HistoryError>,
 ) -> Result<(T, Option<Warning>), HistoryError> {
     let (file, name, member) = open(path)?;
-    packed::unpack(file, &name, member.as_deref(), reader)
+    archive::unpack(file, &name, member.as_deref(), reader)
 }
 
 /// Reads the events in a text that begins with `head`.
@@ -254,7 +254,7 @@ pub(crate) fn read_decoded(
     options: ReadOptions,
 ) -> Result<Parsed, HistoryError> {
     let shown = match (options.format, Head::of(&head)) {
-        (Format::Auto, None) => return Err(stranger::refuse(&head, file_name)),
+        (Format::Auto, None) => return Err(sniff::refuse(&head, file_name)),
         (Format::Auto, Some(shown)) => shown,
         (Format::Jsonl, shown) if is_other_json(&head) => {
             Head { format: Format::Edn, ..shown.unwrap_or_default() }
@@ -289,7 +289,7 @@ fn read_events(
         Format::Edn => edn::read_with(input, file_name, options),
         Format::Porcupine => log::read_with(input, file_name, options),
     };
-    parsed.map_err(stranger::explain)
+    parsed.map_err(sniff::explain)
 }
 
 /// Replaces everything but the ends of the lines, and returns the first line that was not blank.

@@ -114,7 +114,7 @@ fn validity(logs: &[InstanceLog]) -> Vec<String> {
         let foreign =
             log.committed.iter().filter(|(seq, data)| !generated.contains(&(**seq, (*data).clone())));
         found.extend(foreign.map(|(seq, data)| {
-            format!("node {node} committed {} in seq {seq}, which was not proposed there", Short(data))
+            format!("node {node} committed {} in seq {seq}, which was not proposed there", Abbreviated(data))
         }));
     }
     found.truncate(FINDINGS_MAX);
@@ -129,7 +129,7 @@ fn safety(logs: &[InstanceLog]) -> Vec<String> {
                 let shown = |log: &InstanceLog| {
                     log.committed
                         .get(&seq)
-                        .map_or_else(|| "nothing".to_owned(), |data| Short(data).to_string())
+                        .map_or_else(|| "nothing".to_owned(), |data| Abbreviated(data).to_string())
                 };
                 format!(
                     "in seq {seq} node {one} committed {}, and node {other} {}",
@@ -175,9 +175,9 @@ impl fmt::Display for Agreement {
 }
 
 /// Shows only the beginning of long data.
-struct Short<'a>(&'a str);
+struct Abbreviated<'a>(&'a str);
 
-impl fmt::Display for Short<'_> {
+impl fmt::Display for Abbreviated<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         const CHARS_MAX: usize = 40;
         let begin: String = self.0.chars().take(CHARS_MAX).collect();

@@ -4,6 +4,7 @@ pub mod assumption;
 pub mod bank;
 pub mod check;
 pub mod checker;
+mod compat;
 mod cursor;
 pub mod etcd;
 pub mod format;

@@ -3,9 +3,9 @@
 pub(crate) mod append;
 pub(crate) mod bag;
 pub(crate) mod counter;
-pub(crate) mod earlier;
 pub(crate) mod from_history;
 pub(crate) mod kv;
+pub(crate) mod legacy;
 pub(crate) mod lock;
 pub(crate) mod member;
 pub(crate) mod multi_register;
@@ -15,7 +15,7 @@ pub(crate) mod register;
 pub(crate) mod searchable;
 pub(crate) mod set;
 pub(crate) mod stack;
-pub(crate) mod unsure;
+pub(crate) mod unknown_value;
 
 use std::collections::BTreeSet;
 
@@ -23,10 +23,10 @@ use crate::history::{Ending, History, Operation, PRECONDITION_FAILED};
 use crate::journal::Index;
 use crate::op::Function;
 use crate::values::{Datum, one_line};
-use searchable::Reading as Told;
+use searchable::Reading as JepsenEvent;
 
 #[expect(deprecated, reason = "programs for earlier versions find them here")]
-pub use earlier::{Gives, Model, Nature, Reading};
+pub use legacy::{Gives, Model, Nature, Reading};
 
 /// The models.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -196,11 +196,11 @@ fn is_refusal(operation: &Operation) -> bool {
 }
 
 /// The information in an operation that changes the object, depending on its outcome.
-fn change<Op>(operation: &Operation, op: Op) -> Told<Op> {
+fn change<Op>(operation: &Operation, op: Op) -> JepsenEvent<Op> {
     match operation.ending {
-        Ending::Ok(_) => Told::Must(op),
-        Ending::Fail { .. } => Told::Nothing,
-        Ending::Info { .. } | Ending::Unfinished => Told::May(op),
+        Ending::Ok(_) => JepsenEvent::Must(op),
+        Ending::Fail { .. } => JepsenEvent::Nothing,
+        Ending::Info { .. } | Ending::Unfinished => JepsenEvent::May(op),
     }
 }
 

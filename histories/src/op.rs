@@ -183,7 +183,7 @@ impl Function {
     }
 
     /// Whether it has no argument of its own.
-    pub(crate) const fn is_question(self) -> bool {
+    pub(crate) const fn takes_no_argument(self) -> bool {
         matches!(self, Self::Read | Self::Get | Self::Dequeue | Self::Pop | Self::Drain)
     }
 

@@ -15,8 +15,8 @@ use crate::model::{Mismatch, ModelName};
 use crate::promise::Initial;
 use crate::recording::{Content, Recording};
 use crate::transactions::budget::Budget;
+use crate::transactions::initial_values::InitialValues;
 use crate::transactions::sources::{Choices, Sources};
-use crate::transactions::starts::Starts;
 use crate::transactions::verify::verify_within;
 use crate::transactions::{self, Level, Start};
 use crate::values::one_line;
@@ -28,7 +28,7 @@ pub struct Proof(Form);
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Form {
     /// An order of the operations of each object, and the objects that started with values of their own.
-    Orders(Certified, certificate::Starts),
+    Orders(Certified, certificate::InitialValues),
     Commits {
         certificate: transactions::Certificate,
         /// `None` if values that nobody wrote may have been there.
@@ -49,11 +49,11 @@ pub enum Claim {
 
 /// Why a certificate does not hold.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Doubt {
+pub enum VerifyError {
     #[error(transparent)]
-    Orders(#[from] crate::verify::Doubt),
+    Orders(#[from] crate::verify::VerifyError),
     #[error(transparent)]
-    Commits(#[from] transactions::Doubt),
+    Commits(#[from] transactions::VerifyError),
     #[error(transparent)]
     Mismatch(#[from] Mismatch),
     #[error("it is the certificate of another kind of history")]
@@ -74,7 +74,7 @@ struct Extras {
 ///
 /// # Errors
 /// The first contradiction.
-pub fn verify(recording: &Recording, proof: &Proof, limits: &Limits<'_>) -> Result<(), Doubt> {
+pub fn verify(recording: &Recording, proof: &Proof, limits: &Limits<'_>) -> Result<(), VerifyError> {
     match (&proof.0, &recording.content) {
         (Form::Orders(certified, starts), Content::Operations(history)) => {
             let history = as_certified(history, certified);
@@ -85,20 +85,21 @@ pub fn verify(recording: &Recording, proof: &Proof, limits: &Limits<'_>) -> Resu
             let recorded = match content {
                 Content::Operations(history) => transactions::History::of(history)?,
                 Content::Sessions(sessions) => transactions::History::clone(sessions),
-                Content::Etcd(_) => return Err(Doubt::OtherKind),
+                Content::Etcd(_) => return Err(VerifyError::OtherKind),
             };
             let starts_empty = recording.header.as_ref().is_some_and(crate::journal::Header::starts_empty);
             let initial = initial.clone().or_else(|| starts_empty.then(Initial::default));
             let (starts, start) = match &initial {
-                Some(initial) => (Starts::stated(&recorded, initial), Start::Empty),
-                None => (Starts::like_others(&recorded), Start::Unknown),
+                Some(initial) => (InitialValues::stated(&recorded, initial), Start::Empty),
+                None => (InitialValues::like_others(&recorded), Start::Unknown),
             };
             let recorded = recorded.starting(start);
-            let chosen = Sources::of(&recorded, &starts).map(|all| all.chosen(sources).ok_or(Doubt::Sources));
+            let chosen =
+                Sources::of(&recorded, &starts).map(|all| all.chosen(sources).ok_or(VerifyError::Sources));
             let chosen = chosen.transpose()?;
             Ok(verify_within(chosen.as_ref().unwrap_or(&recorded), certificate, &Budget::of(limits))?)
         }
-        (Form::Orders(..), Content::Sessions(_) | Content::Etcd(_)) => Err(Doubt::OtherKind),
+        (Form::Orders(..), Content::Sessions(_) | Content::Etcd(_)) => Err(VerifyError::OtherKind),
     }
 }
 
@@ -152,7 +153,7 @@ impl Proof {
     }
 
     /// The same as [`verify`], with the history in the form that the judge has prepared.
-    pub(crate) fn check_against(&self, evidence: &Evidence, limits: &Limits<'_>) -> Result<(), Doubt> {
+    pub(crate) fn check_against(&self, evidence: &Evidence, limits: &Limits<'_>) -> Result<(), VerifyError> {
         match (&self.0, evidence) {
             (Form::Orders(certified, _), Evidence::Operations(history)) => {
                 Ok(crate::verify::verify(history, certified.model, &certified.certificates)?)
@@ -160,7 +161,7 @@ impl Proof {
             (Form::Commits { certificate, .. }, Evidence::Transactions(cycles)) => {
                 Ok(verify_within(&cycles.history, certificate, &Budget::of(limits))?)
             }
-            _ => Err(Doubt::OtherKind),
+            _ => Err(VerifyError::OtherKind),
         }
     }
 
@@ -210,10 +211,10 @@ impl Proof {
     }
 }
 
-impl Doubt {
+impl VerifyError {
     /// Whether the verifier ran out of time or memory, and found nothing wrong until then.
     #[must_use]
     pub fn is_out_of_limits(&self) -> bool {
-        *self == Self::Commits(transactions::Doubt::TooLarge)
+        *self == Self::Commits(transactions::VerifyError::TooLarge)
     }
 }

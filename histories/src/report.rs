@@ -6,4 +6,5 @@
 pub mod scene;
 pub mod text;
 
-pub use scene::{Band, Scene, told};
+pub use crate::compat::report::*;
+pub use scene::{Band, Scene, describe};

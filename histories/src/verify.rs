@@ -1,33 +1,34 @@
 //! Verifies certificates independently of the checker, in linear time: it replays each order on its own implementation of the object.
 
 mod bag;
-mod doubt;
-mod follower;
+mod error;
 mod object;
+mod replayer;
 
 use std::collections::BTreeSet;
 
 use crate::checker::certificate::Certificate;
 use crate::history::{History, OperationId};
 use crate::model::ModelName;
-use crate::model::earlier::Earlier;
+use crate::model::legacy::LegacyModel;
 use crate::model::multi_register::MultiRegister;
 use crate::model::permits::Permits;
 use crate::model::stack::Stack;
-use crate::model::unsure::Unsure;
+use crate::model::unknown_value::UnknownValueModel;
 use crate::op::Key;
-use follower::Follower;
 use object::{Applied, Modelled, Object, Stepped};
+use replayer::Replayer;
 
-pub use doubt::Doubt;
+pub use crate::compat::verify::*;
+pub use error::VerifyError;
 
 /// Verifies that `certificates` explain each object of `history` as `model`.
 ///
 /// # Errors
 /// The first problem found.
-pub fn verify(history: &History, model: ModelName, certificates: &[Certificate]) -> Result<(), Doubt> {
-    if history.has_unknown() && Unsure::has(model) {
-        let objects = |key: Option<&Key>| Unsure { model, initial: history.start_of(key) };
+pub fn verify(history: &History, model: ModelName, certificates: &[Certificate]) -> Result<(), VerifyError> {
+    if history.has_unknown() && UnknownValueModel::has(model) {
+        let objects = |key: Option<&Key>| UnknownValueModel { model, initial: history.start_of(key) };
         return replay(history, |key| Modelled::new(objects(key)), certificates);
     }
     match model {
@@ -66,8 +67,8 @@ pub fn verify_model<M: crate::model::Model>(
     history: &History,
     model: impl Fn() -> M,
     certificates: &[Certificate],
-) -> Result<(), Doubt> {
-    replay(history, |_| Stepped::new(Earlier(model())), certificates)
+) -> Result<(), VerifyError> {
+    replay(history, |_| Stepped::new(LegacyModel(model())), certificates)
 }
 
 /// All certificates are followed through this many operations at a time. The operations of one object are far apart in a long history, so
@@ -78,15 +79,15 @@ fn replay<O: Object>(
     history: &History,
     fresh: impl Fn(Option<&Key>) -> O,
     certificates: &[Certificate],
-) -> Result<(), Doubt> {
+) -> Result<(), VerifyError> {
     let keys: BTreeSet<_> = certificates.iter().map(|certificate| &certificate.key).collect();
     if keys.len() < certificates.len() {
-        return Err(Doubt::TwoOrders);
+        return Err(VerifyError::TwoOrders);
     }
     let mut is_placed = vec![false; history.operations().len()];
-    let mut followers: Vec<Follower<'_, O>> = certificates
+    let mut followers: Vec<Replayer<'_, O>> = certificates
         .iter()
-        .map(|certificate| Follower::of(certificate, fresh(certificate.key.as_ref())))
+        .map(|certificate| Replayer::of(certificate, fresh(certificate.key.as_ref())))
         .collect();
     let mut operations = history.operations().iter();
     let mut near = Vec::with_capacity(OPERATIONS_AT_ONCE);
@@ -99,29 +100,32 @@ fn replay<O: Object>(
         near.clear();
         near.extend(operations.by_ref().take(OPERATIONS_AT_ONCE));
         for number in std::mem::take(&mut waiting[block]) {
-            let follower = &mut followers[number];
-            follower.go_on(history, (block * OPERATIONS_AT_ONCE, &near), &mut is_placed)?;
+            let replayer = &mut followers[number];
+            replayer.advance(history, (block * OPERATIONS_AT_ONCE, &near), &mut is_placed)?;
             if let Some(later) =
-                follower.next_operation().and_then(|id| waiting.get_mut(id.0 as usize / OPERATIONS_AT_ONCE))
+                replayer.next_operation().and_then(|id| waiting.get_mut(id.0 as usize / OPERATIONS_AT_ONCE))
             {
                 later.push(number);
             }
         }
     }
-    for follower in &mut followers {
-        follower.end(history, &mut is_placed)?;
+    for replayer in &mut followers {
+        replayer.end(history, &mut is_placed)?;
     }
     let left = (0..).map(OperationId).zip(is_placed).filter(|&(_, is_placed)| !is_placed);
     for (id, _) in left {
         let operation = history.operation(id);
         let is_shared = operation.key.is_none() && history.shares_keyless();
-        if is_shared && followers.iter().all(|follower| follower.has_shared(id)) {
+        if is_shared && followers.iter().all(|replayer| replayer.has_shared(id)) {
             continue;
         }
-        let says_nothing =
-            || Ok::<_, Doubt>(fresh(operation.key).apply(&operation, history.values())? == Applied::NoEffect);
+        let says_nothing = || {
+            Ok::<_, VerifyError>(
+                fresh(operation.key).apply(&operation, history.values())? == Applied::NoEffect,
+            )
+        };
         if operation.is_indeterminate() || !says_nothing()? {
-            return Err(Doubt::Missing(operation.index));
+            return Err(VerifyError::Missing(operation.index));
         }
     }
     Ok(())

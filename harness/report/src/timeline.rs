@@ -4,7 +4,7 @@ use std::fmt;
 
 use histories::history::{Ending, Operation, OperationId};
 use histories::plain;
-use histories::report::told;
+use histories::report::describe;
 use record::Moment;
 use record::fault::FaultRecord;
 use record::story::NodeState;
@@ -108,7 +108,7 @@ fn asked(run: &Run, at: Moment, id: OperationId) -> Line {
         (_, None) => "never answered".to_owned(),
     };
     let by = operation.node.map_or_else(String::new, |node| format!(" by {node}"));
-    let (told, line) = (told(&run.history, id), Run::journal_line(operation.index));
+    let (told, line) = (describe(&run.history, id), Run::journal_line(operation.index));
     let what = format!("{key}{told}  ({took}{by}, journal line {line})");
     Line { at, who: format!("client {}", operation.process), what }
 }

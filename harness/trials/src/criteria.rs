@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use contract::{Delivery, Object};
 use histories::format::read_text;
 use histories::journal::Header;
-use histories::verify::{Doubt, verify};
+use histories::verify::{VerifyError, verify};
 use histories::{Checker, History, Limits, ModelName, Report, Verdict, promise};
 use isolation::Level;
 use record::results::Gap;
@@ -38,7 +38,7 @@ pub struct Criteria {
 pub struct Checked {
     pub report: Report,
     /// The result of verifying its certificates. `None` unless the history is valid and the checker has some.
-    pub verified: Option<Result<(), Doubt>>,
+    pub verified: Option<Result<(), VerifyError>>,
 }
 
 /// Why a recorded run cannot be judged as it was when it ran.

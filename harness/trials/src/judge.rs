@@ -24,7 +24,7 @@ use std::sync::atomic::AtomicBool;
 
 use contract::testimony::Testimony;
 
-use histories::verify::Doubt;
+use histories::verify::VerifyError;
 use histories::{Anomaly, AnomalyKind, History, Limits, Verdict};
 use isolation::Level;
 use record::results::{Cause, Decision, Results};
@@ -201,7 +201,7 @@ fn service(facts: Facts<'_>, results: &mut Results) -> Vec<Check> {
 
 /// The reason of a verdict whose certificate was refused by the verifier.
 #[must_use]
-pub fn doubtful(doubt: &Doubt) -> String {
+pub fn doubtful(doubt: &VerifyError) -> String {
     Inconclusive::RejectedCertificate(doubt).to_string()
 }
 

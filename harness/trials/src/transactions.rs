@@ -4,7 +4,8 @@ use histories::judge::decide;
 use histories::promise::{Consistency, Initial, Subject};
 use histories::{Checker, History, Judged, Limits, Promise, Recording, Report, Verdict};
 use isolation::{
-    Certificate, Doubt, Drawing, Explanation, Finding, Judgement, Level, Part, Party, Shown, Start,
+    Certificate, Drawing, DrawnAccess, DrawnTxn, Explanation, Finding, Judgement, Level, Relevance, Start,
+    VerifyError,
 };
 use record::cycle::{Cycle, Told, Transaction};
 use serde_json::Value;
@@ -49,7 +50,7 @@ pub fn certificate(
 ) -> Result<Option<Certificate>, String> {
     let certificate = isolation::certify(history, judgement, level);
     match certificate.as_ref().map(|certificate| isolation::verify(history, certificate)) {
-        None | Some(Err(Doubt::TooLarge)) => Ok(None),
+        None | Some(Err(VerifyError::TooLarge)) => Ok(None),
         Some(Ok(())) => Ok(certificate),
         Some(Err(doubt)) => Err(format!(
             "the judge found an order that does not explain the history: {doubt}; this is a bug in the judge, please report it"
@@ -101,8 +102,8 @@ pub fn cycles(history: &isolation::History, judgement: &Judgement, level: Level)
 }
 
 fn cycle(headline: &str, Drawing { given, parties }: Drawing) -> Cycle {
-    let told = |Shown { text, part }| Told { text, proof: part == Part::Proof };
-    let transaction = |Party { name, place, accesses, hidden, reason }| Transaction {
+    let told = |DrawnAccess { text, part }| Told { text, proof: part == Relevance::Proof };
+    let transaction = |DrawnTxn { name, place, accesses, hidden, reason }| Transaction {
         name,
         place,
         operations: accesses.into_iter().map(told).collect(),

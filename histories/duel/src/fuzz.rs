@@ -8,7 +8,7 @@ use histories::journal::Index;
 use porcupine_rs::{CheckResult, check_operations, check_operations_timeout};
 
 use crate::generate::{End, Shape, Sort, history, random};
-use crate::jury::{self, Expected, Found};
+use crate::cross_check::{self, Expected, Found};
 use crate::peer;
 use crate::tally::Tally;
 
@@ -23,7 +23,7 @@ pub fn small(count: u64) {
     run(count, 0x5eed_0000_0000, |rng, sort| {
         let history = random(rng, sort);
         let peer_verdict = check_operations(&peer::operations(&history, sort.model()));
-        let judged = jury::judge(&history, sort).and_then(|found| {
+        let judged = cross_check::judge(&history, sort).and_then(|found| {
             if found.is_linearizable == peer_verdict {
                 Ok(Some(found))
             } else {
@@ -57,7 +57,7 @@ pub fn long(count: u64) {
                     let loosened = peer::loosened(&history, sort.model(), named);
                     check_operations_timeout(&loosened, PEER_MAX) != CheckResult::Ok
                 };
-                jury::compare(&history, sort, Expected::from(peer_verdict == CheckResult::Ok), is_proof).map(Some)
+                cross_check::compare(&history, sort, Expected::from(peer_verdict == CheckResult::Ok), is_proof).map(Some)
             }
         };
         (history, judged)
@@ -78,7 +78,7 @@ fn run(count: u64, seeds: u64, judge: impl Fn(&mut Rng, Sort) -> (History, Resul
                 all.add(&history, &found);
             }
             Ok(None) => undecided += 1,
-            Err(wrong) => panic!("{sort:?} number {number}: {wrong}\n{}", jury::show(&history)),
+            Err(wrong) => panic!("{sort:?} number {number}: {wrong}\n{}", cross_check::show(&history)),
         }
         if (number + 1) % BETWEEN_LINES == 0 {
             eprintln!("{} histories: no disagreement", number + 1);

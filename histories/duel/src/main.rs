@@ -18,8 +18,8 @@ mod families;
 mod fuzz;
 #[path = "../../tests/it/generate.rs"]
 mod generate;
-#[path = "../../tests/it/jury.rs"]
-mod jury;
+#[path = "../../tests/it/cross_check.rs"]
+mod cross_check;
 mod limits;
 #[expect(dead_code, reason = "only registers are measured")]
 #[path = "../../tests/it/long_history.rs"]

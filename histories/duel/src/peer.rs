@@ -234,19 +234,19 @@ fn step(state: &State, asked: &Asked) -> Option<State> {
 
 /// The operations of `history`, without those that contain no information.
 pub fn operations(history: &History, model: ModelName) -> Vec<porcupine::Operation<Any>> {
-    translate(history, model).map(|(_, told)| told).collect()
+    translate(history, model).map(|(_, reading)| reading).collect()
 }
 
 /// The same, when only the `named` operations must have taken effect, and the others may have, between their call and their return.
 pub fn loosened(history: &History, model: ModelName, named: &[Index]) -> Vec<porcupine::Operation<Loose>> {
-    let loosened = translate(history, model).filter_map(|(operation, told)| {
+    let loosened = translate(history, model).filter_map(|(operation, reading)| {
         let is_named = named.contains(&operation.index);
         let is_refusal = matches!(operation.ending, Ending::Fail { .. });
         (is_named || !is_refusal).then_some(porcupine::Operation {
             client_id: None,
-            call_time: told.call_time,
-            return_time: told.return_time,
-            op: LooseOp { op: told.op, demand: if is_named { Demand::Must } else { Demand::May } },
+            call_time: reading.call_time,
+            return_time: reading.return_time,
+            op: LooseOp { op: reading.op, demand: if is_named { Demand::Must } else { Demand::May } },
             metadata: None,
         })
     });
@@ -268,14 +268,14 @@ fn translate(
             Datum::One(symbol) if parts => symbol.number(),
             _ => 0,
         };
-        let told = porcupine::Operation {
+        let reading = porcupine::Operation {
             client_id: None,
             call_time: operation.call.0 as i64,
             return_time: operation.ret.map_or(i64::MAX, |ret| ret.0 as i64),
             op: Op { object: (object, part), asked },
             metadata: None,
         };
-        Some((operation, told))
+        Some((operation, reading))
     })
 }
 

@@ -95,13 +95,13 @@ fn check_round_trip(history: &History, form: Format) {
         .history;
     // Porcupine's logs cannot hold reasons, the value that a compare-and-set saw, or the name of a register; and Jepsen's counters use the
     // same operation `add` as its sets.
-    let told = |history| operations(history, form);
-    assert_eq!(told(&again), told(history), "{form}: {}", String::from_utf8_lossy(&text));
+    let describe = |history| operations(history, form);
+    assert_eq!(describe(&again), describe(history), "{form}: {}", String::from_utf8_lossy(&text));
 }
 
 fn operations(history: &History, form: Format) -> Vec<String> {
     let values = history.values();
-    let told = |operation: Operation<'_>| {
+    let describe = |operation: Operation<'_>| {
         let ending = match operation.ending {
             Ending::Ok(answer) => format!("ok {}", values.json(answer)),
             Ending::Fail { .. } if form == Format::Porcupine => "fail".to_owned(),
@@ -115,7 +115,7 @@ fn operations(history: &History, form: Format) -> Vec<String> {
         let key = operation.key.filter(|_| form != Format::Porcupine);
         format!("{} {f} {key:?} {} {ending}", operation.process, values.json(operation.value))
     };
-    history.operations().iter().map(told).collect()
+    history.operations().iter().map(describe).collect()
 }
 
 /// Judges a short history, and checks that its certificate is valid.

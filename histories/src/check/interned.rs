@@ -9,11 +9,11 @@ use super::Model;
 use crate::model::searchable::{Effect, Searchable};
 
 /// The input, and the output if known.
-type Asked<'a, M> = (&'a <M as Model>::Input, Option<&'a <M as Model>::Output>);
+type CallData<'a, M> = (&'a <M as Model>::Input, Option<&'a <M as Model>::Output>);
 
 pub(crate) struct Interned<'a, M: Model> {
     model: &'a M,
-    calls: Vec<Asked<'a, M>>,
+    calls: Vec<CallData<'a, M>>,
     states: Vec<M::State>,
     by_state: HashTable<u32>,
     steps: HashMap<(u32, u32), Option<u32>, FxBuildHasher>,

@@ -107,7 +107,7 @@ fn outages_between(mut edges: Vec<Edge>) -> Vec<Outage> {
             }
         };
         match edge {
-            Edge::Asked(_) => open += 1,
+            Edge::CallData(_) => open += 1,
             Edge::GaveUp(_) | Edge::Succeeded(_) => open -= 1,
         }
         stretch = Some(now);
@@ -145,7 +145,7 @@ pub fn recoveries(history: &History, windows: &[Window]) -> Vec<Recovery> {
 
 #[derive(Debug, Clone, Copy)]
 enum Edge {
-    Asked(Time),
+    CallData(Time),
     Succeeded(Time),
     GaveUp(Time),
 }
@@ -153,7 +153,7 @@ enum Edge {
 impl Edge {
     const fn time(self) -> Time {
         match self {
-            Self::Asked(time) | Self::Succeeded(time) | Self::GaveUp(time) => time,
+            Self::CallData(time) | Self::Succeeded(time) | Self::GaveUp(time) => time,
         }
     }
 }
@@ -166,7 +166,7 @@ fn edges(operation: &Operation) -> [Edge; 2] {
         Ending::Fail { error, .. } if *error == PRECONDITION_FAILED => Edge::Succeeded(learned(operation)),
         Ending::Fail { .. } | Ending::Info { .. } | Ending::Unfinished => Edge::GaveUp(learned(operation)),
     };
-    [Edge::Asked(operation.call), end]
+    [Edge::CallData(operation.call), end]
 }
 
 fn learned(operation: &Operation) -> Time {

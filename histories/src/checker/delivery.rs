@@ -170,7 +170,7 @@ impl<'a> Queue<'a> {
         let mut anomalies: Vec<Anomaly> = self.invented().skip(self.unnamed).take(ANOMALIES_MAX).collect();
         anomalies.extend(self.lost());
         if sequence == Sequence::Kept {
-            let told = |(late, early): (OperationId, OperationId)| {
+            let describe = |(late, early): (OperationId, OperationId)| {
                 let sentence = format!(
                     "{} came after {}, though its element was enqueued before the other one",
                     self.narrator.describe(late),
@@ -178,7 +178,7 @@ impl<'a> Queue<'a> {
                 );
                 self.narrator.anomaly(Proof { kind: AnomalyKind::Reordered, ops: &[late, early] }, sentence)
             };
-            anomalies.extend(self.overtaken().take(ANOMALIES_MAX).map(told));
+            anomalies.extend(self.overtaken().take(ANOMALIES_MAX).map(describe));
         }
         if anomalies.is_empty() { Verdict::Valid } else { Verdict::Invalid(anomalies) }
     }

@@ -5,18 +5,18 @@
 //! read or real time forbids (reordered), or after they were refused or had disappeared (resurrected). It also finds reads that lag behind
 //! (stale), which is certain only if a later read contains the missing token.
 
-mod sightings;
+mod read_index;
 
 use std::collections::BTreeSet;
 
 use super::deadline::Deadline;
-use super::tokens::{Added, Book, Read};
+use super::tokens::{Added, AppendIndex, Read};
 use super::{Checker, Limits, Report, verdict_of};
 use crate::history::{FOREVER, History, OperationId};
 use crate::plain;
 use crate::values::Symbol;
 use crate::verdict::{Anomaly, AnomalyKind, Verdict};
-use sightings::Sightings;
+use read_index::ReadIndex;
 
 /// The checker.
 ///
@@ -82,7 +82,7 @@ impl Checker for ExactlyOnce {
 fn judge(history: &History, ids: &[OperationId], limits: &Limits<'_>) -> Result<Verdict, String> {
     let deadline = Deadline::of(limits);
     limits.allow::<[Added; 4]>(ids.len())?;
-    let book = Book::of_list(history, ids, &deadline).map_err(|mismatch| mismatch.to_string())?;
+    let book = AppendIndex::of_list(history, ids, &deadline).map_err(|mismatch| mismatch.to_string())?;
     if deadline.has_passed() {
         return Err("time ran out while its operations were gathered".to_owned());
     }
@@ -94,7 +94,7 @@ fn judge(history: &History, ids: &[OperationId], limits: &Limits<'_>) -> Result<
     }
 }
 
-fn examine(book: &Book<'_>, deadline: &Deadline<'_>) -> Verdict {
+fn examine(book: &AppendIndex<'_>, deadline: &Deadline<'_>) -> Verdict {
     if let Some((first, second)) = book.reused {
         return Verdict::Unknown(format!(
             "{} and {} add the same token; it cannot be decided whether it was applied once",
@@ -103,7 +103,7 @@ fn examine(book: &Book<'_>, deadline: &Deadline<'_>) -> Verdict {
         ));
     }
     let mut findings = Findings::default();
-    findings.odd_reads(book, deadline);
+    findings.inconsistent_reads(book, deadline);
     findings.times(book, deadline);
     findings.order(book, deadline);
     findings.verdict()
@@ -134,7 +134,7 @@ impl Findings {
     }
 
     /// Finds reads that are wrong in themselves, or not a prefix of the longest one.
-    fn odd_reads(&mut self, book: &Book<'_>, deadline: &Deadline<'_>) {
+    fn inconsistent_reads(&mut self, book: &AppendIndex<'_>, deadline: &Deadline<'_>) {
         let Some(reference) = book.reference.map(|place| book.reads[place]) else {
             return;
         };
@@ -149,7 +149,7 @@ impl Findings {
         }
     }
 
-    fn defects(&mut self, book: &Book<'_>, read: Read<'_>) {
+    fn defects(&mut self, book: &AppendIndex<'_>, read: Read<'_>) {
         for (token, defect) in book.defects(read) {
             if self.is_full() {
                 return;
@@ -159,7 +159,7 @@ impl Findings {
     }
 
     /// Tokens in another order than their appends. Missing ones would have to come last.
-    fn order(&mut self, book: &Book<'_>, deadline: &Deadline<'_>) {
+    fn order(&mut self, book: &AppendIndex<'_>, deadline: &Deadline<'_>) {
         let mut latest: Option<Added> = None;
         let is_first = |&(position, token): &(usize, &Symbol)| book.token(*token).position == Some(position);
         let there =
@@ -175,8 +175,8 @@ impl Findings {
     }
 
     /// Compares each read with real time: it must not contain later tokens, nor lack earlier ones.
-    fn times(&mut self, book: &Book<'_>, deadline: &Deadline<'_>) {
-        let sightings = Sightings::of(book);
+    fn times(&mut self, book: &AppendIndex<'_>, deadline: &Deadline<'_>) {
+        let sightings = ReadIndex::of(book);
         for &read in deadline.limit(&book.reads) {
             if self.is_full() {
                 return;
@@ -187,13 +187,13 @@ impl Findings {
         }
         let odd = deadline.limit(&book.reads).filter(|read| !book.order().starts_with(read.tokens));
         for &read in odd.take(ODD_READS_MAX) {
-            self.odd_read(book, read);
+            self.inconsistent_read(book, read);
         }
         self.unseen(book, deadline);
     }
 
     /// A read that is a prefix of the longest one.
-    fn beginning(&mut self, book: &Book<'_>, sightings: &Sightings, read: Read<'_>) {
+    fn beginning(&mut self, book: &AppendIndex<'_>, sightings: &ReadIndex, read: Read<'_>) {
         if let Some(append) = sightings.called_after(read) {
             self.add(append.token, book.foreseen(read, append));
         }
@@ -205,7 +205,7 @@ impl Findings {
     }
 
     /// A read that lacks a token of an earlier one. If the token returns, it was resurrected.
-    fn vanished(&mut self, book: &Book<'_>, before: Read<'_>, read: Read<'_>) {
+    fn vanished(&mut self, book: &AppendIndex<'_>, before: Read<'_>, read: Read<'_>) {
         let token = before.tokens[read.tokens.len()];
         if self.is_full() || !self.missed.insert(token) {
             return;
@@ -217,14 +217,14 @@ impl Findings {
         self.add(token, anomaly);
     }
 
-    fn missing(&mut self, book: &Book<'_>, append: Added, read: Read<'_>) {
+    fn missing(&mut self, book: &AppendIndex<'_>, append: Added, read: Read<'_>) {
         if !self.is_full() && self.missed.insert(append.token) {
             self.add(append.token, book.missing(append, read));
         }
     }
 
     /// Acknowledged appends that no read called after them contains.
-    fn unseen(&mut self, book: &Book<'_>, deadline: &Deadline<'_>) {
+    fn unseen(&mut self, book: &AppendIndex<'_>, deadline: &Deadline<'_>) {
         for append in deadline.limit(book.unseen()) {
             let later = &book.reads[book.reads.partition_point(|read| read.call < append.ret)..];
             if self.is_full() {
@@ -237,7 +237,7 @@ impl Findings {
     }
 
     /// A read that is not a prefix of the longest one.
-    fn odd_read(&mut self, book: &Book<'_>, read: Read<'_>) {
+    fn inconsistent_read(&mut self, book: &AppendIndex<'_>, read: Read<'_>) {
         let latest = read.tokens.iter().filter_map(|&token| book.add(token)).max_by_key(|append| append.call);
         if let Some(append) = latest.filter(|append| read.ret < append.call) {
             self.add(append.token, book.foreseen(read, append));

@@ -7,10 +7,10 @@
 mod bag;
 mod case;
 mod elements;
+mod initial_values;
 mod object;
+mod recheck;
 mod registers;
-mod second_look;
-mod starts;
 mod work_list;
 
 use std::collections::BTreeSet;
@@ -20,21 +20,21 @@ use super::solver::Solver;
 use super::{Checker, Limits, Report, verdict_of};
 use crate::checker::special::registers::ClusterTable;
 use crate::history::{Ending, History, Objects, OperationId, PRECONDITION_FAILED};
-use crate::model::earlier::Earlier;
-use crate::model::unsure::Unsure;
+use crate::model::legacy::LegacyModel;
+use crate::model::unknown_value::UnknownValueModel;
 use crate::model::{Mismatch, ModelName};
 use crate::op::Key;
 use crate::plain;
 use crate::values::{Datum, Symbol};
 use crate::verdict::Verdict;
 use case::{Case, Decided};
+use initial_values::InitialValues;
+use recheck::Recheck;
 use registers::Registers;
-use second_look::SecondLook;
 use serde_json::Value;
-use starts::Starts;
 
 pub use super::solver::Method;
-pub(super) use starts::Written;
+pub(super) use initial_values::Written;
 
 /// The checker for one model.
 #[derive(Debug, Clone, Copy)]
@@ -82,7 +82,7 @@ impl Linearizable {
     /// # Errors
     /// If the model does not support one of its operations.
     pub fn judge(&self, history: &History, limits: &Limits<'_>) -> Result<Report, Mismatch> {
-        self.judge_from(history, limits, Starts::Known).map(|(report, _)| report)
+        self.judge_from(history, limits, InitialValues::Known).map(|(report, _)| report)
     }
 
     /// Checks `history`, whose registers may have held any values at first. Returns the values that were assumed: each name is a key, or a
@@ -95,14 +95,14 @@ impl Linearizable {
         history: &History,
         limits: &Limits<'_>,
     ) -> Result<(Report, Vec<(Key, Value)>), Mismatch> {
-        self.judge_from(history, limits, Starts::Any)
+        self.judge_from(history, limits, InitialValues::Any)
     }
 
     fn judge_from(
         &self,
         history: &History,
         limits: &Limits<'_>,
-        starts: Starts,
+        starts: InitialValues,
     ) -> Result<(Report, Vec<(Key, Value)>), Mismatch> {
         let (mut report, assumed) = self.decide(history, limits, starts)?;
         if let Verdict::Invalid(anomalies) = &mut report.verdict
@@ -124,7 +124,7 @@ impl Linearizable {
         &self,
         history: &History,
         limits: &Limits<'_>,
-        starts: Starts,
+        starts: InitialValues,
     ) -> Result<(Report, Vec<(Key, Value)>), Mismatch> {
         let solver = Solver { limits, method: self.method, memory_bytes_max: limits.memory_bytes_max };
         let case = Case { history, solver };
@@ -136,7 +136,7 @@ impl Linearizable {
             (Method::Fitting, ModelName::Kv) => Some(Registers::of_strings(case, &objects)),
             (Method::Fitting | Method::Search | Method::Impatient | Method::Forgetful, _) => None,
         };
-        let judge = Judge { model: self.model, objects: &objects, registers: registers.as_ref() };
+        let judge = ObjectChecker { model: self.model, objects: &objects, registers: registers.as_ref() };
         all(&objects, case, self.extent, &|case, number, table| judge.decide(case, number, starts, table))
     }
 }
@@ -155,36 +155,38 @@ pub fn judge_model<M: crate::model::Model>(
     let solver = Solver { limits, method: Method::Fitting, memory_bytes_max: limits.memory_bytes_max };
     let (case, objects) = (Case { history, solver }, history.objects());
     let judged = all(&objects, case, Extent::Everything, &|case, number, _| {
-        object::searched(case, Earlier(model()), objects.ids(number))
+        object::searched(case, LegacyModel(model()), objects.ids(number))
     });
     judged.map(|(report, _)| report)
 }
 
 /// Decides the objects of a history.
-struct Judge<'a> {
+struct ObjectChecker<'a> {
     model: ModelName,
     objects: &'a Objects<'a>,
     registers: Option<&'a Registers>,
 }
 
-impl Judge<'_> {
+impl ObjectChecker<'_> {
     fn decide(
         &self,
         case: Case<'_>,
         number: usize,
-        starts: Starts,
+        starts: InitialValues,
         table: &mut ClusterTable,
     ) -> Result<Decided, Mismatch> {
         let key = self.objects.key(number);
         let decided = self.decide_from(case, number, case.history.start_of(key), table)?;
         match (&decided, self.model) {
-            (Decided::Broken(_), ModelName::Register | ModelName::CasRegister) if starts == Starts::Any => {
+            (Decided::Broken(_), ModelName::Register | ModelName::CasRegister)
+                if starts == InitialValues::Any =>
+            {
                 let ids = self.objects.ids(number);
-                starts::decide(case, (key, ids), decided, |start| {
+                initial_values::decide(case, (key, ids), decided, |start| {
                     self.decide_from(case, number, start, table)
                 })
             }
-            (Decided::Broken(_), ModelName::MultiRegister) if starts == Starts::Any => {
+            (Decided::Broken(_), ModelName::MultiRegister) if starts == InitialValues::Any => {
                 object::from_any_start(case, self.objects.ids(number), decided)
             }
             _ => Ok(decided),
@@ -200,7 +202,7 @@ impl Judge<'_> {
     ) -> Result<Decided, Mismatch> {
         let is_unsure = |id: &OperationId| case.history.operation(*id).value == Datum::One(Symbol::UNKNOWN);
         if case.history.has_unknown()
-            && Unsure::has(self.model)
+            && UnknownValueModel::has(self.model)
             && self.objects.ids(number).iter().any(is_unsure)
         {
             return object::unsure(case, self.model, start, self.objects.ids(number));
@@ -212,8 +214,7 @@ impl Judge<'_> {
         };
         match &decided {
             Decided::Broken(anomaly)
-                if SecondLook { case, model: self.model, start }
-                    .explains(self.objects.ids(number), anomaly) =>
+                if Recheck { case, model: self.model, start }.explains(self.objects.ids(number), anomaly) =>
             {
                 Ok(Decided::Unknown(format!("{CONTRADICTION}{}", anomaly.sentence)))
             }

@@ -88,7 +88,7 @@ pub(super) fn shrink<M: Searchable>(
     budget: &Budget<'_>,
 ) -> Shrunk<M> {
     let budget = Budget { steps_max: STEPS_MAX, ..*budget };
-    loosen(model, &mut suspect, &budget);
+    relax(model, &mut suspect, &budget);
     let exact = Budget { lookahead: Lookahead::Off, ..budget };
     match search(model, &suspect.spans, &suspect.starts, &exact) {
         Found::Refuted(stuck) => suspect.stuck = stuck,
@@ -105,11 +105,11 @@ pub(super) fn shrink<M: Searchable>(
 /// The operations called before the event `until`; those that had not returned become optional.
 fn beginning<M: Searchable>(model: &M, spans: &[Span<M::Op>], until: u32) -> Vec<Span<M::Op>> {
     let called = spans.iter().filter(|span| span.call < until);
-    called.filter_map(|span| if span.ret <= until { Some(*span) } else { loosened(model, *span) }).collect()
+    called.filter_map(|span| if span.ret <= until { Some(*span) } else { relaxed(model, *span) }).collect()
 }
 
 /// The operation without any constraint; `None` if nothing is left of it.
-fn loosened<M: Searchable>(model: &M, span: Span<M::Op>) -> Option<Span<M::Op>> {
+fn relaxed<M: Searchable>(model: &M, span: Span<M::Op>) -> Option<Span<M::Op>> {
     match model.effect(span.op) {
         Effect::ReadOnly => None,
         Effect::Overwrite | Effect::Always | Effect::Conditional => {
@@ -157,7 +157,7 @@ fn opened<M: Searchable>(model: &M, span: Span<M::Op>, from: u32) -> Option<Span
 }
 
 /// Loosens as many operations as possible, first many at a time.
-fn loosen<M: Searchable>(model: &mut M, suspect: &mut Suspect<M>, budget: &Budget<'_>) {
+fn relax<M: Searchable>(model: &mut M, suspect: &mut Suspect<M>, budget: &Budget<'_>) {
     let mut steps = 0;
     let mut size = suspect.spans.len().next_power_of_two() / 2;
     while size > 0 {
@@ -168,7 +168,7 @@ fn loosen<M: Searchable>(model: &mut M, suspect: &mut Suspect<M>, budget: &Budge
                 return;
             }
             let loose = |span: &Span<M::Op>| {
-                if chunk.contains(&span.id) { loosened(model, *span) } else { Some(*span) }
+                if chunk.contains(&span.id) { relaxed(model, *span) } else { Some(*span) }
             };
             let spans: Vec<_> = suspect.spans.iter().filter_map(loose).collect();
             steps += (spans.len() * suspect.starts.len()) as u64;

@@ -17,11 +17,11 @@
 //!
 //! The search never guesses: when time or memory run out, it reports that, and how far it got.
 
-mod ahead;
 mod budget;
 mod choice;
 mod events;
 mod found;
+mod lookahead;
 mod mask;
 mod memo;
 mod plan;
@@ -39,7 +39,7 @@ use mask::Mask;
 use memo::{Memo, Visit};
 use plan::{Plan, plan};
 
-pub(crate) use budget::{Budget, Forgets, Lookahead, Stalled};
+pub(crate) use budget::{Budget, Eviction, Lookahead, Stalled};
 pub(crate) use found::{Found, GaveUp, Stuck};
 
 /// Looks for an order of `spans` that explains them from one of the states `starts`.
@@ -196,7 +196,7 @@ where
             if !self.advance(&mut config) {
                 return Ok(Some(()));
             }
-            self.look_at_budget(stalled)?;
+            self.check_budget(stalled)?;
             let nowhere = self.unreachable_read(&config).or_else(|| self.lacks_supply(&config));
             self.note(nowhere.unwrap_or(self.position), config.state);
             if nowhere.is_none() && self.is_forced(&config) {

@@ -5,17 +5,17 @@
 //! this checker asks for histories in which every written value is unique, which is what the workloads make. It works in four steps:
 //!
 //! 1. A linearizable history is sequentially consistent. This settles most histories, with a certificate.
-//! 2. `facts` derives from the answers which operation came before which other one.
+//! 2. `constraints` derives from the answers which operation came before which other one.
 //! 3. `rules` adds what follows from that, until nothing new follows. A contradiction proves a violation.
 //! 4. For sets and lists, the absence of a contradiction is a proof: every order that respects the facts explains all answers. For
 //!    registers `order` looks for an order, and the result is unknown if it finds none in time.
 //!
 //! Queues, counters and locks are judged by step 1 only; if they are not linearizable, the result is unknown.
 
-mod facts;
+mod constraints;
+mod memory_budget;
 mod order;
 mod precedence;
-mod room;
 mod rules;
 
 use super::deadline::Deadline;
@@ -25,9 +25,9 @@ use super::{Checker, Limits, Report};
 use crate::history::{History, OperationId};
 use crate::model::ModelName;
 use crate::verdict::{Anomaly, AnomalyKind, Verdict};
-use facts::Facts;
+use constraints::Constraints;
+use memory_budget::MemoryBudget;
 use precedence::Precedence;
-use room::Room;
 
 /// The checker for one model.
 ///
@@ -90,11 +90,15 @@ impl Sequential {
     }
 
     fn explain(self, history: &History, limits: &Limits<'_>) -> Result<(), Obstacle> {
-        let (room, deadline) = (Room::of(limits), Deadline::of(limits));
-        let facts = Facts::of(history, self.model, (&room, &deadline))?;
-        let mut precedence = Precedence::new(history, &facts.order, &room)?;
-        rules::apply(&facts, &mut precedence, (&room, &deadline))?;
-        if facts.registers.is_empty() { Ok(()) } else { order::find(&facts, &precedence, (&room, &deadline)) }
+        let (memory_budget, deadline) = (MemoryBudget::of(limits), Deadline::of(limits));
+        let constraints = Constraints::of(history, self.model, (&memory_budget, &deadline))?;
+        let mut precedence = Precedence::new(history, &constraints.order, &memory_budget)?;
+        rules::apply(&constraints, &mut precedence, (&memory_budget, &deadline))?;
+        if constraints.registers.is_empty() {
+            Ok(())
+        } else {
+            order::find(&constraints, &precedence, (&memory_budget, &deadline))
+        }
     }
 }
 
@@ -112,7 +116,9 @@ impl Checker for Sequential {
         let verdict = match self.explain(history, limits) {
             Ok(()) => Verdict::Valid,
             Err(Obstacle::Unknown(reason)) => Verdict::Unknown(reason),
-            Err(Obstacle::Violation(violation)) => Verdict::Invalid(vec![violation.tell(history)]),
+            Err(Obstacle::Violation(violation)) => {
+                Verdict::Invalid(vec![violation.describe_violation(history)])
+            }
         };
         let checked_keys =
             if matches!(verdict, Verdict::Unknown(_)) { 0 } else { history.key_count() as u64 };
@@ -127,7 +133,7 @@ impl From<Violation> for Obstacle {
 }
 
 impl Violation {
-    fn tell(&self, history: &History) -> Anomaly {
+    fn describe_violation(&self, history: &History) -> Anomaly {
         let narrator = Narrator::new(history);
         let describe = |id: &OperationId| narrator.describe(*id);
         let (ops, sentence) = match self {

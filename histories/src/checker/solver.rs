@@ -2,7 +2,7 @@
 
 use super::Limits;
 use super::proof::{self, Shrunk, Suspect};
-use super::search::{Budget, Forgets, Found, GaveUp, Lookahead, Stuck, search, search_on};
+use super::search::{Budget, Eviction, Found, GaveUp, Lookahead, Stuck, search, search_on};
 use super::span::Span;
 use super::supply::pooled;
 use crate::model::searchable::Searchable;
@@ -68,17 +68,17 @@ impl<'a> Solver<'a> {
             let found = match search(model, &pooled.spans, &[start], &counted) {
                 Found::Order(order) => order,
                 Found::Refuted(stuck) => return Err(self.refuted(model, &pooled.spans, &stuck, explain)),
-                Found::GaveUp(..) => self.solve_apart(model, &pooled.spans, &explain)?,
+                Found::GaveUp(..) => self.solve_unpooled(model, &pooled.spans, &explain)?,
             };
             if let Some(order) = pooled.unpooled(spans, &found) {
                 return Ok(order);
             }
         }
-        self.solve_apart(model, spans, explain)
+        self.solve_unpooled(model, spans, explain)
     }
 
     /// Searches without pooling operations.
-    fn solve_apart<M: Searchable, E>(
+    fn solve_unpooled<M: Searchable, E>(
         self,
         model: &mut M,
         spans: &[Span<M::Op>],
@@ -138,7 +138,7 @@ impl<'a> Solver<'a> {
             memory_bytes_max: self.memory_bytes_max,
             steps_max: u64::MAX,
             stall_max: if self.method == Method::Impatient { 0 } else { STALL_FIRST },
-            forgets: if self.method == Method::Forgetful { Forgets::Often } else { Forgets::WhenFull },
+            forgets: if self.method == Method::Forgetful { Eviction::Often } else { Eviction::WhenFull },
             lookahead: Lookahead::On,
             counted: None,
             may_go_on: self.limits.may_go_on,

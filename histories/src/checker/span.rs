@@ -13,12 +13,12 @@ pub(crate) struct Span<Op> {
     pub(crate) call: u32,
     /// [`FOREVER`] if there is none.
     pub(crate) ret: u32,
-    pub(crate) duty: Duty,
+    pub(crate) duty: Necessity,
 }
 
 /// Whether an operation took effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Duty {
+pub(crate) enum Necessity {
     /// It did, by its return.
     Must,
     /// It may have.
@@ -31,15 +31,15 @@ impl<Op> Span<Op> {
     /// The span of an operation; `None` if it contains no information.
     pub(crate) fn of(reading: Reading<Op>, id: OperationId, order: Order) -> Option<Self> {
         let (op, ret, duty) = match reading {
-            Reading::Must(op) => (op, order.ret, Duty::Must),
-            Reading::May(op) => (op, FOREVER, Duty::May),
+            Reading::Must(op) => (op, order.ret, Necessity::Must),
+            Reading::May(op) => (op, FOREVER, Necessity::May),
             Reading::Nothing => return None,
         };
         Some(Self { op, id, call: order.call, ret, duty })
     }
 
     pub(crate) const fn is_optional(&self) -> bool {
-        matches!(self.duty, Duty::May | Duty::Endless)
+        matches!(self.duty, Necessity::May | Necessity::Endless)
     }
 
     /// The same operation, optional.
@@ -48,8 +48,8 @@ impl<Op> Span<Op> {
         Op: Copy,
     {
         let duty = match self.duty {
-            Duty::Must | Duty::May => Duty::May,
-            Duty::Endless => Duty::Endless,
+            Necessity::Must | Necessity::May => Necessity::May,
+            Necessity::Endless => Necessity::Endless,
         };
         Self { duty, ..self }
     }

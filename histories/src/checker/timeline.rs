@@ -54,12 +54,12 @@ impl<Op> Iterator for Timeline<'_, Op> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checker::span::Duty;
+    use crate::checker::span::Necessity;
     use crate::history::OperationId;
 
     #[test]
     fn edges_come_in_the_order_of_time() {
-        let span = |call, ret| Span { op: (), id: OperationId(0), call, ret, duty: Duty::Must };
+        let span = |call, ret| Span { op: (), id: OperationId(0), call, ret, duty: Necessity::Must };
         let spans = [span(0, 5), span(1, FOREVER), span(2, 3), span(4, 6)];
         let edges: Vec<(Edge, u32)> = Timeline::of(&spans).collect();
         let (call, ret) = (Edge::Call, Edge::Return);

@@ -20,7 +20,7 @@ use crate::values::{Datum, Symbol};
 
 /// The operations on a list or set that only grows.
 #[derive(Debug)]
-pub(crate) struct Book<'a> {
+pub(crate) struct AppendIndex<'a> {
     pub(super) narrator: Narrator<'a>,
     kind: Kind,
     /// In the order of their calls.
@@ -69,7 +69,7 @@ pub(super) struct Token {
     pub(super) position: Option<usize>,
 }
 
-impl<'a> Book<'a> {
+impl<'a> AppendIndex<'a> {
     /// The operations `ids` of a list.
     pub(super) fn of_list(
         history: &'a History,

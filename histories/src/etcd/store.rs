@@ -61,7 +61,7 @@ impl<'a> Store<'a> {
     }
 
     /// What is wrong with an answer.
-    pub(super) fn objection(&self, operation: &Operation) -> Option<String> {
+    pub(super) fn violation(&self, operation: &Operation) -> Option<String> {
         let Some((range, answer)) = operation.input.range.as_ref().zip(operation.output.range.as_ref())
         else {
             return self.wrong_branch(operation).or_else(|| self.wrong_access(operation));

@@ -30,7 +30,7 @@ const LONG_LINE_BYTES: usize = 1_000;
 impl Head {
     /// Finds the first line of a history in `text`.
     pub(super) fn of(text: &[u8]) -> Option<Self> {
-        if stranger::has_mark(text) {
+        if sniff::has_mark(text) {
             return None;
         }
         let (mut begin, mut is_fenced, mut titles) = (0, false, 0);

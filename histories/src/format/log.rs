@@ -117,7 +117,7 @@ impl<'a> Log<'a> {
                 let mut open =
                     Open { line: self.line, dialect, text: text.to_vec(), balance: Balance::of_value() };
                 open.balance.feed(&mut open.text);
-                self.go_on(open)
+                self.enter_if_complete(open)
             }
             Line::Message => {
                 self.close()?;
@@ -141,7 +141,7 @@ impl<'a> Log<'a> {
         let from = open.text.len();
         open.text.extend_from_slice(bytes);
         open.balance.feed(&mut open.text[from..]);
-        self.go_on(open)
+        self.enter_if_complete(open)
     }
 
     /// Whether a line without an event can be skipped without a word.
@@ -153,7 +153,7 @@ impl<'a> Log<'a> {
     }
 
     /// Enters the event if its value is complete.
-    fn go_on(&mut self, open: Open) -> Result<(), HistoryError> {
+    fn enter_if_complete(&mut self, open: Open) -> Result<(), HistoryError> {
         if open.text.len() as u64 > LINE_BYTES_MAX {
             return Err(self.error(open.line, Defect::LineTooLong(LINE_BYTES_MAX)));
         }

@@ -116,12 +116,12 @@ mod tests {
 
     fn check(names: &[&str], expected: &str) {
         let names: Vec<String> = names.iter().map(|&name| name.to_owned()).collect();
-        let told = match select(&names, "runs/") {
+        let actual = match select(&names, "runs/") {
             Ok(Selected { name, reason: None }) => name,
             Ok(Selected { name, reason: Some(reason) }) => format!("{name}: {reason}"),
             Err(problem) => problem,
         };
-        assert_eq!(told, expected, "{names:?}");
+        assert_eq!(actual, expected, "{names:?}");
     }
 
     #[test]

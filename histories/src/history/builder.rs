@@ -1,11 +1,11 @@
 //! Builds histories from events, and checks that invocations and completions match.
 
 mod completion;
+mod irregularities;
+mod missing_invocations;
 pub(crate) mod pairs;
 pub(crate) mod part;
 pub(super) mod transactions;
-mod uncalled;
-mod unusual;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 use serde_json::Value;
 
-use super::row::{Asked, NO_KEY, NO_NODE, Row, StoredOutcome, Tables, node};
+use super::row::{CallData, NO_KEY, NO_NODE, Row, StoredOutcome, Tables, node};
 use super::{Clock, Defect, EVENTS_MAX, History, Origin, Time};
 use crate::assumption::Assumption;
 use crate::format::Answers;
@@ -22,8 +22,8 @@ use crate::journal::{Client, Edge, Entry, Event, Index, Nemesis};
 use crate::op::{Function, Invocation, Key, Outcome, Process};
 use crate::values::{Item, Symbol, Values, one_line};
 use completion::Completion;
+use irregularities::Irregularities;
 use pairs::{Evidence, Named};
-use unusual::Unusual;
 
 /// Builds a history event by event.
 ///
@@ -64,14 +64,14 @@ pub struct Builder {
     /// Drains that record their dequeues, while one of those is open.
     draining: HashMap<Process, Open, FxBuildHasher>,
     /// The values that came with unknown outcomes, by the places of their operations.
-    told: HashMap<usize, Item, FxBuildHasher>,
+    info_values: HashMap<usize, Item, FxBuildHasher>,
     pairs: Evidence,
     has_transactions: bool,
     /// Whether a transaction without a key has to be a list of accesses.
     checks_accesses: bool,
     /// Whether an operation was called at the time of an earlier return.
     has_tie: bool,
-    unusual: Unusual,
+    irregularities: Irregularities,
     origin: Origin,
 }
 
@@ -142,12 +142,12 @@ impl Builder {
             is_incomplete: false,
             reads_array: false,
             draining: HashMap::default(),
-            told: HashMap::default(),
+            info_values: HashMap::default(),
             pairs: Evidence::default(),
             has_transactions: false,
             checks_accesses: false,
             has_tie: false,
-            unusual: Unusual::default(),
+            irregularities: Irregularities::default(),
             origin: Origin::default(),
         }
     }
@@ -297,16 +297,17 @@ impl Builder {
         self.rank();
         let mut has_unknown = false;
         if self.is_incomplete || self.has_other_answers(&values) {
-            let told = std::mem::take(&mut self.told);
+            let info_values = std::mem::take(&mut self.info_values);
             let (rows, tables) = (&mut self.rows[..], &mut self.tables);
-            let deletes = self.unusual.has_deletions;
-            let completion = Completion { rows, tables, values: &mut values, told, wanted: answers, deletes };
+            let deletes = self.irregularities.has_deletions;
+            let completion =
+                Completion { rows, tables, values: &mut values, info_values, wanted: answers, deletes };
             self.origin.assumptions.extend(completion.run());
             has_unknown = self.rows.iter().any(|row| row.value == Item::UNKNOWN);
         }
-        if !self.unusual.uncalled.is_empty() {
-            uncalled::call_early(&mut self.rows, &self.unusual.uncalled);
-            self.assume(Assumption::NoInvocations(self.unusual.uncalled.len()));
+        if !self.irregularities.uncalled.is_empty() {
+            missing_invocations::call_early(&mut self.rows, &self.irregularities.uncalled);
+            self.assume(Assumption::NoInvocations(self.irregularities.uncalled.len()));
         }
         History {
             len: self.rows.len(),
@@ -401,7 +402,7 @@ impl Builder {
         self.has_tie |= matches!(self.tied.last(), Some(Tied::Return(_)));
         self.tied.push(Tied::Call(place));
         self.tables.count(key);
-        self.rows.push(Row::new(Asked { call: t, process, index, key, value, f }));
+        self.rows.push(Row::new(CallData { call: t, process, index, key, value, f }));
         Ok(())
     }
 
@@ -438,7 +439,7 @@ impl Builder {
             StoredOutcome::Ok(_) | StoredOutcome::Fail(_) => self.tied.push(Tied::Return(place)),
             StoredOutcome::Info(_) | StoredOutcome::Unfinished => {}
         }
-        self.go_on_draining(event.process, place);
+        self.continue_drain(event.process, place);
         Ok(())
     }
 
@@ -459,7 +460,7 @@ impl Builder {
                     || f == Function::Cas
                     || f == Function::Txn && !self.rows[place].value.is_list() =>
             {
-                self.told.insert(place, value);
+                self.info_values.insert(place, value);
             }
             Edge::Info | Edge::Fail | Edge::Invoke => {}
         }
@@ -483,7 +484,7 @@ impl Builder {
     }
 
     /// After a dequeue of a drain, the drain is the open operation of its process again.
-    fn go_on_draining(&mut self, process: Process, dequeue: usize) {
+    fn continue_drain(&mut self, process: Process, dequeue: usize) {
         if self.draining.is_empty() {
             return;
         }
@@ -502,7 +503,7 @@ impl Builder {
             }
             _ => false,
         };
-        !self.told.is_empty() || self.rows.iter().any(differs)
+        !self.info_values.is_empty() || self.rows.iter().any(differs)
     }
 
     fn key(&self, number: u32) -> Option<&Key> {

@@ -65,7 +65,7 @@ pub(super) struct Tables {
 
 /// The data of a call.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Asked {
+pub(super) struct CallData {
     pub(super) call: Time,
     pub(super) process: Process,
     pub(super) index: Index,
@@ -76,8 +76,8 @@ pub(super) struct Asked {
 
 impl Row {
     /// An operation that was called but has no number yet.
-    pub(super) const fn new(asked: Asked) -> Self {
-        let Asked { call, process, index, key, value, f } = asked;
+    pub(super) const fn new(asked: CallData) -> Self {
+        let CallData { call, process, index, key, value, f } = asked;
         let order = Order { call: FOREVER, ret: FOREVER };
         Self {
             call,

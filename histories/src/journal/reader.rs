@@ -26,7 +26,7 @@ use crate::history::{Defect, HistoryError, Parsed, Warning};
 use crate::names::Names;
 use crate::parts::{self, Recorded, Tables, Texts, Word};
 use crate::values::Values;
-use line::{Line, Wrong};
+use line::{InvalidLine, Line};
 use order::Order;
 use whole::Whole;
 
@@ -188,7 +188,7 @@ impl<R: BufRead> Reader<R> {
             }
             Ok(Line::CutOff(Some(defect))) if self.header.is_none() && self.order.is_empty() => Err(defect),
             Ok(Line::CutOff(_)) => Ok(None),
-            Err(Wrong { stamp, defect }) => {
+            Err(InvalidLine { stamp, defect }) => {
                 stamp.map_or(Ok(()), |stamp| self.order.check(stamp).map(drop))?;
                 Err(defect)
             }

@@ -12,9 +12,9 @@ use crate::proof::Proof;
 use crate::transactions::budget::Budget;
 use crate::transactions::certify::certify_within;
 use crate::transactions::decision::{Basis, Decision, decide};
+use crate::transactions::initial_values::InitialValues;
 use crate::transactions::judge::judge_within;
 use crate::transactions::sources::Choices;
-use crate::transactions::starts::Starts;
 use crate::transactions::{self, Judgement, Level, Start};
 use crate::{History, Key, Limits, ModelName, Verdict};
 
@@ -23,7 +23,7 @@ const WHOLLY_JUDGED_MAX: usize = 100_000;
 
 /// The question about a history of transactions.
 #[derive(Clone, Copy)]
-struct Question<'a> {
+struct Query<'a> {
     promise: &'a Promise,
     /// The level that is decided. If the promise lies between two levels, the upper one.
     level: Level,
@@ -36,19 +36,18 @@ pub(super) fn of_operations(
     promise: &Promise,
     limits: &Limits<'_>,
 ) -> Result<Judged, Unfit> {
-    let question = Question::of(promise, limits)?;
+    let query = Query::of(promise, limits)?;
     let index = if history.reads_lists_of_writes() {
         Err("its writes add to sets".to_owned())
     } else {
         transactions::History::of(history).map_err(|mismatch| mismatch.to_string())
     };
-    let undecided =
-        match index.and_then(|index| question.by_cycles(&Arc::new(index.starting(question.start())))) {
-            Ok(judged) if question.is_settled_by(&judged) => return Ok(judged),
-            other => other,
-        };
-    let searched = question.by_search(history)?;
-    let is_strict = question.level == Level::StrictSerializable;
+    let undecided = match index.and_then(|index| query.by_cycles(&Arc::new(index.starting(query.start())))) {
+        Ok(judged) if query.is_settled_by(&judged) => return Ok(judged),
+        other => other,
+    };
+    let searched = query.by_search(history)?;
+    let is_strict = query.level == Level::StrictSerializable;
     Ok(match (&searched.verdict, undecided) {
         (Verdict::Valid, _) => searched,
         (_, Ok(judged)) if matches!(judged.verdict, Verdict::Invalid(_)) => judged,
@@ -76,15 +75,15 @@ pub(super) fn of_sessions(
     if !is_transactional {
         return Err(Unfit::Promise("--model does not apply to transactions without times".to_owned()));
     }
-    let question = Question::of(promise, limits)?;
-    let mut judged = match question.start() {
-        Start::Unknown => question.by_cycles(sessions),
+    let query = Query::of(promise, limits)?;
+    let mut judged = match query.start() {
+        Start::Unknown => query.by_cycles(sessions),
         Start::Empty => {
-            question.by_cycles(&Arc::new(transactions::History::clone(sessions).starting(Start::Empty)))
+            query.by_cycles(&Arc::new(transactions::History::clone(sessions).starting(Start::Empty)))
         }
     }
     .map_err(Unfit::Promise)?;
-    if question.level.implies(Level::StrongSnapshotIsolation) {
+    if query.level.implies(Level::StrongSnapshotIsolation) {
         judged
             .notes
             .push("the file has no times, so only the order within each session was checked".to_owned());
@@ -94,9 +93,9 @@ pub(super) fn of_sessions(
 
 /// The anomalies of an invalid history as cycles, if the search for cycles finds some.
 pub(super) fn explained(history: &History, promise: &Promise, limits: &Limits<'_>) -> Option<Judged> {
-    let question = Question::of(promise, limits).ok()?;
-    let index = transactions::History::of(history).ok()?.starting(question.start());
-    question.by_cycles(&Arc::new(index)).ok().filter(|judged| matches!(judged.verdict, Verdict::Invalid(_)))
+    let query = Query::of(promise, limits).ok()?;
+    let index = transactions::History::of(history).ok()?.starting(query.start());
+    query.by_cycles(&Arc::new(index)).ok().filter(|judged| matches!(judged.verdict, Verdict::Invalid(_)))
 }
 
 /// Decides the levels that were left undecided because nobody asked for them.
@@ -116,7 +115,7 @@ pub(super) fn add_levels(cycles: &mut Cycles, limits: &Limits<'_>) {
     }
 }
 
-impl<'a> Question<'a> {
+impl<'a> Query<'a> {
     fn of(promise: &'a Promise, limits: &'a Limits<'a>) -> Result<Self, Unfit> {
         let (level, between) = match promise.consistency {
             None | Some(Consistency::Linearizable) => (Level::StrictSerializable, None),
@@ -153,7 +152,7 @@ impl<'a> Question<'a> {
             && self.start() == Start::Unknown;
         match (&judged.verdict, &judged.evidence) {
             (Verdict::Invalid(_), Evidence::Transactions(cycles)) if tries_any_start => {
-                !Starts::may_precede_their_writes(&cycles.history)
+                !InitialValues::may_precede_their_writes(&cycles.history)
             }
             (Verdict::Unknown(_), Evidence::Transactions(cycles)) => {
                 cycles.is_certain || !cycles.judgement.keeps(self.level) || !(self.limits.may_go_on)()
@@ -165,8 +164,8 @@ impl<'a> Question<'a> {
     /// The error says why the search for cycles does not apply.
     fn by_cycles(self, recorded: &Arc<transactions::History>) -> Result<Judged, String> {
         let starts = match &self.promise.initial {
-            Some(initial) => Starts::stated(recorded, initial),
-            None => Starts::like_others(recorded),
+            Some(initial) => InitialValues::stated(recorded, initial),
+            None => InitialValues::like_others(recorded),
         };
         if !starts.0.is_empty() && recorded.has_lists() {
             return Err("the lists did not start empty".to_owned());
@@ -270,7 +269,7 @@ impl<'a> Question<'a> {
 }
 
 /// What a valid history must have started with.
-fn assumed_starts(recorded: &transactions::History, starts: &Starts) -> Vec<Assumption> {
+fn assumed_starts(recorded: &transactions::History, starts: &InitialValues) -> Vec<Assumption> {
     let unwritten = recorded.unwritten();
     let example = unwritten.first().map(|version| Assumption::Unwritten {
         count: unwritten.len(),
@@ -281,6 +280,7 @@ fn assumed_starts(recorded: &transactions::History, starts: &Starts) -> Vec<Assu
         let value = serde_json::from_str(text).unwrap_or_else(|_| Value::from(text.as_str()));
         (Key::from(recorded.key_name(*key)), value)
     };
-    let rewritten = (!starts.0.is_empty()).then(|| Assumption::Starts(starts.0.iter().map(start).collect()));
+    let rewritten =
+        (!starts.0.is_empty()).then(|| Assumption::InitialValues(starts.0.iter().map(start).collect()));
     example.into_iter().chain(rewritten).collect()
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::from_history::{Asked, FromHistory};
+use super::from_history::{CallData, FromHistory};
 use super::searchable::{Effect, Reading};
 use super::{Mismatch, ModelName, change};
 use crate::check::Model;
@@ -61,7 +61,7 @@ impl MultiRegister {
     }
 
     /// The initial values that the answers of transactions in this order show.
-    pub(crate) fn starts_in(&self, calls: impl Iterator<Item = Asked<Self>>) -> Vec<(Key, Value)> {
+    pub(crate) fn starts_in(&self, calls: impl Iterator<Item = CallData<Self>>) -> Vec<(Key, Value)> {
         let (mut registers, mut starts) = (self.init(), Vec::new());
         for (accesses, answers) in calls {
             for (place, access) in accesses.iter().enumerate() {
@@ -163,7 +163,7 @@ impl Model for MultiRegister {
 }
 
 impl FromHistory for MultiRegister {
-    fn read(&self, operation: &Operation<'_>, values: &Values) -> Result<Reading<Asked<Self>>, Mismatch> {
+    fn read(&self, operation: &Operation<'_>, values: &Values) -> Result<Reading<CallData<Self>>, Mismatch> {
         if operation.f != Function::Txn {
             return Err(ModelName::MultiRegister.does_not_support(operation));
         }

@@ -10,7 +10,7 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 use serde_json::Value;
 
-use super::from_history::{Asked, FromHistory};
+use super::from_history::{CallData, FromHistory};
 use super::searchable::{Effect, Reading};
 use super::{Mismatch, ModelName, change, is_refusal};
 use crate::check::Model;
@@ -119,7 +119,7 @@ impl Model for Permits {
 }
 
 impl FromHistory for Permits {
-    fn read(&self, operation: &Operation<'_>, values: &Values) -> Result<Reading<Asked<Self>>, Mismatch> {
+    fn read(&self, operation: &Operation<'_>, values: &Values) -> Result<Reading<CallData<Self>>, Mismatch> {
         let Datum::One(value) = operation.value else {
             let reason = format!("needs one holder in `{}`, not an array", operation.f);
             return Err(self.name.mismatch(operation, reason));

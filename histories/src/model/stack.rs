@@ -1,6 +1,6 @@
 //! A stack. It starts empty. A `pop` that returns null, or is refused with `precondition-failed`, found it empty.
 
-use super::from_history::{Asked, FromHistory};
+use super::from_history::{CallData, FromHistory};
 use super::searchable::Reading;
 use super::{Mismatch, ModelName, change, is_refusal};
 use crate::check::Model;
@@ -45,7 +45,7 @@ impl Model for Stack {
 }
 
 impl FromHistory for Stack {
-    fn read(&self, operation: &Operation<'_>, _: &Values) -> Result<Reading<Asked<Self>>, Mismatch> {
+    fn read(&self, operation: &Operation<'_>, _: &Values) -> Result<Reading<CallData<Self>>, Mismatch> {
         let needs = |what: &str| ModelName::Stack.mismatch(operation, format!("needs {what}"));
         match (operation.f, operation.value, operation.answer().copied()) {
             (Function::Push, Datum::One(value), _) if value != Symbol::NULL => {

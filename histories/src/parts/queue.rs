@@ -5,10 +5,10 @@ use std::io::Read;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
 
-use super::Taker;
+use super::PartConsumer;
 use super::text::{Text, Texts};
 
-pub(super) struct Queue<'a, R, T: Taker> {
+pub(super) struct Queue<'a, R, T: PartConsumer> {
     /// The texts that are left, with the number of the next one.
     texts: Mutex<(u64, Texts<R>)>,
     parsed: Mutex<Parsed<'a, T>>,
@@ -18,7 +18,7 @@ pub(super) struct Queue<'a, R, T: Taker> {
 }
 
 /// The parts that were parsed but not taken.
-struct Parsed<'a, T: Taker> {
+struct Parsed<'a, T: PartConsumer> {
     parts: BTreeMap<u64, T::Part>,
     /// The number of the part whose turn it is.
     next: u64,
@@ -31,7 +31,7 @@ struct Parsed<'a, T: Taker> {
 /// So many parts for each thread can wait for their turn.
 const WAITING_FOR_EACH: usize = 2;
 
-impl<'a, R: Read, T: Taker> Queue<'a, R, T> {
+impl<'a, R: Read, T: PartConsumer> Queue<'a, R, T> {
     pub(super) fn new(texts: Texts<R>, taker: &'a mut T, threads: usize) -> Self {
         let parsed =
             Parsed { parts: BTreeMap::new(), next: 0, taker: Some(taker), is_over: false, error: None };
@@ -45,7 +45,7 @@ impl<'a, R: Read, T: Taker> Queue<'a, R, T> {
 
     /// Works on the parts until none is left.
     pub(super) fn work(&self) {
-        let _releases = ReleasesOthers(self);
+        let _releases = PanicGuard(self);
         while let Some((number, text)) = self.next_text() {
             self.pass_on(number, T::parse(text));
         }
@@ -97,9 +97,9 @@ impl<'a, R: Read, T: Taker> Queue<'a, R, T> {
 }
 
 /// When a thread panics, the others must not wait for its part.
-struct ReleasesOthers<'a, 'b, R: Read, T: Taker>(&'a Queue<'b, R, T>);
+struct PanicGuard<'a, 'b, R: Read, T: PartConsumer>(&'a Queue<'b, R, T>);
 
-impl<R: Read, T: Taker> Drop for ReleasesOthers<'_, '_, R, T> {
+impl<R: Read, T: PartConsumer> Drop for PanicGuard<'_, '_, R, T> {
     fn drop(&mut self) {
         if thread::panicking() {
             self.0.parsed().is_over = true;

@@ -77,10 +77,10 @@ pub(crate) fn check(
         let text = file(&mut rng, syntax);
         let expected = general(&text);
         accepted += u64::from(expected.is_ok());
-        let expected = told(expected);
+        let expected = dump(expected);
         for cut in CUTS {
             let threads = Threads(rng.usize(1..4));
-            let found = told(read(&text, cut, &threads));
+            let found = dump(read(&text, cut, &threads));
             let text = String::from_utf8_lossy(&text);
             assert_eq!(found, expected, "seed {seed}, parts of {cut} bytes, {threads:?}\n{text}");
         }
@@ -106,22 +106,22 @@ impl Executor for Threads {
 }
 
 /// Everything that a reader says.
-fn told(parsed: Result<Parsed, HistoryError>) -> String {
+fn dump(parsed: Result<Parsed, HistoryError>) -> String {
     let parsed = match parsed {
         Ok(parsed) => parsed,
         Err(error) => return error.to_string(),
     };
     let history = &parsed.history;
-    let mut told = format!("{:?} {:?} {}", parsed.warnings, parsed.header, history.key_count());
-    history.nemesis().for_each(|event| write!(told, "\n{event:?}").expect("it is a string"));
+    let mut text = format!("{:?} {:?} {}", parsed.warnings, parsed.header, history.key_count());
+    history.nemesis().for_each(|event| write!(text, "\n{event:?}").expect("it is a string"));
     for operation in history.operations() {
-        told.push('\n');
-        told.push_str(&operation_told(&operation, history.values()));
+        text.push('\n');
+        text.push_str(&dump_operation(&operation, history.values()));
     }
-    told
+    text
 }
 
-fn operation_told(operation: &Operation<'_>, values: &Values) -> String {
+fn dump_operation(operation: &Operation<'_>, values: &Values) -> String {
     let Operation { index, process, f, key, value, call, ret, completed, ending, node, order } = operation;
     let ending = match ending {
         Ending::Ok(answer) => format!("ok {}", values.json(answer)),

@@ -6,7 +6,7 @@ use crate::transactions::Level::{
     StrongSnapshotIsolation,
 };
 use crate::transactions::Phenomenon::{Fractured, G0, G1c, GSingle, LostUpdate};
-use crate::transactions::{Access, Because, Finding, History, Level, Phenomenon, Proof, Reach};
+use crate::transactions::{Access, Dependency, Finding, History, Level, Phenomenon, Proof, Reach};
 
 /// A level between two others.
 #[derive(Debug, PartialEq, Eq)]
@@ -64,7 +64,7 @@ impl OtherLevel {
 fn misses_after_seeing(history: &History, finding: &Finding) -> bool {
     let (Fractured, Proof::Cycle(steps)) = (finding.phenomenon, &finding.proof) else { return false };
     let [missed, seen] = steps[..] else { return false };
-    let (Because::Missed(missed_key, _), Because::ReadFrom(seen_key, version)) =
+    let (Dependency::Missed(missed_key, _), Dependency::ReadFrom(seen_key, version)) =
         (missed.because, seen.because)
     else {
         return false;

@@ -13,6 +13,8 @@ use crate::op::{Function, Process};
 use crate::values::{Datum, Symbol};
 use crate::verdict::Anomaly;
 
+pub use crate::compat::report::*;
+
 /// A fault or another condition that lasted for a time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Band {
@@ -153,7 +155,7 @@ impl Shown<'_> {
             index: operation.index,
             process: operation.process,
             node: operation.node.map(str::to_owned),
-            told: told_by(narrator, *id),
+            told: describe_with(narrator, *id),
             brief: brief(narrator, *id),
             part: *part,
             span: Span {
@@ -251,18 +253,18 @@ fn with_those_around<'a>(
 
 /// The call and its answer: `read = [t1, t2]`.
 #[must_use]
-pub fn told(history: &History, id: OperationId) -> String {
-    told_by(Narrator::new(history), id)
+pub fn describe(history: &History, id: OperationId) -> String {
+    describe_with(Narrator::new(history), id)
 }
 
 /// With as many items of lists as there is room for.
 fn brief(narrator: Narrator<'_>, id: OperationId) -> String {
-    let told = |items_max| told_by(narrator.showing(items_max), id);
-    let fits = |told: &String| told.chars().count() <= BRIEF_CHARS_MAX;
-    (1..=ITEMS_MAX).rev().map(told).find(fits).unwrap_or_else(|| told(1))
+    let text = |items_max| describe_with(narrator.showing(items_max), id);
+    let fits = |text: &String| text.chars().count() <= BRIEF_CHARS_MAX;
+    (1..=ITEMS_MAX).rev().map(text).find(fits).unwrap_or_else(|| text(1))
 }
 
-fn told_by(narrator: Narrator<'_>, id: OperationId) -> String {
+fn describe_with(narrator: Narrator<'_>, id: OperationId) -> String {
     let operation = narrator.operation(id);
     if operation.f == Function::Txn && narrator.own_name(&operation).is_none() {
         let accesses = narrator.transaction(operation.answer().copied().unwrap_or(operation.value));
@@ -273,9 +275,9 @@ fn told_by(narrator: Narrator<'_>, id: OperationId) -> String {
         };
     }
     let asked = narrator.describe_call(id);
-    let is_question = operation.f.has_answer() || operation.is_answered();
+    let takes_no_argument = operation.f.has_answer() || operation.is_answered();
     match operation.ending {
-        Ending::Ok(answer) if is_question => format!("{asked} = {}", narrator.datum(answer)),
+        Ending::Ok(answer) if takes_no_argument => format!("{asked} = {}", narrator.datum(answer)),
         Ending::Ok(_) => asked,
         Ending::Fail { saw: Some(saw), .. } => format!("{asked} refused, saw {}", narrator.datum(saw)),
         Ending::Fail { .. } => format!("{asked} refused"),

@@ -54,7 +54,7 @@ struct Canvas {
     process: usize,
     /// Room for the names of nodes, with the space before them.
     node: usize,
-    told: usize,
+    description: usize,
     places: usize,
     width: usize,
 }
@@ -62,13 +62,17 @@ struct Canvas {
 impl Canvas {
     fn of(scene: &Scene) -> Self {
         let names = scene.bands.iter().map(|band| &band.name);
-        let told = scene.rows.iter().map(|row| &row.brief).chain(names);
+        let description = scene.rows.iter().map(|row| &row.brief).chain(names);
         let processes = scene.rows.iter().map(|row| row.process.to_string().len());
         let nodes = scene.rows.iter().filter_map(|row| row.node.as_ref());
         Self {
             process: processes.max().unwrap_or_default(),
             node: nodes.map(|node| node.len() + 1).max().unwrap_or_default(),
-            told: told.map(|told| told.chars().count()).max().unwrap_or_default().min(BRIEF_CHARS_MAX),
+            description: description
+                .map(|description| description.chars().count())
+                .max()
+                .unwrap_or_default()
+                .min(BRIEF_CHARS_MAX),
             places: scene.places,
             width: (scene.places * 4).clamp(WIDTH_MIN, WIDTH_MAX),
         }
@@ -95,7 +99,7 @@ impl Canvas {
         let [from, to] = &scene.times;
         let room = (self.width + 1).saturating_sub(from.chars().count());
         let room = room.max(to.chars().count() + 2);
-        let head = " ".repeat(self.process + self.node + self.told + 4);
+        let head = " ".repeat(self.process + self.node + self.description + 4);
         let hidden = match scene.hidden {
             0 => String::new(),
             1 => "   (1 more operation)".to_owned(),
@@ -115,7 +119,7 @@ impl Canvas {
             Some(_) => text.chars().take(BRIEF_CHARS_MAX - 2).chain("..".chars()).collect(),
             None => text.to_owned(),
         };
-        format!("{cut:width$}", width = self.told)
+        format!("{cut:width$}", width = self.description)
     }
 
     /// A bar with these characters at its begin, in between and at its end.

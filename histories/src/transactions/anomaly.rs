@@ -2,7 +2,7 @@
 
 use crate::journal::Index;
 use crate::transactions::explanation::Explanation;
-use crate::transactions::finding::{Because, Finding, Proof};
+use crate::transactions::finding::{Dependency, Finding, Proof};
 use crate::transactions::history::{History, Status};
 use crate::transactions::judge::Judgement;
 use crate::transactions::level::Level;
@@ -55,7 +55,7 @@ fn anomaly(history: &History, finding: &Finding) -> Anomaly {
 
 fn kind(history: &History, finding: &Finding) -> AnomalyKind {
     let is_stale = |proof: &Proof| match proof {
-        Proof::Cycle(steps) => steps.len() == 2 && steps.iter().any(|step| step.because == Because::Time),
+        Proof::Cycle(steps) => steps.len() == 2 && steps.iter().any(|step| step.because == Dependency::Time),
         _ => false,
     };
     match (finding.reach, finding.phenomenon) {

@@ -113,20 +113,20 @@ impl Builder {
     pub fn element(&mut self, value: &str) {
         let OpenList { key, same } = self.list;
         let longest = &self.history.longest[key.0 as usize];
-        let expected = same.and_then(|place| longest.get(place as usize));
+        let expected = same.and_then(|position| longest.get(position as usize));
         if expected.is_some_and(|version| self.history.value(*version) == value) {
-            self.list.same = same.map(|place| place + 1);
+            self.list.same = same.map(|position| position + 1);
             return;
         }
         let (length, version) = (longest.len(), self.version(key, value));
         let History { longest, elements, .. } = &mut self.history;
         match same {
-            Some(place) if place as usize == length => {
+            Some(position) if position as usize == length => {
                 longest[key.0 as usize].push(version);
-                self.list.same = Some(place + 1);
+                self.list.same = Some(position + 1);
             }
-            Some(place) => {
-                elements.extend(&longest[key.0 as usize][..place as usize]);
+            Some(position) => {
+                elements.extend(&longest[key.0 as usize][..position as usize]);
                 elements.push(version);
                 self.list.same = None;
             }
@@ -139,7 +139,7 @@ impl Builder {
         let OpenList { key, same } = self.list;
         let list = same.unwrap_or_else(|| {
             self.history.ends.push(self.history.elements.len() as u64);
-            List::ODD + id(self.history.ends.len() - 1)
+            List::NOT_A_PREFIX + id(self.history.ends.len() - 1)
         });
         self.access(Access::List(key, List(list)));
     }

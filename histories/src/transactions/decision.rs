@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use crate::transactions::budget::Budget;
 use crate::transactions::history::History;
+use crate::transactions::initial_values::InitialValues;
 use crate::transactions::judge::{Judgement, Unjudgeable, judge_within};
 use crate::transactions::level::Level;
 use crate::transactions::sources::{Choices, Sources};
-use crate::transactions::starts::Starts;
 
 /// All choices of sources are tried if that means to judge at most so many accesses.
 const ACCESSES_TRIED_MAX: usize = 5_000_000;
@@ -39,7 +39,7 @@ pub(crate) enum Basis {
 /// Decides whether `recorded` keeps `level`.
 pub(crate) fn decide(
     recorded: &Arc<History>,
-    starts: &Starts,
+    starts: &InitialValues,
     level: Level,
     budget: &Budget<'_>,
 ) -> Result<Decision, Unjudgeable> {

@@ -6,9 +6,9 @@ mod headline;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-pub use drawing::{Drawing, Part, Party, Shown};
+pub use drawing::{Drawing, DrawnAccess, DrawnTxn, Relevance};
 
-use crate::transactions::finding::{Because, Finding, Loss, Proof, Step};
+use crate::transactions::finding::{Dependency, Finding, Loss, Proof, Step};
 use crate::transactions::history::{Access, Clock, History, Key, Status, TxnId, Version};
 use crate::transactions::phenomenon::Phenomenon;
 use crate::values::one_line;
@@ -47,7 +47,7 @@ struct Narrator<'a> {
 
 /// How much an access has to do with the proof.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Relevance {
+enum Priority {
     Version,
     Key,
     None,
@@ -109,17 +109,17 @@ impl<'a> Narrator<'a> {
         for step in steps {
             self.keys.extend(step.because.key());
             match step.because {
-                Because::Overwritten(key, version) => {
+                Dependency::Overwritten(key, version) => {
                     self.versions.insert(version);
                     if self.history.accesses(step.to).contains(&Access::Append(key, version)) {
                         appended.insert(version);
                     }
                 }
-                Because::ReadFrom(_, version) | Because::Missed(_, version) => {
+                Dependency::ReadFrom(_, version) | Dependency::Missed(_, version) => {
                     self.versions.insert(version);
                 }
-                Because::Earlier(_, reader) => self.mention(reader),
-                Because::Session | Because::Time => {}
+                Dependency::Earlier(_, reader) => self.mention(reader),
+                Dependency::Session | Dependency::Time => {}
             }
         }
         self.versions.remove(&Version::INITIAL);
@@ -164,12 +164,12 @@ impl<'a> Narrator<'a> {
                 _ => None,
             })
         };
-        let place = lists(reader).find_map(|list| list.iter().position(|element| *element == version))?;
-        lists(other).filter_map(|list| list.get(place).copied()).find(|element| *element != version)
+        let position = lists(reader).find_map(|list| list.iter().position(|element| *element == version))?;
+        lists(other).filter_map(|list| list.get(position).copied()).find(|element| *element != version)
     }
 
     fn name(&self, txn: TxnId) -> String {
-        self.numbers.get(&txn).map_or_else(|| self.place(txn), |number| format!("T{number}"))
+        self.numbers.get(&txn).map_or_else(|| self.position(txn), |number| format!("T{number}"))
     }
 
     fn key(&self, key: Key) -> String {
@@ -198,7 +198,7 @@ impl<'a> Narrator<'a> {
             Status::Aborted => " (rolled back)",
             Status::Unknown => " (outcome unknown)",
         };
-        format!("{}: {}{end}", self.place(txn), words.join(", "))
+        format!("{}: {}{end}", self.position(txn), words.join(", "))
     }
 
     /// The accesses that matter most, in their order, and the number of the others.
@@ -207,29 +207,30 @@ impl<'a> Narrator<'a> {
         if accesses.len() <= ACCESSES_MAX {
             return (accesses.to_vec(), 0);
         }
-        let mut ranked: Vec<(Relevance, usize)> =
-            accesses.iter().enumerate().map(|(place, access)| (self.relevance(*access), place)).collect();
+        let mut ranked: Vec<(Priority, usize)> = accesses
+            .iter()
+            .enumerate()
+            .map(|(position, access)| (self.priority(*access), position))
+            .collect();
         ranked.sort_unstable();
-        let relevant = ranked.partition_point(|(relevance, _)| *relevance != Relevance::None);
+        let relevant = ranked.partition_point(|(priority, _)| *priority != Priority::None);
         ranked.truncate(relevant.clamp(ACCESSES_MAX, 2 * ACCESSES_MAX));
-        ranked.sort_unstable_by_key(|(_, place)| *place);
-        (ranked.iter().map(|(_, place)| accesses[*place]).collect(), accesses.len() - ranked.len())
+        ranked.sort_unstable_by_key(|(_, position)| *position);
+        (ranked.iter().map(|(_, position)| accesses[*position]).collect(), accesses.len() - ranked.len())
     }
 
-    fn relevance(&self, access: Access) -> Relevance {
+    fn priority(&self, access: Access) -> Priority {
         match access {
-            _ if !self.keys.contains(&access.key()) => Relevance::None,
+            _ if !self.keys.contains(&access.key()) => Priority::None,
             Access::Append(_, version) | Access::Write(_, version) if !self.versions.contains(&version) => {
-                Relevance::Key
+                Priority::Key
             }
-            Access::Append(..) | Access::Write(..) | Access::Read(..) | Access::List(..) => {
-                Relevance::Version
-            }
+            Access::Append(..) | Access::Write(..) | Access::Read(..) | Access::List(..) => Priority::Version,
         }
     }
 
     /// `event 812 of client 3`.
-    fn place(&self, txn: TxnId) -> String {
+    fn position(&self, txn: TxnId) -> String {
         let event = self.history.event(txn);
         let unit = if self.history.clock() == Clock::Time { "event" } else { "line" };
         match self.history.client(txn).as_str() {
@@ -251,8 +252,8 @@ impl<'a> Narrator<'a> {
     fn list(&self, key: Key, list: &[Version]) -> String {
         let mut words = Vec::new();
         let mut is_skipping = false;
-        for (place, element) in list.iter().enumerate() {
-            let is_shown = list.len() <= place + ELEMENTS_MAX || self.versions.contains(element);
+        for (position, element) in list.iter().enumerate() {
+            let is_shown = list.len() <= position + ELEMENTS_MAX || self.versions.contains(element);
             if is_shown {
                 words.push(self.value(key, *element));
             } else if !is_skipping {
@@ -281,7 +282,7 @@ impl<'a> Narrator<'a> {
 
     /// An assumption, and the cycle that follows from it.
     fn alternative(&self, steps: &[Step]) -> Vec<String> {
-        let sentence = |(place, step)| match place {
+        let sentence = |(position, step)| match position {
             0 => format!("If {}:", self.step(step)),
             _ => format!("  {}", self.step(step)),
         };
@@ -329,7 +330,7 @@ impl<'a> Narrator<'a> {
     fn step(&self, step: &Step) -> String {
         let (from, to) = (self.name(step.from), self.name(step.to));
         match step.because {
-            Because::Overwritten(on, version) => {
+            Dependency::Overwritten(on, version) => {
                 let witness = self.witnesses.get(&version);
                 let proof =
                     witness.map_or_else(String::new, |reader| format!(", as {} read", self.name(*reader)));
@@ -339,23 +340,23 @@ impl<'a> Narrator<'a> {
                     self.wrote(step.to, on, version)
                 )
             }
-            Because::Missed(on, version) => {
+            Dependency::Missed(on, version) => {
                 format!("{from} read {} before {to} {} (rw)", self.key(on), self.wrote(step.to, on, version))
             }
-            Because::ReadFrom(on, version) => {
+            Dependency::ReadFrom(on, version) => {
                 format!(
                     "{to} read {} of {}, which {from} had written (wr)",
                     self.value(on, version),
                     self.key(on)
                 )
             }
-            Because::Earlier(on, reader) => format!(
+            Dependency::Earlier(on, reader) => format!(
                 "{from} wrote {} before {to} did: {} came after {from} and still read what {to} had written (ww)",
                 self.key(on),
                 self.name(reader)
             ),
-            Because::Session => format!("{from} ended before the same client called {to} (process)"),
-            Because::Time => format!("{from} ended before {to} was called (realtime)"),
+            Dependency::Session => format!("{from} ended before the same client called {to} (process)"),
+            Dependency::Time => format!("{from} ended before {to} was called (realtime)"),
         }
     }
 

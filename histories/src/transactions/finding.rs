@@ -39,12 +39,12 @@ pub struct Loss {
 pub struct Step {
     pub from: TxnId,
     pub to: TxnId,
-    pub because: Because,
+    pub because: Dependency,
 }
 
 /// Why one transaction comes before another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Because {
+pub enum Dependency {
     /// It wrote the earlier version of this key; the other one wrote this.
     Overwritten(Key, Version),
     /// The other one read what it had written.
@@ -59,16 +59,16 @@ pub enum Because {
     Time,
 }
 
-impl Because {
-    pub(crate) const fn is_overwritten(self) -> bool {
+impl Dependency {
+    pub(crate) const fn is_ww(self) -> bool {
         matches!(self, Self::Overwritten(..))
     }
 
-    pub(crate) const fn is_read_from(self) -> bool {
+    pub(crate) const fn is_wr(self) -> bool {
         matches!(self, Self::ReadFrom(..))
     }
 
-    pub(crate) const fn is_missed(self) -> bool {
+    pub(crate) const fn is_rw(self) -> bool {
         matches!(self, Self::Missed(..))
     }
 

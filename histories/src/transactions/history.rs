@@ -49,12 +49,12 @@ impl Access {
 }
 
 /// A list that was read. Nearly every one is the beginning of a longer list of the same key, so only its length is kept; the others have
-/// `List::ODD` and a number.
+/// `List::NOT_A_PREFIX` and a number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct List(pub(crate) u32);
 
 impl List {
-    pub(crate) const ODD: u32 = 1 << 31;
+    pub(crate) const NOT_A_PREFIX: u32 = 1 << 31;
 }
 
 /// How a transaction ended.
@@ -169,7 +169,7 @@ impl History {
     pub(crate) fn add_list(&mut self, elements: &[Version]) -> List {
         self.elements.extend(elements);
         self.ends.push(self.elements.len() as u64);
-        List(List::ODD + id(self.ends.len() - 1))
+        List(List::NOT_A_PREFIX + id(self.ends.len() - 1))
     }
 
     /// The number of transactions.
@@ -203,13 +203,13 @@ impl History {
     }
 
     /// The places of these accesses among those of all transactions.
-    pub(crate) fn places(&self, txn: TxnId) -> std::ops::Range<usize> {
+    pub(crate) fn positions(&self, txn: TxnId) -> std::ops::Range<usize> {
         let row = self.rows[txn.0 as usize];
         row.from as usize..row.to as usize
     }
 
-    pub(crate) const fn access(&self, place: usize) -> Access {
-        self.accesses.as_slice()[place]
+    pub(crate) const fn access(&self, position: usize) -> Access {
+        self.accesses.as_slice()[position]
     }
 
     pub(crate) const fn access_count(&self) -> usize {
@@ -255,10 +255,10 @@ impl History {
     /// The elements of a list that was read of `key`.
     #[must_use]
     pub fn list(&self, key: Key, List(number): List) -> &[Version] {
-        if number < List::ODD {
+        if number < List::NOT_A_PREFIX {
             return &self.longest[key.0 as usize][..number as usize];
         }
-        let number = number - List::ODD;
+        let number = number - List::NOT_A_PREFIX;
         let ends = &self.ends;
         let from = number.checked_sub(1).map_or(0, |before| ends[before as usize]);
         &self.elements[from as usize..ends[number as usize] as usize]
@@ -305,8 +305,8 @@ impl History {
 }
 
 /// A number for the place of something that is in memory. There are always fewer than four billion, because longer texts are refused.
-pub(crate) fn id(place: usize) -> u32 {
-    u32::try_from(place).unwrap_or(u32::MAX)
+pub(crate) fn id(position: usize) -> u32 {
+    u32::try_from(position).unwrap_or(u32::MAX)
 }
 
 /// Texts with a number each.

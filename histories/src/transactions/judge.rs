@@ -1,20 +1,20 @@
 //! Decides which isolation levels a history keeps.
 
 use crate::transactions::budget::{Budget, Exhausted};
-use crate::transactions::components::components;
 use crate::transactions::finding::Finding;
-use crate::transactions::graph::{Extent, Graph};
+use crate::transactions::graph::components::components;
+use crate::transactions::graph::dependencies::{DependencyGraph, ExtraEdges};
+use crate::transactions::graph::subgraph::{CycleClass, CyclicSubgraph};
 use crate::transactions::history::{Access, Clock, History, TxnId, Version};
 use crate::transactions::index::NIL;
-use crate::transactions::knot::{Knot, Rule};
 use crate::transactions::level::Level;
-use crate::transactions::lists::Lists;
-use crate::transactions::order::Order;
-use crate::transactions::past::Past;
+use crate::transactions::lists::realtime_order;
+use crate::transactions::lists::versions::Lists;
+use crate::transactions::lists::weak_levels::WeakLevels;
 use crate::transactions::phenomenon::Reach;
-use crate::transactions::quick;
-use crate::transactions::registers::Registers;
-use crate::transactions::weighing;
+use crate::transactions::registers::accesses::Registers;
+use crate::transactions::registers::check;
+use crate::transactions::version_order::VersionOrder;
 
 /// Which levels a history keeps.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -119,7 +119,7 @@ pub(crate) fn judge_within(
         }
         (false, _) => {
             let registers = Registers::of(history).map_err(twice)?;
-            Ok(weighing::judge(&registers, level, budget))
+            Ok(check::judge(&registers, level, budget))
         }
     }
 }
@@ -145,43 +145,43 @@ fn ambiguous_deletion(history: &History) -> Option<Version> {
 
 fn judge_order(
     history: &History,
-    order: &Order,
+    order: &VersionOrder,
     mut findings: Vec<Finding>,
     budget: &Budget<'_>,
 ) -> Judgement {
-    let graph = Graph::new(history, order);
-    let in_order = |backwards: &[u32]| {
-        let txns = backwards.iter().rev().filter(|node| (**node as usize) < history.len());
+    let graph = DependencyGraph::new(history, order);
+    let in_order = |reverse_order: &[u32]| {
+        let txns = reverse_order.iter().rev().filter(|node| (**node as usize) < history.len());
         let mut in_order = Vec::with_capacity(history.len());
         in_order.extend(txns.map(|node| TxnId(*node)).filter(|txn| order.took_effect(history, *txn)));
         in_order
     };
-    if let Some(backwards) = quick::backwards(&graph, history) {
-        let order = findings.is_empty().then(|| in_order(&backwards));
+    if let Some(reverse_order) = realtime_order::reverse_order(&graph, history) {
+        let order = findings.is_empty().then(|| in_order(&reverse_order));
         return Judgement { findings, order, undecided: Vec::new() };
     }
     let graph = graph.with_time();
-    let extent = Extent { sessions: true, time: history.clock() == Clock::Time };
+    let extra_edges = ExtraEdges { sessions: true, time: history.clock() == Clock::Time };
     let components = components(graph.node_count(), |node, next| {
-        graph.each_edge(node, extent, &mut |edge| next.push(edge.to))
+        graph.each_edge(node, extra_edges, &mut |edge| next.push(edge.to))
     });
     if components.members.is_empty() {
-        let order = findings.is_empty().then(|| in_order(&components.backwards));
+        let order = findings.is_empty().then(|| in_order(&components.reverse_order));
         return Judgement { findings, order, undecided: Vec::new() };
     }
-    let knot = Knot::of(&graph, extent, &components, history.len());
+    let subgraph = CyclicSubgraph::of(&graph, extra_edges, &components, history.len());
     let reaches: &[Reach] = match history.clock() {
         Clock::Time => &[Reach::Data, Reach::Sessions, Reach::Time],
         Clock::Sessions => &[Reach::Data, Reach::Sessions],
     };
-    let (cycles, open) = knot.findings(reaches, budget);
+    let (cycles, open) = subgraph.findings(reaches, budget);
     let mut undecided: Vec<Level> =
-        open.into_iter().flat_map(|(rule, reach)| left_open(rule, reach)).collect();
+        open.into_iter().flat_map(|(class, reach)| undecided_levels(class, reach)).collect();
     // Each of these anomalies is a cycle that the snapshot isolation of its level forbids.
     let is_open = !undecided.is_empty();
     let may_break =
         |level: Level| is_open || cycles.iter().any(|cycle| level.forbids(cycle.phenomenon, cycle.reach));
-    let past = Past::new(history, order, &knot, budget);
+    let past = WeakLevels::new(history, order, &subgraph, budget);
     let fractured = if may_break(Level::SnapshotIsolation) { past.fractured() } else { Ok(None) };
     let causal = if may_break(Level::StrongSessionSnapshotIsolation) { past.causal() } else { Ok(None) };
     for (level, found) in [(Level::ReadAtomic, fractured), (Level::Causal, causal)] {
@@ -196,17 +196,17 @@ fn judge_order(
 
 /// The levels that are undecided if nobody knows whether there is a cycle of this kind. Without predicates, the same cycles break repeatable
 /// read and serializability.
-pub(crate) fn left_open(rule: Rule, reach: Reach) -> impl Iterator<Item = Level> {
-    let level = level(rule, reach);
+pub(crate) fn undecided_levels(class: CycleClass, reach: Reach) -> impl Iterator<Item = Level> {
+    let level = level(class, reach);
     (level == Level::Serializable).then_some(Level::RepeatableRead).into_iter().chain([level])
 }
 
 /// The level that is defined by having no cycle of this kind.
-pub(crate) const fn level(rule: Rule, reach: Reach) -> Level {
-    match (rule, reach) {
-        (Rule::Any, Reach::Data) => Level::Serializable,
-        (Rule::Any, Reach::Sessions) => Level::StrongSessionSerializable,
-        (Rule::Any, Reach::Time) => Level::StrictSerializable,
+pub(crate) const fn level(class: CycleClass, reach: Reach) -> Level {
+    match (class, reach) {
+        (CycleClass::G2, Reach::Data) => Level::Serializable,
+        (CycleClass::G2, Reach::Sessions) => Level::StrongSessionSerializable,
+        (CycleClass::G2, Reach::Time) => Level::StrictSerializable,
         (_, Reach::Data) => Level::SnapshotIsolation,
         (_, Reach::Sessions) => Level::StrongSessionSnapshotIsolation,
         (_, Reach::Time) => Level::StrongSnapshotIsolation,
@@ -221,7 +221,7 @@ mod tests {
     #[test]
     fn no_level_counts_as_kept_while_a_cycle_that_breaks_it_is_possible() {
         for reach in [Reach::Data, Reach::Sessions, Reach::Time] {
-            let undecided = left_open(Rule::Any, reach).collect();
+            let undecided = undecided_levels(CycleClass::G2, reach).collect();
             let kept = Judgement { findings: Vec::new(), order: None, undecided }.strongest_kept();
             assert!(!kept.iter().any(|level| level.forbids(Phenomenon::G2Item, reach)), "{kept:?}");
         }

@@ -1,13 +1,13 @@
 //! The transactions of each session, in their order.
 
 use crate::transactions::history::{Clock, History, TxnId};
-use crate::transactions::order::NONE;
+use crate::transactions::version_order::NONE;
 
 pub(crate) struct Sessions {
     /// The one before each transaction in its session.
     before: Vec<u32>,
     /// The place of each transaction in its session, counted from 1.
-    places: Vec<u32>,
+    positions: Vec<u32>,
     /// All transactions, one session after the other, and where each session begins.
     txns: Vec<u32>,
     from: Vec<u32>,
@@ -16,11 +16,12 @@ pub(crate) struct Sessions {
 impl Sessions {
     pub(crate) fn of(history: &History) -> Self {
         let mut last = vec![(NONE, 0); history.session_count()];
-        let (mut before, mut places) = (Vec::with_capacity(history.len()), Vec::with_capacity(history.len()));
+        let (mut before, mut positions) =
+            (Vec::with_capacity(history.len()), Vec::with_capacity(history.len()));
         for txn in history.ids() {
             let last = &mut last[history.session(txn) as usize];
             before.push(last.0);
-            places.push(last.1 + 1);
+            positions.push(last.1 + 1);
             *last = (txn.0, last.1 + 1);
         }
         let mut from = vec![0; last.len() + 1];
@@ -28,10 +29,10 @@ impl Sessions {
             from[session + 1] = from[session] + count;
         }
         let mut txns = vec![0; history.len()];
-        for (txn, place) in history.ids().zip(&places) {
-            txns[(from[history.session(txn) as usize] + place - 1) as usize] = txn.0;
+        for (txn, position) in history.ids().zip(&positions) {
+            txns[(from[history.session(txn) as usize] + position - 1) as usize] = txn.0;
         }
-        Self { before, places, txns, from }
+        Self { before, positions, txns, from }
     }
 
     pub(crate) const fn count(&self) -> usize {
@@ -44,13 +45,13 @@ impl Sessions {
     }
 
     /// The place of a transaction in its session, counted from 1.
-    pub(crate) fn place(&self, txn: TxnId) -> u32 {
-        self.places[txn.0 as usize]
+    pub(crate) fn position(&self, txn: TxnId) -> u32 {
+        self.positions[txn.0 as usize]
     }
 
     /// The transaction at a place of a session.
-    pub(crate) fn txn(&self, session: u32, place: u32) -> u32 {
-        self.txns[(self.from[session as usize] + place - 1) as usize]
+    pub(crate) fn txn(&self, session: u32, position: u32) -> u32 {
+        self.txns[(self.from[session as usize] + position - 1) as usize]
     }
 
     /// All transactions, one session after the other.
@@ -71,7 +72,7 @@ impl Sessions {
         let count = u64::from(self.from[session + 1] - self.from[session]);
         match history.clock() {
             Clock::Time => u64::from(history.span(txn).end),
-            Clock::Sessions => (u64::from(self.place(txn)) << 32) / count,
+            Clock::Sessions => (u64::from(self.position(txn)) << 32) / count,
         }
     }
 }

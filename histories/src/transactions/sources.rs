@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::transactions::history::{Access, History, Key, Span, Status, TxnId, Version, id};
 use crate::transactions::index::NIL;
-use crate::transactions::starts::Starts;
+use crate::transactions::initial_values::InitialValues;
 
 /// The writes that each read may have seen.
 pub(crate) struct Sources<'a> {
@@ -32,7 +32,7 @@ struct Write {
 #[derive(Debug, Clone, Copy)]
 struct AmbiguousRead {
     reader: TxnId,
-    place: usize,
+    position: usize,
     value: Version,
     may_be_start: bool,
 }
@@ -43,7 +43,7 @@ pub(crate) struct Choices(pub(crate) Vec<u32>);
 
 impl<'a> Sources<'a> {
     /// `None` if every read of `recorded` names its source as it is.
-    pub(crate) fn of(recorded: &'a History, starts: &Starts) -> Option<Self> {
+    pub(crate) fn of(recorded: &'a History, starts: &InitialValues) -> Option<Self> {
         if starts.0.is_empty() && !recorded.has_deletions && !repeats_a_write(recorded) {
             return None;
         }
@@ -62,8 +62,8 @@ impl<'a> Sources<'a> {
         txns.sort_by_key(|txn| (recorded.status(*txn) == Status::Aborted, recorded.span(*txn).end));
         let mut last: Vec<Option<Write>> = vec![None; recorded.version_count()];
         for txn in txns {
-            for place in recorded.places(txn) {
-                let access = recorded.access(place);
+            for position in recorded.positions(txn) {
+                let access = recorded.access(position);
                 let (Access::Append(key, value) | Access::Write(key, value)) = access else { continue };
                 let is_append = matches!(access, Access::Append(..));
                 let version = match last[value.0 as usize] {
@@ -72,7 +72,7 @@ impl<'a> Sources<'a> {
                     Some(_) => self.distinct.add_version(key, recorded.value(value)),
                 };
                 last[value.0 as usize] = Some(Write { txn, version });
-                self.distinct.accesses[place] =
+                self.distinct.accesses[position] =
                     if is_append { Access::Append(key, version) } else { Access::Write(key, version) };
                 let writes = &mut self.writes[value.0 as usize];
                 let is_new = writes.last().is_none_or(|write| write.version != version);
@@ -86,7 +86,7 @@ impl<'a> Sources<'a> {
         }
     }
 
-    fn resolve_reads(&mut self, starts: &Starts) {
+    fn resolve_reads(&mut self, starts: &InitialValues) {
         let recorded = self.recorded;
         let versions = (0..id(recorded.version_count())).map(Version);
         let deletions = versions.filter(|version| recorded.value(*version) == NIL);
@@ -94,8 +94,8 @@ impl<'a> Sources<'a> {
         // The last write of each key: its recorded version, and the write itself.
         let mut last: Vec<Option<(Version, Write)>> = vec![None; recorded.key_count()];
         for reader in recorded.ids() {
-            for place in recorded.places(reader) {
-                let (key, read) = match (recorded.access(place), self.distinct.access(place)) {
+            for position in recorded.positions(reader) {
+                let (key, read) = match (recorded.access(position), self.distinct.access(position)) {
                     (Access::Read(key, read), _) => (key, read),
                     (Access::Write(key, value), Access::Write(_, version)) => {
                         last[key.0 as usize] = Some((value, Write { txn: reader, version }));
@@ -114,12 +114,12 @@ impl<'a> Sources<'a> {
                     (_, None) => *nils.entry(key).or_insert_with(|| self.distinct.add_version(key, NIL)),
                     (_, Some(value)) => {
                         if 1 < writes + usize::from(may_be_start) {
-                            self.reads.push(AmbiguousRead { reader, place, value, may_be_start });
+                            self.reads.push(AmbiguousRead { reader, position, value, may_be_start });
                         }
                         value
                     }
                 };
-                self.distinct.accesses[place] = Access::Read(key, source);
+                self.distinct.accesses[position] = Access::Read(key, source);
             }
         }
     }
@@ -162,13 +162,13 @@ impl<'a> Sources<'a> {
         for (read, choice) in self.reads.iter().zip(&mut choices) {
             let source =
                 self.writes_of(read.value).get(choice).map_or(Version::INITIAL, |write| write.version);
-            history.accesses[read.place] = Access::Read(history.key_of(read.value), source);
+            history.accesses[read.position] = Access::Read(history.key_of(read.value), source);
         }
         let mut orders: BTreeMap<Version, Vec<Version>> = BTreeMap::new();
         for value in &self.repeated {
             let mut order: Vec<Version> = self.writes_of(*value).iter().map(|write| write.version).collect();
-            for (place, choice) in (0..order.len() - 1).zip(&mut choices) {
-                order.swap(place, place + choice);
+            for (position, choice) in (0..order.len() - 1).zip(&mut choices) {
+                order.swap(position, position + choice);
             }
             orders.insert(*value, order);
         }
@@ -186,10 +186,12 @@ impl<'a> Sources<'a> {
         for txn in self.recorded.ids() {
             // What it has appended to each key, as it was recorded and as it is told apart.
             let mut appended: BTreeMap<Key, (Vec<Version>, Vec<Version>)> = BTreeMap::new();
-            for place in
-                self.recorded.places(txn).filter(|place| keys.contains(&self.recorded.access(*place).key()))
+            for position in self
+                .recorded
+                .positions(txn)
+                .filter(|position| keys.contains(&self.recorded.access(*position).key()))
             {
-                match (self.recorded.access(place), self.distinct.access(place)) {
+                match (self.recorded.access(position), self.distinct.access(position)) {
                     (Access::Append(key, value), Access::Append(_, version)) => {
                         let (values, versions) = appended.entry(key).or_default();
                         values.push(value);
@@ -202,7 +204,7 @@ impl<'a> Sources<'a> {
                             Some(others) => [in_order(others, orders), versions.clone()].concat(),
                             None => in_order(recorded, orders),
                         };
-                        history.accesses[place] = Access::List(key, history.add_list(&list));
+                        history.accesses[position] = Access::List(key, history.add_list(&list));
                     }
                     _ => {}
                 }
@@ -213,17 +215,19 @@ impl<'a> Sources<'a> {
     /// The history without the reads whose sources are unknown. What it breaks is broken with every choice.
     pub(crate) fn without_ambiguous_reads(&self) -> History {
         let keys = self.keys_with_repeats();
-        let places: BTreeSet<usize> = self.reads.iter().map(|read| read.place).collect();
-        let is_ambiguous = |place: usize| match self.distinct.access(place) {
-            Access::List(key, _) | Access::Read(key, _) => keys.contains(&key) || places.contains(&place),
+        let positions: BTreeSet<usize> = self.reads.iter().map(|read| read.position).collect();
+        let is_ambiguous = |position: usize| match self.distinct.access(position) {
+            Access::List(key, _) | Access::Read(key, _) => {
+                keys.contains(&key) || positions.contains(&position)
+            }
             Access::Append(..) | Access::Write(..) => false,
         };
         let mut history = self.distinct.clone();
         history.accesses.clear();
         for txn in self.distinct.ids() {
             let from = id(history.accesses.len());
-            let kept = self.distinct.places(txn).filter(|place| !is_ambiguous(*place));
-            history.accesses.extend(kept.map(|place| self.distinct.access(place)));
+            let kept = self.distinct.positions(txn).filter(|position| !is_ambiguous(*position));
+            history.accesses.extend(kept.map(|position| self.distinct.access(position)));
             let row = &mut history.rows[txn.0 as usize];
             row.from = from;
             row.to = id(history.accesses.len());

@@ -3,11 +3,11 @@
 //! Commits are numbered from 1, and 0 is the state at the start. A read shows the state that one commit left. What a transaction must not have
 //! missed depends on the level: nothing, the other writes of those it read from, everything that had led to them, or its snapshot.
 
-mod past;
+mod happens_before;
 mod reads;
 mod states;
 
-use past::Past;
+use happens_before::HappensBefore;
 use reads::{Own, Shown, reads};
 use states::States;
 
@@ -18,7 +18,7 @@ use crate::transactions::level::Level;
 
 /// Why a certificate does not hold.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Doubt {
+pub enum VerifyError {
     #[error("the transaction of event {0} is missing, or there twice, or was rolled back")]
     Count(u32),
     #[error("the transaction of event {0} read something else")]
@@ -37,7 +37,7 @@ pub enum Doubt {
 
 /// What a transaction must see.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Sees {
+enum Visibility {
     /// Reads may contradict each other. The longest list of each key shows the order of its writes.
     Anything,
     /// What was committed before. Without times also: nothing older than what it read before.
@@ -45,7 +45,7 @@ enum Sees {
     /// All writes of those it read from.
     Transactions,
     /// Also everything that had led to them.
-    Past,
+    HappensBefore,
     /// All commits up to a point, and nobody else changes the same key from there on.
     Snapshot,
 }
@@ -60,19 +60,19 @@ enum After {
     Time,
 }
 
-const fn meaning(level: Level) -> (Sees, After) {
+const fn meaning(level: Level) -> (Visibility, After) {
     match level {
-        Level::ReadUncommitted => (Sees::Anything, After::None),
-        Level::ReadCommitted => (Sees::Commits, After::None),
-        Level::ReadAtomic => (Sees::Transactions, After::None),
-        Level::Causal => (Sees::Past, After::Session),
+        Level::ReadUncommitted => (Visibility::Anything, After::None),
+        Level::ReadCommitted => (Visibility::Commits, After::None),
+        Level::ReadAtomic => (Visibility::Transactions, After::None),
+        Level::Causal => (Visibility::HappensBefore, After::Session),
         Level::SnapshotIsolation | Level::RepeatableRead | Level::Serializable => {
-            (Sees::Snapshot, After::None)
+            (Visibility::Snapshot, After::None)
         }
         Level::StrongSessionSnapshotIsolation | Level::StrongSessionSerializable => {
-            (Sees::Snapshot, After::Session)
+            (Visibility::Snapshot, After::Session)
         }
-        Level::StrongSnapshotIsolation | Level::StrictSerializable => (Sees::Snapshot, After::Time),
+        Level::StrongSnapshotIsolation | Level::StrictSerializable => (Visibility::Snapshot, After::Time),
     }
 }
 
@@ -87,11 +87,11 @@ const fn has_snapshots(level: Level) -> bool {
 ///
 /// # Errors
 /// The first contradiction.
-pub fn verify(history: &History, certificate: &Certificate) -> Result<(), Doubt> {
+pub fn verify(history: &History, certificate: &Certificate) -> Result<(), VerifyError> {
     verify_within(history, certificate, &Budget::until(&|| true))
 }
 
-impl From<Exhausted> for Doubt {
+impl From<Exhausted> for VerifyError {
     fn from(Exhausted: Exhausted) -> Self {
         Self::TooLarge
     }
@@ -101,7 +101,7 @@ pub(crate) fn verify_within(
     history: &History,
     certificate: &Certificate,
     budget: &Budget<'_>,
-) -> Result<(), Doubt> {
+) -> Result<(), VerifyError> {
     let Certificate { level, commits, snapshots } = certificate;
     let (sees, after) = meaning(*level);
     // Without times, every level keeps the order of each session.
@@ -112,31 +112,31 @@ pub(crate) fn verify_within(
     if has_snapshots(*level) {
         let is_before = |(number, snapshot): (u32, &u32)| *snapshot < number;
         if snapshots.len() != commits.len() || !(1..).zip(snapshots).all(is_before) {
-            return Err(Doubt::Snapshots);
+            return Err(VerifyError::Snapshots);
         }
     }
     let checked = Checked { history, commits, numbers, budget, states: States::of(history, commits) };
     checked.order(after, last)?;
     match sees {
-        Sees::Anything => checked.longest(),
-        Sees::Snapshot => checked.snapshots(last),
-        Sees::Commits | Sees::Transactions | Sees::Past => checked.past(sees),
+        Visibility::Anything => checked.longest(),
+        Visibility::Snapshot => checked.snapshots(last),
+        Visibility::Commits | Visibility::Transactions | Visibility::HappensBefore => checked.past(sees),
     }
 }
 
 /// The number of each transaction's commit; 0 for those that did not take effect.
-fn numbers(history: &History, commits: &[TxnId]) -> Result<Vec<u32>, Doubt> {
+fn numbers(history: &History, commits: &[TxnId]) -> Result<Vec<u32>, VerifyError> {
     let mut numbers = vec![0; history.len()];
     for (number, txn) in (1..).zip(commits) {
-        let known = numbers.get_mut(txn.0 as usize).ok_or(Doubt::Count(txn.0))?;
+        let known = numbers.get_mut(txn.0 as usize).ok_or(VerifyError::Count(txn.0))?;
         if *known != 0 || history.status(*txn) == Status::Aborted {
-            return Err(Doubt::Count(history.event(*txn)));
+            return Err(VerifyError::Count(history.event(*txn)));
         }
         *known = number;
     }
     let is_missing = |txn: &TxnId| numbers[txn.0 as usize] == 0 && history.status(*txn) == Status::Committed;
     let missing = history.ids().find(is_missing);
-    missing.map_or(Ok(numbers), |txn| Err(Doubt::Count(history.event(txn))))
+    missing.map_or(Ok(numbers), |txn| Err(VerifyError::Count(history.event(txn))))
 }
 
 struct Checked<'a> {
@@ -159,7 +159,7 @@ impl Checked<'_> {
     }
 
     /// Whether each transaction saw those that it has to follow. `last` is the last commit that it saw.
-    fn order(&self, after: After, last: impl Fn(u32) -> u32) -> Result<(), Doubt> {
+    fn order(&self, after: After, last: impl Fn(u32) -> u32) -> Result<(), VerifyError> {
         let span = |txn: &TxnId| self.history.span(*txn);
         let mut ended: Vec<TxnId> = if after == After::Time { self.commits.to_vec() } else { Vec::new() };
         ended.sort_unstable_by_key(|txn| span(txn).end);
@@ -172,7 +172,7 @@ impl Checked<'_> {
             }
             let session = &mut sessions[self.history.session(txn) as usize];
             if after != After::None && last(self.number(txn)) < latest.max(*session) {
-                return Err(Doubt::Early(self.history.event(txn)));
+                return Err(VerifyError::Early(self.history.event(txn)));
             }
             *session = self.number(txn).max(*session);
         }
@@ -180,7 +180,7 @@ impl Checked<'_> {
     }
 
     /// Whether the longest list of each key shows the order of its writes. What a transaction saw of its own does not count.
-    fn longest(&self) -> Result<(), Doubt> {
+    fn longest(&self) -> Result<(), VerifyError> {
         let mut longest: Vec<(&[Version], u32)> = vec![(&[], 0); self.history.key_count()];
         // The last list in which each element was met.
         let mut met_in = vec![0; self.history.version_count()];
@@ -191,16 +191,16 @@ impl Checked<'_> {
             for access in self.history.accesses(txn) {
                 let Access::List(key, list) = *access else { continue };
                 lists += 1;
-                for (place, element) in self.history.list(key, list).iter().enumerate() {
+                for (position, element) in self.history.list(key, list).iter().enumerate() {
                     let last_met = std::mem::replace(&mut met_in[element.0 as usize], lists);
-                    if last_met == lists || !self.states.may_stand_at(key, *element, place) {
-                        return Err(Doubt::Read(self.history.event(txn)));
+                    if last_met == lists || !self.states.may_stand_at(key, *element, position) {
+                        return Err(VerifyError::Read(self.history.event(txn)));
                     }
                 }
             }
             for read in reads(self.history, txn) {
                 match read.shown {
-                    _ if read.own == Own::Missed => return Err(Doubt::Read(self.history.event(txn))),
+                    _ if read.own == Own::Missed => return Err(VerifyError::Read(self.history.event(txn))),
                     Shown::List(mut list) => {
                         while let Some((_, others)) =
                             list.split_last().filter(|(last, _)| own.binary_search(last).is_ok())
@@ -213,14 +213,14 @@ impl Checked<'_> {
                         }
                     }
                     Shown::Value(version) if !self.states.is_known(read.key, version) => {
-                        return Err(Doubt::Read(self.history.event(txn)));
+                        return Err(VerifyError::Read(self.history.event(txn)));
                     }
                     Shown::Value(_) => {}
                 }
             }
         }
         let wrong = (0..).map(Key).zip(longest).find(|(key, (list, _))| !self.states.begins(*key, list));
-        wrong.map_or(Ok(()), |(_, (_, number))| Err(Doubt::Read(self.event(number))))
+        wrong.map_or(Ok(()), |(_, (_, number))| Err(VerifyError::Read(self.event(number))))
     }
 
     fn event(&self, number: u32) -> u32 {
@@ -228,8 +228,8 @@ impl Checked<'_> {
     }
 
     /// Whether each transaction read what was committed before, and missed nothing that it knew of.
-    fn past(&self, sees: Sees) -> Result<(), Doubt> {
-        let mut past = Past::new(self.history, self.commits, sees, self.budget)?;
+    fn past(&self, sees: Visibility) -> Result<(), VerifyError> {
+        let mut past = HappensBefore::new(self.history, self.commits, sees, self.budget)?;
         for (number, txn) in (1..).zip(self.commits.iter().copied()) {
             past.enter(number)?;
             if self.history.status(txn) != Status::Committed {
@@ -239,19 +239,19 @@ impl Checked<'_> {
             for read in reads(self.history, txn) {
                 let seen = self.states.number(read.key, read.shown).filter(|seen| *seen < number);
                 let seen = seen.filter(|_| read.own == Own::Seen);
-                let seen = seen.ok_or_else(|| Doubt::Read(self.history.event(txn)))?;
+                let seen = seen.ok_or_else(|| VerifyError::Read(self.history.event(txn)))?;
                 found.push((read.key, seen));
-                if sees == Sees::Commits && self.history.clock() == Clock::Sessions {
+                if sees == Visibility::Commits && self.history.clock() == Clock::Sessions {
                     self.missed_nothing(&past, number, (read.key, seen))?;
                 }
                 past.read(seen)?;
                 if let Shown::List(list) = read.shown
-                    && sees != Sees::Commits
+                    && sees != Visibility::Commits
                 {
                     list.iter().rev().try_for_each(|element| past.read(self.states.made_by(*element)))?;
                 }
             }
-            if sees != Sees::Commits {
+            if sees != Visibility::Commits {
                 found.into_iter().try_for_each(|found| self.missed_nothing(&past, number, found))?;
             }
         }
@@ -259,25 +259,30 @@ impl Checked<'_> {
     }
 
     /// Whether the reader with this number knows no write of the key after the one that it saw.
-    fn missed_nothing(&self, past: &Past<'_>, number: u32, (key, seen): (Key, u32)) -> Result<(), Doubt> {
+    fn missed_nothing(
+        &self,
+        past: &HappensBefore<'_>,
+        number: u32,
+        (key, seen): (Key, u32),
+    ) -> Result<(), VerifyError> {
         for writer in self.states.later(key, seen).iter().take_while(|writer| **writer < number) {
             self.budget.spend(1)?;
             if past.knows(*writer) {
-                return Err(Doubt::Missed(self.event(number)));
+                return Err(VerifyError::Missed(self.event(number)));
             }
         }
         Ok(())
     }
 
     /// Whether each transaction read its snapshot, and nobody else changed what it changed. `last` is the last commit of its snapshot.
-    fn snapshots(&self, last: impl Fn(u32) -> u32) -> Result<(), Doubt> {
+    fn snapshots(&self, last: impl Fn(u32) -> u32) -> Result<(), VerifyError> {
         for (number, txn) in self.readers() {
             for read in reads(self.history, txn) {
                 let seen = self.states.number(read.key, read.shown).filter(|_| read.own == Own::Seen);
                 let seen = seen.filter(|seen| *seen <= last(number));
-                let seen = seen.ok_or_else(|| Doubt::Read(self.history.event(txn)))?;
+                let seen = seen.ok_or_else(|| VerifyError::Read(self.history.event(txn)))?;
                 if self.states.later(read.key, seen).first().is_some_and(|next| *next <= last(number)) {
-                    return Err(Doubt::Missed(self.history.event(txn)));
+                    return Err(VerifyError::Missed(self.history.event(txn)));
                 }
             }
         }
@@ -286,7 +291,7 @@ impl Checked<'_> {
             let mut written =
                 accesses.filter(|access| matches!(access, Access::Append(..) | Access::Write(..)));
             if written.any(|access| last(number) < self.states.before(access.key(), number)) {
-                return Err(Doubt::Overlap(self.history.event(*txn)));
+                return Err(VerifyError::Overlap(self.history.event(*txn)));
             }
         }
         Ok(())

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::doubt::Doubt;
+use super::error::VerifyError;
 use super::object::{Applied, Object};
 use crate::checker::certificate::Certificate;
 use crate::history::{Ending, History, Operation, PRECONDITION_FAILED};
@@ -16,7 +16,7 @@ use crate::values::{Datum, Symbol, Values};
 
 /// What a client knows about its operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Said<'a> {
+enum Observation<'a> {
     PutIn(Symbol),
     /// It put in a value that nobody knows, or nothing.
     MayHavePutIn,
@@ -31,21 +31,25 @@ enum Said<'a> {
 }
 
 /// `None` if the operation had no effect.
-fn said<'a>(operation: &Operation<'a>) -> Option<Said<'a>> {
+fn observation<'a>(operation: &Operation<'a>) -> Option<Observation<'a>> {
     Some(match (operation.f, operation.ending) {
-        (Function::Dequeue, Ending::Fail { error, .. }) if error == PRECONDITION_FAILED => Said::FoundNothing,
+        (Function::Dequeue, Ending::Fail { error, .. }) if error == PRECONDITION_FAILED => {
+            Observation::FoundNothing
+        }
         (_, Ending::Fail { .. }) => return None,
         (Function::Enqueue, ending) => match (operation.value, ending) {
-            (Datum::One(Symbol::UNKNOWN), Ending::Info { .. } | Ending::Unfinished) => Said::MayHavePutIn,
-            (Datum::NULL | Datum::Many(_) | Datum::One(Symbol::UNKNOWN), _) => Said::Nonsense,
-            (Datum::One(value), _) => Said::PutIn(value),
+            (Datum::One(Symbol::UNKNOWN), Ending::Info { .. } | Ending::Unfinished) => {
+                Observation::MayHavePutIn
+            }
+            (Datum::NULL | Datum::Many(_) | Datum::One(Symbol::UNKNOWN), _) => Observation::Nonsense,
+            (Datum::One(value), _) => Observation::PutIn(value),
         },
-        (Function::Dequeue | Function::Drain, Ending::Ok(Datum::NULL)) => Said::FoundNothing,
-        (Function::Dequeue, Ending::Ok(Datum::One(value))) => Said::Got(value),
-        (Function::Drain, Ending::Ok(Datum::Many(values))) => Said::GotAll(values),
-        (Function::Dequeue, Ending::Info { .. } | Ending::Unfinished) => Said::MayHaveGotOne,
-        (Function::Drain, Ending::Info { .. } | Ending::Unfinished) => Said::MayHaveGotMany,
-        _ => Said::Nonsense,
+        (Function::Dequeue | Function::Drain, Ending::Ok(Datum::NULL)) => Observation::FoundNothing,
+        (Function::Dequeue, Ending::Ok(Datum::One(value))) => Observation::Got(value),
+        (Function::Drain, Ending::Ok(Datum::Many(values))) => Observation::GotAll(values),
+        (Function::Dequeue, Ending::Info { .. } | Ending::Unfinished) => Observation::MayHaveGotOne,
+        (Function::Drain, Ending::Info { .. } | Ending::Unfinished) => Observation::MayHaveGotMany,
+        _ => Observation::Nonsense,
     })
 }
 
@@ -55,15 +59,15 @@ pub(super) struct AnyBag;
 
 impl Object for AnyBag {
     fn apply(&mut self, operation: &Operation<'_>, _: &Values) -> Result<Applied, Mismatch> {
-        Ok(match said(operation) {
+        Ok(match observation(operation) {
             None => Applied::NoEffect,
-            Some(said) => Applied::from(said != Said::Nonsense),
+            Some(said) => Applied::from(said != Observation::Nonsense),
         })
     }
 }
 
 /// Verifies the answers. Everything else about the certificate must have been checked.
-pub(super) fn verify_answers(history: &History, certificate: &Certificate) -> Result<(), Doubt> {
+pub(super) fn verify_answers(history: &History, certificate: &Certificate) -> Result<(), VerifyError> {
     let order: Vec<Operation<'_>> = certificate.order.iter().map(|&id| history.operation(id)).collect();
     let mut latest: Vec<u32> = order.iter().map(|operation| operation.order.ret).collect();
     for place in (1..latest.len()).rev() {
@@ -75,10 +79,10 @@ pub(super) fn verify_answers(history: &History, certificate: &Certificate) -> Re
     let (mut drains, mut bag) = (drains.into_iter().peekable(), Bag::default());
     for (place, operation) in order.iter().enumerate() {
         while let Some(drain) = drains.next_if(|&drain| order[drain].order.call < latest[place]) {
-            bag.begin(drain, said(&order[drain]));
+            bag.begin(drain, observation(&order[drain]));
         }
-        if !bag.apply(place, said(operation)) {
-            return Err(Doubt::OtherAnswer(operation.index));
+        if !bag.apply(place, observation(operation)) {
+            return Err(VerifyError::OtherAnswer(operation.index));
         }
     }
     Ok(())
@@ -98,8 +102,8 @@ struct Bag {
 
 impl Bag {
     /// A drain begins to dequeue.
-    fn begin(&mut self, place: usize, said: Option<Said<'_>>) {
-        if let Some(Said::GotAll(values)) = said {
+    fn begin(&mut self, place: usize, said: Option<Observation<'_>>) {
+        if let Some(Observation::GotAll(values)) = said {
             for &value in values {
                 *self.to_drain.entry((value, place)).or_default() += 1;
             }
@@ -107,21 +111,21 @@ impl Bag {
     }
 
     /// Applies the operation that stands at `place`; false if the queue would give another answer.
-    fn apply(&mut self, place: usize, said: Option<Said<'_>>) -> bool {
+    fn apply(&mut self, place: usize, said: Option<Observation<'_>>) -> bool {
         match said {
-            Some(Said::PutIn(value)) => *self.inside.entry(value).or_default() += 1,
-            Some(Said::MayHavePutIn) => self.unknown_in += 1,
-            Some(Said::Got(value)) => return self.take(value),
-            Some(Said::FoundNothing) => return self.is_empty(),
-            Some(Said::GotAll(values)) => {
+            Some(Observation::PutIn(value)) => *self.inside.entry(value).or_default() += 1,
+            Some(Observation::MayHavePutIn) => self.unknown_in += 1,
+            Some(Observation::Got(value)) => return self.take(value),
+            Some(Observation::FoundNothing) => return self.is_empty(),
+            Some(Observation::GotAll(values)) => {
                 // What is missing here was taken before, when another operation found the queue empty.
                 let mut rest = values.iter().filter(|&&value| less(&mut self.to_drain, (value, place)));
                 let rest: Vec<Symbol> = rest.by_ref().copied().collect();
                 return rest.into_iter().all(|value| self.take(value)) && self.is_empty();
             }
-            Some(Said::MayHaveGotOne) => self.unknown_out = self.unknown_out.saturating_add(1),
-            Some(Said::MayHaveGotMany) => self.unknown_out = u64::MAX,
-            Some(Said::Nonsense) | None => return false,
+            Some(Observation::MayHaveGotOne) => self.unknown_out = self.unknown_out.saturating_add(1),
+            Some(Observation::MayHaveGotMany) => self.unknown_out = u64::MAX,
+            Some(Observation::Nonsense) | None => return false,
         }
         true
     }

@@ -10,10 +10,10 @@ use histories::promise::{Initial, Subject};
 use histories::{Limits, ModelName, Promise, Recording, Verdict};
 use serde_json::{Value, json};
 
+use crate::archives::{gzip, tar, zip};
+use crate::cross_check::{Expected, judge, show};
 use crate::generate::{Sort, random};
-use crate::jury::{Expected, judge, show};
 use crate::oracle;
-use crate::packed::{gzip, tar, zip};
 use crate::tally::Tally;
 
 /// Histories of each kind in the test suite; the environment variable `HISTORIES_FUZZ` sets another number.

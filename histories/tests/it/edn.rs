@@ -66,14 +66,14 @@ fn an_exported_history_is_read_back() {
 }
 
 fn check(text: &str, expected: &str) {
-    let told = match read(text.as_bytes(), "history.edn", Format::Edn) {
+    let actual = match read(text.as_bytes(), "history.edn", Format::Edn) {
         Err(error) => error.to_string(),
         Ok(parsed) => {
             let warnings: Vec<String> = parsed.warnings.iter().map(ToString::to_string).collect();
             format!("{} operations; {}", parsed.history.operations().len(), warnings.join("; "))
         }
     };
-    assert_eq!(told, expected, "{text}");
+    assert_eq!(actual, expected, "{text}");
 }
 
 #[test]
@@ -392,10 +392,10 @@ fn an_anomaly_that_depends_on_a_failed_operation_says_so() {
 /// that had returned before it.
 fn plain(text: &[u8], form: Format) -> Vec<String> {
     let history = read(text, "file", form).unwrap_or_else(|error| panic!("{error}")).history;
-    let tell = |(told, operation): (String, Operation<'_>)| {
+    let tell = |(actual, operation): (String, Operation<'_>)| {
         let returned = |other: &Operation<'_>| other.ret.is_some_and(|ret| ret < operation.call);
         let before = history.operations().iter().filter(returned).count();
-        let words: Vec<&str> = told.split(' ').skip(1).filter(|word| !word.contains("Time(")).collect();
+        let words: Vec<&str> = actual.split(' ').skip(1).filter(|word| !word.contains("Time(")).collect();
         format!("{before} {}", words.join(" "))
     };
     operations(&history).into_iter().zip(history.operations().iter()).map(tell).collect()

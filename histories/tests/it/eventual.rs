@@ -9,8 +9,8 @@ use histories::op::Function;
 use histories::values::Datum;
 use histories::{Checker, Limits, Verdict};
 
+use crate::cross_check::show;
 use crate::generate::{Sort, random};
-use crate::jury::show;
 use crate::oracle;
 
 /// Histories of each kind; the environment variable `HISTORIES_FUZZ` sets another number.

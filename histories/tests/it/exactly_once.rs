@@ -7,14 +7,14 @@ use crate::script::history;
 /// Compares the findings for the script with the `expected` lines.
 fn check(script: &str, expected: &[&str]) {
     let report = ExactlyOnce.check(&history(script), &Limits::default());
-    let told: Vec<String> = match report.verdict {
+    let actual: Vec<String> = match report.verdict {
         Verdict::Valid => Vec::new(),
         Verdict::Unknown(reason) => vec![format!("unknown: {reason}")],
         Verdict::Invalid(anomalies) => {
             anomalies.iter().map(|anomaly| format!("{}: {}", anomaly.kind, anomaly.sentence)).collect()
         }
     };
-    assert_eq!(told, expected, "{script}");
+    assert_eq!(actual, expected, "{script}");
 }
 
 #[test]

@@ -91,14 +91,14 @@ fn a_written_journal_is_read_back() {
 
 /// Compares the result for a journal with these lines.
 fn check(lines: &[&str], expected: &str) {
-    let told = match History::parse(lines.join("\n").as_bytes(), "journal.jsonl") {
+    let actual = match History::parse(lines.join("\n").as_bytes(), "journal.jsonl") {
         Err(error) => error.to_string(),
         Ok(parsed) => {
             let warnings: Vec<String> = parsed.warnings.iter().map(ToString::to_string).collect();
             format!("{} operations; {}", parsed.history.operations().len(), warnings.join("; "))
         }
     };
-    assert_eq!(told, expected, "{lines:#?}");
+    assert_eq!(actual, expected, "{lines:#?}");
 }
 
 const ASK: &str = r#"{"t":1,"type":"invoke","process":3,"f":"write","value":5}"#;

@@ -12,7 +12,7 @@ use histories::transactions::Explanation;
 use histories::{Judged, Limits, Promise, Proof, Recording, judge, read, read_from, verify};
 use serde_json::{Value, json};
 
-use crate::packed::{gzip, tar, zip};
+use crate::archives::{gzip, tar, zip};
 
 /// The events in `script`, one between two semicolons: process, type, function and value. `0 do txn V` is a call and its success, and
 /// `V => W` gives them different values.

@@ -67,9 +67,9 @@ fn an_answer_replaces_the_value_if_that_was_read() {
         "0 invoke append a\n0 ok append 1\n0 invoke append b\n0 ok append 2\n1 invoke read nil\n1 ok read ";
     check(&format!("{counted}[a b]"), "valid");
     check(&format!("{counted}[b]"), "invalid");
-    let told = "0 invoke write 5\n0 ok write true\n1 invoke read nil\n1 ok read ";
-    check(&format!("{told}5"), "valid");
-    check(&format!("{told}nil"), "invalid");
+    let actual = "0 invoke write 5\n0 ok write true\n1 invoke read nil\n1 ok read ";
+    check(&format!("{actual}5"), "valid");
+    check(&format!("{actual}nil"), "invalid");
 }
 
 #[test]

@@ -48,8 +48,8 @@ fn a_few_operations_show_what_is_wrong_with_a_lock_without_named_holders() {
     let found = anomalies(&script);
     let [anomaly] = &found[..] else { panic!("{found:?}") };
     assert!((1..=EVIDENCE_MAX).contains(&anomaly.ops.len()), "{anomaly:?}");
-    let told = ["acquired 50 times", "only 48 releases", "If clients release only what they acquired: "];
-    assert!(told.iter().all(|words| anomaly.sentence.contains(words)), "{anomaly}");
+    let actual = ["acquired 50 times", "only 48 releases", "If clients release only what they acquired: "];
+    assert!(actual.iter().all(|words| anomaly.sentence.contains(words)), "{anomaly}");
     let called: Vec<u64> = anomaly.ops.iter().map(|index| index.0).collect();
     anomalies(&alone(&script, &called));
 }

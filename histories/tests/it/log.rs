@@ -4,7 +4,7 @@ use histories::format::{Format, read};
 use histories::history::Ending;
 
 /// The operations in `text`, one a line, and the warnings; or the error.
-fn told(text: &str) -> String {
+fn render(text: &str) -> String {
     let parsed = match read(text.as_bytes(), "file", Format::Auto) {
         Ok(parsed) => parsed,
         Err(error) => return error.to_string(),
@@ -39,7 +39,7 @@ const EVENTS: &str = "0\t:invoke\t:write\t3
 2\t:fail\t:write\t5\t:refused
 ";
 
-const TOLD: &str = "0 write 3: ok 3
+const RENDERED: &str = "0 write 3: ok 3
 1 cas [3,4]: fail
 0 read null: ok 3
 1 write \"a b\": info [:timeout no answer\\n  from \"n1\" (3)]
@@ -48,9 +48,9 @@ const TOLD: &str = "0 write 3: ok 3
 
 #[test]
 fn a_text_of_jepsen_is_read() {
-    assert_eq!(told(EVENTS), TOLD);
-    assert_eq!(told(&EVENTS.replace('\t', " ")), TOLD);
-    assert_eq!(told(&EVENTS.replace('\n', "\r\n")), TOLD);
+    assert_eq!(render(EVENTS), RENDERED);
+    assert_eq!(render(&EVENTS.replace('\t', " ")), RENDERED);
+    assert_eq!(render(&EVENTS.replace('\n', "\r\n")), RENDERED);
 }
 
 #[test]
@@ -67,12 +67,12 @@ java.net.SocketTimeoutException: timeout
     let log: String =
         EVENTS.lines().map(|line| event(line) + if line.contains('(') { "" } else { other }).collect();
     let log = log.replace(&format!("no answer\n{other}"), "no answer\n");
-    assert_eq!(told(&(other.to_owned() + &log)), TOLD);
+    assert_eq!(render(&(other.to_owned() + &log)), RENDERED);
     let old = log
         .replace("2024-12-31 07:50:16,609{GMT}\tINFO\t[jepsen worker 0] jepsen.util:", "INFO  jepsen.util -");
     assert_eq!(
-        told(&old),
-        TOLD.replace("fail\n", "fail precondition-failed\n"),
+        render(&old),
+        RENDERED.replace("fail\n", "fail precondition-failed\n"),
         "a failed cas did not match"
     );
 }
@@ -80,8 +80,8 @@ java.net.SocketTimeoutException: timeout
 #[test]
 fn a_value_may_take_several_lines() {
     let text = "0 :invoke :write {:a 1\n,:b [2\n3]}\n0 :ok :write {:a 1\n,:b [2\n3]}\n1 :okay :read 5\n";
-    assert_eq!(told(text), "file line 7: unknown type `okay`; known are invoke, ok, fail, info");
-    assert_eq!(told("0 :invoke :write [1\n0 :ok :write 1\n"), "file line 1: it ends too early");
+    assert_eq!(render(text), "file line 7: unknown type `okay`; known are invoke, ok, fail, info");
+    assert_eq!(render("0 :invoke :write [1\n0 :ok :write 1\n"), "file line 1: it ends too early");
 }
 
 #[test]
@@ -89,9 +89,9 @@ fn the_end_of_a_text_may_be_cut_off() {
     let whole = "0 :invoke :write [\"a\"]\n0 :ok :write [\"a\"]";
     let torn = "0 write [\"a\"]: open\nfile line 2: the last event is torn; everything before it is used\n";
     for end in 29..whole.len() {
-        assert_eq!(told(&whole[..end]), torn, "{}", &whole[..end]);
+        assert_eq!(render(&whole[..end]), torn, "{}", &whole[..end]);
     }
-    assert_eq!(told(whole), "0 write [\"a\"]: ok [\"a\"]\n");
+    assert_eq!(render(whole), "0 write [\"a\"]: ok [\"a\"]\n");
 }
 
 #[test]

@@ -159,14 +159,14 @@ fn the_lost_append_of_a_long_list_is_named() {
         let (verdict, lost, history) = judged(Objects::ListsWithOneLoss, checker);
         let lost = lost.expect("one was lost");
         let Verdict::Invalid(anomalies) = verdict else { panic!("{}: {verdict:?}", checker.name()) };
-        let told = &anomalies[0];
+        let actual = &anomalies[0];
         let begin = format!("append {lost} was acknowledged at ");
-        assert!(told.sentence.starts_with(&begin), "{}", told.sentence);
-        assert_eq!(told.kind, AnomalyKind::LostAppend);
+        assert!(actual.sentence.starts_with(&begin), "{}", actual.sentence);
+        assert_eq!(actual.kind, AnomalyKind::LostAppend);
         let named = history
             .operations()
             .iter()
-            .find(|one| told.ops.contains(&one.index) && one.f == Function::Append);
+            .find(|one| actual.ops.contains(&one.index) && one.f == Function::Append);
         let named = named.expect("the append is named");
         assert_eq!(history.values().json(named.value), json!(lost));
     }

@@ -1,7 +1,8 @@
 //! Tests of the crate's public interface.
 
 mod agreement;
-mod earlier;
+mod archives;
+mod cross_check;
 mod edn;
 mod eventual;
 mod exactly_once;
@@ -10,20 +11,19 @@ mod generate;
 mod hostile;
 mod journal;
 mod judge;
-mod jury;
 mod late_values;
+mod legacy;
 mod limits;
 mod locks;
 mod log;
 mod long_history;
 mod oracle;
 mod own_model;
-mod packed;
 mod planted;
 mod queues;
+mod recorded_forms;
 mod script;
 mod sequential;
 mod tally;
-mod told;
 mod verify;
 mod work_list;

@@ -5,8 +5,8 @@ use histories::history::{History, Operation};
 use histories::{Call, Checked, Effect, Function, Limits, Model, ModelName, Violation, check, check_within};
 use serde_json::{Value, json};
 
+use crate::cross_check::show;
 use crate::generate::{Sort, random};
-use crate::jury::show;
 use crate::oracle::{self, Observed, Step};
 
 /// Any kind of object, as defined by the oracle. States are JSON texts.

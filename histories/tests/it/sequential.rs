@@ -9,7 +9,7 @@ use histories::op::{Function, Outcome, Process};
 use histories::{Checker, Limits, ModelName, Verdict};
 use serde_json::{Value, json};
 
-use crate::jury::show;
+use crate::cross_check::show;
 use crate::oracle::{self, Step};
 
 /// Histories of each kind; the environment variable `HISTORIES_FUZZ` sets another number.

@@ -6,7 +6,7 @@ use std::fmt;
 use histories::history::{Ending, History};
 use histories::values::Datum;
 
-use crate::jury::Found;
+use crate::cross_check::Found;
 
 /// The number of histories with each property.
 #[derive(Debug, Default)]

@@ -4,7 +4,7 @@ use fastrand::Rng;
 use histories::checker::certificate::Certificate;
 use histories::format::certificate::{self, Certified};
 use histories::history::{History, OperationId, Time};
-use histories::verify::{Doubt, verify};
+use histories::verify::{VerifyError, verify};
 use histories::{Function, Key, Limits, Linearizable, ModelName, Outcome};
 
 use serde_json::Value;
@@ -99,7 +99,7 @@ fn check(change: impl Fn(&mut Vec<Certificate>), expected: &str) {
     assert_eq!(verify(&history, ModelName::Register, &certificates), Ok(()));
     change(&mut certificates);
     let doubt =
-        verify(&history, ModelName::Register, &certificates).map_err(|doubt: Doubt| doubt.to_string());
+        verify(&history, ModelName::Register, &certificates).map_err(|doubt: VerifyError| doubt.to_string());
     assert_eq!(doubt, Err(expected.to_owned()));
 }
 
@@ -135,7 +135,7 @@ fn an_order_is_followed_to_its_end_however_far_apart_its_operations_are() {
     let rare =
         certificates.iter_mut().find(|certificate| certificate.order.len() == 4).expect("each key has one");
     rare.order.swap(2, 3);
-    assert!(matches!(verify(&history, ModelName::Register, &certificates), Err(Doubt::TooLate(_))));
+    assert!(matches!(verify(&history, ModelName::Register, &certificates), Err(VerifyError::TooLate(_))));
 }
 
 #[test]
@@ -145,7 +145,7 @@ fn an_order_that_contradicts_the_times_is_refused() {
     certificates[0].order.reverse();
     assert_eq!(
         verify(&history, ModelName::Register, &certificates),
-        Err(Doubt::TooLate(histories::journal::Index(0)))
+        Err(VerifyError::TooLate(histories::journal::Index(0)))
     );
 }
 

@@ -1,7 +1,7 @@
 //! A certificate holds if, and only if, the history keeps its level.
 
 use fastrand::Rng;
-use isolation::{Certificate, Clock, Doubt, History, Level, Status, TxnId, certify, judge, verify};
+use isolation::{Certificate, Clock, History, Level, Status, TxnId, VerifyError, certify, judge, verify};
 
 use crate::history::history;
 use crate::{lists, registers};
@@ -101,15 +101,15 @@ fn a_changed_certificate_is_refused() {
     };
     let snapshots = Level::SnapshotIsolation;
     assert_eq!(check(snapshots, &all, &[0, 1, 2]), Ok(()));
-    assert_eq!(check(snapshots, &all, &[0, 1]), Err(Doubt::Snapshots));
-    assert_eq!(check(snapshots, &all, &[0, 1, 3]), Err(Doubt::Snapshots));
-    assert_eq!(check(snapshots, &all, &[0, 1, 1]), Err(Doubt::Read(4)));
-    assert_eq!(check(Level::ReadCommitted, &all[..2], &[]), Err(Doubt::Count(4)));
-    assert_eq!(check(Level::ReadCommitted, &[all[0], all[1], all[1]], &[]), Err(Doubt::Count(2)));
-    assert_eq!(check(Level::ReadCommitted, &[all[1], all[0], all[2]], &[]), Err(Doubt::Read(2)));
-    assert_eq!(check(Level::ReadCommitted, &[all[0], all[1], TxnId(7)], &[]), Err(Doubt::Count(7)));
+    assert_eq!(check(snapshots, &all, &[0, 1]), Err(VerifyError::Snapshots));
+    assert_eq!(check(snapshots, &all, &[0, 1, 3]), Err(VerifyError::Snapshots));
+    assert_eq!(check(snapshots, &all, &[0, 1, 1]), Err(VerifyError::Read(4)));
+    assert_eq!(check(Level::ReadCommitted, &all[..2], &[]), Err(VerifyError::Count(4)));
+    assert_eq!(check(Level::ReadCommitted, &[all[0], all[1], all[1]], &[]), Err(VerifyError::Count(2)));
+    assert_eq!(check(Level::ReadCommitted, &[all[1], all[0], all[2]], &[]), Err(VerifyError::Read(2)));
+    assert_eq!(check(Level::ReadCommitted, &[all[0], all[1], TxnId(7)], &[]), Err(VerifyError::Count(7)));
     assert_eq!(check(Level::StrictSerializable, &all, &[]), Ok(()));
-    assert_eq!(check(Level::StrictSerializable, &[all[0], all[2], all[1]], &[]), Err(Doubt::Early(4)));
+    assert_eq!(check(Level::StrictSerializable, &[all[0], all[2], all[1]], &[]), Err(VerifyError::Early(4)));
 }
 
 #[test]
@@ -124,7 +124,7 @@ fn a_transaction_that_was_rolled_back_is_in_no_certificate() {
         verify(&history, &Certificate { level, commits: commits.to_vec(), snapshots: Vec::new() })
     };
     assert_eq!(check(&[TxnId(1)]), Ok(()));
-    assert_eq!(check(&[TxnId(0), TxnId(1)]), Err(Doubt::Count(0)));
+    assert_eq!(check(&[TxnId(0), TxnId(1)]), Err(VerifyError::Count(0)));
 }
 
 #[test]

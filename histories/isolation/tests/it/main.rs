@@ -2,8 +2,8 @@
 
 mod axioms;
 mod axioms_of_registers;
+mod blind_writes;
 mod certificates;
-mod crowds;
 mod formats;
 mod history;
 mod lists;

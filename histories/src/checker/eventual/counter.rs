@@ -33,25 +33,26 @@ pub(super) fn judge(object: &Object<'_>, read: LastRead<'_>, value: Symbol) -> F
         return Ok(Vec::new());
     }
     let kind = if count < sure { AnomalyKind::LostElement } else { AnomalyKind::Phantom };
-    let sentence = format!("the last read returned {count}; {}", told(sure, &unsure));
+    let sentence = format!("the last read returned {count}; {}", describe_increments(sure, &unsure));
     Ok(vec![object.anomaly(kind, &[read.id], sentence)])
 }
 
 /// The increments in words.
-fn told(sure: i128, unsure: &BTreeMap<i128, usize>) -> String {
+fn describe_increments(sure: i128, unsure: &BTreeMap<i128, usize>) -> String {
     let totals = || unsure.iter().map(|(amount, &count)| amount * count as i128);
     let less: i128 = totals().filter(|total| *total < 0).sum();
     let more: i128 = totals().filter(|total| *total > 0).sum();
-    let mut told = format!("the increments acknowledged before add up to {sure}");
+    let mut describe_increments = format!("the increments acknowledged before add up to {sure}");
     match (less, more) {
         (0, 0) => {}
-        (0, more) => told += &format!(", and others can have added up to {more}"),
-        (less, 0) => told += &format!(", and others can have subtracted up to {}", -less),
+        (0, more) => describe_increments += &format!(", and others can have added up to {more}"),
+        (less, 0) => describe_increments += &format!(", and others can have subtracted up to {}", -less),
         (less, more) => {
-            told += &format!(", and others can have added up to {more} and subtracted up to {}", -less);
+            describe_increments +=
+                &format!(", and others can have added up to {more} and subtracted up to {}", -less);
         }
     }
-    told
+    describe_increments
 }
 
 /// Whether some of `amounts`, each at most as often as it is there, add up to `sum`.

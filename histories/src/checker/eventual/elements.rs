@@ -14,14 +14,14 @@ const NAMED_MAX: usize = 3;
 
 /// What became of an element.
 #[derive(Debug, Clone, Copy, Default)]
-struct Fate {
+struct ElementStatus {
     added: Changes,
     removed: Changes,
     /// How often the last read has it.
     copies: usize,
 }
 
-impl Fate {
+impl ElementStatus {
     /// How many copies the last read lacks.
     fn missing(&self, content: Content) -> usize {
         match content {
@@ -47,9 +47,9 @@ struct Elements<'a> {
     object: &'a Object<'a>,
     read: LastRead<'a>,
     content: Content,
-    fates: BTreeMap<Symbol, Fate>,
+    fates: BTreeMap<Symbol, ElementStatus>,
     /// The operations whose element nobody knows. Each explains one copy.
-    unnamed: Fate,
+    unnamed: ElementStatus,
 }
 
 pub(super) fn judge<'a>(
@@ -57,10 +57,10 @@ pub(super) fn judge<'a>(
     read: LastRead<'a>,
     (content, elements): (Content, &[Symbol]),
 ) -> Found {
-    let mut fates: BTreeMap<Symbol, Fate> = BTreeMap::new();
+    let mut fates: BTreeMap<Symbol, ElementStatus> = BTreeMap::new();
     for &element in object.deadline.limit(elements) {
         fates.entry(element).or_default().copies += 1;
-        object.limits.allow::<[(Symbol, Fate); 2]>(fates.len())?;
+        object.limits.allow::<[(Symbol, ElementStatus); 2]>(fates.len())?;
     }
     for (change, operation) in object.changes(read) {
         let Datum::One(element) = operation.value else { continue };
@@ -69,7 +69,7 @@ pub(super) fn judge<'a>(
             Function::Remove => fates.entry(element).or_default().removed.add(change),
             _ => {}
         }
-        object.limits.allow::<[(Symbol, Fate); 2]>(fates.len())?;
+        object.limits.allow::<[(Symbol, ElementStatus); 2]>(fates.len())?;
     }
     let unnamed = fates.remove(&Symbol::UNKNOWN).unwrap_or_default();
     let elements = Elements { object, read, content, fates, unnamed };
@@ -78,7 +78,11 @@ pub(super) fn judge<'a>(
 
 impl Elements<'_> {
     /// The elements for which `count` is not zero, if there are more than `explained`.
-    fn with(&self, count: fn(&Fate, Content) -> usize, explained: usize) -> Vec<(Symbol, Fate)> {
+    fn with(
+        &self,
+        count: fn(&ElementStatus, Content) -> usize,
+        explained: usize,
+    ) -> Vec<(Symbol, ElementStatus)> {
         let all = || self.fates.iter().filter(|(_, fate)| count(fate, self.content) > 0);
         let total: usize = all().map(|(_, fate)| count(fate, self.content)).sum();
         if explained < total { all().map(|(&element, &fate)| (element, fate)).collect() } else { Vec::new() }
@@ -86,7 +90,7 @@ impl Elements<'_> {
 
     /// One anomaly for all elements that the last read lacks.
     fn lost(&self) -> Option<Anomaly> {
-        let mut lost = self.with(Fate::missing, self.unnamed.removed.possible);
+        let mut lost = self.with(ElementStatus::missing, self.unnamed.removed.possible);
         lost.sort_unstable_by_key(|(_, fate)| fate.added.last_sure());
         let named = || lost.iter().take(NAMED_MAX);
         let adds: Vec<OperationId> = named().filter_map(|(_, fate)| fate.added.last_sure()).collect();
@@ -117,7 +121,7 @@ impl Elements<'_> {
     }
 
     /// The first read without `element` after which no read has it, unless that is the last one.
-    fn first_without(&self, element: Symbol, fate: &Fate) -> Option<LastRead<'_>> {
+    fn first_without(&self, element: Symbol, fate: &ElementStatus) -> Option<LastRead<'_>> {
         let added = self.object.history.operation(fate.added.last_sure()?).order.ret;
         let has = |read: &LastRead<'_>| match read.answer {
             Datum::One(value) => value == element,
@@ -132,7 +136,8 @@ impl Elements<'_> {
 
     /// A set never contains an element twice.
     fn repeated(&self) -> Option<Anomaly> {
-        let is_repeated = |(_, fate): &(&Symbol, &Fate)| self.content == Content::Set && fate.copies > 1;
+        let is_repeated =
+            |(_, fate): &(&Symbol, &ElementStatus)| self.content == Content::Set && fate.copies > 1;
         let (&element, fate) = self.fates.iter().find(is_repeated)?;
         let sentence = format!("the last read has {} {} times", self.object.value(element), fate.copies);
         Some(self.object.anomaly(AnomalyKind::DuplicateAppend, &[self.read.id], sentence))
@@ -140,7 +145,7 @@ impl Elements<'_> {
 
     /// An element that was added too rarely.
     fn unexplained(&self) -> Option<Anomaly> {
-        let (element, fate) = *self.with(Fate::surplus, self.unnamed.added.possible).first()?;
+        let (element, fate) = *self.with(ElementStatus::surplus, self.unnamed.added.possible).first()?;
         let (kind, why) = match (fate.added.possible, self.content) {
             (0, _) => (AnomalyKind::Phantom, "which was never added".to_owned()),
             (_, Content::Set) => (AnomalyKind::Resurrected, "which had been removed".to_owned()),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::case::{Case, Decided};
-use super::starts::Written;
+use super::initial_values::Written;
 use super::{bag, elements};
 use crate::check::interned::{Interned, Numbered};
 use crate::checker::deadline::Deadline;
@@ -13,7 +13,7 @@ use crate::checker::solver::Method;
 use crate::checker::span::{Span, spans};
 use crate::checker::special::strings::{self, Found};
 use crate::checker::special::{Special, counters, lists, locks, queues, sets};
-use crate::checker::tokens::Book;
+use crate::checker::tokens::AppendIndex;
 use crate::history::OperationId;
 use crate::model::append::Append;
 use crate::model::counter::Counter;
@@ -27,7 +27,7 @@ use crate::model::register::Register;
 use crate::model::searchable::{Reading, ReadsHistory};
 use crate::model::set::Set;
 use crate::model::stack::Stack;
-use crate::model::unsure::Unsure;
+use crate::model::unknown_value::UnknownValueModel;
 use crate::model::{Mismatch, ModelName};
 use crate::op::Key;
 use crate::values::{Datum, Symbol};
@@ -102,7 +102,7 @@ fn append(case: Case<'_>, ids: &[OperationId]) -> Answer {
         return search();
     }
     let deadline = Deadline::of(case.solver.limits);
-    let book = Book::of_list(case.history, ids, &deadline)?;
+    let book = AppendIndex::of_list(case.history, ids, &deadline)?;
     let found = if deadline.has_passed() { Special::NotApplicable } else { lists::decide(&book, &deadline) };
     decided(case, found, &deadline).map_or_else(search, Ok)
 }
@@ -116,7 +116,7 @@ fn set(case: Case<'_>, ids: &[OperationId]) -> Answer {
         return Ok(decided);
     }
     let deadline = Deadline::of(case.solver.limits);
-    let found = match Book::of_set(case.history, ids, &deadline)? {
+    let found = match AppendIndex::of_set(case.history, ids, &deadline)? {
         Some(book) if !deadline.has_passed() => sets::decide(&book, &deadline),
         _ => Special::NotApplicable,
     };
@@ -158,7 +158,7 @@ fn decided(case: Case<'_>, found: Special, deadline: &Deadline<'_>) -> Option<De
 
 /// Decides an object whose operations have values that nobody knows.
 pub(super) fn unsure(case: Case<'_>, model: ModelName, start: Symbol, ids: &[OperationId]) -> Answer {
-    stepwise(case, &Unsure { model, initial: start }, ids)
+    stepwise(case, &UnknownValueModel { model, initial: start }, ids)
 }
 
 /// Decides transactions on registers whose initial values nobody said. `broken` is the result from the values that the history says.

@@ -1,7 +1,7 @@
 //! Recognises a string that lacks an earlier write that no other operation can have replaced.
 
 use crate::checker::narrator::{Narrator, Proof};
-use crate::checker::span::{Duty, Span};
+use crate::checker::span::{Necessity, Span};
 use crate::history::OperationId;
 use crate::model::kv::KvOp;
 use crate::values::Datum;
@@ -27,7 +27,7 @@ fn lacking(spans: &[Span<KvOp>], get: &Span<KvOp>, narrator: Narrator<'_>) -> Op
     returns.sort_unstable();
     let stays = |span: &&Span<KvOp>| {
         let other = returns.iter().rev().find(|&&(_, id)| id != span.id);
-        span.duty == Duty::Must && span.ret < get.call && other.is_none_or(|&(ret, _)| ret < span.call)
+        span.duty == Necessity::Must && span.ret < get.call && other.is_none_or(|&(ret, _)| ret < span.call)
     };
     let written = |span: &Span<KvOp>| match narrator.operation(span.id).value {
         Datum::One(symbol) => narrator.text(symbol),

@@ -13,7 +13,7 @@ pub(crate) struct Budget<'a> {
     pub(crate) steps_max: u64,
     /// Steps without progress, per operation open at a time, before the search asks whether to continue.
     pub(crate) stall_max: u64,
-    pub(crate) forgets: Forgets,
+    pub(crate) forgets: Eviction,
     pub(crate) lookahead: Lookahead,
     /// For each pooled operation, the calls that it represents: it must not be used more often than they were called. If this limit stopped
     /// a search, the search refutes nothing, because its memo does not know the number of uses.
@@ -23,7 +23,7 @@ pub(crate) struct Budget<'a> {
 
 /// When the memo drops places.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Forgets {
+pub(crate) enum Eviction {
     WhenFull,
     /// Every few steps, to test it.
     Often,
@@ -54,7 +54,7 @@ impl<M: Searchable, const W: usize> Search<'_, M, W>
 where
     M::State: Hash,
 {
-    pub(super) fn look_at_budget(&mut self, stalled: &mut Stalled<'_, M>) -> Result<(), GaveUp> {
+    pub(super) fn check_budget(&mut self, stalled: &mut Stalled<'_, M>) -> Result<(), GaveUp> {
         self.steps += 1;
         if self.steps > self.budget.steps_max {
             return Err(GaveUp::Steps);
@@ -67,7 +67,7 @@ where
                 return Err(GaveUp::Steps);
             }
         }
-        if self.budget.forgets == Forgets::Often && self.steps.is_multiple_of(STEPS_BETWEEN_FORGETTING) {
+        if self.budget.forgets == Eviction::Often && self.steps.is_multiple_of(STEPS_BETWEEN_FORGETTING) {
             self.memo.forget();
         }
         if self.steps % STEPS_BETWEEN_LOOKS != 1 {
@@ -76,18 +76,18 @@ where
         if !(self.budget.may_go_on)() {
             return Err(GaveUp::Time);
         }
-        self.look_at_memory()
+        self.check_memory()
     }
 
     /// Drops the earliest places of the memo if it would exceed the remaining memory. That only repeats work. If the search still makes no
     /// progress, it gives up.
-    fn look_at_memory(&mut self) -> Result<(), GaveUp> {
+    fn check_memory(&mut self) -> Result<(), GaveUp> {
         let stacks = self.frames.capacity() * size_of::<Frame<M::State, W>>()
             + self.choices.capacity() * size_of::<Choice>()
             + self.taken.capacity() * size_of::<Taken>();
         let spared = self.model.memory_bytes().saturating_add(stacks as u64);
         let left = self.budget.memory_bytes_max.saturating_sub(spared);
-        if self.memo.bytes_soon(STEPS_BETWEEN_LOOKS) <= left {
+        if self.memo.projected_bytes(STEPS_BETWEEN_LOOKS) <= left {
             return Ok(());
         }
         let at = self.furthest.as_ref().map_or(0, |&(position, _)| position);
@@ -99,6 +99,6 @@ where
             return Err(GaveUp::Memory);
         }
         self.memo.forget();
-        if self.memo.bytes_soon(STEPS_BETWEEN_LOOKS) <= left { Ok(()) } else { Err(GaveUp::Memory) }
+        if self.memo.projected_bytes(STEPS_BETWEEN_LOOKS) <= left { Ok(()) } else { Err(GaveUp::Memory) }
     }
 }

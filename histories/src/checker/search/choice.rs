@@ -4,7 +4,7 @@ use std::hash::Hash;
 
 use super::supply::NONE;
 use super::{Config, Search};
-use crate::checker::span::Duty;
+use crate::checker::span::Necessity;
 use crate::model::searchable::{Effect, Searchable};
 
 /// What happens at the return of an operation.
@@ -140,12 +140,12 @@ where
                 config.skip.add(slot);
                 let span = self.occupants[slot as usize] as usize;
                 match self.spans[span].duty {
-                    Duty::Endless if self.is_overused(span) => {
+                    Necessity::Endless if self.is_overused(span) => {
                         self.used_up = true;
                         return None;
                     }
-                    Duty::Endless => {}
-                    Duty::Must | Duty::May => config.usable.remove(slot),
+                    Necessity::Endless => {}
+                    Necessity::Must | Necessity::May => config.usable.remove(slot),
                 }
                 if self.effect(slot) == Effect::Overwrite {
                     config.skip = config.skip.or(&config.usable.and(&self.total));

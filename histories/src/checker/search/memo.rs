@@ -32,7 +32,7 @@ const LAST: u32 = u32::MAX;
 /// The first allocation has room for this many entries.
 const ENTRIES_FIRST: usize = 64;
 
-/// Entries are numbered by 32 bits. [`Memo::bytes_soon`] reports this limit long before it is reached.
+/// Entries are numbered by 32 bits. [`Memo::projected_bytes`] reports this limit long before it is reached.
 const ENTRIES_MAX: usize = (u32::MAX - (1 << 20)) as usize;
 
 /// The entries grow by one part in this many.
@@ -50,7 +50,7 @@ impl<S: Copy + Eq + Hash, const W: usize> Memo<S, W> {
     }
 
     /// The memory in bytes after `more` new entries, including the memory needed while it grows; `u64::MAX` if there is no room for them.
-    pub(super) fn bytes_soon(&self, more: u64) -> u64 {
+    pub(super) fn projected_bytes(&self, more: u64) -> u64 {
         let entries = self.entries.len() as u64 + more;
         if entries >= ENTRIES_MAX as u64 {
             return u64::MAX;
@@ -184,14 +184,14 @@ mod tests {
         for (position, slot) in places() {
             assert_eq!(memo.visit(position, 7, mask(slot), mask(slot)), Visit::New);
         }
-        let before = memo.bytes_soon(0);
+        let before = memo.projected_bytes(0);
         memo.forget();
-        assert!(memo.bytes_soon(0) < before);
+        assert!(memo.projected_bytes(0) < before);
         for (position, slot) in places() {
             let expected = if position <= 10 { Visit::New } else { Visit::Dominated };
             assert_eq!(memo.visit(position, 7, mask(slot), mask(slot)), expected, "{position}");
         }
         (0..8).for_each(|_| memo.forget());
-        assert_eq!(memo.bytes_soon(0), 0, "no place is left to drop");
+        assert_eq!(memo.projected_bytes(0), 0, "no place is left to drop");
     }
 }

@@ -43,7 +43,7 @@ pub(super) struct Supply<S> {
 
 /// The givers of one state up to the current event.
 #[derive(Debug, Clone, Copy)]
-struct Givers {
+struct Producers {
     /// The last event at which one of them returns, plus one; 0 for none.
     gone_from: u32,
     /// The last event at which one of them was called, plus one; 0 for none.
@@ -111,7 +111,7 @@ impl<S: Copy + Eq + Hash> Supply<S> {
         events: &[Event],
         kind: impl Fn(usize) -> &'a Kind,
     ) {
-        let none = Givers { gone_from: 0, called_until: 0 };
+        let none = Producers { gone_from: 0, called_until: 0 };
         let mut givers = vec![none; self.states.len()];
         let mut call_of = vec![0_u32; spans.len()];
         self.called_until = vec![0; spans.len()];

@@ -3,7 +3,7 @@
 use super::choice::{Choice, Taken};
 use super::events::Event;
 use super::plan::Plan;
-use crate::checker::span::{Duty, Span};
+use crate::checker::span::{Necessity, Span};
 use crate::checker::timeline::Edge;
 use crate::model::searchable::{Effect, Searchable};
 
@@ -81,7 +81,7 @@ impl<M: Searchable> Witness<'_, M> {
 
     fn use_now(&mut self, slot: usize) {
         let span = self.open[slot].expect("what is used is open");
-        if self.spans[span].duty != Duty::Endless {
+        if self.spans[span].duty != Necessity::Endless {
             self.open[slot] = None;
         }
         let op = self.spans[span].op;

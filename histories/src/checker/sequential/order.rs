@@ -6,9 +6,9 @@
 
 use std::collections::BTreeSet;
 
-use super::facts::{Facts, Seen};
+use super::constraints::{Constraints, Seen};
+use super::memory_budget::MemoryBudget;
 use super::precedence::Precedence;
-use super::room::Room;
 use super::{Obstacle, Violation};
 use crate::checker::deadline::Deadline;
 use crate::history::OperationId;
@@ -74,29 +74,29 @@ struct Search<'a> {
 
 /// Finds an order that respects `precedence` and explains all answers.
 pub(super) fn find(
-    facts: &Facts,
+    constraints: &Constraints,
     precedence: &Precedence,
-    (room, deadline): (&Room, &Deadline<'_>),
+    (memory_budget, deadline): (&MemoryBudget, &Deadline<'_>),
 ) -> Result<(), Obstacle> {
-    let mut search = Search::new(facts, precedence);
+    let mut search = Search::new(constraints, precedence);
     let all = search.roles.len();
     let (mut choices, mut failed): (Vec<Choice>, BTreeSet<State>) = (Vec::new(), BTreeSet::new());
     let (mut steps, mut furthest) = (0, Stuck { done: 0, heads: Vec::new() });
     loop {
-        steps += search.take_harmless();
+        steps += search.take_enabled_reads();
         if search.order.len() == all {
             return Ok(());
         }
         if !failed.contains(&search.state) {
             // Each choice leaves a state behind.
-            room.take::<u8>(search.state.bytes())?;
+            memory_budget.take::<u8>(search.state.bytes())?;
             choices.push(Choice { done: search.order.len(), writes: search.possible_writes() });
         }
         if furthest.done < search.order.len() {
             furthest = Stuck { done: search.order.len(), heads: search.heads().collect() };
         }
         let Some(write) = search.go_back(&mut choices, &mut failed) else {
-            if facts.registers.iter().any(|versions| versions.may_lack_a_write) {
+            if constraints.registers.iter().any(|versions| versions.may_lack_a_write) {
                 return Err(undecided());
             }
             return Err(Violation::Unexplained(furthest.heads).into());
@@ -123,17 +123,18 @@ struct Stuck {
 }
 
 impl<'a> Search<'a> {
-    fn new(facts: &Facts, precedence: &'a Precedence) -> Self {
+    fn new(constraints: &Constraints, precedence: &'a Precedence) -> Self {
         let waits = precedence.waits();
         let mut roles = vec![Role::default(); waits.len()];
-        let mut viewers = vec![0; facts.registers.len() + waits.len()];
-        for (register, versions) in facts.registers.iter().enumerate() {
+        let mut viewers = vec![0; constraints.registers.len() + waits.len()];
+        for (register, versions) in constraints.registers.iter().enumerate() {
             let version = |seen: &Seen| match seen.write {
-                Some(write) => Version(facts.registers.len() + write.0 as usize),
+                Some(write) => Version(constraints.registers.len() + write.0 as usize),
                 None => Version(register),
             };
             for &write in &versions.writes {
-                roles[write.0 as usize].change = Some(Version(facts.registers.len() + write.0 as usize));
+                roles[write.0 as usize].change =
+                    Some(Version(constraints.registers.len() + write.0 as usize));
             }
             for seen in &versions.seen {
                 roles[seen.by.0 as usize].sees = Some(version(seen));
@@ -147,7 +148,7 @@ impl<'a> Search<'a> {
                 roles[id.0 as usize].register = register;
             }
         }
-        let current = (0..facts.registers.len()).map(Version).collect();
+        let current = (0..constraints.registers.len()).map(Version).collect();
         let state = State { done: vec![0; precedence.chains().len()], current };
         Self { precedence, roles, waits, viewers, state, order: Vec::new() }
     }
@@ -159,7 +160,7 @@ impl<'a> Search<'a> {
     }
 
     /// Lets everything take effect that does not write and is possible. Returns how many operations that were.
-    fn take_harmless(&mut self) -> usize {
+    fn take_enabled_reads(&mut self) -> usize {
         let before = self.order.len();
         loop {
             let is_harmless =

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use super::room::Room;
+use super::memory_budget::MemoryBudget;
 use super::{Obstacle, Violation};
 use crate::history::{History, OperationId};
 use crate::op::Process;
@@ -37,7 +37,11 @@ pub(super) struct Precedence {
 
 impl Precedence {
     /// The order that follows from the order of each client, and from `pairs`.
-    pub(super) fn new(history: &History, pairs: &[Pair], room: &Room) -> Result<Self, Obstacle> {
+    pub(super) fn new(
+        history: &History,
+        pairs: &[Pair],
+        memory_budget: &MemoryBudget,
+    ) -> Result<Self, Obstacle> {
         let mut clients: BTreeMap<Process, usize> = BTreeMap::new();
         let (mut chains, mut places) = (Vec::new(), Vec::new());
         for (id, operation) in (0..).map(OperationId).zip(history.operations()) {
@@ -50,7 +54,7 @@ impl Precedence {
             places.push(Place { client, number });
         }
         let cells = places.len() * chains.len();
-        room.take::<u32>(cells)?;
+        memory_budget.take::<u32>(cells)?;
         let later = vec![Vec::new(); places.len()];
         let mut precedence = Self { places, chains, later, known: vec![0; cells] };
         precedence.add(pairs)?;

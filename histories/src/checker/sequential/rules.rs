@@ -4,9 +4,9 @@
 //! * If an operation saw the version of write `a`, then another write before the operation also comes before `a`, and another write after
 //!   `a` comes after the operation. Otherwise the operation would have seen the other version.
 
-use super::facts::{Facts, Miss, Seen, Versions};
+use super::constraints::{Constraints, Miss, Seen, Versions};
+use super::memory_budget::MemoryBudget;
 use super::precedence::{Pair, Precedence};
-use super::room::Room;
 use super::{Obstacle, Violation};
 use crate::checker::deadline::Deadline;
 use crate::history::OperationId;
@@ -16,24 +16,24 @@ struct Writers(Vec<(usize, Vec<OperationId>)>);
 
 /// Adds to `precedence` all that follows.
 pub(super) fn apply(
-    facts: &Facts,
+    constraints: &Constraints,
     precedence: &mut Precedence,
-    (room, deadline): (&Room, &Deadline<'_>),
+    (memory_budget, deadline): (&MemoryBudget, &Deadline<'_>),
 ) -> Result<(), Obstacle> {
     let writers: Vec<Writers> =
-        facts.registers.iter().map(|versions| Writers::of(versions, precedence)).collect();
+        constraints.registers.iter().map(|versions| Writers::of(versions, precedence)).collect();
     loop {
         deadline.check();
         let mut fresh = Vec::new();
-        for &Miss { read, write } in deadline.limit(&facts.misses) {
+        for &Miss { read, write } in deadline.limit(&constraints.misses) {
             conclude(precedence, Pair { before: read, after: write }, (read, write), &mut fresh)?;
         }
-        room.grow::<Pair>(fresh.len())?;
-        for (versions, writers) in facts.registers.iter().zip(&writers) {
+        memory_budget.grow::<Pair>(fresh.len())?;
+        for (versions, writers) in constraints.registers.iter().zip(&writers) {
             for seen in deadline.limit(&versions.seen) {
                 let before = fresh.len();
                 follow(precedence, *seen, writers, &mut fresh)?;
-                room.grow::<Pair>(fresh.len() - before)?;
+                memory_budget.grow::<Pair>(fresh.len() - before)?;
             }
         }
         if deadline.has_passed() {

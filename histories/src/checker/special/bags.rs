@@ -5,12 +5,12 @@
 //! matter; then [`search`] tries others. histories/docs/checker-proofs.md proves all this.
 
 mod arrangement;
+mod empty_instants;
 mod evidence;
-mod fate;
 mod proof;
+mod required_contents;
 mod search;
-mod stock;
-mod vacancy;
+mod value_ops;
 
 use crate::checker::deadline::Deadline;
 use crate::checker::narrator::Narrator;
@@ -22,9 +22,9 @@ use crate::model::bag::BagOp;
 use crate::values::Symbol;
 use crate::verdict::Anomaly;
 use arrangement::{Arranged, Conflict, Guess, arrange};
+use empty_instants::{EmptyInstants, Instant};
 use evidence::Evidence;
 use search::{Found, search};
-use vacancy::{Instant, Vacancies};
 
 /// The index of an operation among the spans.
 type Place = usize;
@@ -89,7 +89,7 @@ impl Judge<'_> {
     }
 
     fn order(self, spans: &[Span<BagOp<'_>>]) -> Result<Vec<OperationId>, Obstacle> {
-        let arranged = arrange(spans, &Vacancies::default(), self.deadline);
+        let arranged = arrange(spans, &EmptyInstants::default(), self.deadline);
         self.in_time()?;
         let Arranged { order, guessed } = arranged.map_err(|conflict| match conflict {
             Conflict::Missing { by, value, guessed } => Obstacle::Missing { by, value, guessed },
@@ -103,7 +103,7 @@ impl Judge<'_> {
         {
             return self.in_time().map(|()| order);
         }
-        let latest = Vacancies::latest(spans, self.deadline);
+        let latest = EmptyInstants::latest(spans, self.deadline);
         self.in_time()?;
         self.searched(spans, &latest.map_err(Obstacle::NotEmpty)?)
     }
@@ -116,13 +116,17 @@ impl Judge<'_> {
             named[guess.by].op = BagOp::Enqueue(guess.value);
         }
         named.retain(|span| span.op != BagOp::EnqueueAny);
-        let latest = Vacancies::latest(&named, self.deadline).ok()?;
+        let latest = EmptyInstants::latest(&named, self.deadline).ok()?;
         Some(arrange(&named, &latest, self.deadline).ok()?.order)
     }
 
-    fn searched(self, spans: &[Span<BagOp<'_>>], latest: &Vacancies) -> Result<Vec<OperationId>, Obstacle> {
+    fn searched(
+        self,
+        spans: &[Span<BagOp<'_>>],
+        latest: &EmptyInstants,
+    ) -> Result<Vec<OperationId>, Obstacle> {
         let vacancies = match search(spans, latest, self.memory_bytes_max, self.deadline) {
-            Found::Vacancies(vacancies) => vacancies,
+            Found::EmptyInstants(vacancies) => vacancies,
             Found::Refuted(by) => return Err(Obstacle::Unexplained(by)),
             Found::GaveUp(reason) => return Err(Obstacle::GaveUp(reason)),
         };

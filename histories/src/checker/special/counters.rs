@@ -22,7 +22,7 @@ use crate::verdict::{Anomaly, AnomalyKind};
 type Place = usize;
 
 /// Why a read has no explanation.
-enum Misfit {
+enum BadRead {
     /// The counter was higher before the read was called.
     TooMany(Place),
     /// Only this many increments had been called when the read returned.
@@ -58,13 +58,13 @@ struct Count<'a> {
 const INCREMENT: usize = 0;
 
 impl Count<'_> {
-    fn run(&mut self, deadline: &Deadline<'_>) -> Result<(), Misfit> {
+    fn run(&mut self, deadline: &Deadline<'_>) -> Result<(), BadRead> {
         for (edge, place) in deadline.limit(Timeline::of(self.spans)) {
             let place = place as Place;
             match (edge, self.spans[place].op) {
                 (Edge::Call, CounterOp::Inc(_) | CounterOp::IncUnknown) => self.steps.call(INCREMENT, place),
                 (Edge::Call, CounterOp::Read(value)) if value < self.value => {
-                    return Err(Misfit::TooMany(place));
+                    return Err(BadRead::TooMany(place));
                 }
                 (Edge::Call, CounterOp::Read(value)) => {
                     self.waiting.push(Reverse((value, place)));
@@ -72,7 +72,7 @@ impl Count<'_> {
                 }
                 (Edge::Return, _) => {
                     while !self.steps.is_done(place) {
-                        self.increment().ok_or(Misfit::TooFew(place, self.value))?;
+                        self.increment().ok_or(BadRead::TooFew(place, self.value))?;
                     }
                 }
             }
@@ -97,16 +97,16 @@ impl Count<'_> {
         }
     }
 }
-fn explain(spans: &[Span<CounterOp>], narrator: Narrator<'_>, misfit: Misfit) -> Anomaly {
+fn explain(spans: &[Span<CounterOp>], narrator: Narrator<'_>, misfit: BadRead) -> Anomaly {
     match misfit {
-        Misfit::TooFew(read, called) => {
+        BadRead::TooFew(read, called) => {
             let sentence = format!(
                 "{} although only {called} increments had been called by then",
                 narrator.describe(spans[read].id)
             );
             anomaly(spans, narrator, AnomalyKind::Phantom, &[read], sentence)
         }
-        Misfit::TooMany(read) => too_many(spans, narrator, read),
+        BadRead::TooMany(read) => too_many(spans, narrator, read),
     }
 }
 

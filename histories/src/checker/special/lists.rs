@@ -4,12 +4,12 @@
 use super::Special;
 use crate::checker::deadline::Deadline;
 use crate::checker::tokens::sweep::{OutOfOrder, Step, Sweep};
-use crate::checker::tokens::{Book, Read};
+use crate::checker::tokens::{AppendIndex, Read};
 use crate::history::OperationId;
 use crate::verdict::Anomaly;
 
 /// Decides a list if no token was appended twice.
-pub(in crate::checker) fn decide(book: &Book<'_>, deadline: &Deadline<'_>) -> Special {
+pub(in crate::checker) fn decide(book: &AppendIndex<'_>, deadline: &Deadline<'_>) -> Special {
     if book.reused.is_some() {
         return Special::NotApplicable;
     }
@@ -19,7 +19,7 @@ pub(in crate::checker) fn decide(book: &Book<'_>, deadline: &Deadline<'_>) -> Sp
     }
 }
 
-fn sorted(book: &Book<'_>, deadline: &Deadline<'_>) -> Result<Vec<OperationId>, Anomaly> {
+fn sorted(book: &AppendIndex<'_>, deadline: &Deadline<'_>) -> Result<Vec<OperationId>, Anomaly> {
     if let Some(reference) = book.reference.map(|place| book.reads[place])
         && let Some((_, defect)) = book.defects(reference).next()
     {
@@ -37,7 +37,7 @@ fn sorted(book: &Book<'_>, deadline: &Deadline<'_>) -> Result<Vec<OperationId>, 
     sweep(book, deadline).map_err(|pair| book.out_of_order(pair))
 }
 
-fn sweep<'a>(book: &Book<'a>, deadline: &Deadline<'_>) -> Result<Vec<OperationId>, OutOfOrder<'a>> {
+fn sweep<'a>(book: &AppendIndex<'a>, deadline: &Deadline<'_>) -> Result<Vec<OperationId>, OutOfOrder<'a>> {
     let mut by_length: Vec<Read<'_>> = book.reads.clone();
     by_length.sort_by_key(|read| read.tokens.len());
     let mut reads = by_length.into_iter().peekable();

@@ -39,7 +39,7 @@ type Place = usize;
 
 /// A time during which one holder surely has the lock.
 #[derive(Debug, Clone, Copy)]
-struct Hold {
+struct CriticalSection {
     acquire: Place,
     release: Option<Place>,
     from: u32,
@@ -56,7 +56,7 @@ enum Holder {
 
 /// The operations on a lock.
 #[derive(Debug, Default)]
-struct Book {
+struct LockOps {
     /// Acquires and releases, in the order of their calls.
     by_holder: BTreeMap<Holder, Vec<Place>>,
     /// Acquires that found the lock held.
@@ -75,7 +75,7 @@ pub(in crate::checker) fn decide(
     narrator: Narrator<'_>,
     deadline: &Deadline<'_>,
 ) -> Special {
-    let book = Book::of(spans, deadline, |_, name| Holder::Named(name));
+    let book = LockOps::of(spans, deadline, |_, name| Holder::Named(name));
     let has_refusals = spans.iter().any(|span| matches!(span.op, LockOp::Busy | LockOp::NotHeldBy(_)));
     if deadline.check() || has_refusals && book.by_holder.len() <= 1 {
         return Special::NotApplicable;
@@ -93,11 +93,11 @@ pub(in crate::checker) fn decide_fenced(
     deadline: &Deadline<'_>,
     fence: impl Fn(OperationId) -> Option<i64>,
 ) -> Special {
-    let book = Book::of(spans, deadline, |_, name| Holder::Named(name));
+    let book = LockOps::of(spans, deadline, |_, name| Holder::Named(name));
     if deadline.check() { Special::NotApplicable } else { book.decide(spans, narrator, fence) }
 }
 
-impl Book {
+impl LockOps {
     /// `holder` says who called an operation that has this name.
     fn of(
         spans: &[Span<LockOp>],
@@ -149,7 +149,11 @@ impl Book {
     }
 
     /// All holds in the order of time.
-    fn holds(&mut self, spans: &[Span<LockOp>], narrator: Narrator<'_>) -> Result<Vec<Hold>, Conflict> {
+    fn holds(
+        &mut self,
+        spans: &[Span<LockOp>],
+        narrator: Narrator<'_>,
+    ) -> Result<Vec<CriticalSection>, Conflict> {
         let mut holds = Vec::with_capacity(spans.len() / 2 + 1);
         let mut conflict = None;
         for places in std::mem::take(&mut self.by_holder).into_values() {
@@ -193,7 +197,7 @@ impl Book {
         &mut self,
         spans: &[Span<LockOp>],
         places: &[Place],
-        holds: &mut Vec<Hold>,
+        holds: &mut Vec<CriticalSection>,
     ) -> Result<(), Conflict> {
         let (mut held, mut released) = (None, None);
         for &place in places {
@@ -229,8 +233,8 @@ fn taken(spans: &[Span<LockOp>], held: Place, refused: Place) -> Option<Conflict
     Some(Conflict::Taken { held, taken, refused })
 }
 
-fn hold(spans: &[Span<LockOp>], acquire: Place, release: Option<Place>) -> Hold {
-    Hold {
+fn hold(spans: &[Span<LockOp>], acquire: Place, release: Option<Place>) -> CriticalSection {
+    CriticalSection {
         acquire,
         release,
         from: spans[acquire].ret,
@@ -241,7 +245,7 @@ fn hold(spans: &[Span<LockOp>], acquire: Place, release: Option<Place>) -> Hold 
 /// Whether each known fence is greater than the one before.
 fn fences_grow(
     spans: &[Span<LockOp>],
-    holds: &[Hold],
+    holds: &[CriticalSection],
     fence: impl Fn(OperationId) -> Option<i64>,
 ) -> Result<(), Conflict> {
     let mut last = None;

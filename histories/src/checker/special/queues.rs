@@ -46,7 +46,7 @@ struct Item {
 
 /// A dequeue that found the queue empty.
 #[derive(Debug, Clone, Copy)]
-struct Nothing {
+struct EmptyDequeue {
     place: Place,
     call: Instant,
     ret: Instant,
@@ -68,9 +68,9 @@ enum Conflict {
 }
 
 /// The operations on a queue.
-struct Book {
+struct QueueOps {
     items: Vec<Item>,
-    nothings: Vec<Nothing>,
+    nothings: Vec<EmptyDequeue>,
     /// Dequeues of unknown outcome, in the order of their calls.
     takes: Vec<(Instant, Place)>,
 }
@@ -81,7 +81,7 @@ pub(in crate::checker) fn decide(
     narrator: Narrator<'_>,
     deadline: &Deadline<'_>,
 ) -> Special {
-    let book = match Book::of(spans, deadline) {
+    let book = match QueueOps::of(spans, deadline) {
         _ if deadline.has_passed() => return Special::NotApplicable,
         None => return Special::NotApplicable,
         Some(Err(conflict)) => return Special::Broken(explain(spans, narrator, &conflict)),
@@ -110,7 +110,7 @@ fn instant(rank: u32) -> Instant {
     if rank == FOREVER { NEVER } else { Instant::from(rank) * 2 }
 }
 
-impl Book {
+impl QueueOps {
     /// `None` if a value was enqueued twice.
     fn of(spans: &[Span<QueueOp>], deadline: &Deadline<'_>) -> Option<Result<Self, Conflict>> {
         let mut book = Self { items: Vec::new(), nothings: Vec::new(), takes: Vec::new() };
@@ -129,7 +129,7 @@ impl Book {
                         leave: [NEVER, NEVER],
                     });
                 }
-                QueueOp::Empty => book.nothings.push(Nothing { place, call: edges[0], ret: edges[1] }),
+                QueueOp::Empty => book.nothings.push(EmptyDequeue { place, call: edges[0], ret: edges[1] }),
                 QueueOp::Take => book.takes.push((edges[0], place)),
                 QueueOp::Dequeue(_) => {}
             }

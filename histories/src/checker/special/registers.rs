@@ -24,7 +24,7 @@ mod refusals;
 use super::Special;
 use crate::checker::deadline::Deadline;
 use crate::checker::narrator::Narrator;
-use crate::checker::span::{Duty, Span};
+use crate::checker::span::{Necessity, Span};
 use crate::history::{FOREVER, OperationId};
 use crate::model::register::RegisterOp;
 use crate::values::Symbol;
@@ -126,7 +126,7 @@ impl<'a> Clusters<'a> {
             match span.op {
                 RegisterOp::Write(value) | RegisterOp::Cas { to: value, .. } => {
                     clusters.add(Cluster {
-                        effective: span.duty == Duty::Must,
+                        effective: span.duty == Necessity::Must,
                         ..Cluster::new(value, Link::to(place))
                     })?;
                 }
@@ -191,7 +191,7 @@ impl<'a> Clusters<'a> {
             match span.op {
                 RegisterOp::Contradiction => return Err(Conflict::Contradiction(place)),
                 RegisterOp::Read(value) => self.take_read(value, place, span.ret)?,
-                RegisterOp::Cas { from, .. } if span.duty == Duty::Must => {
+                RegisterOp::Cas { from, .. } if span.duty == Necessity::Must => {
                     self.mark_effective(from, place)?;
                 }
                 RegisterOp::Differs(_) => self.refusals += 1,
@@ -275,7 +275,7 @@ impl<'a> Clusters<'a> {
             }
         }
         if reached < self.all.iter().filter(|cluster| cluster.effective).count() {
-            return Err(self.ring());
+            return Err(self.cas_cycle());
         }
         Ok(blocks)
     }
@@ -324,7 +324,7 @@ impl<'a> Clusters<'a> {
     }
 
     /// An operation of a circle, if a chain without a beginning is left.
-    fn ring(&self) -> Conflict {
+    fn cas_cycle(&self) -> Conflict {
         let mut reached = vec![false; self.all.len()];
         for root in 0..self.all.len() {
             if self.all[root].effective && self.all[root].parent == Link::NONE {

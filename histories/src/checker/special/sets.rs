@@ -3,12 +3,12 @@
 use super::Special;
 use crate::checker::deadline::Deadline;
 use crate::checker::tokens::sweep::{Step, Sweep};
-use crate::checker::tokens::{Book, Read};
+use crate::checker::tokens::{AppendIndex, Read};
 use crate::history::{FOREVER, OperationId};
 use crate::verdict::{Anomaly, AnomalyKind};
 
 /// Decides a set if no value was added twice.
-pub(in crate::checker) fn decide(book: &Book<'_>, deadline: &Deadline<'_>) -> Special {
+pub(in crate::checker) fn decide(book: &AppendIndex<'_>, deadline: &Deadline<'_>) -> Special {
     if book.reused.is_some() {
         return Special::NotApplicable;
     }
@@ -21,7 +21,7 @@ pub(in crate::checker) fn decide(book: &Book<'_>, deadline: &Deadline<'_>) -> Sp
 }
 
 struct Growth<'a> {
-    book: &'a Book<'a>,
+    book: &'a AppendIndex<'a>,
     /// Whether a read contained each addition.
     seen: Vec<bool>,
     /// The last read that contained each addition.

@@ -12,7 +12,7 @@ use super::Special;
 use super::registers::{self, ClusterTable};
 use crate::checker::deadline::Deadline;
 use crate::checker::narrator::Narrator;
-use crate::checker::span::{Duty, Span};
+use crate::checker::span::{Necessity, Span};
 use crate::history::{Ending, FOREVER, History, Operation, OperationId};
 use crate::model::register::RegisterOp;
 use crate::model::searchable::Reading;
@@ -59,7 +59,7 @@ pub(in crate::checker) fn decide(
     let strings = Strings::of(history, ids, deadline)?;
     match strings.order(FOREVER) {
         Ok(order) => Some(Found::Order(order)),
-        Err(Impossible) => strings.breaker().map(Found::BrokenBy),
+        Err(Impossible) => strings.first_failing_return().map(Found::BrokenBy),
     }
 }
 
@@ -101,7 +101,7 @@ impl<'a> Strings<'a> {
     }
 
     /// The first operation at whose return no order was left.
-    fn breaker(&self) -> Option<OperationId> {
+    fn first_failing_return(&self) -> Option<OperationId> {
         let mut returned: Vec<&Span<Access<'_>>> =
             self.spans.iter().filter(|span| span.ret != FOREVER).collect();
         returned.sort_unstable_by_key(|span| span.ret);
@@ -139,7 +139,7 @@ impl<'a> Strings<'a> {
             };
             let Span { id, call, ret, duty, .. } = *span;
             if call < end {
-                let (ret, duty) = if has_returned { (ret, duty) } else { (FOREVER, Duty::May) };
+                let (ret, duty) = if has_returned { (ret, duty) } else { (FOREVER, Necessity::May) };
                 spans.push(Span { op, id, call, ret, duty });
             }
         }

@@ -1,6 +1,6 @@
 //! Defects of one read of a list, and contradictions between two reads.
 
-use super::{Book, Kind, Read};
+use super::{AppendIndex, Kind, Read};
 use crate::checker::narrator::{Narrator, Proof};
 use crate::history::OperationId;
 use crate::values::Symbol;
@@ -28,7 +28,7 @@ pub(in crate::checker) enum Lacking {
     Second,
 }
 
-impl Book<'_> {
+impl AppendIndex<'_> {
     /// The tokens of `read` that appear twice, were never appended, appended only in part, or refused; each with its sentence.
     pub(in crate::checker) fn defects(&self, read: Read<'_>) -> impl Iterator<Item = (Symbol, Anomaly)> {
         let mut sorted: Vec<(Symbol, usize)> = read.tokens.iter().copied().zip(0..).collect();

@@ -1,10 +1,10 @@
 //! Describes reads and additions that contradict each other in time.
 
 use super::sweep::{OutOfOrder, Step};
-use super::{Added, Book, Kind, Read};
+use super::{Added, AppendIndex, Kind, Read};
 use crate::verdict::{Anomaly, AnomalyKind};
 
-impl Book<'_> {
+impl AppendIndex<'_> {
     /// The first step returned before the second was called, although the second must have come first.
     pub(in crate::checker) fn out_of_order(&self, (later, earlier): OutOfOrder<'_>) -> Anomaly {
         match (later, earlier) {

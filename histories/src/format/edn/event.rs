@@ -121,7 +121,7 @@ impl<'a> Raw<'a> {
         let (f, variant) = self.function(builder, open)?;
         if edge != Edge::Invoke && open.is_none() {
             let mut call = self.event(builder, (process, Edge::Invoke, f, variant), place, Call::Missing);
-            if f.is_question() {
+            if f.takes_no_argument() {
                 call.value = Item::NULL;
             }
             builder.record_missing_call(call)?;
@@ -184,7 +184,7 @@ impl<'a> Raw<'a> {
                 };
                 accesses.iter().map(without_answer).collect::<Value>().to_string()
             }
-            Some(value) if !Function::named(name(&f)).is_some_and(Function::is_question) => {
+            Some(value) if !Function::named(name(&f)).is_some_and(Function::takes_no_argument) => {
                 format!("{f} {}", value.json())
             }
             _ => f.into_owned(),
@@ -250,21 +250,21 @@ impl<'a> Raw<'a> {
     ) -> ClientEvent {
         let value = self.value.unwrap_or(&Form::Nil);
         // The answer of a read may be a list of two elements.
-        let may_be_pair = call == Call::Recorded || !f.is_question() || builder.reads_have_keys();
-        let mut told = match variant {
+        let may_be_pair = call == Call::Recorded || !f.takes_no_argument() || builder.reads_have_keys();
+        let mut parsed = match variant {
             Variant::Transfer => {
-                Told { key: Some(Key::from(TRANSFER)), is_named: true, ..Told::plain(value) }
+                KeyAndValue { key: Some(Key::from(TRANSFER)), is_named: true, ..KeyAndValue::plain(value) }
             }
-            _ if !may_be_pair && self.key.is_none() => Told::plain(value),
-            Variant::Usual | Variant::Deletion => self.told(edge, f, builder.paired_key(process)),
+            _ if !may_be_pair && self.key.is_none() => KeyAndValue::plain(value),
+            Variant::Usual | Variant::Deletion => self.key_and_value(edge, f, builder.paired_key(process)),
         };
         if variant == Variant::Deletion {
-            told.value = Argument::Whole(&Form::Nil);
+            parsed.value = Argument::Whole(&Form::Nil);
         }
         let values = builder.values_mut();
-        let named = match told.before.filter(|_| edge == Edge::Invoke) {
+        let named = match parsed.before.filter(|_| edge == Edge::Invoke) {
             Some(form) => Named::Before(form.symbol(values)),
-            None if told.is_named => Named::Said,
+            None if parsed.is_named => Named::Said,
             None => Named::Apart,
         };
         ClientEvent {
@@ -274,9 +274,9 @@ impl<'a> Raw<'a> {
             process,
             edge,
             f,
-            key: told.key,
+            key: parsed.key,
             named,
-            value: told.value.item(values),
+            value: parsed.value.item(values),
             error: self.error.filter(|error| **error != Form::Nil).map(|error| error.text().into_owned()),
             saw: self.saw.map(|saw| saw.item(values)),
         }
@@ -290,31 +290,31 @@ impl<'a> Raw<'a> {
     }
 
     /// The key and the value. The invocation shows whether they form a pair.
-    fn told(&self, edge: Edge, f: Function, open_key: Option<Key>) -> Told<'a> {
+    fn key_and_value(&self, edge: Edge, f: Function, open_key: Option<Key>) -> KeyAndValue<'a> {
         let value = self.value.unwrap_or(&Form::Nil);
         if let Some(key) = self.key {
             // An explicit nil means that the value is not a pair with a key.
             let key = (*key != Form::Nil).then(|| Key::from(&*key.text()));
-            return Told { key, is_named: true, ..Told::plain(value) };
+            return KeyAndValue { key, is_named: true, ..KeyAndValue::plain(value) };
         }
         let pair = pair(f, value);
         if edge == Edge::Invoke {
-            let Some((before, value)) = pair else { return Told::plain(value) };
+            let Some((before, value)) = pair else { return KeyAndValue::plain(value) };
             let key = Key::from(&*before.text());
-            return Told { key: Some(key), is_named: false, before: Some(before), value };
+            return KeyAndValue { key: Some(key), is_named: false, before: Some(before), value };
         }
         let is_same = |before: &Form<'_>| open_key.as_ref().is_some_and(|key| *before.text() == *key.0);
         let value = match pair {
             Some((before, value)) if is_same(before) => value,
             _ => Argument::Whole(value),
         };
-        Told { key: open_key, is_named: false, before: None, value }
+        KeyAndValue { key: open_key, is_named: false, before: None, value }
     }
 }
 
 /// The key and the value of an event.
 #[derive(Debug, Clone)]
-struct Told<'a> {
+struct KeyAndValue<'a> {
     key: Option<Key>,
     /// Whether the key stands apart from the value, even if there is none.
     is_named: bool,
@@ -331,7 +331,7 @@ enum Argument<'a> {
     Pair(&'a [Form<'a>]),
 }
 
-impl<'a> Told<'a> {
+impl<'a> KeyAndValue<'a> {
     const fn plain(value: &'a Form<'a>) -> Self {
         Self { key: None, is_named: false, before: None, value: Argument::Whole(value) }
     }

@@ -13,7 +13,7 @@ use crate::history::builder::part::Numbers;
 use crate::history::{Builder, Clock, Defect, HistoryError, Parsed, Time, Warning};
 use crate::journal::{Edge, Index};
 use crate::op::Function;
-use crate::parts::{Tables, Told};
+use crate::parts::{JepsenEvent, Tables};
 
 /// Room for more operations than expected.
 const SPARE_ROOM: f64 = 1.02;
@@ -88,25 +88,25 @@ impl Events {
 
     /// Whether an event that the fast parser has read needs the general one after all: it completes no open invocation.
     #[inline]
-    pub(super) fn is_uncalled(&self, told: &Told) -> bool {
-        told.client.edge != Edge::Invoke
-            && self.builder.as_ref().is_none_or(|builder| builder.open_f(told.client.process).is_none())
+    pub(super) fn is_uncalled(&self, event: &JepsenEvent) -> bool {
+        event.client.edge != Edge::Invoke
+            && self.builder.as_ref().is_none_or(|builder| builder.open_f(event.client.process).is_none())
     }
 
     /// Adds an event that the fast parser has read. `numbers` belong to its `tables`, and exist from its first event on.
     #[inline]
-    pub(super) fn take_told<'a>(
+    pub(super) fn take_scanned<'a>(
         &mut self,
-        told: &Told,
+        event: &JepsenEvent,
         line: u64,
         (tables, numbers): (&'a Tables, &mut Option<Numbers<'a>>),
     ) -> Result<(), Defect> {
-        let is_transaction = told.client.f == Function::Txn;
-        let stamp = Stamp { index: told.index, time: told.time, is_timeless: false, is_transaction };
+        let is_transaction = event.client.f == Function::Txn;
+        let stamp = Stamp { index: event.index, time: event.time, is_timeless: false, is_transaction };
         let Place { index, time, .. } = self.place(stamp, line)?;
         let builder = self.builder.as_mut().expect("it is there from the first event on");
         let numbers = numbers.get_or_insert_with(|| builder.add_tables(tables));
-        builder.told((Index(index), Time(time), line), told, numbers)
+        builder.add_jepsen_event((Index(index), Time(time), line), event, numbers)
     }
 
     /// The place of the next event.
@@ -118,12 +118,12 @@ impl Events {
     ) -> Result<Place, Defect> {
         let clock = if time.is_some() { Clock::Nanoseconds } else { Clock::Ranks };
         let builder = self.builder.get_or_insert_with(|| Builder::for_jepsen(clock));
-        let told = time.filter(|_| !is_timeless);
+        let recorded_time = time.filter(|_| !is_timeless);
         let irregularity = match (self.last, index) {
             (Some(before), Some(after)) if after <= before => {
                 Some(Defect::IndexBackwards { before: Index(before), after: Index(after) })
             }
-            _ if builder.clock() == Clock::Nanoseconds && told.is_none() && !is_timeless => {
+            _ if builder.clock() == Clock::Nanoseconds && recorded_time.is_none() && !is_timeless => {
                 Some(Defect::MissingField("time"))
             }
             _ => None,
@@ -137,11 +137,13 @@ impl Events {
         self.last = index;
         let time = match (builder.clock(), self.time) {
             (Clock::Ranks, _) => self.count,
-            (Clock::Nanoseconds, None) => told.unwrap_or(0),
-            (Clock::Nanoseconds, Some((before, same))) if self.has_ties && told == same => before,
-            (Clock::Nanoseconds, Some((before, _))) => told.unwrap_or(0).max(before.saturating_add(1)),
+            (Clock::Nanoseconds, None) => recorded_time.unwrap_or(0),
+            (Clock::Nanoseconds, Some((before, same))) if self.has_ties && recorded_time == same => before,
+            (Clock::Nanoseconds, Some((before, _))) => {
+                recorded_time.unwrap_or(0).max(before.saturating_add(1))
+            }
         };
-        self.time = Some((time, told));
+        self.time = Some((time, recorded_time));
         let place = Place { index: index.unwrap_or(self.count), time, line };
         self.count += 1;
         Ok(place)

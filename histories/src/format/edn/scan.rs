@@ -7,7 +7,7 @@ use super::event::FIELDS;
 use crate::cursor::Cursor;
 use crate::journal::Edge;
 use crate::op::{Function, Process};
-use crate::parts::{Client, KeyPlace, Tables, Told};
+use crate::parts::{Client, JepsenEvent, KeyPlace, Tables};
 use crate::values::{Item, Symbol, Values};
 
 /// The fields so far.
@@ -39,7 +39,11 @@ const TAG: &[u8] = b"#jepsen.history.Op";
 
 /// Reads the event on a line, and the end of the line.
 #[inline(always)]
-pub(super) fn scan<'a>(text: Cursor<'a>, line: u32, tables: &mut Tables) -> Option<(Told, Cursor<'a>)> {
+pub(super) fn scan<'a>(
+    text: Cursor<'a>,
+    line: u32,
+    tables: &mut Tables,
+) -> Option<(JepsenEvent, Cursor<'a>)> {
     let mut cursor = text;
     skip_separators(&mut cursor);
     if cursor.peek() == Some(b'#') {
@@ -145,7 +149,7 @@ impl Fields {
 
     /// The event, unless a field was repeated, or the key is in two places.
     #[inline(always)]
-    fn event(mut self, line: u32) -> Option<Told> {
+    fn event(mut self, line: u32) -> Option<JepsenEvent> {
         let has = |field: u32| self.seen & field != 0;
         if has(KEY) {
             if self.key_place != KeyPlace::Nowhere {
@@ -155,7 +159,7 @@ impl Fields {
         }
         let is_event = self.seen & NEEDED == NEEDED && self.seen.count_ones() == self.count;
         let Self { index, time, client, key_place, .. } = self;
-        is_event.then_some(Told {
+        is_event.then_some(JepsenEvent {
             index: has(INDEX).then_some(index),
             time: has(TIME).then_some(time),
             line,

@@ -7,7 +7,7 @@ use crate::cursor::Cursor;
 use crate::format::ReadOptions;
 use crate::history::error::TORN;
 use crate::history::{Defect, HistoryError, Parsed, Warning};
-use crate::parts::{Tables, Taker, Text, Told};
+use crate::parts::{JepsenEvent, PartConsumer, Tables, Text};
 
 /// The file up to the current part.
 pub(super) struct Whole {
@@ -26,7 +26,7 @@ pub(super) struct Part {
     text: Text,
     tables: Tables,
     /// The events that the fast parser has read. An event that takes several lines can contain lines that look like events.
-    events: Vec<Told>,
+    events: Vec<JepsenEvent>,
     others: Vec<Other>,
     lines: u32,
 }
@@ -140,7 +140,7 @@ impl Whole {
                         self.read_any(text.unwrap_or_default())?;
                         continue;
                     }
-                    let taken = self.events.take_told(event, line, (&part.tables, &mut numbers));
+                    let taken = self.events.take_scanned(event, line, (&part.tables, &mut numbers));
                     taken.map_err(|defect| explained(defect, &part.text.lines, event.line))?;
                     self.lines = line;
                 }
@@ -163,7 +163,7 @@ fn explained(defect: Defect, lines: &[u8], line: u32) -> Defect {
     }
 }
 
-impl Taker for Whole {
+impl PartConsumer for Whole {
     type Part = Part;
     type Error = HistoryError;
 
@@ -198,7 +198,7 @@ mod tests {
     /// Leaves all lines to the general parser.
     struct General(Whole);
 
-    impl Taker for General {
+    impl PartConsumer for General {
         type Part = Part;
         type Error = HistoryError;
 

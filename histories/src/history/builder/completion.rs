@@ -21,7 +21,7 @@ pub(super) struct Completion<'a> {
     pub(super) tables: &'a mut Tables,
     pub(super) values: &'a mut Values,
     /// The values that came with unknown outcomes, by the places of their operations.
-    pub(super) told: HashMap<usize, Item, FxBuildHasher>,
+    pub(super) info_values: HashMap<usize, Item, FxBuildHasher>,
     /// What the caller says that the answers are.
     pub(super) wanted: Answers,
     /// Whether some writes of null were recorded as deletions.
@@ -108,7 +108,7 @@ impl Completion<'_> {
         for place in 0..self.rows.len() {
             let answer = match self.rows[place].outcome() {
                 StoredOutcome::Ok(answer) => Some(answer),
-                StoredOutcome::Info(_) => self.told.get(&place).copied(),
+                StoredOutcome::Info(_) => self.info_values.get(&place).copied(),
                 StoredOutcome::Fail(_) | StoredOutcome::Unfinished => None,
             };
             said.push(answer.and_then(|answer| self.argument_in(self.rows[place].f, answer)));
@@ -135,7 +135,7 @@ impl Completion<'_> {
         let mut seen = Symbols::default();
         for row in &*self.rows {
             let datum = match (row.f, row.outcome()) {
-                (f, StoredOutcome::Ok(answer)) if f.is_question() => self.values.datum(answer),
+                (f, StoredOutcome::Ok(answer)) if f.takes_no_argument() => self.values.datum(answer),
                 (Function::Cas, StoredOutcome::Ok(_)) => match self.values.datum(row.value) {
                     Datum::Many(&[old, _]) => Datum::One(old),
                     _ => continue,
@@ -152,7 +152,7 @@ impl Completion<'_> {
 
     /// Whether the objects are counters: each answer of a read is a number, and each call adds one.
     fn counts(&self) -> bool {
-        let is_change = |row: &&Row| !row.f.is_question();
+        let is_change = |row: &&Row| !row.f.takes_no_argument();
         let adds = |row: &Row| matches!(row.f, Function::Inc | Function::Add);
         let is_number = |row: &Row| match row.outcome() {
             StoredOutcome::Ok(answer) => {

@@ -75,7 +75,8 @@ impl Evidence {
             Named::Before(form) => {
                 self.line.get_or_insert(line);
                 let has_value = f.takes_value() || f == Function::Cas;
-                self.asks_key |= f.is_question() || f == Function::Txn || value == Item::NULL && !has_value;
+                self.asks_key |=
+                    f.takes_no_argument() || f == Function::Txn || value == Item::NULL && !has_value;
                 if self.needs_form(key) {
                     let place = key as usize;
                     self.forms.resize(place + 1, Symbol::UNKNOWN);
@@ -83,7 +84,7 @@ impl Evidence {
                 }
             }
             Named::Said => self.is_said = true,
-            Named::Apart if f.is_question() => self.asks_plainly = true,
+            Named::Apart if f.takes_no_argument() => self.asks_plainly = true,
             Named::Apart => self.has_plain |= value != Item::NULL && f != Function::Txn,
         }
     }
@@ -129,7 +130,7 @@ impl Builder {
     /// Whether every answer of a call without a key is a pair with a known key.
     fn are_answered_with_keys(&self) -> bool {
         let mut answers = self.rows.iter().filter_map(|row| match row.outcome() {
-            StoredOutcome::Ok(answer) if row.f.is_question() && answer != Item::NULL => Some(answer),
+            StoredOutcome::Ok(answer) if row.f.takes_no_argument() && answer != Item::NULL => Some(answer),
             _ => None,
         });
         let mut answers = answers.by_ref().peekable();
@@ -156,7 +157,7 @@ impl Builder {
             let Row { f, key, value, end, .. } = self.rows[place];
             let said = match self.rows[place].outcome() {
                 StoredOutcome::Ok(answer) => Some(answer),
-                _ => self.told.get(&place).copied(),
+                _ => self.info_values.get(&place).copied(),
             };
             let Some(said) = said else { continue };
             if key != NO_KEY || value != Item::NULL || f == Function::Txn {
@@ -170,8 +171,8 @@ impl Builder {
             let key = self.tables.key(Some(&key));
             self.tables.count(key);
             self.rows[place].key = key;
-            match self.told.get_mut(&place) {
-                Some(told) => *told = rest,
+            match self.info_values.get_mut(&place) {
+                Some(info_values) => *info_values = rest,
                 None => self.rows[place].complete(end, StoredOutcome::Ok(rest)),
             }
         }
@@ -186,14 +187,14 @@ impl Builder {
                 let pair = json!([values.get(form), values.json(values.datum(item))]);
                 if row.f == Function::Cas { values.intern_item(&pair) } else { values.intern(&pair).into() }
             };
-            let (is_question, value) = (row.f.is_question(), join(row.value));
+            let (takes_no_argument, value) = (row.f.takes_no_argument(), join(row.value));
             if let StoredOutcome::Ok(answer) = row.outcome() {
-                let joined = if is_question { join(answer) } else { value };
+                let joined = if takes_no_argument { join(answer) } else { value };
                 let is_same = values.datum(answer) == values.datum(row.value);
-                let answer = if is_question || is_same { joined } else { answer };
+                let answer = if takes_no_argument || is_same { joined } else { answer };
                 row.complete(row.end, StoredOutcome::Ok(answer));
             }
-            row.value = if is_question { Item::NULL } else { value };
+            row.value = if takes_no_argument { Item::NULL } else { value };
         }
         self.rows.iter_mut().for_each(|row| row.key = NO_KEY);
         let keyless = u32::try_from(self.rows.len()).expect("events are limited to EVENTS_MAX");

@@ -5,7 +5,7 @@ use super::{Builder, NumberedEvent};
 use crate::history::row::{NO_KEY, NO_NODE, Tables, node};
 use crate::history::{Defect, Time};
 use crate::journal::{Edge, Index};
-use crate::parts::{self, Client, KeyPlace, Recorded, Spelling, Told, Word, Words};
+use crate::parts::{self, Client, JepsenEvent, KeyPlace, Recorded, Spelling, Word, Words};
 use crate::values::{Merged, Symbol};
 
 /// The numbers that the names and values of a part have in the builder. Names get a number when an event needs it.
@@ -51,15 +51,15 @@ impl Builder {
     }
 
     /// Adds an event of Jepsen's formats.
-    pub(crate) fn told(
+    pub(crate) fn add_jepsen_event(
         &mut self,
         (index, t, line): (Index, Time, u64),
-        told: &Told,
+        source: &JepsenEvent,
         numbers: &mut Numbers<'_>,
     ) -> Result<(), Defect> {
-        let Told { client, key_place, .. } = told;
+        let JepsenEvent { client, key_place, .. } = source;
         if client.edge != Edge::Invoke {
-            let event = self.answer_told(told, numbers);
+            let event = self.jepsen_completion(source, numbers);
             return self.numbered((index, t, line), event);
         }
         let event = self.number(client, numbers);
@@ -77,8 +77,8 @@ impl Builder {
     }
 
     /// An answer. The call shows whether its value begins with the key.
-    fn answer_told(&mut self, told: &Told, numbers: &mut Numbers<'_>) -> NumberedEvent {
-        let Told { client, key_place, .. } = told;
+    fn jepsen_completion(&mut self, source: &JepsenEvent, numbers: &mut Numbers<'_>) -> NumberedEvent {
+        let JepsenEvent { client, key_place, .. } = source;
         if *key_place == KeyPlace::Field {
             return self.number(client, numbers);
         }

@@ -21,32 +21,32 @@ pub(super) enum Line {
 
 /// A line that is wrong.
 #[derive(Debug)]
-pub(super) struct Wrong {
+pub(super) struct InvalidLine {
     /// The number and the time, if these are not wrong. If they contradict the line before, that is reported instead.
     pub(super) stamp: Option<Stamp>,
     pub(super) defect: Defect,
 }
 
-impl From<Defect> for Wrong {
+impl From<Defect> for InvalidLine {
     fn from(defect: Defect) -> Self {
         Self { stamp: None, defect }
     }
 }
 
 /// Parses `line`. Only the last line of a file can lack its end.
-pub(super) fn parse(line: &[u8], tables: &mut Tables) -> Result<Line, Wrong> {
+pub(super) fn parse(line: &[u8], tables: &mut Tables) -> Result<Line, InvalidLine> {
     let text = line.trim_ascii();
     match serde_json::from_slice::<RawLine<'_>>(text) {
         Ok(raw) if text.starts_with(b"{") => parse_raw(&raw, text, tables)
             .map(Line::Record)
-            .map_err(|wrong| Wrong { defect: with_unknown_fields(wrong.defect, text), ..wrong }),
+            .map_err(|wrong| InvalidLine { defect: with_unknown_fields(wrong.defect, text), ..wrong }),
         // Serde would accept an array of the fields in their order.
         Ok(_) => Err(Defect::Syntax("a line must be a JSON object".to_owned()).into()),
-        Err(error) => parse_odd(line, &error, tables),
+        Err(error) => parse_unusual(line, &error, tables),
     }
 }
 
-fn parse_raw(raw: &RawLine<'_>, text: &[u8], tables: &mut Tables) -> Result<Record, Wrong> {
+fn parse_raw(raw: &RawLine<'_>, text: &[u8], tables: &mut Tables) -> Result<Record, InvalidLine> {
     if raw.format.is_some() && raw.r#type.is_none() {
         return Err(Defect::Syntax("a second header: two journals in one file".to_owned()).into());
     }
@@ -55,12 +55,12 @@ fn parse_raw(raw: &RawLine<'_>, text: &[u8], tables: &mut Tables) -> Result<Reco
         return nemesis(serde_json::from_slice(text).map_err(|error| syntax(&error))?);
     }
     let stamp = stamp(raw.i.map(RawValue::get), raw.t.map(RawValue::get))?;
-    let client = client(raw, process, tables).map_err(|defect| Wrong { stamp: Some(stamp), defect })?;
+    let client = client(raw, process, tables).map_err(|defect| InvalidLine { stamp: Some(stamp), defect })?;
     Ok(Record { stamp, line: 0, event: Recorded::Client(client) })
 }
 
 /// Parses any other line: an event of the nemesis, an incomplete line, or an error.
-fn parse_odd(line: &[u8], error: &serde_json::Error, tables: &mut Tables) -> Result<Line, Wrong> {
+fn parse_unusual(line: &[u8], error: &serde_json::Error, tables: &mut Tables) -> Result<Line, InvalidLine> {
     let text = line.trim_ascii();
     let has_end = line.ends_with(b"\n");
     match serde_json::from_slice::<Value>(text) {
@@ -78,18 +78,18 @@ fn parse_odd(line: &[u8], error: &serde_json::Error, tables: &mut Tables) -> Res
 }
 
 /// Parses the last line of a file that ends with zeros, as some file systems leave it after a crash.
-fn parse_before_zeros(text: &[u8], tables: &mut Tables) -> Result<Line, Wrong> {
+fn parse_before_zeros(text: &[u8], tables: &mut Tables) -> Result<Line, InvalidLine> {
     match text.iter().rposition(|&byte| byte != 0) {
         Some(last) => parse(&text[..=last], tables),
         None => Ok(Line::CutOff(Some(Defect::Syntax("only zeros".to_owned())))),
     }
 }
 
-fn nemesis(fields: Map<String, Value>) -> Result<Record, Wrong> {
+fn nemesis(fields: Map<String, Value>) -> Result<Record, InvalidLine> {
     let text = |name: &str| fields.get(name).map(Value::to_string);
     let stamp = stamp(text("i").as_deref(), text("t").as_deref())?;
     let f = fields.get("f").and_then(Value::as_str).ok_or(Defect::MissingField("f"));
-    let f = f.map_err(|defect| Wrong { stamp: Some(stamp), defect })?.to_owned();
+    let f = f.map_err(|defect| InvalidLine { stamp: Some(stamp), defect })?.to_owned();
     Ok(Record { stamp, line: 0, event: Recorded::Nemesis(Box::new(Nemesis { f, fields })) })
 }
 

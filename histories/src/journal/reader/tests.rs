@@ -4,7 +4,7 @@ use super::*;
 use crate::parts::Record;
 
 /// An event with its names and values.
-fn told(record: &Record, tables: &Tables) -> String {
+fn describe(record: &Record, tables: &Tables) -> String {
     let Recorded::Client(client) = &record.event else { panic!("{record:?}") };
     let json = |item| tables.values.json(tables.values.datum(item));
     let word = |word: Option<Word>| word.map(|word| tables.words.get(word));
@@ -31,7 +31,7 @@ fn accepted(line: &str) -> [bool; 2] {
     fast.map(|read| match (read, &slow) {
         (None, _) => false,
         (Some((fast, rest)), Ok(Line::Record(slow))) => {
-            assert_eq!(told(&fast, &tables), told(slow, &tables), "{line}");
+            assert_eq!(describe(&fast, &tables), describe(slow, &tables), "{line}");
             assert_eq!(rest.rest, b"", "{line}");
             true
         }

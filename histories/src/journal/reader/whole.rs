@@ -1,13 +1,13 @@
 //! Reads a whole journal as a history, in parts.
 
-use super::line::{Line, Wrong};
+use super::line::{InvalidLine, Line};
 use super::order::Order;
 use super::{line, scan, torn, usual};
 use crate::cursor::Cursor;
 use crate::format::Answers;
 use crate::history::{Builder, Clock, Defect, HistoryError, Parsed, Warning};
 use crate::journal::Header;
-use crate::parts::{Record, Tables, Taker, Text};
+use crate::parts::{PartConsumer, Record, Tables, Text};
 
 /// The journal up to the current part.
 pub(super) struct Whole {
@@ -33,7 +33,7 @@ pub(super) struct Part {
 }
 
 enum End {
-    Wrong(Wrong),
+    InvalidLine(InvalidLine),
     CutOff(Option<Defect>),
 }
 
@@ -74,7 +74,7 @@ impl Part {
         let end = match line::parse(line, &mut self.tables) {
             Ok(Line::Record(record)) => return self.records.push(Record { line: self.lines, ..record }),
             Ok(Line::CutOff(doubt)) => End::CutOff(doubt),
-            Err(wrong) => End::Wrong(wrong),
+            Err(wrong) => End::InvalidLine(wrong),
         };
         self.end = Some((self.lines, end));
     }
@@ -105,7 +105,7 @@ impl Whole {
 
     fn end(&mut self, line: u64, end: End) -> Result<(), Defect> {
         match end {
-            End::Wrong(Wrong { stamp, defect }) => {
+            End::InvalidLine(InvalidLine { stamp, defect }) => {
                 stamp.map_or(Ok(()), |stamp| self.order.check(stamp).map(drop))?;
                 Err(defect)
             }
@@ -118,7 +118,7 @@ impl Whole {
     }
 }
 
-impl Taker for Whole {
+impl PartConsumer for Whole {
     type Part = Part;
     type Error = HistoryError;
 
@@ -127,7 +127,7 @@ impl Taker for Whole {
         // The damage of an archive shows late, and may be the cause of what is wrong before.
         let counts = |problem: &Defect| part.end.is_none() || matches!(problem, Defect::Unreadable(_));
         if let Some(defect) = text.problem.filter(counts) {
-            part.end = Some((part.lines + 1, End::Wrong(defect.into())));
+            part.end = Some((part.lines + 1, End::InvalidLine(defect.into())));
         }
         part
     }
@@ -169,7 +169,7 @@ mod tests {
     /// Leaves all lines to the slow parser.
     struct General(Whole);
 
-    impl Taker for General {
+    impl PartConsumer for General {
         type Part = Part;
         type Error = HistoryError;
 

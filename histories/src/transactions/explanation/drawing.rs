@@ -9,18 +9,18 @@ use crate::transactions::history::{Access, History, Key, TxnId};
 pub struct Drawing {
     /// What is assumed, if nobody knows which of two writes was first.
     pub given: Option<String>,
-    pub parties: Vec<Party>,
+    pub parties: Vec<DrawnTxn>,
 }
 
 /// A transaction of a cycle.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Party {
+pub struct DrawnTxn {
     /// `T1`.
     pub name: String,
     /// `event 43 of client 17`.
-    pub place: String,
+    pub position: String,
     /// What it did.
-    pub accesses: Vec<Shown>,
+    pub accesses: Vec<DrawnAccess>,
     /// Number of its other accesses.
     pub hidden: usize,
     /// Why it comes before the next one.
@@ -29,14 +29,14 @@ pub struct Party {
 
 /// An access of a transaction.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Shown {
+pub struct DrawnAccess {
     pub text: String,
-    pub part: Part,
+    pub part: Relevance,
 }
 
 /// Whether an access is a part of the proof.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Part {
+pub enum Relevance {
     Proof,
     Around,
 }
@@ -69,18 +69,18 @@ impl Narrator<'_> {
         let party = |(step, before): (&Step, &Step)| {
             let keys: Vec<Key> = [step, before].iter().filter_map(|step| step.because.key()).collect();
             let (accesses, hidden) = self.shown(step.from, &keys);
-            let (name, place) = (self.name(step.from), self.place(step.from));
-            Party { name, place, accesses, hidden, reason: self.step(step) }
+            let (name, position) = (self.name(step.from), self.position(step.from));
+            DrawnTxn { name, position, accesses, hidden, reason: self.step(step) }
         };
         Drawing { given, parties: steps.iter().zip(before).map(party).collect() }
     }
 
     /// The accesses that there is room for, of which those to `keys` are the proof, and the number of the others.
-    fn shown(&self, txn: TxnId, keys: &[Key]) -> (Vec<Shown>, usize) {
+    fn shown(&self, txn: TxnId, keys: &[Key]) -> (Vec<DrawnAccess>, usize) {
         let (accesses, hidden) = self.selected(txn);
         let shown = |access: Access| {
-            let part = if keys.contains(&access.key()) { Part::Proof } else { Part::Around };
-            Shown { text: self.access(access), part }
+            let part = if keys.contains(&access.key()) { Relevance::Proof } else { Relevance::Around };
+            DrawnAccess { text: self.access(access), part }
         };
         (accesses.into_iter().map(shown).collect(), hidden)
     }

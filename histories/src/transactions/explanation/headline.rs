@@ -1,6 +1,6 @@
 //! What happened, in one line. Cycles of one class can show different things, so their edges choose the words.
 
-use crate::transactions::finding::{Because, Finding, Proof, Step};
+use crate::transactions::finding::{Dependency, Finding, Proof, Step};
 use crate::transactions::phenomenon::{Phenomenon, Reach};
 
 pub(super) fn of(finding: &Finding) -> String {
@@ -27,10 +27,10 @@ const fn given(reach: Reach) -> &'static str {
 
 /// `None` if the usual meaning of `phenomenon` describes the cycle.
 fn of_cycle(phenomenon: Phenomenon, steps: &[Step]) -> Option<&'static str> {
-    let has_time = steps.iter().any(|step| step.because == Because::Time);
-    let has_session = steps.iter().any(|step| step.because == Because::Session);
-    let has_wr = steps.iter().any(|step| step.because.is_read_from());
-    let has_ww = steps.iter().any(|step| step.because.is_overwritten());
+    let has_time = steps.iter().any(|step| step.because == Dependency::Time);
+    let has_session = steps.iter().any(|step| step.because == Dependency::Session);
+    let has_wr = steps.iter().any(|step| step.because.is_wr());
+    let has_ww = steps.iter().any(|step| step.because.is_ww());
     Some(match phenomenon {
         Phenomenon::G0 if has_time => "a write took effect before one that had ended before it was called",
         Phenomenon::G0 if has_session => "the writes of one client took effect in another order",

@@ -27,7 +27,7 @@ pub(super) enum Own {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Write {
     key: Key,
-    place: usize,
+    position: usize,
     version: Version,
 }
 
@@ -36,12 +36,12 @@ pub(super) fn reads(history: &History, txn: TxnId) -> impl Iterator<Item = Read<
     let accesses = history.accesses(txn);
     let last_read = accesses.iter().rposition(|access| matches!(access, Access::Read(..) | Access::List(..)));
     let writes = sorted_writes(&accesses[..last_read.unwrap_or(0)]);
-    accesses.iter().enumerate().filter_map(move |(place, access)| match *access {
+    accesses.iter().enumerate().filter_map(move |(position, access)| match *access {
         Access::List(key, list) => {
-            Some(read_list(earlier(&writes, key, place), key, history.list(key, list)))
+            Some(read_list(earlier(&writes, key, position), key, history.list(key, list)))
         }
         Access::Read(key, version) => {
-            let own = earlier(&writes, key, place).last().map(|write| write.version);
+            let own = earlier(&writes, key, position).last().map(|write| write.version);
             let own_seen = if own.is_none() { Own::Seen } else { Own::Missed };
             (own != Some(version)).then_some(Read { key, shown: Shown::Value(version), own: own_seen })
         }
@@ -51,19 +51,19 @@ pub(super) fn reads(history: &History, txn: TxnId) -> impl Iterator<Item = Read<
 
 fn sorted_writes(accesses: &[Access]) -> Vec<Write> {
     let mut writes = Vec::new();
-    for (place, access) in accesses.iter().enumerate() {
+    for (position, access) in accesses.iter().enumerate() {
         if let Access::Append(key, version) | Access::Write(key, version) = *access {
-            writes.push(Write { key, place, version });
+            writes.push(Write { key, position, version });
         }
     }
     writes.sort_unstable();
     writes
 }
 
-/// The `writes` to `key` before `place`.
-fn earlier(writes: &[Write], key: Key, place: usize) -> &[Write] {
+/// The `writes` to `key` before `position`.
+fn earlier(writes: &[Write], key: Key, position: usize) -> &[Write] {
     let from = writes.partition_point(|write| write.key < key);
-    let to = writes.partition_point(|write| (write.key, write.place) < (key, place));
+    let to = writes.partition_point(|write| (write.key, write.position) < (key, position));
     &writes[from..to]
 }
 

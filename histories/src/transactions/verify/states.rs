@@ -99,9 +99,9 @@ impl States {
         self.made[version.0 as usize]
     }
 
-    /// Whether `element` was appended by somebody, or was at this `place` of the list at the start.
-    pub(super) fn may_stand_at(&self, key: Key, element: Version, place: usize) -> bool {
-        self.was_written(element) || self.lists[key.0 as usize].get(place) == Some(&element)
+    /// Whether `element` was appended by somebody, or was at this `position` of the list at the start.
+    pub(super) fn may_stand_at(&self, key: Key, element: Version, position: usize) -> bool {
+        self.was_written(element) || self.lists[key.0 as usize].get(position) == Some(&element)
     }
 
     /// The commit that left what was read. `None` if none did.
@@ -143,7 +143,7 @@ impl States {
     /// The last commit before `number` that wrote `key`.
     pub(super) fn before(&self, key: Key, number: u32) -> u32 {
         let writers = &self.writers[key.0 as usize];
-        let place = writers.partition_point(|writer| *writer < number);
-        place.checked_sub(1).map_or(0, |place| writers[place])
+        let position = writers.partition_point(|writer| *writer < number);
+        position.checked_sub(1).map_or(0, |position| writers[position])
     }
 }

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use super::{Instant, Place, Vacancies};
+use super::{EmptyInstants, Instant, Place};
 use crate::checker::deadline::Deadline;
 use crate::checker::span::Span;
 use crate::checker::timeline::{Edge, Timeline};
@@ -91,7 +91,7 @@ struct Reserved {
 /// need not find it empty.
 pub(super) fn arrange(
     spans: &[Span<BagOp<'_>>],
-    vacancies: &Vacancies,
+    vacancies: &EmptyInstants,
     deadline: &Deadline<'_>,
 ) -> Result<Arranged, Conflict> {
     let mut arrangement =

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::arrangement::Guess;
-use super::fate::{Fate, fates, lost_before, times};
-use super::stock::Stock;
-use super::vacancy::last_possible;
+use super::empty_instants::last_possible;
+use super::required_contents::RequiredContents;
+use super::value_ops::{ValueOps, lost_before, ops_by_value, times};
 use super::{Instant, Place};
 use crate::checker::deadline::Deadline;
 use crate::checker::narrator::{Narrator, Proof};
@@ -33,11 +33,12 @@ impl Evidence<'_> {
     pub(super) fn missing(self, by: Place, value: Symbol, guessed: &[Guess]) -> Anomaly {
         let until = self.spans[by].ret;
         let values: BTreeSet<Symbol> = guessed.iter().map(|guess| guess.value).chain([value]).collect();
-        let fates = fates(self.spans, &values, |span| match span.op {
+        let ops_by_value = ops_by_value(self.spans, &values, |span| match span.op {
             BagOp::Enqueue(_) => span.call < until,
             _ => span.ret <= until,
         });
-        let [enqueued, dequeued] = [&fates[&value].enqueues, &fates[&value].dequeues].map(Vec::len);
+        let [enqueued, dequeued] =
+            [&ops_by_value[&value].enqueues, &ops_by_value[&value].dequeues].map(Vec::len);
         let (kind, why) = match enqueued {
             0 => (AnomalyKind::Phantom, "had not been enqueued".to_owned()),
             _ => (
@@ -51,23 +52,23 @@ impl Evidence<'_> {
         };
         let returned = self.narrator.describe(self.spans[by].id);
         let sentence = format!("{returned} returned {}, which {why}{unnamed}", self.narrator.value(value));
-        self.anomaly(kind, fates.into_values().flat_map(Fate::into_places).collect(), sentence)
+        self.anomaly(kind, ops_by_value.into_values().flat_map(ValueOps::into_places).collect(), sentence)
     }
 
     /// The operation `by` found the queue empty, although it cannot have been.
     pub(super) fn not_empty(self, by: Place, deadline: &Deadline<'_>) -> Anomaly {
-        let fates = fates(self.spans, &self.inside(by, deadline), |span| match span.op {
+        let ops_by_value = ops_by_value(self.spans, &self.inside(by, deadline), |span| match span.op {
             BagOp::Enqueue(_) => span.ret < self.spans[by].ret,
             _ => true,
         });
-        let mut fates: Vec<Fate> = fates.into_values().collect();
-        fates.sort_by_key(|fate| fate.enqueues.first().copied());
-        let sentence = match &fates[..] {
-            [first, ..] if fates.iter().all(Fate::is_lost) => self.lost(by, first),
-            [fate] => self.still_there(by, fate),
-            _ => self.never_empty(by, &fates),
+        let mut ops_by_value: Vec<ValueOps> = ops_by_value.into_values().collect();
+        ops_by_value.sort_by_key(|value_ops| value_ops.enqueues.first().copied());
+        let sentence = match &ops_by_value[..] {
+            [first, ..] if ops_by_value.iter().all(ValueOps::is_lost) => self.lost(by, first),
+            [value_ops] => self.still_there(by, value_ops),
+            _ => self.never_empty(by, &ops_by_value),
         };
-        let places = fates.into_iter().flat_map(Fate::into_places).chain([by]);
+        let places = ops_by_value.into_iter().flat_map(ValueOps::into_places).chain([by]);
         self.anomaly(AnomalyKind::LostElement, places.collect(), sentence)
     }
 
@@ -89,8 +90,11 @@ impl Evidence<'_> {
     fn inside(self, by: Place, deadline: &Deadline<'_>) -> BTreeSet<Symbol> {
         let mut named = BTreeSet::new();
         for _ in 0..STEPS_MAX {
-            let possible =
-                last_possible(Stock::new(self.spans, |value| named.contains(&value)), self.spans, deadline);
+            let possible = last_possible(
+                RequiredContents::new(self.spans, |value| named.contains(&value)),
+                self.spans,
+                deadline,
+            );
             let at = possible.into_iter().find(|&(other, _)| other == by).and_then(|(_, at)| at);
             let Some(at) = at else { return named };
             named.extend(self.stock(at).obstacles());
@@ -103,8 +107,8 @@ impl Evidence<'_> {
     }
 
     /// What was in the queue at an instant.
-    fn stock(self, at: Instant) -> Stock {
-        let mut stock = Stock::new(self.spans, |_| true);
+    fn stock(self, at: Instant) -> RequiredContents {
+        let mut stock = RequiredContents::new(self.spans, |_| true);
         for (edge, place) in Timeline::of(self.spans) {
             let span = &self.spans[place as usize];
             if at < Instant::of(if edge == Edge::Call { span.call } else { span.ret }) {
@@ -116,7 +120,7 @@ impl Evidence<'_> {
     }
 
     /// The sentence for a value that was never dequeued.
-    fn lost(self, by: Place, first: &Fate) -> String {
+    fn lost(self, by: Place, first: &ValueOps) -> String {
         let (enqueue, found) = (self.spans[first.enqueues[0]].id, &self.spans[by]);
         let [acknowledged, called] = self.narrator.returned_called(enqueue, found.id);
         let what = match (&first.enqueues[..], &first.dequeues[..]) {
@@ -151,7 +155,7 @@ impl Evidence<'_> {
         }
     }
 
-    fn still_there(self, by: Place, Fate { value, .. }: &Fate) -> String {
+    fn still_there(self, by: Place, ValueOps { value, .. }: &ValueOps) -> String {
         let (found, value) = (self.narrator.describe(self.spans[by].id), self.narrator.value(*value));
         match self.spans[by].op {
             BagOp::Drain(_) => format!("{found} did not return {value}, which was dequeued only later"),
@@ -159,9 +163,10 @@ impl Evidence<'_> {
         }
     }
 
-    fn never_empty(self, by: Place, fates: &[Fate]) -> String {
-        let shown = fates.iter().take(VALUES_SHOWN_MAX).map(|fate| self.narrator.value(fate.value));
-        let more = if VALUES_SHOWN_MAX < fates.len() { ", .." } else { "" };
+    fn never_empty(self, by: Place, ops_by_value: &[ValueOps]) -> String {
+        let shown =
+            ops_by_value.iter().take(VALUES_SHOWN_MAX).map(|value_ops| self.narrator.value(value_ops.value));
+        let more = if VALUES_SHOWN_MAX < ops_by_value.len() { ", .." } else { "" };
         format!(
             "{} found the queue empty, but at any time some of these values were in it: {}{more}",
             self.narrator.describe(self.spans[by].id),

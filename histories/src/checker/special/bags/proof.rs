@@ -2,7 +2,7 @@
 //! any time after their call, or never.
 
 use super::{Judge, Obstacle, Place};
-use crate::checker::span::{Duty, Span};
+use crate::checker::span::{Necessity, Span};
 use crate::history::{FOREVER, OperationId};
 use crate::model::bag::BagOp;
 
@@ -14,7 +14,7 @@ pub(super) fn shrink(judge: Judge<'_>, spans: &[Span<BagOp<'_>>], stuck: Place) 
     let until = spans[stuck].ret;
     let called = spans.iter().filter(|span| span.call < until);
     let mut kept: Vec<Span<BagOp<'_>>> =
-        called.filter_map(|span| if span.ret <= until { Some(*span) } else { loosened(*span) }).collect();
+        called.filter_map(|span| if span.ret <= until { Some(*span) } else { relaxed(*span) }).collect();
     // What returned later can be the reason, too: a drain that had no other instant to find the queue empty.
     if !is_refuted(judge, &kept) {
         kept = spans.to_vec();
@@ -30,7 +30,7 @@ pub(super) fn shrink(judge: Judge<'_>, spans: &[Span<BagOp<'_>>], stuck: Place) 
             }
             let fewer = kept.iter().copied();
             let fewer: Vec<Span<BagOp<'_>>> = fewer
-                .filter_map(|span| if chunk.contains(&span.id) { loosened(span) } else { Some(span) })
+                .filter_map(|span| if chunk.contains(&span.id) { relaxed(span) } else { Some(span) })
                 .collect();
             if is_refuted(judge, &fewer) {
                 kept = fewer;
@@ -46,12 +46,12 @@ fn is_refuted(judge: Judge<'_>, spans: &[Span<BagOp<'_>>]) -> bool {
 }
 
 /// The operation without its answer; `None` if nothing is left of it.
-fn loosened(span: Span<BagOp<'_>>) -> Option<Span<BagOp<'_>>> {
+fn relaxed(span: Span<BagOp<'_>>) -> Option<Span<BagOp<'_>>> {
     let op = match span.op {
         BagOp::Empty => return None,
         BagOp::Dequeue(_) => BagOp::TakeOne,
         BagOp::Drain(_) => BagOp::TakeMany,
         op @ (BagOp::Enqueue(_) | BagOp::EnqueueAny | BagOp::TakeOne | BagOp::TakeMany) => op,
     };
-    Some(Span { op, ret: FOREVER, duty: Duty::May, ..span })
+    Some(Span { op, ret: FOREVER, duty: Necessity::May, ..span })
 }

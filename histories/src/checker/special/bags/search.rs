@@ -8,8 +8,8 @@ use hashbrown::HashSet;
 use rustc_hash::FxBuildHasher;
 
 use super::arrangement::{Arrangement, Conflict};
-use super::stock::Stock;
-use super::{Instant, Place, Vacancies};
+use super::required_contents::RequiredContents;
+use super::{EmptyInstants, Instant, Place};
 use crate::checker::deadline::Deadline;
 use crate::checker::search::GaveUp;
 use crate::checker::span::Span;
@@ -17,7 +17,7 @@ use crate::checker::timeline::{Edge, Timeline};
 use crate::model::bag::BagOp;
 
 pub(super) enum Found {
-    Vacancies(Vacancies),
+    EmptyInstants(EmptyInstants),
     /// There are no such instants, and no choice got past the return of this operation.
     Refuted(Place),
     GaveUp(GaveUp),
@@ -36,7 +36,7 @@ struct Choice<'a> {
 struct Search<'a> {
     events: Vec<Event>,
     /// The last possible instants.
-    latest: &'a Vacancies,
+    latest: &'a EmptyInstants,
     choices: Vec<Choice<'a>>,
     chosen: Vec<(Place, Instant)>,
     /// Positions with the state there.
@@ -62,15 +62,15 @@ const EVENTS_BETWEEN_CHECKS: u64 = 1 << 10;
 
 pub(super) fn search(
     spans: &[Span<BagOp<'_>>],
-    latest: &Vacancies,
+    latest: &EmptyInstants,
     memory_bytes_max: u64,
     deadline: &Deadline<'_>,
 ) -> Found {
     let mut search = Search::new(spans, latest, memory_bytes_max);
     let (mut next, mut furthest) = (Some((0, Arrangement::new(spans))), 0);
     while let Some((position, arrangement)) = next {
-        let Err(stopped) = search.go_on(position, arrangement, deadline) else {
-            return Found::Vacancies(search.chosen.into_iter().collect());
+        let Err(stopped) = search.advance(position, arrangement, deadline) else {
+            return Found::EmptyInstants(search.chosen.into_iter().collect());
         };
         if deadline.has_passed() {
             return Found::GaveUp(GaveUp::Time);
@@ -85,8 +85,8 @@ pub(super) fn search(
 }
 
 impl<'a> Search<'a> {
-    fn new(spans: &[Span<BagOp<'_>>], latest: &'a Vacancies, bytes_max: u64) -> Self {
-        let mut stock = Stock::new(spans, |_| true);
+    fn new(spans: &[Span<BagOp<'_>>], latest: &'a EmptyInstants, bytes_max: u64) -> Self {
+        let mut stock = RequiredContents::new(spans, |_| true);
         let event = |(edge, place): (Edge, u32)| {
             let (by, span) = (place as usize, &spans[place as usize]);
             let at = Instant::before(if edge == Edge::Call { span.call } else { span.ret });
@@ -107,7 +107,7 @@ impl<'a> Search<'a> {
     }
 
     /// Passes all events from `position` on. If that is impossible, returns the position of the event where it stopped.
-    fn go_on(
+    fn advance(
         &mut self,
         position: usize,
         mut arrangement: Arrangement<'a>,

@@ -4,7 +4,7 @@
 //! That too many operations of one kind succeeded may take hundreds of operations to prove, because any client may have released the lock.
 //! Nobody can compare so many. Then the evidence is the few operations that contradict each other if clients release only what they acquired.
 
-use super::{Book, Holder, Place};
+use super::{Holder, LockOps, Place};
 use crate::checker::deadline::Deadline;
 use crate::checker::narrator::{Narrator, Proof};
 use crate::checker::proof::CORE_NAMED_MAX;
@@ -19,7 +19,7 @@ use crate::verdict::{Anomaly, AnomalyKind};
 pub(super) fn decide(spans: &[Span<LockOp>], narrator: Narrator<'_>, deadline: &Deadline<'_>) -> Special {
     match alternate(spans, deadline) {
         Ok(order) => Special::Order(order),
-        Err(place) => match crowded(spans, narrator, place) {
+        Err(place) => match overfull_interval(spans, narrator, place) {
             Some(crowd) if crowd.ops.len() <= CORE_NAMED_MAX => Special::Broken(crowd),
             Some(crowd) => Special::Broken(by_process(spans, narrator, deadline, crowd)),
             None => Special::NotApplicable,
@@ -34,7 +34,7 @@ fn by_process(
     deadline: &Deadline<'_>,
     crowd: Anomaly,
 ) -> Anomaly {
-    let book = Book::of(spans, deadline, |id, _| Holder::Process(narrator.operation(id).process));
+    let book = LockOps::of(spans, deadline, |id, _| Holder::Process(narrator.operation(id).process));
     match book.conflict(spans, narrator) {
         Some(few) => {
             let sentence =
@@ -72,7 +72,7 @@ const fn kind(span: &Span<LockOp>) -> usize {
 
 /// The shortest time up to the return of `stuck` in which too many operations of its kind succeeded: two more than operations of the other
 /// kind can have taken effect meanwhile.
-fn crowded(spans: &[Span<LockOp>], narrator: Narrator<'_>, stuck: Place) -> Option<Anomaly> {
+fn overfull_interval(spans: &[Span<LockOp>], narrator: Narrator<'_>, stuck: Place) -> Option<Anomaly> {
     let (until, crowd) = (spans[stuck].ret, kind(&spans[stuck]));
     let called = || spans.iter().enumerate().filter(|(_, span)| span.call < until);
     let mut others: Vec<u32> =
@@ -85,18 +85,23 @@ fn crowded(spans: &[Span<LockOp>], narrator: Narrator<'_>, stuck: Place) -> Opti
         // Before its first acquire the lock is free.
         let is_from_start = crowd == 1 && possible == others.len();
         if inside.len() >= possible + if is_from_start { 1 } else { 2 } {
-            return Some(tell_crowded(narrator, crowd, &inside, possible));
+            return Some(describe_overfull(narrator, crowd, &inside, possible));
         }
     }
     None
 }
 
-fn tell_crowded(narrator: Narrator<'_>, kind: usize, inside: &[OperationId], possible: usize) -> Anomaly {
+fn describe_overfull(
+    narrator: Narrator<'_>,
+    kind: usize,
+    inside: &[OperationId],
+    possible: usize,
+) -> Anomaly {
     let (done, other) = if kind == 0 { ("acquired", "release") } else { ("released", "acquire") };
     let mut inside = inside.to_vec();
     inside.reverse();
-    let told: Vec<String> = inside.iter().take(2).map(|&id| narrator.describe(id)).collect();
-    let sentence = match (&told[..], inside.len(), possible) {
+    let descriptions: Vec<String> = inside.iter().take(2).map(|&id| narrator.describe(id)).collect();
+    let sentence = match (&descriptions[..], inside.len(), possible) {
         ([only], ..) => format!("{only} succeeded, but the lock had not been acquired"),
         ([first, second], 2, 0) => {
             format!("{first} and {second} both succeeded, and there was no {other} in between")

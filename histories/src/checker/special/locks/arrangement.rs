@@ -5,7 +5,7 @@
 //! lock was free in between whatever the order.
 
 use super::conflict::Conflict;
-use super::{Book, Hold, Place};
+use super::{CriticalSection, LockOps, Place};
 use crate::checker::span::Span;
 use crate::history::{FOREVER, OperationId};
 use crate::model::lock::LockOp;
@@ -26,12 +26,12 @@ struct Held {
     until: u32,
 }
 
-impl Book {
+impl LockOps {
     /// The order of all operations, given the holds in the order of time.
     pub(super) fn arrange(
         &self,
         spans: &[Span<LockOp>],
-        holds: &[Hold],
+        holds: &[CriticalSection],
     ) -> Result<Vec<OperationId>, Conflict> {
         let mut steps: Vec<(u32, usize, Rank, Place)> = Vec::with_capacity(spans.len());
         let mut times: Vec<Held> = Vec::with_capacity(holds.len() + 1);
@@ -73,7 +73,12 @@ impl Book {
     }
 }
 
-fn held(spans: &[Span<LockOp>], before: Option<&Held>, hold: &Hold, next: Option<&Hold>) -> Held {
+fn held(
+    spans: &[Span<LockOp>],
+    before: Option<&Held>,
+    hold: &CriticalSection,
+    next: Option<&CriticalSection>,
+) -> Held {
     let from = spans[hold.acquire].call.max(before.map_or(0, |before| before.until));
     let until = hold.release.map_or(FOREVER, |release| {
         let wanted = next.map_or(FOREVER, |next| spans[next.acquire].call);

@@ -1,6 +1,6 @@
 //! Contradictions to the rule that a lock has one holder at a time, and the sentences about them.
 
-use super::{Hold, Place};
+use super::{CriticalSection, Place};
 use crate::checker::narrator::{Narrator, Proof};
 use crate::checker::span::Span;
 use crate::history::OperationId;
@@ -18,17 +18,17 @@ pub(super) enum Conflict {
     /// An acquire, that of another holder after it, and then a refused release of the first one.
     Taken { held: Place, taken: Place, refused: Place },
     /// Two holders at the same time.
-    Both(Hold, Hold),
+    Both(CriticalSection, CriticalSection),
     /// The fence of the second is not greater than that of the first.
-    Fence(Hold, Hold),
+    Fence(CriticalSection, CriticalSection),
     /// An acquire was refused between two holds, though the lock was free. The second one shows that no acquire of unknown outcome explains
     /// it.
-    Free { before: Option<Hold>, refused: Place, after: Option<Hold> },
+    Free { before: Option<CriticalSection>, refused: Place, after: Option<CriticalSection> },
     /// A holder has more than one operation open.
     NotApplicable,
 }
 
-impl Hold {
+impl CriticalSection {
     fn ops(self) -> impl Iterator<Item = Place> {
         std::iter::once(self.acquire).chain(self.release)
     }
@@ -63,65 +63,78 @@ impl Conflict {
                 first.ops().chain(second.ops()).collect()
             }
             Self::Free { before, refused, after } => {
-                before.into_iter().chain(after).flat_map(Hold::ops).chain([refused]).collect()
+                before.into_iter().chain(after).flat_map(CriticalSection::ops).chain([refused]).collect()
             }
             Self::NotApplicable => Vec::new(),
         }
     }
 
     fn sentence(self, spans: &[Span<LockOp>], narrator: Narrator<'_>) -> String {
-        let told = |place: Place| narrator.describe(spans[place].id);
+        let describe = |place: Place| narrator.describe(spans[place].id);
         match self {
             Self::Twice(first, second) => {
-                format!("{} and {} both succeeded, without a release in between", told(first), told(second))
+                format!(
+                    "{} and {} both succeeded, without a release in between",
+                    describe(first),
+                    describe(second)
+                )
             }
             Self::NotHeld(_, release) => {
-                format!("{} succeeded, but its holder did not have the lock", told(release))
+                format!("{} succeeded, but its holder did not have the lock", describe(release))
             }
             Self::Lost(acquire, release) => {
                 format!(
                     "{} gave its holder the lock, but {} found that it did not have it",
-                    told(acquire),
-                    told(release)
+                    describe(acquire),
+                    describe(release)
                 )
             }
             Self::Taken { held, taken, refused } => format!(
                 "{} and {} had the lock at the same time: the first holder gave it back only with {}",
-                told(held),
-                told(taken),
-                told(refused)
+                describe(held),
+                describe(taken),
+                describe(refused)
             ),
             Self::Both(first, second) => format!(
                 "{} and {} had the lock at the same time: {}",
-                told(first.acquire),
-                told(second.acquire),
+                describe(first.acquire),
+                describe(second.acquire),
                 first_release(spans, narrator, first, second)
             ),
             Self::Fence(first, second) => {
                 format!(
                     "{} did not return a greater fence than {}",
-                    told(second.acquire),
-                    told(first.acquire)
+                    describe(second.acquire),
+                    describe(first.acquire)
                 )
             }
             Self::Free { before, refused, after } => {
                 let release = before.and_then(|before| before.release);
                 let free = match (release, after) {
                     (None, None) => "no client had acquired it".to_owned(),
-                    (None, Some(after)) => format!("no client had it before {}", told(after.acquire)),
-                    (Some(release), None) => format!("no client had it after {}", told(release)),
+                    (None, Some(after)) => format!("no client had it before {}", describe(after.acquire)),
+                    (Some(release), None) => format!("no client had it after {}", describe(release)),
                     (Some(release), Some(after)) => {
-                        format!("no client had it between {} and {}", told(release), told(after.acquire))
+                        format!(
+                            "no client had it between {} and {}",
+                            describe(release),
+                            describe(after.acquire)
+                        )
                     }
                 };
-                format!("{} found the lock held, but {free}", told(refused))
+                format!("{} found the lock held, but {free}", describe(refused))
             }
             Self::NotApplicable => String::new(),
         }
     }
 }
 
-fn first_release(spans: &[Span<LockOp>], narrator: Narrator<'_>, first: Hold, second: Hold) -> String {
+fn first_release(
+    spans: &[Span<LockOp>],
+    narrator: Narrator<'_>,
+    first: CriticalSection,
+    second: CriticalSection,
+) -> String {
     let earlier = if first.until <= second.until { first } else { second };
     match earlier.release {
         Some(release) => format!("the first release was called at {}", narrator.called(spans[release].id)),

@@ -1,6 +1,6 @@
 //! Puts the values of a queue into an order in which they can have passed through it.
 
-use super::{Conflict, Item, Nothing, Place};
+use super::{Conflict, EmptyDequeue, Item, Place};
 use crate::checker::deadline::Deadline;
 
 /// A point in time: an even number for each edge of an operation, odd ones between them.
@@ -11,7 +11,7 @@ pub(super) const NEVER: Instant = u64::MAX;
 /// An order of the operations that explains all answers, or the conflict; undecided if the time is up.
 pub(super) fn arrange(
     items: &[Item],
-    nothings: &[Nothing],
+    nothings: &[EmptyDequeue],
     deadline: &Deadline<'_>,
 ) -> Result<Vec<Place>, Conflict> {
     let in_time = || {
@@ -23,7 +23,7 @@ pub(super) fn arrange(
     let empties = empties(items, nothings)?;
     let clipped = clipped(items, &empties);
     in_time()?;
-    let order = passage(&clipped, deadline).ok_or(Conflict::Undecided)?;
+    let order = fifo_order(&clipped, deadline).ok_or(Conflict::Undecided)?;
     Ok(merged(&clipped, &order, &empties))
 }
 
@@ -49,7 +49,7 @@ fn overtaking(items: &[Item]) -> Result<(), Conflict> {
 }
 
 /// For each dequeue of an empty queue, an instant at which no value was surely in the queue, in the order of time.
-fn empties(items: &[Item], nothings: &[Nothing]) -> Result<Vec<(Instant, Place)>, Conflict> {
+fn empties(items: &[Item], nothings: &[EmptyDequeue]) -> Result<Vec<(Instant, Place)>, Conflict> {
     if nothings.is_empty() {
         return Ok(Vec::new());
     }
@@ -88,7 +88,7 @@ fn full(items: &[Item]) -> Vec<(Instant, Instant)> {
 
 /// A few values of which at least one was in the queue at each instant from the call to the return of
 /// `nothing`.
-fn inside(items: &[Item], nothing: &Nothing) -> Vec<Item> {
+fn inside(items: &[Item], nothing: &EmptyDequeue) -> Vec<Item> {
     let mut chosen = Vec::new();
     let mut at = nothing.call;
     while at < nothing.ret {
@@ -118,8 +118,8 @@ fn clipped(items: &[Item], empties: &[(Instant, Place)]) -> Vec<Item> {
 }
 
 /// Repeatedly takes a value that no remaining value must precede, neither when enqueued nor when dequeued.
-fn passage(items: &[Item], deadline: &Deadline<'_>) -> Option<Vec<usize>> {
-    let mut gates = [Gate::new(items, |item| item.enter), Gate::new(items, |item| item.leave)];
+fn fifo_order(items: &[Item], deadline: &Deadline<'_>) -> Option<Vec<usize>> {
+    let mut gates = [Frontier::new(items, |item| item.enter), Frontier::new(items, |item| item.leave)];
     let mut open = vec![0_u8; items.len()];
     let mut ready = Vec::new();
     let mut gone = vec![false; items.len()];
@@ -141,14 +141,14 @@ fn passage(items: &[Item], deadline: &Deadline<'_>) -> Option<Vec<usize>> {
 }
 
 /// Admits the values that no remaining value must precede.
-struct Gate {
+struct Frontier {
     by_call: Vec<(Instant, usize)>,
     by_end: Vec<(Instant, usize)>,
     next_call: usize,
     next_end: usize,
 }
 
-impl Gate {
+impl Frontier {
     fn new(items: &[Item], edges: impl Fn(&Item) -> [Instant; 2]) -> Self {
         let sorted = |edge: usize| {
             let mut sorted: Vec<(Instant, usize)> =
@@ -182,21 +182,21 @@ fn merged(items: &[Item], order: &[usize], empties: &[(Instant, Place)]) -> Vec<
     for &number in order {
         let item = &items[number];
         entered = item.enter[0].max(entered);
-        points.push((entered, Turn::Enter, item.enqueue));
+        points.push((entered, TieBreak::Enter, item.enqueue));
         if let Some(dequeue) = item.dequeue {
             left = item.leave[0].max(left).max(entered);
-            points.push((left, Turn::Leave, dequeue));
+            points.push((left, TieBreak::Leave, dequeue));
         }
     }
-    points.extend(empties.iter().map(|&(at, place)| (at, Turn::Nothing, place)));
+    points.extend(empties.iter().map(|&(at, place)| (at, TieBreak::EmptyDequeue, place)));
     points.sort_by_key(|&(at, turn, _)| (at, turn));
     points.into_iter().map(|(_, _, place)| place).collect()
 }
 
 /// What comes first at the same instant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Turn {
-    Nothing,
+enum TieBreak {
+    EmptyDequeue,
     Enter,
     Leave,
 }

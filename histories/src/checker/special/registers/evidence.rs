@@ -19,7 +19,7 @@ impl Evidence<'_> {
             Conflict::Baseless(by, cas) => self.baseless(by, cas),
             Conflict::Contradiction(cas) => self.contradiction(cas),
             Conflict::Forked(one, other) => self.forked(one, other),
-            Conflict::Ring(cas) => self.ring(cas),
+            Conflict::Ring(cas) => self.cas_cycle(cas),
             Conflict::Backwards { later, earlier } => self.backwards(later, earlier),
             Conflict::Refused { first, last, refused } => self.refused(first, last, refused),
             Conflict::Overlap(held, other) | Conflict::Inside(held, other) => self.between(held, other),
@@ -88,7 +88,7 @@ impl Evidence<'_> {
         self.anomaly(AnomalyKind::NotLinearizable, &ops, sentence)
     }
 
-    fn ring(&self, cas: Place) -> Anomaly {
+    fn cas_cycle(&self, cas: Place) -> Anomaly {
         let clusters = self.clusters;
         let start =
             clusters.of(self.value_after(cas)).expect("a compare-and-set that took effect has a cluster");

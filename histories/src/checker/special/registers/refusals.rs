@@ -56,7 +56,7 @@ impl Clusters<'_> {
     /// The order with the failed compare-and-sets in it; `None` if one of them does not fit. It may still fit into another order.
     pub(super) fn with_refusals(&self, order: &[u32]) -> Option<Vec<u32>> {
         let order: Vec<(Place, usize)> =
-            order.iter().map(|&place| (place as Place, self.home(place as Place))).collect();
+            order.iter().map(|&place| (place as Place, self.cluster_of(place as Place))).collect();
         let points = self.points(&order);
         let mut refusals: Vec<(usize, u32, Place)> = Vec::new();
         for (place, span, value) in self.refused() {
@@ -77,7 +77,7 @@ impl Clusters<'_> {
     }
 
     /// The cluster of an operation in the order.
-    fn home(&self, place: Place) -> usize {
+    fn cluster_of(&self, place: Place) -> usize {
         match self.spans[place].op {
             RegisterOp::Read(value) | RegisterOp::Write(value) | RegisterOp::Cas { to: value, .. } => {
                 self.of(value).expect("every operation in the order has a cluster")

@@ -1,0 +1,123 @@
+//! The nodes of a graph in an order that keeps all arcs, while arcs come and go. A new arc moves only nodes between its ends.
+//!
+//! After Marchetti-Spaccamela, Nanni and Rohnert, *Maintaining a topological order under edge insertions* (1996).
+
+use std::cmp::Reverse;
+use std::collections::{BinaryHeap, VecDeque};
+
+use hashbrown::HashMap;
+use hashbrown::hash_map::Entry;
+use rustc_hash::FxBuildHasher;
+
+use crate::transactions::graph::solver::{Arc, by_source, positions_in};
+
+/// A graph without a cycle, in order.
+pub(crate) struct IncrementalOrder {
+    nodes: Vec<u32>,
+    positions: Vec<u32>,
+    /// The targets of the arcs that always stay, and where those of each node begin.
+    targets: Vec<u32>,
+    from: Vec<usize>,
+    added: HashMap<u32, Vec<Hop>, FxBuildHasher>,
+    /// The number of nodes that it has visited or moved.
+    pub(crate) steps: usize,
+}
+
+/// One end of an arc, and the label with which the arc was added.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Hop {
+    pub(crate) node: u32,
+    pub(crate) label: Option<usize>,
+}
+
+impl IncrementalOrder {
+    /// `nodes` are in an order that keeps `arcs`.
+    pub(crate) fn new(nodes: Vec<u32>, arcs: &[Arc]) -> Self {
+        let (from, targets) = by_source(nodes.len(), arcs.iter().copied());
+        Self { positions: positions_in(&nodes), nodes, targets, from, added: HashMap::default(), steps: 0 }
+    }
+
+    pub(crate) fn at(&self, position: u32) -> Option<u32> {
+        self.nodes.get(position as usize).copied()
+    }
+
+    pub(crate) fn position(&self, node: u32) -> u32 {
+        self.positions[node as usize]
+    }
+
+    /// By how many places an arc runs backwards.
+    pub(crate) fn backward_distance(&self, (from, to): Arc) -> u32 {
+        self.position(from).saturating_sub(self.position(to))
+    }
+
+    /// The cycle that an arc would close. Of several, the one whose highest label is lowest.
+    ///
+    /// `leads_back` may name nodes from which arcs that always stay lead to the source of the arc. The cycle leaves that way out.
+    pub(crate) fn cycle(&mut self, (from, to): Arc, leads_back: impl Fn(u32) -> bool) -> Option<Vec<Hop>> {
+        let reached = self.reached(to, from, leads_back);
+        let before = |hop: &Hop| (hop.node != to).then(|| reached[&hop.node]);
+        let last = reached.contains_key(&from).then_some(Hop { node: from, label: None })?;
+        Some(std::iter::successors(Some(last), before).collect())
+    }
+
+    /// Adds an arc that closes no cycle. No node before its target moves.
+    pub(crate) fn add(&mut self, (from, to): Arc, label: usize) {
+        self.added.entry(from).or_default().push(Hop { node: to, label: Some(label) });
+        let (first, last) = (self.position(to), self.position(from));
+        if first < last {
+            let reached = self.reached(to, from, |_| false);
+            let between = &mut self.nodes[first as usize..=last as usize];
+            let (moved, kept): (Vec<u32>, Vec<u32>) =
+                between.iter().partition(|node| reached.contains_key(*node));
+            between.copy_from_slice(&[kept, moved].concat());
+            (first..).zip(&*between).for_each(|(position, node)| self.positions[*node as usize] = position);
+            self.steps += between.len();
+        }
+    }
+
+    pub(crate) fn remove(&mut self, from: u32, label: usize) {
+        self.added.entry(from).or_default().retain(|hop| hop.label != Some(label));
+    }
+
+    /// Searches a way from `start` to `goal`. Returns from where it has come to each node.
+    fn reached(
+        &mut self,
+        start: u32,
+        goal: u32,
+        leads_there: impl Fn(u32) -> bool,
+    ) -> HashMap<u32, Hop, FxBuildHasher> {
+        let mut reached = HashMap::with_capacity_and_hasher(64, FxBuildHasher);
+        // Added arcs wait until no other arc is left.
+        let (mut fixed, mut added) = (VecDeque::from([(None, start, start)]), BinaryHeap::new());
+        while let Some((label, before, node)) =
+            fixed.pop_front().or_else(|| added.pop().map(|Reverse(arc)| arc))
+        {
+            self.steps += 1;
+            let Entry::Vacant(entry) = reached.entry(node) else { continue };
+            entry.insert(Hop { node: before, label });
+            if node == goal {
+                break;
+            }
+            if leads_there(node) {
+                fixed.push_front((None, node, goal));
+            }
+            let is_new = |hop: &Hop| {
+                self.position(hop.node) <= self.position(goal) && !reached.contains_key(&hop.node)
+            };
+            for Hop { node: next, label } in self.hops(node).filter(is_new) {
+                if label.is_some() {
+                    added.push(Reverse((label, node, next)))
+                } else {
+                    fixed.push_back((label, node, next))
+                }
+            }
+        }
+        reached
+    }
+
+    fn hops(&self, node: u32) -> impl Iterator<Item = Hop> {
+        let fixed = &self.targets[self.from[node as usize]..self.from[node as usize + 1]];
+        let added = self.added.get(&node).into_iter().flatten().copied();
+        fixed.iter().map(|node| Hop { node: *node, label: None }).chain(added)
+    }
+}

@@ -1,0 +1,318 @@
+//! Whether the transactions on registers can be explained by some order of all writes. An order is guessed, improved by a sweep, and tried.
+//! Where it leads to a contradiction, all orders of the writes involved are examined, and the guess is corrected.
+
+use std::collections::BTreeSet;
+
+use crate::transactions::budget::Budget;
+use crate::transactions::finding::{Dependency, Finding};
+use crate::transactions::graph::components::{Components, components};
+use crate::transactions::graph::dependencies::{DependencyGraph, Edge, EdgeKind, ExtraEdges};
+use crate::transactions::graph::polygraph::{self, Unordered, Writer};
+use crate::transactions::graph::solver::Solution;
+use crate::transactions::graph::subgraph::{CycleClass, CyclicSubgraph};
+use crate::transactions::history::{Access, Clock, Key, TxnId, Version, id};
+use crate::transactions::phenomenon::Reach;
+use crate::transactions::registers::accesses::Registers;
+use crate::transactions::registers::sweep::{Stuck, sweep};
+use crate::transactions::version_order::{NONE, VersionOrder};
+
+/// More transactions are not examined together.
+const INVOLVED_MAX: usize = 12_000;
+
+/// The answer for one level.
+#[derive(Debug)]
+pub(crate) enum LevelResult {
+    Kept,
+    Broken(Finding),
+    Undecided,
+}
+
+/// A guess of when each transaction took effect.
+pub(crate) struct Guess<'a> {
+    registers: &'a Registers<'a>,
+    /// For each transaction. A write with a higher number came later.
+    ranks: Vec<u32>,
+    /// Whether every transaction read what it replaced. Then the reads show the order of all writes, and no other one is possible.
+    /// (arXiv 2504.02344.)
+    is_certain: bool,
+    budget: &'a Budget<'a>,
+}
+
+impl<'a> Guess<'a> {
+    /// `order` has every transaction once.
+    pub(crate) fn new(registers: &'a Registers<'a>, order: &[u32], budget: &'a Budget<'a>) -> Self {
+        let mut ranks = vec![0; order.len()];
+        (0..).zip(order).for_each(|(rank, txn)| ranks[*txn as usize] = rank);
+        Self { registers, ranks, is_certain: reads_what_it_replaces(registers, order), budget }
+    }
+
+    /// Decides whether there is an order without a cycle that breaks `class`.
+    pub(crate) fn decide(&mut self, class: CycleClass, reach: Reach) -> LevelResult {
+        if self.is_certain {
+            let subgraph = self.graph_components(reach).0;
+            if subgraph.members_of_cycles(class, reach).is_empty() {
+                return LevelResult::Kept;
+            }
+            let classes = [CycleClass::G0, CycleClass::G1c, class];
+            let finding = classes.into_iter().find_map(|class| subgraph.finding(class, reach));
+            return finding.map_or(LevelResult::Undecided, LevelResult::Broken);
+        }
+        if !self.budget.has_time() {
+            return LevelResult::Undecided;
+        }
+        if self.contradictions(class, reach).is_empty() {
+            return LevelResult::Kept;
+        }
+        match self.swept(class, reach) {
+            Ok(ranks) => self.ranks = ranks,
+            Err(Stuck::Among(txns)) if txns.len() <= INVOLVED_MAX => {
+                if let Some(broken @ LevelResult::Broken(_)) = self.examine(&txns, class, reach) {
+                    return broken;
+                }
+            }
+            Err(Stuck::Among(_) | Stuck::Unknown) => {}
+        }
+        self.examine_contradictions(class, reach)
+    }
+
+    /// Better ranks. An order that also keeps to time is much easier to find, if there is one.
+    fn swept(&self, class: CycleClass, reach: Reach) -> Result<Vec<u32>, Stuck> {
+        let within = |reach| sweep(self.registers, &self.ranks, class, reach, &|| self.budget.has_time());
+        let has_times = reach < Reach::Time && self.registers.history.clock() == Clock::Time;
+        if has_times { within(Reach::Time).or_else(|_| within(reach)) } else { within(reach) }
+    }
+
+    fn examine_contradictions(&mut self, class: CycleClass, reach: Reach) -> LevelResult {
+        let mut involved: BTreeSet<u32> = BTreeSet::new();
+        loop {
+            let before = involved.len();
+            let found = self.contradictions(class, reach);
+            if found.is_empty() {
+                return LevelResult::Kept;
+            }
+            if INVOLVED_MAX < found.len() || !self.budget.has_time() {
+                return LevelResult::Undecided;
+            }
+            involved.extend(found);
+            self.add_sources(&mut involved);
+            if before == involved.len() || INVOLVED_MAX < involved.len() {
+                return LevelResult::Undecided;
+            }
+            if let Some(answered) = self.examine(&involved, class, reach) {
+                return answered;
+            }
+        }
+    }
+
+    /// Examines all orders of some transactions. `None` if one is possible; that one is guessed from now on.
+    fn examine(&mut self, involved: &BTreeSet<u32>, class: CycleClass, reach: Reach) -> Option<LevelResult> {
+        let subgraph = self.subgraph(involved, reach);
+        if let Some(finding) = subgraph.finding(class, reach) {
+            return Some(LevelResult::Broken(finding));
+        }
+        match polygraph::decide(&subgraph, class, reach, self.budget) {
+            Solution::Undecided => Some(LevelResult::Undecided),
+            Solution::Cyclic(reason) => {
+                Some(LevelResult::Broken(polygraph::finding(&subgraph, class, reach, reason)))
+            }
+            Solution::Acyclic(positions) => {
+                self.correct(&subgraph, &positions);
+                None
+            }
+        }
+    }
+
+    /// Adds those from whom the `involved` transactions read: what they read says something about the order of other writes.
+    fn add_sources(&self, involved: &mut BTreeSet<u32>) {
+        let read = involved.iter().flat_map(|txn| self.registers.reads(TxnId(*txn)));
+        let sources: Vec<u32> = read.map(|read| read.writer).filter(|writer| *writer != NONE).collect();
+        involved.extend(sources);
+    }
+
+    /// An order of all transactions that explains everything, if the guess is right.
+    pub(crate) fn serial_order(&self, reach: Reach) -> Vec<TxnId> {
+        let (history, order) = (self.registers.history, self.order());
+        let (_, found) = self.graph_components(reach);
+        let txns = found.reverse_order.into_iter().rev().map(TxnId);
+        let txns = txns.filter(|txn| (txn.0 as usize) < history.len());
+        txns.filter(|txn| order.took_effect(history, *txn)).collect()
+    }
+
+    /// The transactions that are part of a contradiction if the guess is right.
+    fn contradictions(&self, class: CycleClass, reach: Reach) -> Vec<u32> {
+        let txns = self.registers.history.len();
+        let members = self.graph_components(reach).0.members_of_cycles(class, reach);
+        members.into_iter().filter(|node| (*node as usize) < txns).collect()
+    }
+
+    /// All cycles if the guess is right, and the components of the graph.
+    fn graph_components(&self, reach: Reach) -> (CyclicSubgraph, Components) {
+        let (history, order) = (self.registers.history, self.order());
+        let graph = DependencyGraph::new(history, &order).with_time();
+        let extra_edges = ExtraEdges { sessions: Reach::Sessions <= reach, time: Reach::Time <= reach };
+        let found = components(graph.node_count(), |node, next| {
+            graph.each_edge(node, extra_edges, &mut |edge| next.push(edge.to));
+        });
+        (CyclicSubgraph::of(&graph, extra_edges, &found, history.len()), found)
+    }
+
+    /// The involved transactions take the ranks that they had together, in another order.
+    fn correct(&mut self, subgraph: &CyclicSubgraph, positions: &[u32]) {
+        let mut txns: Vec<(u32, u32)> = (0..subgraph.len())
+            .filter(|node| (subgraph.nodes[*node] as usize) < subgraph.txns)
+            .map(|node| (positions[node], subgraph.nodes[node]))
+            .collect();
+        let mut ranks: Vec<u32> = txns.iter().map(|(_, txn)| self.ranks[*txn as usize]).collect();
+        txns.sort_unstable();
+        ranks.sort_unstable();
+        for ((_, txn), rank) in txns.into_iter().zip(ranks) {
+            self.ranks[txn as usize] = rank;
+        }
+    }
+
+    /// The order of the versions, if the guess is right.
+    pub(crate) fn order(&self) -> VersionOrder {
+        let registers = self.registers;
+        let history = registers.history;
+        let mut order = VersionOrder::default();
+        let mut made = vec![NONE; history.version_count()];
+        let mut bases = Vec::with_capacity(history.key_count());
+        for (key, writers) in (0..).map(Key).zip(&registers.writers_of) {
+            bases.push(order.slot_count());
+            order.add_slot(key, Version::INITIAL, NONE);
+            let mut writers = writers.clone();
+            writers.sort_unstable_by_key(|txn| self.ranks[*txn as usize]);
+            for txn in writers {
+                let version = registers.written(TxnId(txn), key).expect("it wrote this key");
+                made[version.0 as usize] = order.slot_count();
+                order.add_slot(key, version, txn);
+            }
+            *order.lasts.last_mut().expect("every key has a slot") = true;
+            order.unobserved_ranges.push((0, 0));
+        }
+        order.slots = vec![NONE; history.access_count()];
+        let mut reads = Vec::new();
+        for txn in history.ids() {
+            self.place_accesses(txn, &made, &bases, &mut order.slots);
+            let read = history
+                .positions(txn)
+                .filter(|position| matches!(history.access(*position), Access::Read(..)));
+            let read = read.map(|position| (order.slots[position], txn));
+            reads.extend(read.filter(|(slot, _)| *slot != NONE));
+        }
+        order.index_readers(&reads);
+        order
+    }
+
+    fn place_accesses(&self, txn: TxnId, made: &[u32], bases: &[u32], slots: &mut [u32]) {
+        let history = self.registers.history;
+        // The reads of what others wrote, in the order of the accesses.
+        let mut reads = self.registers.reads(txn).iter().peekable();
+        for position in history.positions(txn) {
+            slots[position] = match history.access(position) {
+                Access::Write(_, version) => made[version.0 as usize],
+                Access::Read(key, version) => {
+                    let writer = self.registers.writer(version);
+                    match reads.next_if(|read| read.key == key && read.writer == writer) {
+                        Some(_) if writer == NONE => bases[key.0 as usize],
+                        Some(_) => self.slot_of(writer, key, made),
+                        None => NONE,
+                    }
+                }
+                Access::Append(..) | Access::List(..) => NONE,
+            };
+        }
+    }
+
+    /// The slot that a transaction made last for a key.
+    fn slot_of(&self, writer: u32, key: Key, made: &[u32]) -> u32 {
+        self.registers.written(TxnId(writer), key).map_or(NONE, |version| made[version.0 as usize])
+    }
+
+    /// What is known of the `involved` transactions without any guess.
+    fn subgraph(&self, involved: &BTreeSet<u32>, reach: Reach) -> CyclicSubgraph {
+        let (registers, txns) = (self.registers, self.registers.history.len());
+        let mut nodes: Vec<u32> = involved.iter().copied().collect();
+        let count = nodes.len();
+        if reach == Reach::Time {
+            nodes.extend(involved.iter().map(|txn| txn + id(txns)));
+        }
+        let position = |txn: u32| nodes[..count].binary_search(&txn).ok().map(id);
+        let mut edges: Vec<(u32, Edge)> = Vec::new();
+        let mut unordered: Vec<Unordered> = Vec::new();
+        for (key, writers) in (0..).map(Key).zip(&registers.writers_of) {
+            let writers: Vec<Writer> = writers
+                .iter()
+                .filter_map(|txn| Some(Writer { node: position(*txn)?, readers: Vec::new() }))
+                .collect();
+            unordered.push(Unordered { key, writers });
+        }
+        for txn in involved.iter().copied() {
+            let node = position(txn).expect("it is involved");
+            for read in registers.reads(TxnId(txn)) {
+                let writers = &mut unordered[read.key.0 as usize].writers;
+                if read.writer == NONE {
+                    let missed = writers.iter().filter(|writer| writer.node != node);
+                    let kind = EdgeKind::Data(Dependency::Missed(read.key, Version::INITIAL));
+                    edges.extend(missed.map(|writer| (node, Edge { to: writer.node, kind })));
+                } else if let Some(from) = position(read.writer) {
+                    let kind = EdgeKind::Data(Dependency::ReadFrom(read.key, read.version));
+                    edges.push((from, Edge { to: node, kind }));
+                    let writer = writers.binary_search_by_key(&from, |writer| writer.node);
+                    writers[writer.expect("who was read from wrote")].readers.push(node);
+                }
+            }
+        }
+        self.add_time(&nodes[..count], reach, &mut edges);
+        unordered.retain(|same| 1 < same.writers.len());
+        let mut subgraph = CyclicSubgraph::new(nodes, txns, edges);
+        subgraph.unordered = unordered;
+        subgraph
+    }
+
+    /// The order of sessions and of time among `txns`.
+    fn add_time(&self, txns: &[u32], reach: Reach, edges: &mut Vec<(u32, Edge)>) {
+        let (history, count) = (self.registers.history, id(txns.len()));
+        if Reach::Sessions <= reach {
+            let mut last: Vec<(u32, u32)> =
+                (0..).zip(txns).map(|(node, txn)| (history.session(TxnId(*txn)), node)).collect();
+            last.sort_unstable();
+            for pair in last.windows(2).filter(|pair| pair[0].0 == pair[1].0) {
+                edges.push((pair[0].1, Edge { to: pair[1].1, kind: EdgeKind::Session }));
+            }
+        }
+        if reach == Reach::Time {
+            let call = |txn: &u32| history.span(TxnId(*txn)).call;
+            for (node, txn) in (0..).zip(txns) {
+                let later = id(txns.partition_point(|other| call(other) <= history.span(TxnId(*txn)).end));
+                if later < count {
+                    edges.push((node, Edge { to: count + later, kind: EdgeKind::Time }));
+                }
+                edges.push((count + node, Edge { to: node, kind: EdgeKind::Auxiliary }));
+                if node + 1 < count {
+                    edges.push((count + node, Edge { to: count + node + 1, kind: EdgeKind::Auxiliary }));
+                }
+            }
+        }
+    }
+}
+
+/// Whether, in this `order`, every transaction read the version that each of its writes replaces, apart from the initial ones.
+fn reads_what_it_replaces(registers: &Registers<'_>, order: &[u32]) -> bool {
+    let mut last_writer = vec![NONE; registers.history.key_count()];
+    let mut read_last = vec![NONE; registers.history.key_count()];
+    for txn in order {
+        for read in registers.reads(TxnId(*txn)) {
+            if read.writer == last_writer[read.key.0 as usize] {
+                read_last[read.key.0 as usize] = *txn;
+            }
+        }
+        for (Key(key), _) in registers.writes(TxnId(*txn)) {
+            let before = std::mem::replace(&mut last_writer[*key as usize], *txn);
+            if before != NONE && read_last[*key as usize] != *txn {
+                return false;
+            }
+        }
+    }
+    true
+}

@@ -1,0 +1,141 @@
+//! The versions of every key in their order, with who made and who read each of them.
+//!
+//! The versions of a key have slots in a row. The first slot is the initial version.
+
+use crate::transactions::history::{Access, History, Key, Status, TxnId, Version, id};
+
+/// No transaction, or no slot.
+pub(crate) const NONE: u32 = u32::MAX;
+
+/// The known order of all versions.
+#[derive(Debug, Default)]
+pub(crate) struct VersionOrder {
+    /// Who made the version in each slot; [`NONE`] for initial ones.
+    pub(crate) writers: Vec<u32>,
+    /// The version in each slot.
+    pub(crate) versions: Vec<Version>,
+    /// Whether a slot is the last one of its key.
+    pub(crate) lasts: Vec<bool>,
+    /// For each access: the slot that a read returned, or that a write made. [`NONE`] if that is unknown, or the transaction itself wrote what
+    /// it read.
+    pub(crate) slots: Vec<u32>,
+    /// Who read the version in each slot, and where the readers of a slot begin.
+    pub(crate) readers: Vec<u32>,
+    pub(crate) readers_from: Vec<u32>,
+    /// Who made versions that nobody read, so that they come after all others of their key. Grouped by key, in the order of the transactions.
+    pub(crate) unobserved: Vec<u32>,
+    /// For each key: where its part of `unobserved` begins and ends.
+    pub(crate) unobserved_ranges: Vec<(u32, u32)>,
+    /// The key of each slot.
+    pub(crate) keys: Vec<u32>,
+}
+
+impl VersionOrder {
+    /// An order that will have at most so many slots.
+    pub(crate) fn with_capacity(slots: usize) -> Self {
+        Self {
+            writers: Vec::with_capacity(slots),
+            versions: Vec::with_capacity(slots),
+            lasts: Vec::with_capacity(slots),
+            keys: Vec::with_capacity(slots),
+            ..Self::default()
+        }
+    }
+
+    /// Notes who read which slot. The transactions are in their order.
+    pub(crate) fn index_readers(&mut self, reads: &[(u32, TxnId)]) {
+        let mut from = vec![0_u32; self.writers.len() + 2];
+        reads.iter().for_each(|(slot, _)| from[*slot as usize + 2] += 1);
+        for slot in 2..from.len() {
+            from[slot] += from[slot - 1];
+        }
+        let mut readers = vec![0; reads.len()];
+        for (slot, txn) in reads {
+            let next = &mut from[*slot as usize + 1];
+            readers[*next as usize] = txn.0;
+            *next += 1;
+        }
+        (self.readers, self.readers_from) = (readers, from);
+    }
+
+    /// Whether a transaction committed, or somebody read what it wrote.
+    pub(crate) fn took_effect(&self, history: &History, txn: TxnId) -> bool {
+        match history.status(txn) {
+            Status::Committed => true,
+            Status::Aborted => false,
+            Status::Unknown => history.positions(txn).any(|position| self.slots[position] != NONE),
+        }
+    }
+
+    /// The same order, in which the versions that nobody read have slots, too: those of transactions with lower `ranks` first.
+    pub(crate) fn completed(&self, history: &History, ranks: &[u32]) -> Self {
+        let mut order = Self::default();
+        let mut moved = Vec::with_capacity(self.writers.len());
+        let mut last: Vec<(Key, u32, u32)> = Vec::with_capacity(self.unobserved.len());
+        for slot in 0..self.slot_count() {
+            let key = Key(self.keys[slot as usize]);
+            moved.push(order.slot_count());
+            order.add_slot(key, self.versions[slot as usize], self.writers[slot as usize]);
+            if self.lasts[slot as usize] {
+                let mut writers = self.unobserved_after(slot).to_vec();
+                writers.sort_unstable_by_key(|txn| ranks[*txn as usize]);
+                for txn in writers {
+                    last.push((key, txn, order.slot_count()));
+                    order.add_slot(key, Version::INITIAL, txn);
+                }
+                *order.lasts.last_mut().expect("every key has a slot") = true;
+                order.unobserved_ranges.push((0, 0));
+            }
+        }
+        last.sort_unstable();
+        order.slots = vec![NONE; self.slots.len()];
+        let mut reads = Vec::new();
+        for txn in history.ids() {
+            for position in history.positions(txn) {
+                let (slot, access) = (self.slots[position], history.access(position));
+                let is_write = matches!(access, Access::Append(..) | Access::Write(..));
+                let unread = || {
+                    let found =
+                        last.binary_search_by_key(&(access.key(), txn.0), |(key, txn, _)| (*key, *txn));
+                    found.ok().filter(|_| is_write).map_or(NONE, |found| last[found].2)
+                };
+                let slot = moved.get(slot as usize).copied().unwrap_or_else(unread);
+                order.slots[position] = slot;
+                reads.extend((!is_write && slot != NONE).then_some((slot, txn)));
+            }
+        }
+        order.index_readers(&reads);
+        order
+    }
+
+    pub(crate) fn readers_of(&self, slot: u32) -> &[u32] {
+        let slot = slot as usize;
+        &self.readers[self.readers_from[slot] as usize..self.readers_from[slot + 1] as usize]
+    }
+
+    /// The transactions whose versions come after the last slot of this key.
+    pub(crate) fn unobserved_after(&self, slot: u32) -> &[u32] {
+        let (from, to) = self.unobserved_ranges[self.keys[slot as usize] as usize];
+        &self.unobserved[from as usize..to as usize]
+    }
+
+    /// Where the part of `unobserved` with this place begins and ends.
+    pub(crate) fn unobserved_range_at(&self, position: u32) -> (u32, u32) {
+        self.unobserved_ranges[self.unobserved_ranges.partition_point(|(_, to)| *to <= position)]
+    }
+
+    pub(crate) fn unobserved_start(&self, slot: u32) -> u32 {
+        self.unobserved_ranges[self.keys[slot as usize] as usize].0
+    }
+
+    pub(crate) fn add_slot(&mut self, key: Key, version: Version, writer: u32) {
+        self.versions.push(version);
+        self.writers.push(writer);
+        self.lasts.push(false);
+        self.keys.push(key.0);
+    }
+
+    pub(crate) fn slot_count(&self) -> u32 {
+        id(self.writers.len())
+    }
+}
