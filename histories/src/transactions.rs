@@ -1,7 +1,8 @@
-//! Judges transactions: which isolation levels they keep, and the shortest proof of those that they break.
+//! Checks transactions for isolation levels, with a short counterexample for each level that is violated.
 //!
-//! [`crate::judge()`] is the usual way here. This module has the parts: a compact [`History`], the search for cycles of ww, wr and rw edges
-//! ([`judge()`]), the [`Explanation`] of a [`Finding`], and [certificates](certify()) with a [verifier](verify()) of their own.
+//! Most callers want [`crate::judge()`]. This module has its parts: a compact [`History`], the search for cycles of ww, wr and rw
+//! dependencies ([`judge()`]), the [`Explanation`] of a [`Finding`], and [certificates](certify()) with an independent
+//! [verifier](verify()). Internally, `lists` and `registers` hold the two checkers, and `graph` the algorithms that they share.
 
 mod anomaly;
 pub(crate) mod budget;
@@ -16,6 +17,7 @@ mod history;
 mod index;
 pub(crate) mod initial_values;
 pub(crate) mod judge;
+mod judgement;
 mod level;
 mod lists;
 mod phenomenon;
@@ -32,7 +34,8 @@ pub use certify::certify;
 pub use explanation::{Drawing, DrawnAccess, DrawnTxn, Explanation, Relevance};
 pub use finding::{Dependency, Finding, Loss, Proof, Step};
 pub use history::{Access, Clock, History, Key, List, Span, Start, Status, TxnId, Version};
-pub use judge::{Judgement, Unjudgeable, judge, judge_to, judge_while};
+pub use judge::{Unjudgeable, judge, judge_to, judge_while};
+pub use judgement::Judgement;
 pub use level::{Level, UnknownLevel};
 pub use phenomenon::{Phenomenon, Reach};
 pub use verify::{VerifyError, verify};

@@ -4,7 +4,7 @@ use crate::journal::Index;
 use crate::transactions::explanation::Explanation;
 use crate::transactions::finding::{Dependency, Finding, Proof};
 use crate::transactions::history::{History, Status};
-use crate::transactions::judge::Judgement;
+use crate::transactions::judgement::Judgement;
 use crate::transactions::level::Level;
 use crate::transactions::phenomenon::{Phenomenon, Reach};
 use crate::verdict::{Anomaly, AnomalyKind, Verdict};

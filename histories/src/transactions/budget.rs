@@ -4,7 +4,7 @@ use std::cell::Cell;
 
 use crate::checker::Limits;
 
-/// So many elementary steps lie between two questions whether there is time left.
+/// The number of elementary steps between two checks of the deadline.
 const STEPS_BETWEEN_CHECKS: usize = 1 << 20;
 
 /// The memory for callers that give no limit, in bytes.
@@ -13,7 +13,7 @@ const MEMORY_BYTES_DEFAULT: u64 = 2 << 30;
 pub(crate) struct Budget<'a> {
     may_go_on: &'a dyn Fn() -> bool,
     memory_bytes_max: u64,
-    /// The steps since the last question.
+    /// The steps since the last check.
     steps: Cell<usize>,
 }
 
@@ -34,7 +34,7 @@ impl<'a> Budget<'a> {
         (self.may_go_on)()
     }
 
-    /// Counts `steps`, and now and then asks for the time.
+    /// Counts `steps`, and occasionally checks the deadline.
     pub(crate) fn spend(&self, steps: usize) -> Result<(), Exhausted> {
         self.steps.set(self.steps.get().saturating_add(steps));
         if self.steps.get() < STEPS_BETWEEN_CHECKS {

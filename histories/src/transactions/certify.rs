@@ -2,13 +2,15 @@
 
 use crate::transactions::budget::Budget;
 use crate::transactions::certificate::Certificate;
+use crate::transactions::finding::Dependency;
 use crate::transactions::graph::components::components;
+use crate::transactions::graph::cycle_class::CycleClass;
 use crate::transactions::graph::dependencies::{DependencyGraph, Edge, ExtraEdges};
 use crate::transactions::graph::polygraph;
 use crate::transactions::graph::solver::Solution;
-use crate::transactions::graph::subgraph::{CycleClass, CyclicSubgraph};
+use crate::transactions::graph::subgraph::CyclicSubgraph;
 use crate::transactions::history::{Clock, History, TxnId, id};
-use crate::transactions::judge::Judgement;
+use crate::transactions::judgement::Judgement;
 use crate::transactions::level::Level;
 use crate::transactions::lists::versions::Lists;
 use crate::transactions::phenomenon::Reach;
@@ -19,10 +21,10 @@ use crate::transactions::version_order::{NONE, VersionOrder};
 /// What the certificate of a level needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Form {
-    /// The order of the commits. Everything that is read or replaced comes before, apart from the reads at the weakest level.
+    /// A commit order that respects the edges of this class.
     Commits(CycleClass),
     Snapshots,
-    /// The transactions in an order in which they could have run one after the other.
+    /// A serial order.
     Serial,
 }
 
@@ -40,7 +42,7 @@ const fn form(level: Level) -> (Form, Reach) {
     }
 }
 
-/// The certificate for `level` of a history with this `judgement`. `None` if it does not keep the level, or nobody knows.
+/// The certificate for `level` of a history with this `judgement`. `None` if the level is violated or undecided.
 #[must_use]
 pub fn certify(history: &History, judgement: &Judgement, level: Level) -> Option<Certificate> {
     certify_within(history, judgement, level, &Budget::until(&|| true))
@@ -85,7 +87,9 @@ struct Writer<'a> {
 impl Writer<'_> {
     fn certificate(&self, form: Form) -> Option<Certificate> {
         match form {
-            Form::Commits(CycleClass::G0) => self.commits(|edge| !edge.is_rw() && !edge.is(is_read)),
+            Form::Commits(CycleClass::G0) => {
+                self.commits(|edge| !edge.is_rw() && !edge.is(Dependency::is_wr))
+            }
             Form::Commits(_) => self.commits(|edge| !edge.is_rw()),
             Form::Serial => self.commits(|_| true),
             Form::Snapshots => self.snapshots(),
@@ -97,7 +101,7 @@ impl Writer<'_> {
         ExtraEdges { sessions, time: matches!(self.reach, Reach::Time) }
     }
 
-    /// All transactions that took effect, in an order that keeps to these edges.
+    /// All transactions that took effect, in a topological order of these edges.
     fn commits(&self, is_wanted: impl Fn(&Edge) -> bool) -> Option<Certificate> {
         let graph = DependencyGraph::new(self.history, self.order).with_time();
         let found = components(graph.node_count(), |node, next| {
@@ -112,8 +116,7 @@ impl Writer<'_> {
         found.members.is_empty().then_some(certificate)
     }
 
-    /// An order of the beginnings and the commits of all transactions. Where nobody read what was written, the order of the writes is chosen
-    /// first.
+    /// An order of the starts and commits of all transactions. Unobserved writes are ordered first.
     fn snapshots(&self) -> Option<Certificate> {
         let order = self.order.completed(self.history, &self.ranks()?);
         let graph = DependencyGraph::new(self.history, &order).with_time();
@@ -174,8 +177,4 @@ impl Writer<'_> {
         (0..).zip(nodes).for_each(|(rank, node)| ranks[node as usize] = rank);
         Some(ranks)
     }
-}
-
-const fn is_read(because: crate::transactions::finding::Dependency) -> bool {
-    because.is_wr()
 }

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use crate::transactions::budget::Budget;
 use crate::transactions::history::History;
 use crate::transactions::initial_values::InitialValues;
-use crate::transactions::judge::{Judgement, Unjudgeable, judge_within};
+use crate::transactions::judge::{Unjudgeable, judge_within};
+use crate::transactions::judgement::Judgement;
 use crate::transactions::level::Level;
 use crate::transactions::sources::{Choices, Sources};
 

@@ -1,4 +1,4 @@
-//! The proof of an anomaly: a few transactions, and why each comes before the next.
+//! The evidence for an anomaly: a few transactions and the dependencies between them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,9 +16,9 @@ pub struct Finding {
 /// What proves an anomaly.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Proof {
-    /// Transactions of which each comes before the next, and the last before the first.
+    /// A cycle of dependencies.
     Cycle(Vec<Step>),
-    /// Two transactions wrote the same key, and nobody knows which one was first. Each order leads to a cycle.
+    /// Two transactions wrote the same key in an unknown order, and each order leads to a cycle.
     Either([Vec<Step>; 2]),
     /// No order of these transactions explains what they read.
     NoOrder(Vec<TxnId>),
@@ -34,7 +34,7 @@ pub struct Loss {
     pub later: TxnId,
 }
 
-/// Why a transaction comes before the next one.
+/// An edge of a cycle.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Step {
     pub from: TxnId,
@@ -42,20 +42,20 @@ pub struct Step {
     pub because: Dependency,
 }
 
-/// Why one transaction comes before another.
+/// Why one transaction must precede another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Dependency {
-    /// It wrote the earlier version of this key; the other one wrote this.
+    /// ww: the second transaction overwrote the first with this version.
     Overwritten(Key, Version),
-    /// The other one read what it had written.
+    /// wr: the second transaction read this version of the first.
     ReadFrom(Key, Version),
-    /// It did not see what the other one wrote.
+    /// rw, an anti-dependency: the first transaction read a version that precedes this one of the second.
     Missed(Key, Version),
-    /// It wrote this key earlier: this reader had seen it, or something that it led to, and still read what the other one wrote.
+    /// An inferred ww: the first transaction's write was visible to this reader, which nevertheless read the second's.
     Earlier(Key, TxnId),
-    /// They belong to one session.
+    /// Session order.
     Session,
-    /// It ended before the other one was called.
+    /// Real-time order: the first completed before the second was invoked.
     Time,
 }
 
@@ -134,7 +134,7 @@ pub(crate) struct ReadFindings {
     counts: BTreeMap<Phenomenon, usize>,
 }
 
-/// So many findings of one kind are kept.
+/// The number of findings that are kept per kind.
 const OF_ONE_KIND_MAX: usize = 100;
 
 impl ReadFindings {

@@ -1,5 +1,6 @@
 //! Transactions on append-only lists, whose reads reveal the version order.
 
-pub(crate) mod realtime_order;
+pub(crate) mod check;
+mod realtime_order;
 pub(crate) mod versions;
-pub(crate) mod weak_levels;
+mod weak_levels;

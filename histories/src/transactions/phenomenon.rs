@@ -1,4 +1,4 @@
-//! What transactions can see that an isolation level forbids. The names with a G are Adya's.
+//! The phenomena that isolation levels forbid. The names that start with G are Adya's.
 
 use std::fmt;
 
@@ -7,48 +7,48 @@ use std::fmt;
 pub enum Phenomenon {
     /// An element that nobody appended, or a value that nobody wrote.
     Phantom,
-    /// An element is twice in a list.
+    /// A list contains an element twice.
     Duplicate,
-    /// A read of something that was rolled back.
+    /// Aborted read: a read of a write whose transaction aborted.
     G1a,
-    /// A read of something that its transaction changed again.
+    /// Intermediate read: a read of a version that its writer later overwrote.
     G1b,
     /// A transaction read what it wrote only later.
     FutureRead,
-    /// Two lists that cannot both be the beginning of the same list.
+    /// Two reads of a list of which neither is a prefix of the other.
     IncompatibleOrder,
-    /// Each of some transactions wrote before the next one.
+    /// A cycle of ww edges.
     G0,
-    /// Each of some transactions wrote or was read before the next one.
+    /// A cycle of ww and wr edges.
     G1c,
     /// A transaction read an old version after it had read something newer.
     Nonmonotonic,
-    /// A transaction did not see the same state twice.
+    /// A transaction read two different versions of one key.
     Internal,
     /// A transaction saw one write of another one and not the others.
     Fractured,
-    /// A transaction saw something, but not what had led to it.
+    /// A transaction saw a write, but not its causal predecessors.
     Causal,
     /// Two transactions read the same version and replaced it.
     LostUpdate,
-    /// A cycle in which one transaction missed a write.
+    /// A cycle with exactly one rw edge: read skew.
     GSingle,
-    /// A cycle in which several missed a write, but no two in a row.
+    /// A cycle with several rw edges, no two of them adjacent.
     GNonadjacent,
-    /// A cycle in which two in a row missed a write: write skew.
+    /// A cycle with two adjacent rw edges: write skew.
     G2Item,
     /// A transaction did not see its own write. Adya's model has no such history, at any level.
     MissedOwnWrite,
 }
 
-/// What orders the transactions of a cycle, beside what they read and wrote.
+/// The edges that a cycle may use besides ww, wr and rw.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Reach {
-    /// Nothing.
+    /// None.
     Data,
-    /// The order of each session.
+    /// Session order.
     Sessions,
-    /// Time: one ended before another was called.
+    /// Session order and real-time order.
     Time,
 }
 

@@ -2,9 +2,9 @@
 
 pub(crate) mod accesses;
 pub(crate) mod check;
-pub(crate) mod commit_order;
-pub(crate) mod guess;
-pub(crate) mod start_commit_graph;
-pub(crate) mod sweep;
-pub(crate) mod vector_clocks;
-pub(crate) mod weak_levels;
+mod commit_order;
+mod guess;
+mod start_commit_graph;
+mod sweep;
+mod vector_clocks;
+mod weak_levels;

@@ -238,7 +238,7 @@ impl Checked<'_> {
             let mut found = Vec::new();
             for read in reads(self.history, txn) {
                 let seen = self.states.number(read.key, read.shown).filter(|seen| *seen < number);
-                let seen = seen.filter(|_| read.own == Own::Seen);
+                let seen = if read.own == Own::Seen { seen } else { None };
                 let seen = seen.ok_or_else(|| VerifyError::Read(self.history.event(txn)))?;
                 found.push((read.key, seen));
                 if sees == Visibility::Commits && self.history.clock() == Clock::Sessions {
@@ -278,7 +278,8 @@ impl Checked<'_> {
     fn snapshots(&self, last: impl Fn(u32) -> u32) -> Result<(), VerifyError> {
         for (number, txn) in self.readers() {
             for read in reads(self.history, txn) {
-                let seen = self.states.number(read.key, read.shown).filter(|_| read.own == Own::Seen);
+                let seen =
+                    if read.own == Own::Seen { self.states.number(read.key, read.shown) } else { None };
                 let seen = seen.filter(|seen| *seen <= last(number));
                 let seen = seen.ok_or_else(|| VerifyError::Read(self.history.event(txn)))?;
                 if self.states.later(read.key, seen).first().is_some_and(|next| *next <= last(number)) {

@@ -1,6 +1,8 @@
-//! The versions of every key in their order, with who made and who read each of them.
+//! The version order of every key, with the writer and the readers of each version.
 //!
-//! The versions of a key have slots in a row. The first slot is the initial version.
+//! A key's versions occupy consecutive *slots*, starting with the initial version.
+
+use std::ops::Range;
 
 use crate::transactions::history::{Access, History, Key, Status, TxnId, Version, id};
 
@@ -10,7 +12,7 @@ pub(crate) const NONE: u32 = u32::MAX;
 /// The known order of all versions.
 #[derive(Debug, Default)]
 pub(crate) struct VersionOrder {
-    /// Who made the version in each slot; [`NONE`] for initial ones.
+    /// The writer of each slot; [`NONE`] for initial versions.
     pub(crate) writers: Vec<u32>,
     /// The version in each slot.
     pub(crate) versions: Vec<Version>,
@@ -19,19 +21,28 @@ pub(crate) struct VersionOrder {
     /// For each access: the slot that a read returned, or that a write made. [`NONE`] if that is unknown, or the transaction itself wrote what
     /// it read.
     pub(crate) slots: Vec<u32>,
-    /// Who read the version in each slot, and where the readers of a slot begin.
+    /// The readers of all slots, and where each slot's part starts.
     pub(crate) readers: Vec<u32>,
     pub(crate) readers_from: Vec<u32>,
-    /// Who made versions that nobody read, so that they come after all others of their key. Grouped by key, in the order of the transactions.
+    /// The writers of versions that no read observed. These follow all other versions of their key, in an unknown order. Grouped by key,
+    /// and sorted within a key.
     pub(crate) unobserved: Vec<u32>,
-    /// For each key: where its part of `unobserved` begins and ends.
-    pub(crate) unobserved_ranges: Vec<(u32, u32)>,
+    /// Each key's range in `unobserved`.
+    pub(crate) unobserved_ranges: Vec<Range<u32>>,
     /// The key of each slot.
     pub(crate) keys: Vec<u32>,
 }
 
+/// The slot that an unobserved write gets when the order is completed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct NewSlot {
+    key: Key,
+    txn: u32,
+    slot: u32,
+}
+
 impl VersionOrder {
-    /// An order that will have at most so many slots.
+    /// An empty order with room for this many slots.
     pub(crate) fn with_capacity(slots: usize) -> Self {
         Self {
             writers: Vec::with_capacity(slots),
@@ -42,7 +53,7 @@ impl VersionOrder {
         }
     }
 
-    /// Notes who read which slot. The transactions are in their order.
+    /// Builds the index of readers from pairs of slot and reader, which must be sorted by reader.
     pub(crate) fn index_readers(&mut self, reads: &[(u32, TxnId)]) {
         let mut from = vec![0_u32; self.writers.len() + 2];
         reads.iter().for_each(|(slot, _)| from[*slot as usize + 2] += 1);
@@ -58,7 +69,7 @@ impl VersionOrder {
         (self.readers, self.readers_from) = (readers, from);
     }
 
-    /// Whether a transaction committed, or somebody read what it wrote.
+    /// Whether a transaction committed, or one of its writes was read.
     pub(crate) fn took_effect(&self, history: &History, txn: TxnId) -> bool {
         match history.status(txn) {
             Status::Committed => true,
@@ -67,11 +78,11 @@ impl VersionOrder {
         }
     }
 
-    /// The same order, in which the versions that nobody read have slots, too: those of transactions with lower `ranks` first.
+    /// The same order with slots for the unobserved writes too, sorted by the `ranks` of their transactions.
     pub(crate) fn completed(&self, history: &History, ranks: &[u32]) -> Self {
         let mut order = Self::default();
         let mut moved = Vec::with_capacity(self.writers.len());
-        let mut last: Vec<(Key, u32, u32)> = Vec::with_capacity(self.unobserved.len());
+        let mut last: Vec<NewSlot> = Vec::with_capacity(self.unobserved.len());
         for slot in 0..self.slot_count() {
             let key = Key(self.keys[slot as usize]);
             moved.push(order.slot_count());
@@ -80,11 +91,11 @@ impl VersionOrder {
                 let mut writers = self.unobserved_after(slot).to_vec();
                 writers.sort_unstable_by_key(|txn| ranks[*txn as usize]);
                 for txn in writers {
-                    last.push((key, txn, order.slot_count()));
+                    last.push(NewSlot { key, txn, slot: order.slot_count() });
                     order.add_slot(key, Version::INITIAL, txn);
                 }
                 *order.lasts.last_mut().expect("every key has a slot") = true;
-                order.unobserved_ranges.push((0, 0));
+                order.unobserved_ranges.push(0..0);
             }
         }
         last.sort_unstable();
@@ -95,13 +106,17 @@ impl VersionOrder {
                 let (slot, access) = (self.slots[position], history.access(position));
                 let is_write = matches!(access, Access::Append(..) | Access::Write(..));
                 let unread = || {
-                    let found =
-                        last.binary_search_by_key(&(access.key(), txn.0), |(key, txn, _)| (*key, *txn));
-                    found.ok().filter(|_| is_write).map_or(NONE, |found| last[found].2)
+                    let found = last.binary_search_by_key(&(access.key(), txn.0), |new| (new.key, new.txn));
+                    match found {
+                        Ok(found) if is_write => last[found].slot,
+                        _ => NONE,
+                    }
                 };
                 let slot = moved.get(slot as usize).copied().unwrap_or_else(unread);
                 order.slots[position] = slot;
-                reads.extend((!is_write && slot != NONE).then_some((slot, txn)));
+                if !is_write && slot != NONE {
+                    reads.push((slot, txn));
+                }
             }
         }
         order.index_readers(&reads);
@@ -113,19 +128,19 @@ impl VersionOrder {
         &self.readers[self.readers_from[slot] as usize..self.readers_from[slot + 1] as usize]
     }
 
-    /// The transactions whose versions come after the last slot of this key.
+    /// The unobserved writers of the key of `slot`.
     pub(crate) fn unobserved_after(&self, slot: u32) -> &[u32] {
-        let (from, to) = self.unobserved_ranges[self.keys[slot as usize] as usize];
-        &self.unobserved[from as usize..to as usize]
+        let range = &self.unobserved_ranges[self.keys[slot as usize] as usize];
+        &self.unobserved[range.start as usize..range.end as usize]
     }
 
-    /// Where the part of `unobserved` with this place begins and ends.
-    pub(crate) fn unobserved_range_at(&self, position: u32) -> (u32, u32) {
-        self.unobserved_ranges[self.unobserved_ranges.partition_point(|(_, to)| *to <= position)]
+    /// The range of `unobserved` that contains `position`.
+    pub(crate) fn unobserved_range_at(&self, position: u32) -> &Range<u32> {
+        &self.unobserved_ranges[self.unobserved_ranges.partition_point(|range| range.end <= position)]
     }
 
     pub(crate) fn unobserved_start(&self, slot: u32) -> u32 {
-        self.unobserved_ranges[self.keys[slot as usize] as usize].0
+        self.unobserved_ranges[self.keys[slot as usize] as usize].start
     }
 
     pub(crate) fn add_slot(&mut self, key: Key, version: Version, writer: u32) {

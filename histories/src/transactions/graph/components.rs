@@ -4,14 +4,14 @@
 use crate::transactions::history::id;
 use crate::transactions::version_order::NONE;
 
-/// The components with more than one node, and the nodes in an order that all edges between components keep.
+/// The components with more than one node, and a topological order of all components.
 #[derive(Debug, Default)]
 pub(crate) struct Components {
     /// The component of each node; [`NONE`] for one that is alone.
     pub(crate) of: Vec<u32>,
     /// The nodes of each component.
     pub(crate) members: Vec<Vec<u32>>,
-    /// All nodes, the last first: no edge between two components runs forwards.
+    /// All nodes in reverse topological order of their components.
     pub(crate) reverse_order: Vec<u32>,
 }
 
@@ -19,11 +19,11 @@ pub(crate) struct Components {
 #[derive(Debug, Clone, Copy)]
 struct Frame {
     node: u32,
-    /// Its place in the order in which nodes were entered, counted from 1.
+    /// Its preorder number, from 1.
     number: u32,
-    /// Its place among the open nodes.
+    /// Its position on Tarjan's stack.
     position: usize,
-    /// Where its successors begin in the common stack. Those that are left are above.
+    /// Where its unvisited successors start on the shared stack.
     edges: usize,
 }
 
@@ -34,7 +34,7 @@ const DONE: u32 = u32::MAX;
 pub(crate) fn components(count: usize, mut successors: impl FnMut(u32, &mut Vec<u32>)) -> Components {
     let mut found =
         Components { of: vec![NONE; count], members: Vec::new(), reverse_order: Vec::with_capacity(count) };
-    // The lowest number that is reachable from each node; DONE once its component is known.
+    // The lowlink of each node; `DONE` once its component is known.
     let mut low = vec![UNSEEN; count];
     let (mut frames, mut open, mut edges): (Vec<Frame>, Vec<u32>, Vec<u32>) = Default::default();
     let mut number = 0;

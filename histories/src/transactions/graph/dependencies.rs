@@ -1,13 +1,15 @@
-//! Which transaction comes before which, and why. The edges are not stored: they follow from the order of the versions.
+//! Adya's direct serialization graph. The edges are not stored, but computed from the version order.
 //!
-//! Beside the transactions the graph has auxiliary nodes, so that the number of edges stays small: one for everything that was called from
-//! some moment on, and two for each transaction in a tail, which stand for the earlier and the later ones there.
+//! Auxiliary nodes keep the number of edges linear. For real time, a chain has one node per transaction, which stands for all transactions
+//! invoked from then on. For unobserved writes, two chains per key stand for the writers before and after a given one.
+
+use std::ops::Range;
 
 use crate::transactions::finding::Dependency;
 use crate::transactions::history::{Access, Clock, History, Key, TxnId, Version, id};
 use crate::transactions::version_order::{NONE, VersionOrder};
 
-/// What a graph contains beside what transactions read and wrote.
+/// The edges that a graph has besides ww, wr and rw.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ExtraEdges {
     pub(crate) sessions: bool,
@@ -19,18 +21,18 @@ pub(crate) struct DependencyGraph<'a> {
     order: &'a VersionOrder,
     /// The next transaction of each session.
     next: Vec<u32>,
-    /// For each moment, the first transaction that was called later.
+    /// For each point in time, the first transaction that was invoked after it.
     called_after: Vec<u32>,
 }
 
-/// An edge, and what it means.
+/// An outgoing edge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Edge {
     pub(crate) to: u32,
     pub(crate) kind: EdgeKind,
 }
 
-/// What an edge means. One that leaves an auxiliary node continues the edge that led there.
+/// The type of an edge. An edge that leaves an auxiliary node continues the edge that led there.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum EdgeKind {
     Data(Dependency),
@@ -39,8 +41,19 @@ pub(crate) enum EdgeKind {
     Auxiliary,
 }
 
+impl EdgeKind {
+    /// The dependency that an edge of this kind stands for when it leaves a transaction.
+    pub(crate) const fn dependency(self) -> Dependency {
+        match self {
+            Self::Data(because) => because,
+            Self::Session => Dependency::Session,
+            Self::Time | Self::Auxiliary => Dependency::Time,
+        }
+    }
+}
+
 impl Edge {
-    /// Whether its transaction missed a write.
+    /// Whether it is an anti-dependency.
     pub(crate) fn is_rw(&self) -> bool {
         self.is(Dependency::is_rw)
     }
@@ -65,7 +78,7 @@ impl<'a> DependencyGraph<'a> {
         graph
     }
 
-    /// The same graph with the order of time, if that is known.
+    /// The same graph with real-time edges, if the history has times.
     pub(crate) fn with_time(mut self) -> Self {
         if self.history.clock() == Clock::Time {
             self.index_calls();
@@ -91,9 +104,9 @@ impl<'a> DependencyGraph<'a> {
         2 * self.history.len() + 2 * self.order.unobserved.len()
     }
 
-    /// The transactions of each key whose writes nobody read.
+    /// The unobserved writers of each key.
     pub(crate) fn unobserved(&self) -> impl Iterator<Item = (Key, &[u32])> {
-        let writers = |(from, to): &(u32, u32)| &self.order.unobserved[*from as usize..*to as usize];
+        let writers = |range: &Range<u32>| &self.order.unobserved[range.start as usize..range.end as usize];
         (0..).map(Key).zip(self.order.unobserved_ranges.iter().map(writers))
     }
 
@@ -120,16 +133,16 @@ impl<'a> DependencyGraph<'a> {
 
     fn each_edge_of_chain(&self, position: u32, visit: &mut impl FnMut(Edge)) {
         let (unobserved, first) = (id(self.order.unobserved.len()), 2 * id(self.history.len()));
-        let continued = |to| Edge { to, kind: EdgeKind::Auxiliary };
+        let auxiliary = |to| Edge { to, kind: EdgeKind::Auxiliary };
         let (position, is_earlier) =
             if position < unobserved { (position, true) } else { (position - unobserved, false) };
-        visit(continued(self.order.unobserved[position as usize]));
-        let (from, to) = self.order.unobserved_range_at(position);
-        if is_earlier && from < position {
-            visit(continued(first + position - 1));
+        visit(auxiliary(self.order.unobserved[position as usize]));
+        let range = self.order.unobserved_range_at(position);
+        if is_earlier && range.start < position {
+            visit(auxiliary(first + position - 1));
         }
-        if !is_earlier && position + 1 < to {
-            visit(continued(first + unobserved + position + 1));
+        if !is_earlier && position + 1 < range.end {
+            visit(auxiliary(first + unobserved + position + 1));
         }
     }
 
@@ -162,7 +175,7 @@ impl<'a> DependencyGraph<'a> {
         }
     }
 
-    /// The writer of the version after `slot`, or all of the tail.
+    /// Visits the writer of the version after `slot`, or after the last slot all unobserved writers.
     fn each_later_writer(
         &self,
         txn: TxnId,
@@ -181,7 +194,7 @@ impl<'a> DependencyGraph<'a> {
         let (writers, from) = (self.order.unobserved_after(slot), self.order.unobserved_start(slot));
         let (first, unobserved) = (2 * id(self.history.len()), id(self.order.unobserved.len()));
         let kind = EdgeKind::Data(because(Version::INITIAL));
-        // A transaction that is in the tail itself comes before the others there, not before itself.
+        // An unobserved writer gets edges to the others, but not to itself.
         let (earlier, later) = match writers.binary_search(&txn.0) {
             Ok(position) => (id(position), id(position) + 1),
             Err(_) => (id(writers.len()), id(writers.len())),

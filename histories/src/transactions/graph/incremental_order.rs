@@ -1,4 +1,4 @@
-//! The nodes of a graph in an order that keeps all arcs, while arcs come and go. A new arc moves only nodes between its ends.
+//! A topological order that is maintained while arcs are added and removed. A new arc moves only the nodes between its ends.
 //!
 //! After Marchetti-Spaccamela, Nanni and Rohnert, *Maintaining a topological order under edge insertions* (1996).
 
@@ -9,15 +9,15 @@ use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
 use rustc_hash::FxBuildHasher;
 
-use crate::transactions::graph::solver::{Arc, by_source, positions_in};
+use crate::transactions::graph::adjacency::{Adjacency, Arc};
+use crate::transactions::graph::topological::positions_in;
 
-/// A graph without a cycle, in order.
+/// An acyclic graph with a topological order.
 pub(crate) struct IncrementalOrder {
     nodes: Vec<u32>,
     positions: Vec<u32>,
-    /// The targets of the arcs that always stay, and where those of each node begin.
-    targets: Vec<u32>,
-    from: Vec<usize>,
+    /// The arcs that are never removed.
+    fixed: Adjacency,
     added: HashMap<u32, Vec<Hop>, FxBuildHasher>,
     /// The number of nodes that it has visited or moved.
     pub(crate) steps: usize,
@@ -31,10 +31,10 @@ pub(crate) struct Hop {
 }
 
 impl IncrementalOrder {
-    /// `nodes` are in an order that keeps `arcs`.
+    /// `nodes` must be a topological order of `arcs`.
     pub(crate) fn new(nodes: Vec<u32>, arcs: &[Arc]) -> Self {
-        let (from, targets) = by_source(nodes.len(), arcs.iter().copied());
-        Self { positions: positions_in(&nodes), nodes, targets, from, added: HashMap::default(), steps: 0 }
+        let fixed = Adjacency::new(nodes.len(), arcs.iter().copied());
+        Self { positions: positions_in(&nodes), nodes, fixed, added: HashMap::default(), steps: 0 }
     }
 
     pub(crate) fn at(&self, position: u32) -> Option<u32> {
@@ -45,15 +45,19 @@ impl IncrementalOrder {
         self.positions[node as usize]
     }
 
-    /// By how many places an arc runs backwards.
-    pub(crate) fn backward_distance(&self, (from, to): Arc) -> u32 {
+    /// By how many positions an arc points backwards.
+    pub(crate) fn backward_distance(&self, Arc { from, to }: Arc) -> u32 {
         self.position(from).saturating_sub(self.position(to))
     }
 
     /// The cycle that an arc would close. Of several, the one whose highest label is lowest.
     ///
-    /// `leads_back` may name nodes from which arcs that always stay lead to the source of the arc. The cycle leaves that way out.
-    pub(crate) fn cycle(&mut self, (from, to): Arc, leads_back: impl Fn(u32) -> bool) -> Option<Vec<Hop>> {
+    /// `leads_back` may identify nodes from which fixed arcs lead to the source of the arc. The cycle then omits that path.
+    pub(crate) fn cycle(
+        &mut self,
+        Arc { from, to }: Arc,
+        leads_back: impl Fn(u32) -> bool,
+    ) -> Option<Vec<Hop>> {
         let reached = self.reached(to, from, leads_back);
         let before = |hop: &Hop| (hop.node != to).then(|| reached[&hop.node]);
         let last = reached.contains_key(&from).then_some(Hop { node: from, label: None })?;
@@ -61,7 +65,7 @@ impl IncrementalOrder {
     }
 
     /// Adds an arc that closes no cycle. No node before its target moves.
-    pub(crate) fn add(&mut self, (from, to): Arc, label: usize) {
+    pub(crate) fn add(&mut self, Arc { from, to }: Arc, label: usize) {
         self.added.entry(from).or_default().push(Hop { node: to, label: Some(label) });
         let (first, last) = (self.position(to), self.position(from));
         if first < last {
@@ -79,7 +83,7 @@ impl IncrementalOrder {
         self.added.entry(from).or_default().retain(|hop| hop.label != Some(label));
     }
 
-    /// Searches a way from `start` to `goal`. Returns from where it has come to each node.
+    /// Searches for a path from `start` to `goal`. Returns the predecessor of each node that it reached.
     fn reached(
         &mut self,
         start: u32,
@@ -87,7 +91,7 @@ impl IncrementalOrder {
         leads_there: impl Fn(u32) -> bool,
     ) -> HashMap<u32, Hop, FxBuildHasher> {
         let mut reached = HashMap::with_capacity_and_hasher(64, FxBuildHasher);
-        // Added arcs wait until no other arc is left.
+        // Added arcs are followed only when no fixed arc is left, lowest label first.
         let (mut fixed, mut added) = (VecDeque::from([(None, start, start)]), BinaryHeap::new());
         while let Some((label, before, node)) =
             fixed.pop_front().or_else(|| added.pop().map(|Reverse(arc)| arc))
@@ -116,7 +120,7 @@ impl IncrementalOrder {
     }
 
     fn hops(&self, node: u32) -> impl Iterator<Item = Hop> {
-        let fixed = &self.targets[self.from[node as usize]..self.from[node as usize + 1]];
+        let fixed = self.fixed.successors(node);
         let added = self.added.get(&node).into_iter().flatten().copied();
         fixed.iter().map(|node| Hop { node: *node, label: None }).chain(added)
     }

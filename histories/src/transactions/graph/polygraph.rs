@@ -1,114 +1,56 @@
-//! Writes to the same key whose order nobody knows. Each order has consequences for those who read one of them; some order has to be left.
+//! Encodes writes of unknown order as a polygraph: known arcs, plus a choice between two sets of arcs for each pair of writes. A level holds
+//! if some choice leaves the graph acyclic. Otherwise this module turns the solver's reason into cycles that people can read.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::transactions::budget::Budget;
 use crate::transactions::finding::{Dependency, Finding, Proof, Step};
+use crate::transactions::graph::adjacency::{Adjacency, Arc};
 use crate::transactions::graph::components::components;
+use crate::transactions::graph::cycle_class::{CycleClass, phenomenon};
 use crate::transactions::graph::dependencies::EdgeKind;
-use crate::transactions::graph::solver::{Arc, Choice, Reason, Solution, positions, solve};
-use crate::transactions::graph::subgraph::{CycleClass, CyclicSubgraph, phenomenon};
-use crate::transactions::history::{Key, TxnId, Version, id};
+use crate::transactions::graph::shortest_cycle::steps_of;
+use crate::transactions::graph::solver::{Choice, Reason, Solution, solve};
+use crate::transactions::graph::subgraph::{CyclicSubgraph, UnorderedWrites, Writer};
+use crate::transactions::graph::topological::positions;
+use crate::transactions::history::{Key, Version, id};
 use crate::transactions::phenomenon::{Phenomenon, Reach};
 
-/// More pairs of such writes are not tried.
+/// With more pairs of unordered writes, the level stays undecided.
 const PAIRS_MAX: usize = 400_000;
 
-/// Of so many transactions the shortest cycle is searched.
+/// The search for the shortest cycle starts from at most this many nodes.
 const STARTS_MAX: usize = 50;
 
-/// Transactions that wrote the same key, in an unknown order.
-#[derive(Debug, Clone)]
-pub(crate) struct Unordered {
-    pub(crate) key: Key,
-    pub(crate) writers: Vec<Writer>,
-}
-
-/// A transaction that wrote a key, and those that read what it wrote, as nodes of a knot.
-#[derive(Debug, Clone)]
-pub(crate) struct Writer {
-    pub(crate) node: u32,
-    pub(crate) readers: Vec<u32>,
-}
-
-/// Whether some order of all writes leaves no cycle that breaks `class`.
+/// Decides whether some version order leaves no cycle of this class.
 pub(crate) fn decide(
     subgraph: &CyclicSubgraph,
     class: CycleClass,
     reach: Reach,
     budget: &Budget<'_>,
 ) -> Solution {
-    let pairs_of = |same: &Unordered| same.writers.len() * same.writers.len().saturating_sub(1) / 2;
-    let writers = subgraph.unordered.iter().flat_map(|same| &same.writers);
-    let is_read = writers.clone().any(|writer| !writer.readers.is_empty());
-    let nodes = if class == CycleClass::G2 { subgraph.len() } else { 2 * subgraph.len() };
-    let arcs = arcs(subgraph, class, reach);
-    match subgraph.unordered.iter().map(pairs_of).sum() {
-        // What nobody read can be written in any order, if there is only one transaction at a time.
-        count if count == 0 || class == CycleClass::G2 && !is_read => {
-            positions(nodes, &arcs).map_or_else(|| Solution::Cyclic(Reason::Arcs(arcs)), Solution::Acyclic)
-        }
-        1..=PAIRS_MAX => {
-            let order = |one, other| before(subgraph, class, one, other);
-            let choice = |(_, one, other)| Choice { arcs: [order(one, other), order(other, one)] };
-            let choices: Vec<Choice> = pairs(subgraph).map(choice).collect();
-            solve(nodes, &arcs, &choices, budget)
-        }
-        _ => Solution::Undecided,
+    let pairs_of = |same: &UnorderedWrites| same.writers.len() * same.writers.len().saturating_sub(1) / 2;
+    let pair_count: usize = subgraph.unordered.iter().map(pairs_of).sum();
+    let mut writers = subgraph.unordered.iter().flat_map(|same| &same.writers);
+    let has_readers = writers.any(|writer| !writer.readers.is_empty());
+    let node_count = node_count(subgraph, class);
+    let arcs = known_arcs(subgraph, class, reach);
+    // In a serial execution, writes that nobody read can follow any topological order.
+    if pair_count == 0 || class == CycleClass::G2 && !has_readers {
+        return positions(node_count, &arcs)
+            .map_or_else(|| Solution::Cyclic(Reason::Arcs(arcs)), Solution::Acyclic);
     }
-}
-
-/// All pairs, in the order of the choices.
-pub(crate) fn pairs(subgraph: &CyclicSubgraph) -> impl Iterator<Item = (Key, &Writer, &Writer)> {
-    subgraph.unordered.iter().flat_map(|Unordered { key, writers }| {
-        let pair = move |(position, one)| writers[position + 1..].iter().map(move |other| (*key, one, other));
-        writers.iter().enumerate().flat_map(pair)
-    })
-}
-
-/// What follows if `one` wrote before `other`: who read from it missed the other write.
-fn before(subgraph: &CyclicSubgraph, class: CycleClass, one: &Writer, other: &Writer) -> Vec<Arc> {
-    let mut arcs = links(subgraph, class, one.node, other.node, Link::Plain);
-    for reader in one.readers.iter().filter(|reader| **reader != other.node) {
-        arcs.extend(links(subgraph, class, *reader, other.node, Link::Missed));
+    if PAIRS_MAX < pair_count {
+        return Solution::Undecided;
     }
-    arcs
+    let ordered = |first, second| implied_arcs(subgraph, class, first, second);
+    let choice = |(_, one, other)| Choice { arcs: [ordered(one, other), ordered(other, one)] };
+    let choices: Vec<Choice> = pairs(subgraph).map(choice).collect();
+    solve(node_count, &arcs, &choices, budget)
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Link {
-    Plain,
-    Missed,
-    Auxiliary,
-}
-
-/// The arcs of an edge. If no two in a row may miss a write, each node is there twice: the second one was entered by missing a write.
-fn links(subgraph: &CyclicSubgraph, class: CycleClass, from: u32, to: u32, link: Link) -> Vec<Arc> {
-    let count = id(subgraph.len());
-    match link {
-        _ if class == CycleClass::G2 => vec![(from, to)],
-        Link::Plain => vec![(from, to), (from + count, to)],
-        Link::Missed => vec![(from, to + count)],
-        Link::Auxiliary => vec![(from, to), (from + count, to + count)],
-    }
-}
-
-fn arcs(subgraph: &CyclicSubgraph, class: CycleClass, reach: Reach) -> Vec<Arc> {
-    let mut arcs = Vec::new();
-    for from in 0..id(subgraph.len()) {
-        for edge in subgraph.allowed(from, class, reach) {
-            let link = match edge.kind {
-                _ if edge.is_rw() => Link::Missed,
-                EdgeKind::Auxiliary => Link::Auxiliary,
-                _ => Link::Plain,
-            };
-            arcs.extend(links(subgraph, class, from, edge.to, link));
-        }
-    }
-    arcs
-}
-
-/// A proof that no order of the writes keeps `class`.
+/// The evidence that every version order has a cycle of this class.
 pub(crate) fn finding(subgraph: &CyclicSubgraph, class: CycleClass, reach: Reach, reason: Reason) -> Finding {
     let proof = proof(subgraph, class, reach, reason);
     let named = match &proof {
@@ -124,131 +66,173 @@ pub(crate) fn finding(subgraph: &CyclicSubgraph, class: CycleClass, reach: Reach
     Finding { phenomenon, reach, proof }
 }
 
+/// To rule out adjacent rw edges, each node has a second copy, as in [`CyclicSubgraph::components`].
+fn node_count(subgraph: &CyclicSubgraph, class: CycleClass) -> usize {
+    if class == CycleClass::G2 { subgraph.len() } else { 2 * subgraph.len() }
+}
+
+/// All pairs of unordered writes, in the order of the solver's choices.
+fn pairs(subgraph: &CyclicSubgraph) -> impl Iterator<Item = (Key, &Writer, &Writer)> {
+    subgraph.unordered.iter().flat_map(|UnorderedWrites { key, writers }| {
+        let pair = move |(position, one)| writers[position + 1..].iter().map(move |other| (*key, one, other));
+        writers.iter().enumerate().flat_map(pair)
+    })
+}
+
+/// The arcs that follow if `first` wrote before `second`: a ww edge, and an rw edge from each reader of `first`.
+fn implied_arcs(subgraph: &CyclicSubgraph, class: CycleClass, first: &Writer, second: &Writer) -> Vec<Arc> {
+    let mut arcs = encode(subgraph, class, Arc::new(first.node, second.node), Encoding::Plain);
+    for reader in first.readers.iter().filter(|reader| **reader != second.node) {
+        arcs.extend(encode(subgraph, class, Arc::new(*reader, second.node), Encoding::Rw));
+    }
+    arcs
+}
+
+fn known_arcs(subgraph: &CyclicSubgraph, class: CycleClass, reach: Reach) -> Vec<Arc> {
+    let mut arcs = Vec::new();
+    for from in 0..id(subgraph.len()) {
+        for edge in subgraph.allowed(from, class, reach) {
+            let encoding = match edge.kind {
+                _ if edge.is_rw() => Encoding::Rw,
+                EdgeKind::Auxiliary => Encoding::Auxiliary,
+                _ => Encoding::Plain,
+            };
+            arcs.extend(encode(subgraph, class, Arc::new(from, edge.to), encoding));
+        }
+    }
+    arcs
+}
+
+/// How an edge connects the two copies of its ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Encoding {
+    Plain,
+    Rw,
+    Auxiliary,
+}
+
+/// The arcs that stand for one edge.
+fn encode(subgraph: &CyclicSubgraph, class: CycleClass, arc: Arc, encoding: Encoding) -> Vec<Arc> {
+    let count = id(subgraph.len());
+    match encoding {
+        _ if class == CycleClass::G2 => vec![arc],
+        Encoding::Plain => vec![arc, Arc::new(arc.from + count, arc.to)],
+        Encoding::Rw => vec![Arc::new(arc.from, arc.to + count)],
+        Encoding::Auxiliary => vec![arc, Arc::new(arc.from + count, arc.to + count)],
+    }
+}
+
 fn proof(subgraph: &CyclicSubgraph, class: CycleClass, reach: Reach, reason: Reason) -> Proof {
-    let is_txn = |node: &&u32| (**node as usize) < subgraph.txns;
-    let all = || Proof::NoOrder(subgraph.nodes.iter().filter(is_txn).map(|node| TxnId(*node)).collect());
-    let why = |arcs| Reasons { subgraph, class, reach, arcs, guessed: guessed(subgraph) };
+    let no_order = || Proof::NoOrder((0..id(subgraph.len())).filter_map(|node| subgraph.txn(node)).collect());
     match reason {
-        Reason::Guesses => all(),
-        Reason::Arcs(arcs) => why(arcs).any_cycle().map_or_else(all, Proof::Cycle),
+        Reason::Guesses => no_order(),
+        Reason::Arcs(arcs) => {
+            Conflict::new(subgraph, class, reach, &arcs).any_cycle().map_or_else(no_order, Proof::Cycle)
+        }
         Reason::Choice(number, arcs) => {
-            let why = why(arcs);
-            let (key, one, other) = pairs(subgraph).nth(number).expect("the choice is that of a pair");
-            match (why.cycle(key, one, other), why.cycle(key, other, one)) {
+            let conflict = Conflict::new(subgraph, class, reach, &arcs);
+            let (key, one, other) = pairs(subgraph).nth(number).expect("each choice stands for a pair");
+            match (conflict.cycle_if(key, one, other), conflict.cycle_if(key, other, one)) {
                 (Some(one), Some(other)) => Proof::Either([one, other]),
-                _ => all(),
+                _ => no_order(),
             }
         }
     }
 }
 
-/// Why a transaction comes before another one, if the order of two writes says so. That it missed a write is easier to understand.
-fn guessed(subgraph: &CyclicSubgraph) -> BTreeMap<Arc, Dependency> {
-    let mut guessed = BTreeMap::new();
+/// The dependency behind each arc that a choice can add. Where an arc is both ww and rw, rw is easier to understand.
+fn chosen_dependencies(subgraph: &CyclicSubgraph) -> BTreeMap<Arc, Dependency> {
+    let mut chosen = BTreeMap::new();
     for (key, one, other) in pairs(subgraph) {
-        for (one, other) in [(one, other), (other, one)] {
-            guessed.entry((one.node, other.node)).or_insert(Dependency::Overwritten(key, Version::INITIAL));
-            for reader in one.readers.iter().filter(|reader| **reader != other.node) {
-                guessed.insert((*reader, other.node), Dependency::Missed(key, Version::INITIAL));
+        for (first, second) in [(one, other), (other, one)] {
+            let ww = Dependency::Overwritten(key, Version::INITIAL);
+            chosen.entry(Arc::new(first.node, second.node)).or_insert(ww);
+            for reader in first.readers.iter().filter(|reader| **reader != second.node) {
+                chosen.insert(Arc::new(*reader, second.node), Dependency::Missed(key, Version::INITIAL));
             }
         }
     }
-    guessed
+    chosen
 }
 
-/// The arcs that led to a contradiction, and what they mean.
-struct Reasons<'a> {
+/// The arcs with which the solver reached a contradiction.
+struct Conflict<'a> {
     subgraph: &'a CyclicSubgraph,
     class: CycleClass,
     reach: Reach,
-    arcs: Vec<Arc>,
-    guessed: BTreeMap<Arc, Dependency>,
+    arcs: Adjacency,
+    chosen: BTreeMap<Arc, Dependency>,
 }
 
-impl Reasons<'_> {
-    /// A cycle that follows if `one` wrote `key` before `other`.
-    fn cycle(&self, key: Key, one: &Writer, other: &Writer) -> Option<Vec<Step>> {
-        before(self.subgraph, self.class, one, other).into_iter().find_map(|(from, to)| {
-            let mut path = self.path(to, from)?;
-            path.insert(0, from % id(self.subgraph.len()));
-            let mut steps = self.steps(&path);
-            let is_write = path[0] == one.node && path[1] == other.node;
-            steps[0].because = if is_write {
-                Dependency::Overwritten(key, Version::INITIAL)
-            } else {
-                Dependency::Missed(key, Version::INITIAL)
-            };
-            Some(steps)
-        })
+impl<'a> Conflict<'a> {
+    fn new(subgraph: &'a CyclicSubgraph, class: CycleClass, reach: Reach, arcs: &[Arc]) -> Self {
+        let arcs = Adjacency::new(node_count(subgraph, class), arcs.iter().copied());
+        Self { subgraph, class, reach, arcs, chosen: chosen_dependencies(subgraph) }
     }
 
-    /// A short cycle of the arcs.
+    /// A cycle that exists if `first` wrote `key` before `second`.
+    fn cycle_if(&self, key: Key, first: &Writer, second: &Writer) -> Option<Vec<Step>> {
+        let implied = implied_arcs(self.subgraph, self.class, first, second);
+        let nodes = implied.into_iter().find_map(|arc| self.cycle_through(arc))?;
+        let mut steps = self.steps(&nodes);
+        let starts_with_ww = nodes[0] == first.node && nodes[1] == second.node;
+        steps[0].because = if starts_with_ww {
+            Dependency::Overwritten(key, Version::INITIAL)
+        } else {
+            Dependency::Missed(key, Version::INITIAL)
+        };
+        Some(steps)
+    }
+
+    /// A short cycle in the smallest strongly connected component.
     fn any_cycle(&self) -> Option<Vec<Step>> {
-        let count = self.arcs.iter().flat_map(|(from, to)| [*from, *to]).max()? as usize + 1;
-        let mut next = vec![Vec::new(); count];
-        self.arcs.iter().for_each(|(from, to)| next[*from as usize].push(*to));
-        let found = components(count, |node, edges| edges.extend(&next[node as usize]));
+        let node_count = node_count(self.subgraph, self.class);
+        let found = components(node_count, |node, next| next.extend(self.arcs.successors(node)));
         let members = found.members.iter().min_by_key(|members| members.len())?;
-        let begins = members.iter().take(STARTS_MAX).flat_map(|from| {
-            let inside =
-                next[*from as usize].iter().filter(|to| found.of[**to as usize] == found.of[*from as usize]);
-            inside.map(move |to| (*from, *to))
-        });
-        let cycles = begins.filter_map(|(from, to)| {
-            let mut path = self.path(to, from)?;
-            path.insert(0, from % id(self.subgraph.len()));
-            Some(path)
-        });
-        cycles.min_by_key(Vec::len).map(|path| self.steps(&path))
+        let starts = members.iter().take(STARTS_MAX);
+        let arcs = starts.flat_map(|from| self.arcs.successors(*from).iter().map(|to| Arc::new(*from, *to)));
+        let inside = arcs.filter(|arc| found.of[arc.from as usize] == found.of[arc.to as usize]);
+        let shortest = inside.filter_map(|arc| self.cycle_through(arc)).min_by_key(Vec::len)?;
+        Some(self.steps(&shortest))
     }
 
-    /// The shortest way from one node to another.
-    fn path(&self, from: u32, to: u32) -> Option<Vec<u32>> {
-        let mut next: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
-        self.arcs.iter().for_each(|(from, to)| next.entry(*from).or_default().push(*to));
-        let mut before = BTreeMap::from([(from, from)]);
-        let mut queue = VecDeque::from([from]);
-        while let Some(node) = queue.pop_front().filter(|node| *node != to) {
-            for target in next.get(&node).into_iter().flatten() {
-                if !before.contains_key(target) {
-                    before.insert(*target, node);
+    /// The nodes of the shortest cycle that starts with `arc`. The first node is repeated at the end.
+    fn cycle_through(&self, arc: Arc) -> Option<Vec<u32>> {
+        let mut parents = BTreeMap::from([(arc.to, arc.to)]);
+        let mut queue = VecDeque::from([arc.to]);
+        while let Some(node) = queue.pop_front() {
+            if node == arc.from {
+                break;
+            }
+            for target in self.arcs.successors(node) {
+                if let Entry::Vacant(entry) = parents.entry(*target) {
+                    entry.insert(node);
                     queue.push_back(*target);
                 }
             }
         }
-        let mut path = vec![to];
-        while path[path.len() - 1] != from {
-            path.push(*before.get(&path[path.len() - 1])?);
+        let mut node = arc.from;
+        let mut nodes = vec![node];
+        while node != arc.to {
+            node = *parents.get(&node)?;
+            nodes.push(node);
         }
-        path.reverse();
-        Some(path.into_iter().map(|node| node % id(self.subgraph.len())).collect())
+        nodes.push(arc.from);
+        Some(nodes.into_iter().rev().map(|node| node % id(self.subgraph.len())).collect())
     }
 
-    /// The steps of a cycle through these nodes, whose last one is the first again.
-    fn steps(&self, path: &[u32]) -> Vec<Step> {
-        let mut steps: Vec<Step> = Vec::new();
-        for pair in path.windows(2) {
-            let node = self.subgraph.nodes[pair[0] as usize];
-            if self.subgraph.txns <= node as usize {
-                continue;
-            }
-            if let Some(before) = steps.last_mut() {
-                before.to = TxnId(node);
-            }
-            steps.push(Step { from: TxnId(node), to: TxnId(node), because: self.because(pair[0], pair[1]) });
-        }
-        if let Some(first) = steps.first().map(|step| step.from) {
-            steps.last_mut().expect("there is a first one").to = first;
-        }
-        steps
+    /// The steps of a cycle through `nodes`, without the auxiliary ones.
+    fn steps(&self, nodes: &[u32]) -> Vec<Step> {
+        let arcs = nodes.windows(2).map(|pair| Arc::new(pair[0], pair[1]));
+        let cycle: Vec<_> =
+            arcs.filter_map(|arc| Some((self.subgraph.txn(arc.from)?, self.dependency(arc)))).collect();
+        steps_of(&cycle)
     }
 
-    fn because(&self, from: u32, to: u32) -> Dependency {
-        let known = self.subgraph.allowed(from, self.class, self.reach).find(|edge| edge.to == to);
-        match (known.map(|edge| edge.kind), self.guessed.get(&(from, to))) {
-            (Some(EdgeKind::Data(because)), _) | (None, Some(&because)) => because,
-            (Some(EdgeKind::Session), _) => Dependency::Session,
-            (Some(EdgeKind::Time | EdgeKind::Auxiliary) | None, _) => Dependency::Time,
+    fn dependency(&self, arc: Arc) -> Dependency {
+        match self.subgraph.allowed(arc.from, self.class, self.reach).find(|edge| edge.to == arc.to) {
+            Some(known) => known.kind.dependency(),
+            None => self.chosen.get(&arc).copied().unwrap_or(Dependency::Time),
         }
     }
 }

@@ -1,100 +1,158 @@
-//! The search for the shortest cycle through an edge.
+//! Finds a short cycle of a given class, by a breadth-first search from each edge that such a cycle must contain.
 
 use std::collections::VecDeque;
 
-use crate::transactions::finding::{Dependency, Step};
+use crate::transactions::finding::{Dependency, Finding, Proof, Step};
+use crate::transactions::graph::components::Components;
+use crate::transactions::graph::cycle_class::{CycleClass, phenomenon};
 use crate::transactions::graph::dependencies::{Edge, EdgeKind};
-use crate::transactions::graph::subgraph::{CycleClass, CyclicSubgraph, allows};
+use crate::transactions::graph::subgraph::CyclicSubgraph;
 use crate::transactions::history::{TxnId, id};
 use crate::transactions::phenomenon::Reach;
 use crate::transactions::version_order::NONE;
 
-/// Its tables serve all searches.
-pub(crate) struct Search<'a> {
+/// After following this many edges, the search settles for the shortest cycle so far.
+const STEPS_MAX: usize = 20_000_000;
+
+/// A cycle of this class among the known edges, as a finding.
+pub(crate) fn finding(subgraph: &CyclicSubgraph, class: CycleClass, reach: Reach) -> Option<Finding> {
+    let components = subgraph.components(class, reach);
+    if components.members.is_empty() {
+        return None;
+    }
+    let search = |class| Search::new(subgraph, class, reach);
+    let steps = match class {
+        CycleClass::G0 => search(class).shortest(&components, |edge| edge.is(Dependency::is_ww))?,
+        CycleClass::G1c => search(class).shortest(&components, |edge| edge.is(Dependency::is_wr))?,
+        CycleClass::GNonadjacent => {
+            let nonadjacent = search(class).shortest(&components, Edge::is_rw)?;
+            // A cycle with a single rw edge is easier to understand.
+            let components = subgraph.components(CycleClass::G2, reach);
+            search(CycleClass::GSingle).shortest(&components, Edge::is_rw).unwrap_or(nonadjacent)
+        }
+        CycleClass::GSingle | CycleClass::G2 => search(class).shortest(&components, Edge::is_rw)?,
+    };
+    Some(Finding { phenomenon: phenomenon(&steps), reach, proof: Proof::Cycle(steps) })
+}
+
+/// A short cycle of any class.
+pub(crate) fn any(subgraph: &CyclicSubgraph) -> Option<Vec<Step>> {
+    let components = subgraph.components(CycleClass::G2, Reach::Time);
+    Search::new(subgraph, CycleClass::G2, Reach::Time).shortest(&components, |_| true)
+}
+
+/// The steps of a cycle, given each of its transactions with the dependency that leaves it.
+pub(crate) fn steps_of(cycle: &[(TxnId, Dependency)]) -> Vec<Step> {
+    let successors = cycle.iter().cycle().skip(1);
+    cycle.iter().zip(successors).map(|(&(from, because), &(to, _))| Step { from, to, because }).collect()
+}
+
+/// A series of breadth-first searches that share one table. A *state* is a node, or its second copy if it was entered by an rw edge.
+struct Search<'a> {
     subgraph: &'a CyclicSubgraph,
     class: CycleClass,
     reach: Reach,
-    /// For each node, and again for each that was entered by missing a write: the search that saw it, where it came from, and by which edge.
-    seen: Vec<(u32, u32, EdgeKind)>,
+    /// For each state.
+    visits: Vec<Visit>,
+    /// The number of the current search. Visits of earlier ones are ignored, so the table is never cleared.
     round: u32,
-    pub(crate) steps: usize,
+    steps: usize,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Visit {
+    round: u32,
+    /// The state that the search came from; [`NONE`] for the first.
+    parent: u32,
+    /// The edge by which it came.
+    kind: EdgeKind,
 }
 
 impl<'a> Search<'a> {
-    pub(crate) fn new(subgraph: &'a CyclicSubgraph, class: CycleClass, reach: Reach) -> Self {
-        let seen = vec![(0, NONE, EdgeKind::Auxiliary); 2 * subgraph.len()];
-        Self { subgraph, class, reach, seen, round: 0, steps: 0 }
+    fn new(subgraph: &'a CyclicSubgraph, class: CycleClass, reach: Reach) -> Self {
+        let visits = vec![Visit { round: 0, parent: NONE, kind: EdgeKind::Auxiliary }; 2 * subgraph.len()];
+        Self { subgraph, class, reach, visits, round: 0, steps: 0 }
     }
 
-    /// The shortest cycle of fewer than `longest` transactions that begins with the edge `start` of `from`.
-    pub(crate) fn back_to(&mut self, from: u32, start: Edge, longest: usize) -> Option<Vec<Step>> {
+    /// A short cycle that starts with an edge for which `is_start` holds. `components` are those of the search's class.
+    fn shortest(mut self, components: &Components, is_start: impl Fn(&Edge) -> bool) -> Option<Vec<Step>> {
+        let subgraph = self.subgraph;
+        let count = id(subgraph.len());
+        let mut best: Option<Vec<Step>> = None;
+        for from in 0..count {
+            for start in subgraph.allowed(from, self.class, self.reach).filter(|edge| is_start(edge)) {
+                let enters_copy = self.class == CycleClass::GNonadjacent && start.is_rw();
+                let to = start.to + if enters_copy { count } else { 0 };
+                let component = components.of[from as usize];
+                if component == NONE || components.of[to as usize] != component {
+                    continue;
+                }
+                let length_limit = best.as_ref().map_or(usize::MAX, Vec::len);
+                best = self.through(from, *start, length_limit).or(best);
+                let is_minimal = best.as_ref().is_some_and(|best| best.len() == 2);
+                if is_minimal || STEPS_MAX < self.steps {
+                    return best;
+                }
+            }
+        }
+        best
+    }
+
+    /// The shortest cycle that starts with the edge `start` of `from`, if it has fewer than `length_limit` transactions.
+    fn through(&mut self, from: u32, start: Edge, length_limit: usize) -> Option<Vec<Step>> {
         self.round += 1;
         let count = id(self.subgraph.len());
         let first = start.to + if start.is_rw() { count } else { 0 };
-        self.seen[first as usize] = (self.round, NONE, start.kind);
+        self.visits[first as usize] = Visit { round: self.round, parent: NONE, kind: start.kind };
         let mut queue = VecDeque::from([first]);
         while let Some(state) = queue.pop_front() {
-            let (node, follows_rw) = (state % count, count <= state);
-            for edge in self.subgraph.edges(node) {
+            let follows_rw = count <= state;
+            for edge in self.subgraph.edges(state % count) {
                 self.steps += 1;
-                let misses = edge.is_rw();
+                let is_rw = edge.is_rw();
                 let is_forbidden = match self.class {
-                    CycleClass::GSingle => misses && start.is_rw(),
-                    CycleClass::GNonadjacent => misses && follows_rw,
+                    CycleClass::GSingle => is_rw && start.is_rw(),
+                    CycleClass::GNonadjacent => is_rw && follows_rw,
                     CycleClass::G0 | CycleClass::G1c | CycleClass::G2 => false,
                 };
-                if is_forbidden || !allows(self.class, self.reach, edge.kind) {
+                if is_forbidden || !self.class.allows(self.reach, edge.kind) {
                     continue;
                 }
-                let is_entered_so = misses || edge.kind == EdgeKind::Auxiliary && follows_rw;
-                let next = edge.to + if is_entered_so { count } else { 0 };
-                if edge.to == from
-                    && !(self.class == CycleClass::GNonadjacent && is_entered_so && start.is_rw())
-                {
-                    let steps = self.steps_to(from, state, edge.kind);
-                    return (steps.len() < longest).then_some(steps);
+                let enters_copy = is_rw || edge.kind == EdgeKind::Auxiliary && follows_rw;
+                let next = edge.to + if enters_copy { count } else { 0 };
+                let wraps_to_adjacent_rw =
+                    self.class == CycleClass::GNonadjacent && enters_copy && start.is_rw();
+                if edge.to == from && !wraps_to_adjacent_rw {
+                    let steps = self.trace_back(from, state, edge.kind);
+                    return (steps.len() < length_limit).then_some(steps);
                 }
-                if self.seen[next as usize].0 != self.round {
-                    self.seen[next as usize] = (self.round, state, edge.kind);
-                    // An auxiliary node makes no cycle longer.
-                    let is_txn = (self.subgraph.nodes[edge.to as usize] as usize) < self.subgraph.txns;
-                    if is_txn { queue.push_back(next) } else { queue.push_front(next) }
+                if self.visits[next as usize].round != self.round {
+                    self.visits[next as usize] = Visit { round: self.round, parent: state, kind: edge.kind };
+                    // A 0-1 search: auxiliary nodes do not make a cycle longer.
+                    if self.subgraph.txn(edge.to).is_some() {
+                        queue.push_back(next);
+                    } else {
+                        queue.push_front(next);
+                    }
                 }
             }
         }
         None
     }
 
-    /// The cycle that ends with an edge from `state` to `from`.
-    fn steps_to(&self, from: u32, state: u32, last: EdgeKind) -> Vec<Step> {
+    /// The cycle that ends with an edge of kind `last` from `state` to `from`.
+    fn trace_back(&self, from: u32, mut state: u32, last: EdgeKind) -> Vec<Step> {
         let count = id(self.subgraph.len());
-        // The nodes of the way, the last first, each with the edge that leaves it.
-        let mut path = vec![(state, last)];
-        while let (_, before, kind) = self.seen[path[path.len() - 1].0 as usize]
-            && before != NONE
-        {
-            path.push((before, kind));
+        let mut cycle = Vec::new();
+        let mut leaves_by = last;
+        while state != NONE {
+            cycle.extend(self.subgraph.txn(state % count).map(|txn| (txn, leaves_by.dependency())));
+            let visit = self.visits[state as usize];
+            leaves_by = visit.kind;
+            state = visit.parent;
         }
-        let start = self.seen[path[path.len() - 1].0 as usize].2;
-        path.push((from, start));
-        path.reverse();
-        let mut steps: Vec<Step> = Vec::new();
-        for (state, kind) in path {
-            let node = self.subgraph.nodes[(state % count) as usize];
-            if (node as usize) < self.subgraph.txns {
-                if let Some(before) = steps.last_mut() {
-                    before.to = TxnId(node);
-                }
-                let because = match kind {
-                    EdgeKind::Data(because) => because,
-                    EdgeKind::Session => Dependency::Session,
-                    EdgeKind::Time | EdgeKind::Auxiliary => Dependency::Time,
-                };
-                steps.push(Step { from: TxnId(node), to: TxnId(node), because });
-            }
-        }
-        let first = steps[0].from;
-        steps.last_mut().expect("a cycle has steps").to = first;
-        steps
+        cycle.extend(self.subgraph.txn(from).map(|txn| (txn, leaves_by.dependency())));
+        cycle.reverse();
+        steps_of(&cycle)
     }
 }

@@ -1,16 +1,11 @@
-//! Finds out whether some choice of arcs leaves a graph without a cycle.
+//! Decides whether a polygraph is acyclic: whether some choice of arcs leaves the graph without a cycle.
 //!
-//! Where the order of two writes is unknown, each order means other arcs. A choice with only one possible order is made at once; that mostly
-//! decides everything. The rest is tried.
-
-use std::cmp::Reverse;
-use std::collections::BinaryHeap;
+//! Propagation makes every choice that has only one acyclic option, which usually decides everything. Backtracking handles the rest.
 
 use crate::transactions::budget::Budget;
+use crate::transactions::graph::adjacency::{Adjacency, Arc};
+use crate::transactions::graph::topological::{positions_in, sorted};
 use crate::transactions::history::id;
-
-/// From one node to another.
-pub(crate) type Arc = (u32, u32);
 
 /// The arcs of both orders of two writes.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -18,10 +13,10 @@ pub(crate) struct Choice {
     pub(crate) arcs: [Vec<Arc>; 2],
 }
 
-/// What was found out.
+/// The solver's result.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Solution {
-    /// Some orders leave no cycle. The places of the nodes in an order that keeps to them.
+    /// Some choices leave no cycle. Holds the position of each node in a topological order.
     Acyclic(Vec<u32>),
     /// There is always a cycle.
     Cyclic(Reason),
@@ -32,24 +27,24 @@ pub(crate) enum Solution {
 /// Why there is always a cycle.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Reason {
-    /// Both orders of this choice make one, given these arcs.
+    /// Given these arcs, both options of this choice close a cycle.
     Choice(usize, Vec<Arc>),
-    /// These arcs have to be there, and make one.
+    /// These arcs are forced, and contain a cycle.
     Arcs(Vec<Arc>),
-    /// Every guess led to one.
+    /// Every branch of the search ended in a cycle.
     Guesses,
 }
 
-/// The most memory for the table of ways, in bytes.
+/// The memory limit of the reachability matrix, in bytes.
 const TABLE_BYTES_MAX: usize = 256 << 20;
 
-/// The most guesses.
+/// The maximum number of branches.
 const GUESSES_MAX: usize = 2_000;
 
-/// Each guess makes a new table of ways. All of them together handle about so many words at most, which takes seconds.
+/// Each branch recomputes the reachability matrix. This limits the words processed by all of them, to a few seconds of work.
 const WORDS_MAX: usize = 1 << 30;
 
-/// Decides about the graph of `count` nodes with `arcs`. Nodes with a lower number probably come first.
+/// Solves the polygraph with `count` nodes, the known `arcs` and these `choices`. Nodes with lower numbers are tried first.
 pub(crate) fn solve(count: usize, arcs: &[Arc], choices: &[Choice], budget: &Budget<'_>) -> Solution {
     let table_bytes = count.div_ceil(64) * 8 * count;
     if TABLE_BYTES_MAX < table_bytes || budget.allow::<u8>(table_bytes).is_err() {
@@ -85,7 +80,7 @@ fn search(
         Ok(order) => order,
         Err(answer) => return answer,
     };
-    let runs_forwards = |(from, to): &Arc| order[*from as usize] < order[*to as usize];
+    let runs_forwards = |arc: &Arc| order[arc.from as usize] < order[arc.to as usize];
     let mut open = None;
     for (number, choice) in choices.iter().enumerate().filter(|(number, _)| state.made[*number].is_none()) {
         if !choice.arcs.iter().any(|arcs| arcs.iter().all(runs_forwards)) {
@@ -108,7 +103,7 @@ fn search(
     Solution::Cyclic(Reason::Guesses)
 }
 
-/// Makes every choice that has only one possible order. Returns the place of each node in an order that all arcs keep.
+/// Makes every forced choice, to a fixed point. Returns the position of each node in a topological order.
 fn propagate(
     count: usize,
     choices: &[Choice],
@@ -127,7 +122,7 @@ fn propagate(
                 continue;
             }
             let can_be =
-                |order: usize| choice.arcs[order].iter().all(|(from, to)| !reachability.reaches(*to, *from));
+                |order: usize| choice.arcs[order].iter().all(|arc| !reachability.reaches(arc.to, arc.from));
             match [can_be(0), can_be(1)] {
                 [true, true] => {}
                 [false, false] => {
@@ -144,58 +139,7 @@ fn propagate(
     }
 }
 
-/// The place of each node in an order that all arcs keep. `None` if there is a cycle.
-pub(crate) fn positions(count: usize, arcs: &[Arc]) -> Option<Vec<u32>> {
-    sorted(count, arcs).map(|order| positions_in(&order))
-}
-
-/// The place of each node in `order`.
-pub(crate) fn positions_in(order: &[u32]) -> Vec<u32> {
-    let mut positions = vec![0; order.len()];
-    (0..).zip(order).for_each(|(position, node)| positions[*node as usize] = position);
-    positions
-}
-
-/// The nodes in an order that all arcs keep, those with low numbers early. `None` if there is a cycle.
-pub(crate) fn sorted(count: usize, arcs: &[Arc]) -> Option<Vec<u32>> {
-    let (from, targets) = by_source(count, arcs.iter().copied());
-    let mut waiting = vec![0_u32; count];
-    arcs.iter().for_each(|(_, to)| waiting[*to as usize] += 1);
-    let mut ready: BinaryHeap<Reverse<u32>> =
-        (0..id(count)).filter(|node| waiting[*node as usize] == 0).map(Reverse).collect();
-    let mut order = Vec::with_capacity(count);
-    while let Some(Reverse(node)) = ready.pop() {
-        order.push(node);
-        for target in &targets[from[node as usize]..from[node as usize + 1]] {
-            waiting[*target as usize] -= 1;
-            if waiting[*target as usize] == 0 {
-                ready.push(Reverse(*target));
-            }
-        }
-    }
-    (order.len() == count).then_some(order)
-}
-
-/// The targets of all arcs, by their source, and where those of each source begin.
-pub(crate) fn by_source(
-    count: usize,
-    arcs: impl ExactSizeIterator<Item = Arc> + Clone,
-) -> (Vec<usize>, Vec<u32>) {
-    let mut from = vec![0; count + 2];
-    arcs.clone().for_each(|(source, _)| from[source as usize + 2] += 1);
-    for node in 2..from.len() {
-        from[node] += from[node - 1];
-    }
-    let mut targets = vec![0; arcs.len()];
-    for (source, target) in arcs {
-        let next = &mut from[source as usize + 1];
-        targets[*next] = target;
-        *next += 1;
-    }
-    (from, targets)
-}
-
-/// Which nodes lead to which, a bit each.
+/// The transitive closure, as a bit matrix.
 struct Reachability {
     bits: Vec<u64>,
     width: usize,
@@ -205,17 +149,17 @@ impl Reachability {
     fn new(count: usize, arcs: &[Arc], order: &[u32]) -> Self {
         let width = count.div_ceil(64);
         let mut reachability = Self { bits: vec![0; width * count], width };
-        let (from, targets) = by_source(count, arcs.iter().copied());
+        let adjacency = Adjacency::new(count, arcs.iter().copied());
         for node in order.iter().rev().map(|node| *node as usize) {
             reachability.bits[node * width + node / 64] |= 1 << (node % 64);
-            for target in &targets[from[node]..from[node + 1]] {
+            for target in adjacency.successors(id(node)) {
                 reachability.add(node, *target as usize);
             }
         }
         reachability
     }
 
-    /// `node` also leads to everything that `target` leads to.
+    /// `node` also reaches everything that `target` reaches.
     fn add(&mut self, node: usize, target: usize) {
         let width = self.width;
         let [node, target] = [node, target].map(|position| position * width..(position + 1) * width);
@@ -233,21 +177,21 @@ impl Reachability {
 mod tests {
     use super::*;
 
-    fn choice(one: &[Arc], other: &[Arc]) -> Choice {
-        Choice { arcs: [one.to_vec(), other.to_vec()] }
+    fn choice(one: Arc, other: Arc) -> Choice {
+        Choice { arcs: [vec![one], vec![other]] }
     }
 
     #[test]
     fn two_impossible_orders_are_the_reason() {
-        let choices = [choice(&[(0, 1)], &[(1, 0)]), choice(&[(1, 2)], &[(2, 1)])];
+        let choices = [choice(Arc::new(0, 1), Arc::new(1, 0)), choice(Arc::new(1, 2), Arc::new(2, 1))];
         assert_eq!(
-            solve(3, &[(2, 0), (0, 1)], &choices, &Budget::until(&|| true)),
+            solve(3, &[Arc::new(2, 0), Arc::new(0, 1)], &choices, &Budget::until(&|| true)),
             Solution::Acyclic(vec![1, 2, 0])
         );
-        let same = [choice(&[(1, 0)], &[(1, 0)])];
+        let same = [choice(Arc::new(1, 0), Arc::new(1, 0))];
         assert_eq!(
-            solve(2, &[(0, 1)], &same, &Budget::until(&|| true)),
-            Solution::Cyclic(Reason::Choice(0, vec![(0, 1)]))
+            solve(2, &[Arc::new(0, 1)], &same, &Budget::until(&|| true)),
+            Solution::Cyclic(Reason::Choice(0, vec![Arc::new(0, 1)]))
         );
     }
 
@@ -257,8 +201,8 @@ mod tests {
         for _ in 0..3_000 {
             let count = rng.usize(2..7);
             let mut arcs = |most: usize| {
-                let arcs = (0..most).map(|_| (rng.u32(0..count as u32), rng.u32(0..count as u32)));
-                arcs.filter(|(from, to)| from != to).collect::<Vec<_>>()
+                let arcs = (0..most).map(|_| Arc::new(rng.u32(0..count as u32), rng.u32(0..count as u32)));
+                arcs.filter(|arc| arc.from != arc.to).collect::<Vec<_>>()
             };
             let known = arcs(3);
             let choices: Vec<Choice> = (0..4).map(|_| Choice { arcs: [arcs(2), arcs(2)] }).collect();
@@ -271,7 +215,7 @@ mod tests {
             match solve(count, &known, &choices, &Budget::until(&|| true)) {
                 Solution::Acyclic(positions) => {
                     let is_kept = |arcs: &Vec<Arc>| {
-                        arcs.iter().all(|(from, to)| positions[*from as usize] < positions[*to as usize])
+                        arcs.iter().all(|arc| positions[arc.from as usize] < positions[arc.to as usize])
                     };
                     let is_some_kept = |choice: &Choice| choice.arcs.iter().any(is_kept);
                     assert!(is_kept(&known) && choices.iter().all(is_some_kept), "{known:?} {choices:?}");

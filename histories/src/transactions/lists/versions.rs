@@ -1,5 +1,5 @@
-//! The order of the versions of lists: the elements of the longest list that was read of a key are in the order in which they were
-//! appended, and every other read returned a beginning of it.
+//! Derives the version order of lists. The longest read of a key shows the order of its appends, and every other read must be a prefix of
+//! it.
 
 use std::collections::BTreeSet;
 
@@ -8,18 +8,18 @@ use crate::transactions::history::{Access, History, Key, Start, Status, TxnId, V
 use crate::transactions::phenomenon::Phenomenon;
 use crate::transactions::version_order::{NONE, VersionOrder};
 
-/// The order of the lists of a history, and what contradicts every order.
+/// The version order of a history, and the reads that contradict every order.
 pub(crate) struct Lists<'a> {
     history: &'a History,
     /// The longest list of each key.
     longest: Vec<&'a [Version]>,
-    /// Who read it.
+    /// The transaction that read it.
     readers: Vec<TxnId>,
-    /// Who appended each version; [`NONE`] for nobody.
+    /// The transaction that appended each version, or [`NONE`].
     appenders: Vec<u32>,
-    /// How many elements of the longest list come before the first one that was rolled back.
+    /// The number of elements in the longest list before the first aborted one.
     committed_prefix_len: Vec<usize>,
-    /// How many elements of the longest list were there at the start, unless somebody read fewer.
+    /// The number of elements in the longest list that were there initially, unless a read returned fewer.
     initial: Vec<usize>,
     /// Whether its transaction appended more to the same key.
     is_intermediate: Vec<bool>,
@@ -50,14 +50,14 @@ impl Seen {
     }
 }
 
-/// Who read which slot, and who appended what nobody read.
+/// The reads of each slot, and the appends that no read observed.
 struct Placed {
     reads: Vec<(u32, TxnId)>,
     unread: Vec<(Key, TxnId)>,
 }
 
 impl<'a> Lists<'a> {
-    /// Finds the order. The error names an element that was appended twice: then nobody can say who wrote it.
+    /// Derives the order. The error is an element that was appended twice, so that its writer is ambiguous.
     pub(crate) fn of(history: &'a History) -> Result<Self, Version> {
         let keys = history.key_count();
         let mut lists = Self {
@@ -89,7 +89,7 @@ impl<'a> Lists<'a> {
         for (txn, _, accesses) in committed {
             for access in accesses.iter().rev() {
                 if let Access::List(key, list) = *access {
-                    // What a transaction sees of its own need not be there before others have committed.
+                    // A transaction's own appends may still be ordered after those of others, so they are not part of the list yet.
                     let (mut list, key) = (self.history.list(key, list), key.0 as usize);
                     if list.len() < self.longest[key].len().max(1) {
                         continue;
@@ -132,7 +132,7 @@ impl<'a> Lists<'a> {
         (appender != NONE).then_some(TxnId(appender))
     }
 
-    /// Whether a version never was one, because its transaction was rolled back.
+    /// Whether the transaction that appended `version` aborted.
     fn is_aborted(&self, version: Version) -> bool {
         self.appender(version).is_some_and(|txn| self.history.status(txn) == Status::Aborted)
     }
@@ -150,7 +150,7 @@ impl<'a> Lists<'a> {
             let (list, reader) = (self.longest[key], self.readers[key]);
             self.committed_prefix_len
                 .push(list.iter().position(|version| self.is_aborted(*version)).unwrap_or(list.len()));
-            // What is there before everything that was appended was there at the start.
+            // A prefix that nobody appended is the initial state.
             let is_initial = |version: &&Version| {
                 self.history.start == Start::Unknown && self.appender(**version).is_none()
             };
@@ -161,7 +161,7 @@ impl<'a> Lists<'a> {
                 if self.made[version.0 as usize] != NONE {
                     self.note(Phenomenon::Duplicate, reader, *version, appender);
                 } else if self.is_aborted(*version) {
-                    // Who read it is found with the reads.
+                    // Aborted reads are reported when the reads are placed.
                 } else {
                     if appender.is_none() && initial <= position {
                         self.note(Phenomenon::Phantom, reader, *version, None);
@@ -214,9 +214,9 @@ impl<'a> Lists<'a> {
                 } else if slot != NONE && slot != before.read {
                     let version =
                         list.last().copied().or_else(|| self.longest[key.0 as usize].first().copied());
-                    version
-                        .into_iter()
-                        .for_each(|version| self.note(Phenomenon::Internal, txn, version, None));
+                    if let Some(version) = version {
+                        self.note(Phenomenon::Internal, txn, version, None);
+                    }
                 }
                 self.order.slots[position] = slot;
                 if slot != NONE && reads.last() != Some(&(slot, txn)) {
@@ -272,7 +272,7 @@ impl<'a> Lists<'a> {
         slot
     }
 
-    /// `list` without what its reader had appended to it `before`. `None` if that is not its end.
+    /// `list` without the elements that its reader had appended `before`. `None` if they are not its suffix.
     fn without_own<'b>(&self, list: &'b [Version], before: Seen) -> Option<&'b [Version]> {
         let (others, own) = list.split_at(list.len().checked_sub(before.appended as usize)?);
         let mut expected = before.last;
@@ -285,7 +285,7 @@ impl<'a> Lists<'a> {
         Some(others)
     }
 
-    /// Looks at each element of a list that is no prefix of the longest one, and so was not examined with it.
+    /// Checks each element of a list that is not a prefix of the longest one, and so was not checked with it.
     fn examine_elements(&mut self, reader: TxnId, key: Key, list: &[Version]) {
         let start = &self.longest[key.0 as usize][..self.initial[key.0 as usize]];
         let mut seen = BTreeSet::new();
@@ -301,7 +301,7 @@ impl<'a> Lists<'a> {
         }
     }
 
-    /// Elements that nobody read come after all others, if their transaction took effect.
+    /// Unobserved appends follow all observed ones, if their transaction took effect.
     fn find_unobserved(&mut self, mut unread: Vec<(Key, TxnId)>) {
         unread.retain(|(_, txn)| self.order.took_effect(self.history, *txn));
         unread.sort_unstable();
@@ -309,14 +309,14 @@ impl<'a> Lists<'a> {
         let mut from = 0;
         for key in 0..id(self.longest.len()) {
             let to = from + unread[from..].partition_point(|(other, _)| other.0 <= key);
-            self.order.unobserved_ranges.push((id(from), id(to)));
+            self.order.unobserved_ranges.push(id(from)..id(to));
             from = to;
         }
         self.order.unobserved = unread.into_iter().map(|(_, txn)| txn.0).collect();
     }
 }
 
-/// Whether `longest` begins with `list`. Mostly they are the same memory.
+/// Whether `list` is a prefix of `longest`. Usually they share their memory.
 fn is_prefix(list: &[Version], longest: &[Version]) -> bool {
     let same = longest.get(..list.len());
     same.is_some_and(|same| std::ptr::eq(same, list) || same == list)

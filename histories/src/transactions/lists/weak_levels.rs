@@ -1,37 +1,57 @@
-//! What a transaction should have seen, because it saw something that came later: the other writes of a transaction that it read from
-//! (read atomic), and everything that had led to what it read (causal). A transaction reads from the writer of every element of a list.
+//! Read atomic and causal consistency for lists. A transaction must see all writes of the transactions that it read from, or of its whole
+//! causal past. Reading a list counts as reading from the writer of every element.
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use crate::transactions::budget::{Budget, Exhausted};
 use crate::transactions::finding::{Dependency, Finding, Proof, Step};
-use crate::transactions::graph::dependencies::{Edge, EdgeKind};
-use crate::transactions::graph::subgraph::{CycleClass, CyclicSubgraph};
+use crate::transactions::graph::cycle_class::CycleClass;
+use crate::transactions::graph::dependencies::EdgeKind;
+use crate::transactions::graph::subgraph::{CyclicSubgraph, SourcedEdge};
 use crate::transactions::history::{Access, History, Key, TxnId, Version, id};
 use crate::transactions::phenomenon::{Phenomenon, Reach};
 use crate::transactions::version_order::{NONE, VersionOrder};
 
-/// The search for causal violations looks at most at so many edges.
+/// The search for causal violations follows at most this many edges.
 const STEPS_MAX: usize = 2_000_000_000;
 
-/// The past of the transactions in a knot. Others are in no cycle, so they missed nothing.
+/// Only transactions in the cyclic subgraph are checked, because each of these anomalies is a cycle.
 pub(crate) struct WeakLevels<'a> {
     history: &'a History,
     order: &'a VersionOrder,
     subgraph: &'a CyclicSubgraph,
     budget: &'a Budget<'a>,
-    /// The node of each transaction in the knot, or [`NONE`].
+    /// Each transaction's node in the subgraph, or [`NONE`].
     nodes: Vec<u32>,
 }
 
-/// A write that a transaction missed.
+/// An rw dependency.
 #[derive(Debug, Clone, Copy)]
 struct Missed {
     reader: TxnId,
     writer: TxnId,
     key: Key,
     version: Version,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct SlotRead {
+    key: Key,
+    slot: u32,
+    reader: TxnId,
+}
+
+/// Ordered by slot, so the greatest write of a key is its latest.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct SlotWrite {
+    slot: u32,
+    writer: u32,
+    version: Version,
+}
+
+impl SlotWrite {
+    const NONE: Self = Self { slot: 0, writer: NONE, version: Version::INITIAL };
 }
 
 impl Missed {
@@ -60,7 +80,7 @@ impl<'a> WeakLevels<'a> {
         self.subgraph.nodes.iter().take_while(move |node| (**node as usize) < txns).map(|node| TxnId(*node))
     }
 
-    /// What others had written when `txn` read: the key and the slot.
+    /// The key and slot of each external read of `txn`.
     fn reads(&self, txn: TxnId) -> impl Iterator<Item = (Key, u32)> {
         let positions = self.history.positions(txn).filter(|position| self.order.slots[*position] != NONE);
         positions.filter_map(|position| match self.history.access(position) {
@@ -71,7 +91,7 @@ impl<'a> WeakLevels<'a> {
 
     /// The last version of each key that `txn` wrote, with its slot. One that nobody read has a slot after all others.
     fn writes(&self, txn: TxnId) -> impl Iterator<Item = (Key, Version, u32)> {
-        // What was rolled back, or never took effect, was not missed.
+        // Writes that never took effect cannot be missed.
         let positions =
             if self.order.took_effect(self.history, txn) { self.history.positions(txn) } else { 0..0 };
         positions.filter_map(|position| match self.history.access(position) {
@@ -82,7 +102,7 @@ impl<'a> WeakLevels<'a> {
         })
     }
 
-    /// The elements of a list that ends in `slot` and has been read up to `known`, the last one first, if their writers are in the knot.
+    /// The elements after slot `known` up to `slot`, last first, whose writers are in the subgraph.
     fn elements(&self, known: u32, slot: u32) -> impl Iterator<Item = (TxnId, Version)> {
         let slots = (known + 1..=slot).rev().map(|slot| slot as usize);
         let elements = slots.map(|slot| (TxnId(self.order.writers[slot]), self.order.versions[slot]));
@@ -91,7 +111,7 @@ impl<'a> WeakLevels<'a> {
             .filter(|(writer, _)| writer.0 != NONE && self.nodes[writer.0 as usize] != NONE)
     }
 
-    /// A transaction that saw one write of another one and not the others.
+    /// A fractured read: a transaction saw some writes of another, but not all.
     pub(crate) fn fractured(&self) -> Result<Option<Finding>, Exhausted> {
         let mut slots = vec![(NONE, NONE); self.history.key_count()];
         let mut last_reader = vec![NONE; self.history.len()];
@@ -119,50 +139,53 @@ impl<'a> WeakLevels<'a> {
         Ok(None)
     }
 
-    /// A transaction that missed a write that came before something that it saw.
+    /// A transaction that missed a write in its causal past.
     pub(crate) fn causal(&self) -> Result<Option<Finding>, Exhausted> {
-        let causes = self.causes()?;
-        let Some(order) = causes.reverse_order(CycleClass::G1c, Reach::Sessions, |_| true) else {
+        let causal_graph = self.causal_graph()?;
+        let Some(order) = causal_graph.reverse_order(CycleClass::G1c, Reach::Sessions) else {
             return Ok(None);
         };
-        let mut readers: Vec<(Key, u32, TxnId)> =
-            self.txns().flat_map(|txn| self.reads(txn).map(move |(key, slot)| (key, slot, txn))).collect();
-        readers.sort_unstable();
-        let mut writes: Vec<(Key, u32, TxnId, Version)> = Vec::new();
+        let mut reads: Vec<SlotRead> = Vec::new();
+        let mut writes: Vec<(Key, SlotWrite)> = Vec::new();
         for txn in self.txns() {
-            writes.extend(self.writes(txn).map(|(key, version, made)| (key, made, txn, version)));
+            reads.extend(self.reads(txn).map(|(key, slot)| SlotRead { key, slot, reader: txn }));
+            writes.extend(
+                self.writes(txn)
+                    .map(|(key, version, slot)| (key, SlotWrite { slot, writer: txn.0, version })),
+            );
         }
+        reads.sort_unstable();
         writes.sort_unstable();
-        let keys = readers.chunk_by(|one, other| one.0 == other.0);
-        let steps_per_key = causes.len() + causes.edge_count();
-        if STEPS_MAX < keys.clone().count().saturating_mul(steps_per_key) {
+        let reads_by_key = reads.chunk_by(|one, other| one.key == other.key);
+        let steps_per_key = causal_graph.len() + causal_graph.edge_count();
+        if STEPS_MAX < reads_by_key.clone().count().saturating_mul(steps_per_key) {
             return Err(Exhausted);
         }
-        // For each node: the latest write of the key that it knows of, its own ones included, and the same without them.
-        let mut known = vec![(0, NONE, Version::INITIAL); causes.len()];
-        let mut latest = known.clone();
-        for readers in keys {
+        // For each node: its own latest write of the key, and the latest one in its causal past.
+        let mut own = vec![SlotWrite::NONE; causal_graph.len()];
+        let mut latest = own.clone();
+        for reads in reads_by_key {
             self.budget.spend(steps_per_key)?;
-            let key = readers[0].0;
-            latest.fill((0, NONE, Version::INITIAL));
-            known.fill((0, NONE, Version::INITIAL));
-            let of_key = writes[writes.partition_point(|write| write.0 < key)..].iter();
-            for (_, made, txn, version) in of_key.take_while(|write| write.0 == key) {
-                known[self.node(*txn)] = (*made, txn.0, *version);
+            let key = reads[0].key;
+            latest.fill(SlotWrite::NONE);
+            own.fill(SlotWrite::NONE);
+            let first = writes.partition_point(|(written, _)| *written < key);
+            for (_, write) in writes[first..].iter().take_while(|(written, _)| *written == key) {
+                own[self.node(TxnId(write.writer))] = *write;
             }
             for node in order.iter().rev() {
-                let passed_on = known[*node as usize].max(latest[*node as usize]);
-                for edge in causes.edges(*node) {
+                let passed_on = own[*node as usize].max(latest[*node as usize]);
+                for edge in causal_graph.edges(*node) {
                     latest[edge.to as usize] = latest[edge.to as usize].max(passed_on);
                 }
             }
-            let missed = readers.iter().find_map(|(_, slot, reader)| {
-                let (made, writer, version) = latest[self.node(*reader)];
-                let is_missed = writer != NONE && writer != reader.0 && *slot < made;
-                is_missed.then_some(Missed { reader: *reader, writer: TxnId(writer), key, version })
+            let missed = reads.iter().find_map(|read| {
+                let SlotWrite { slot, writer, version } = latest[self.node(read.reader)];
+                let is_missed = writer != NONE && writer != read.reader.0 && read.slot < slot;
+                is_missed.then_some(Missed { reader: read.reader, writer: TxnId(writer), key, version })
             });
             if let Some(missed) = missed {
-                return Ok(Some(self.explain(&causes, missed)));
+                return Ok(Some(self.explain(&causal_graph, missed)));
             }
         }
         Ok(None)
@@ -173,31 +196,31 @@ impl<'a> WeakLevels<'a> {
     }
 
     /// The graph of session and wr edges. Elements that the session has read before need no edge of their own.
-    fn causes(&self) -> Result<CyclicSubgraph, Exhausted> {
-        let mut edges: Vec<(u32, Edge)> = Vec::new();
+    fn causal_graph(&self) -> Result<CyclicSubgraph, Exhausted> {
+        let mut edges: Vec<SourcedEdge> = Vec::new();
         let mut read_up_to: HashMap<(u32, Key), u32, FxBuildHasher> = HashMap::default();
         for txn in self.txns() {
             let node = id(self.node(txn));
             let sessions = self.subgraph.edges(node).iter().filter(|edge| edge.kind == EdgeKind::Session);
-            edges.extend(sessions.map(|edge| (node, *edge)));
+            edges.extend(sessions.map(|edge| SourcedEdge::new(node, edge.to, edge.kind)));
             for (key, slot) in self.reads(txn) {
                 let known = read_up_to.entry((self.history.session(txn), key)).or_insert(0);
                 for (writer, version) in self.elements(*known, slot).filter(|(writer, _)| *writer != txn) {
                     let kind = EdgeKind::Data(Dependency::ReadFrom(key, version));
-                    edges.push((id(self.node(writer)), Edge { to: node, kind }));
+                    edges.push(SourcedEdge::new(id(self.node(writer)), node, kind));
                 }
                 *known = slot.max(*known);
             }
-            self.budget.allow::<(u32, Edge)>(edges.len())?;
+            self.budget.allow::<SourcedEdge>(edges.len())?;
         }
         Ok(CyclicSubgraph::new(self.txns().map(|txn| txn.0).collect(), self.subgraph.txns, edges))
     }
 
     /// The path from the write to its reader.
-    fn explain(&self, causes: &CyclicSubgraph, missed: Missed) -> Finding {
+    fn explain(&self, causal_graph: &CyclicSubgraph, missed: Missed) -> Finding {
         let (from, to) = (id(self.node(missed.writer)), id(self.node(missed.reader)));
         let mut steps = vec![missed.step()];
-        steps.extend(causes.path(from, to, |_| true));
+        steps.extend(causal_graph.shortest_path(from, to));
         let needs_sessions = steps.iter().any(|step| step.because == Dependency::Session);
         finding(Phenomenon::Causal, if needs_sessions { Reach::Sessions } else { Reach::Data }, steps)
     }

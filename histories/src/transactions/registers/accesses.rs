@@ -1,4 +1,4 @@
-//! What the transactions on registers read and wrote. Here reads do not show the order of the versions.
+//! The external reads and final writes of transactions on registers.
 
 use crate::transactions::finding::{Proof, ReadFindings};
 use crate::transactions::history::{Access, History, Key, Start, Status, TxnId, Version, id};
@@ -8,11 +8,11 @@ use crate::transactions::version_order::NONE;
 /// The reads and writes that others can see.
 pub(crate) struct Registers<'a> {
     pub(crate) history: &'a History,
-    /// Who wrote each version; [`NONE`] for nobody.
+    /// The writer of each version, or [`NONE`].
     writers: Vec<u32>,
-    /// Whether its transaction replaced a version itself, or was rolled back.
+    /// Whether each version's transaction aborted, or overwrote it itself.
     is_aborted_or_intermediate: Vec<bool>,
-    /// The value that each key had at the start, if somebody read one that nobody wrote.
+    /// Each key's initial value, if a read returned a value that was never written.
     pub(crate) starts: Vec<Version>,
     reads: Table<Read>,
     writes: Table<(Key, Version)>,
@@ -61,7 +61,7 @@ impl Seen {
 }
 
 impl<'a> Registers<'a> {
-    /// The error names a value that two transactions wrote: then nobody can say from whom it was read.
+    /// The error is a value that two transactions wrote, so that its writer is ambiguous.
     pub(crate) fn of(history: &'a History) -> Result<Self, Version> {
         let (empty, accesses) = (|| Vec::with_capacity(history.len()), history.access_count());
         let mut registers = Self {
@@ -88,12 +88,12 @@ impl<'a> Registers<'a> {
         Ok(registers)
     }
 
-    /// What `txn` read of others, in its order.
+    /// The external reads of `txn`, in program order.
     pub(crate) fn reads(&self, txn: TxnId) -> &[Read] {
         self.reads.of(txn)
     }
 
-    /// Whether a transaction committed, or somebody read what it wrote.
+    /// Whether a transaction committed, or one of its writes was read.
     pub(crate) fn took_effect(&self, txn: TxnId) -> bool {
         self.history.status(txn) == Status::Committed || !self.writes(txn).is_empty()
     }
@@ -104,7 +104,7 @@ impl<'a> Registers<'a> {
         writes.binary_search_by_key(&key, |(key, _)| *key).ok().map(|position| writes[position].1)
     }
 
-    /// Who wrote `version`; [`NONE`] for nobody.
+    /// The writer of `version`, or [`NONE`].
     pub(crate) fn writer(&self, version: Version) -> u32 {
         if version == Version::INITIAL { NONE } else { self.writers[version.0 as usize] }
     }
@@ -143,7 +143,7 @@ impl<'a> Registers<'a> {
         })
     }
 
-    /// A value that was read and never written was there at the start, unless nothing was.
+    /// A value that was read but never written is the initial value, unless the key is known to have started empty.
     fn find_starts(&mut self) {
         if !self.writers.contains(&NONE) {
             return;

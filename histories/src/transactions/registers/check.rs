@@ -1,10 +1,10 @@
-//! Judges transactions on registers, the weakest level first.
+//! Checks transactions on registers, weakest level first.
 
 use crate::transactions::budget::Budget;
 use crate::transactions::finding::{Dependency, Finding, Proof, Step};
-use crate::transactions::graph::subgraph::CycleClass;
+use crate::transactions::graph::cycle_class::CycleClass;
 use crate::transactions::history::{Clock, TxnId};
-use crate::transactions::judge::{Judgement, level, undecided_levels};
+use crate::transactions::judgement::Judgement;
 use crate::transactions::level::Level;
 use crate::transactions::phenomenon::{Phenomenon, Reach};
 use crate::transactions::registers::accesses::Registers;
@@ -14,7 +14,7 @@ use crate::transactions::registers::weak_levels::{Refutation, Visibility, ordere
 use crate::transactions::sessions::Sessions;
 use crate::transactions::version_order::VersionOrder;
 
-/// With more transactions times sessions, causal consistency costs more than the stronger levels, which include it.
+/// Above this many transactions times sessions, causal consistency costs more than the stronger levels that imply it.
 const CAUSAL_WORK_MAX: usize = 100_000_000;
 
 /// Judges the transactions on `registers`, as far as `wanted` needs it.
@@ -23,8 +23,8 @@ pub(crate) fn judge(registers: &Registers<'_>, wanted: Level, budget: &Budget<'_
     let mut checker = RegisterChecker::new(registers, &sessions, budget);
     let is_causal_costly = CAUSAL_WORK_MAX < registers.history.len().saturating_mul(sessions.count());
     match wanted {
-        Level::ReadUncommitted | Level::ReadCommitted => checker.weaker_levels(Level::ReadCommitted),
-        Level::ReadAtomic => checker.weaker_levels(Level::ReadAtomic),
+        Level::ReadUncommitted | Level::ReadCommitted => checker.below_causal(Level::ReadCommitted),
+        Level::ReadAtomic => checker.below_causal(Level::ReadAtomic),
         _ if is_causal_costly => {
             checker.causal_last(wanted);
             return checker.judgement;
@@ -46,18 +46,18 @@ pub(crate) fn judge(registers: &Registers<'_>, wanted: Level, budget: &Budget<'_
     judgement
 }
 
-/// The transactions that took effect, in an order that keeps `level`, one of the weak ones.
+/// The transactions that took effect, in a commit order that satisfies the weak `level`.
 pub(crate) fn commits(registers: &Registers<'_>, level: Level, budget: &Budget<'_>) -> Option<Vec<TxnId>> {
     let history = registers.history;
     let sessions = Sessions::of(history);
-    let always = (history.clock() == Clock::Sessions).then_some(&sessions);
+    let session_order = (history.clock() == Clock::Sessions).then_some(&sessions);
     let (known, visibility) = match level {
         // Reads may contradict each other, and any order of the writes is possible.
         Level::ReadUncommitted => {
             return Some(history.ids().filter(|txn| registers.took_effect(*txn)).collect());
         }
-        Level::ReadCommitted => (always, always.map(|_| Visibility::EarlierReads)),
-        Level::ReadAtomic => (always, Some(Visibility::AllReads)),
+        Level::ReadCommitted => (session_order, session_order.map(|_| Visibility::EarlierReads)),
+        Level::ReadAtomic => (session_order, Some(Visibility::AllReads)),
         _ => (Some(&sessions), Some(Visibility::CausalPast)),
     };
     let mut commit_order = CommitOrder::new(registers, known, &sessions.likely_order(history)).ok()?;
@@ -68,7 +68,7 @@ pub(crate) fn commits(registers: &Registers<'_>, level: Level, budget: &Budget<'
     Some(txns.filter(|txn| registers.took_effect(*txn)).collect())
 }
 
-/// An order of all versions that leaves no cycle that breaks `class`.
+/// A version order without a cycle of this class.
 pub(crate) fn versions(
     registers: &Registers<'_>,
     class: CycleClass,
@@ -78,7 +78,7 @@ pub(crate) fn versions(
     let sessions = Sessions::of(registers.history);
     let mut checker = RegisterChecker::new(registers, &sessions, budget);
     if CAUSAL_WORK_MAX < registers.history.len().saturating_mul(sessions.count()) {
-        checker.follow_reads();
+        checker.sort_by_causality();
     } else {
         checker.weak_levels();
     }
@@ -91,7 +91,7 @@ struct RegisterChecker<'a> {
     sessions: &'a Sessions,
     budget: &'a Budget<'a>,
     judgement: Judgement,
-    /// All transactions in an order that keeps to what is known.
+    /// The best commit order found so far.
     order: Vec<u32>,
 }
 
@@ -112,7 +112,7 @@ impl<'a> RegisterChecker<'a> {
         if let Some(Ok(())) = causal {
             return;
         }
-        self.weaker_levels(Level::ReadAtomic);
+        self.below_causal(Level::ReadAtomic);
         if let Some(Err(refuted)) = causal
             && self.judgement.keeps(Level::ReadAtomic)
         {
@@ -122,24 +122,27 @@ impl<'a> RegisterChecker<'a> {
 
     /// Decides causal consistency only if the strong levels leave it open.
     fn causal_last(&mut self, wanted: Level) {
-        self.weaker_levels(Level::ReadAtomic);
+        self.below_causal(Level::ReadAtomic);
         if !self.judgement.keeps(Level::ReadAtomic) {
             return;
         }
-        self.follow_reads();
+        self.sort_by_causality();
         self.strong_levels(wanted);
         if self.judgement.surely_keeps(Level::StrongSessionSnapshotIsolation) {
             return;
         }
         if !wanted.implies(Level::Causal) {
             self.judgement.undecided.push(Level::Causal);
-        } else if let Err(refuted) = self.causal() {
+            return;
+        }
+        let causal = self.causal();
+        if let Err(refuted) = causal {
             self.note_causal(refuted);
         }
     }
 
-    /// Puts each transaction after those that it read from and those of its session, if that is possible.
-    fn follow_reads(&mut self) {
+    /// Sorts the order topologically by wr and session edges, if they are acyclic.
+    fn sort_by_causality(&mut self) {
         if let Ok(commit_order) = CommitOrder::new(self.registers, Some(self.sessions), &self.order) {
             self.order = commit_order.txns().to_vec();
         }
@@ -148,14 +151,14 @@ impl<'a> RegisterChecker<'a> {
     fn note_causal(&mut self, refuted: Refutation) {
         match refuted {
             Refutation::TooLarge => self.judgement.undecided.push(Level::Causal),
-            Refutation::Cycle(steps) if steps.iter().all(is_cause) => {
+            Refutation::Cycle(steps) if steps.iter().all(is_causal_edge) => {
                 self.add(Phenomenon::G1c, Reach::Sessions, steps);
             }
             Refutation::Cycle(steps) => self.add_cycle(Phenomenon::Causal, steps),
         }
     }
 
-    /// Finds an order that explains causal consistency.
+    /// Finds a causally consistent commit order.
     fn causal(&mut self) -> Result<(), Refutation> {
         let commit_order = CommitOrder::new(self.registers, Some(self.sessions), &self.order);
         let commit_order = commit_order.map_err(Refutation::Cycle)?;
@@ -165,37 +168,39 @@ impl<'a> RegisterChecker<'a> {
         Ok(())
     }
 
-    /// Read committed, and also read atomic if that is the `strongest` one that matters.
-    fn weaker_levels(&mut self, strongest: Level) {
+    /// Checks read committed, and also read atomic if that is `strongest`.
+    fn below_causal(&mut self, strongest: Level) {
         // Without times, every level keeps the order of each session.
-        let always = self.is_timeless().then_some(self.sessions);
-        if let Err(steps) = CommitOrder::new(self.registers, always, &self.order) {
+        let session_order = self.has_only_sessions().then_some(self.sessions);
+        if let Err(steps) = CommitOrder::new(self.registers, session_order, &self.order) {
             self.add(Phenomenon::G1c, Reach::Data, steps);
             return;
         }
         let fractured = if strongest == Level::ReadAtomic {
-            self.contradiction(always, Visibility::AllReads)
+            self.contradiction(session_order, Visibility::AllReads)
         } else {
             None
         };
         let is_atomic =
             strongest == Level::ReadAtomic && fractured.is_none() && self.judgement.keeps(strongest);
-        if self.is_timeless()
+        if self.has_only_sessions()
             && !is_atomic
-            && let Some(steps) = self.contradiction(always, Visibility::EarlierReads)
+            && let Some(steps) = self.contradiction(session_order, Visibility::EarlierReads)
         {
             self.add_cycle(Phenomenon::Nonmonotonic, steps);
         }
-        if let Some(steps) = fractured.filter(|_| self.judgement.keeps(Level::ReadCommitted)) {
+        if let Some(steps) = fractured
+            && self.judgement.keeps(Level::ReadCommitted)
+        {
             self.add_cycle(Phenomenon::Fractured, steps);
         }
     }
 
-    fn is_timeless(&self) -> bool {
+    fn has_only_sessions(&self) -> bool {
         self.registers.history.clock() == Clock::Sessions
     }
 
-    /// Why not every transaction saw what it must know.
+    /// A cycle that shows a read missing a write that must be visible to it.
     fn contradiction(&self, sessions: Option<&'a Sessions>, visibility: Visibility) -> Option<Vec<Step>> {
         if !self.judgement.keeps(Level::ReadCommitted) {
             return None;
@@ -209,7 +214,7 @@ impl<'a> RegisterChecker<'a> {
 
     fn add_cycle(&mut self, phenomenon: Phenomenon, steps: Vec<Step>) {
         let needs_sessions = steps.iter().any(|step| step.because == Dependency::Session);
-        let reach = if !self.is_timeless() && needs_sessions { Reach::Sessions } else { Reach::Data };
+        let reach = if !self.has_only_sessions() && needs_sessions { Reach::Sessions } else { Reach::Data };
         self.add(phenomenon, reach, steps);
     }
 
@@ -232,19 +237,19 @@ impl<'a> RegisterChecker<'a> {
             for class in [CycleClass::GNonadjacent, CycleClass::G2] {
                 // Without times, the order of the sessions belongs to every level.
                 let named = if reaches.len() == 1 { Reach::Data } else { *reach };
-                let level = level(class, named);
+                let level = class.level(named);
                 if !self.judgement.keeps(level) {
                     continue;
                 }
                 if !needed.implies(level) {
-                    self.judgement.undecided.extend(undecided_levels(class, named));
+                    self.judgement.undecided.extend(class.undecided_levels(named));
                     continue;
                 }
                 let is_first = class == CycleClass::G2 && *reach == strongest;
                 let known = if is_first { first.take() } else { None };
                 match known.unwrap_or_else(|| guess.decide(class, *reach)) {
                     LevelResult::Kept => {}
-                    LevelResult::Undecided => self.judgement.undecided.extend(undecided_levels(class, named)),
+                    LevelResult::Undecided => self.judgement.undecided.extend(class.undecided_levels(named)),
                     LevelResult::Broken(finding) => {
                         self.judgement.findings.push(Finding { reach: named, ..finding });
                     }
@@ -254,7 +259,7 @@ impl<'a> RegisterChecker<'a> {
     }
 }
 
-/// Whether a read or a session shows it.
-const fn is_cause(step: &Step) -> bool {
+/// Whether the step is a wr or session edge.
+const fn is_causal_edge(step: &Step) -> bool {
     matches!(step.because, Dependency::ReadFrom(..) | Dependency::Session)
 }

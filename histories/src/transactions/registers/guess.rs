@@ -1,25 +1,27 @@
-//! Whether the transactions on registers can be explained by some order of all writes. An order is guessed, improved by a sweep, and tried.
-//! Where it leads to a contradiction, all orders of the writes involved are examined, and the guess is corrected.
+//! Searches for a version order that satisfies a strong level. An order is guessed, repaired by a sweep, and checked for cycles. Where one
+//! remains, the polygraph of the transactions involved is solved exactly, and the guess is corrected.
 
 use std::collections::BTreeSet;
 
 use crate::transactions::budget::Budget;
 use crate::transactions::finding::{Dependency, Finding};
 use crate::transactions::graph::components::{Components, components};
-use crate::transactions::graph::dependencies::{DependencyGraph, Edge, EdgeKind, ExtraEdges};
-use crate::transactions::graph::polygraph::{self, Unordered, Writer};
+use crate::transactions::graph::cycle_class::CycleClass;
+use crate::transactions::graph::dependencies::{DependencyGraph, EdgeKind, ExtraEdges};
 use crate::transactions::graph::solver::Solution;
-use crate::transactions::graph::subgraph::{CycleClass, CyclicSubgraph};
+use crate::transactions::graph::subgraph::{CyclicSubgraph, SourcedEdge, UnorderedWrites, Writer};
+use crate::transactions::graph::topological::positions_in;
+use crate::transactions::graph::{polygraph, shortest_cycle};
 use crate::transactions::history::{Access, Clock, Key, TxnId, Version, id};
 use crate::transactions::phenomenon::Reach;
 use crate::transactions::registers::accesses::Registers;
 use crate::transactions::registers::sweep::{Stuck, sweep};
 use crate::transactions::version_order::{NONE, VersionOrder};
 
-/// More transactions are not examined together.
+/// The largest set of transactions whose polygraph is solved.
 const INVOLVED_MAX: usize = 12_000;
 
-/// The answer for one level.
+/// The result for one level.
 #[derive(Debug)]
 pub(crate) enum LevelResult {
     Kept,
@@ -32,8 +34,7 @@ pub(crate) struct Guess<'a> {
     registers: &'a Registers<'a>,
     /// For each transaction. A write with a higher number came later.
     ranks: Vec<u32>,
-    /// Whether every transaction read what it replaced. Then the reads show the order of all writes, and no other one is possible.
-    /// (arXiv 2504.02344.)
+    /// Whether there are no blind writes. The reads then determine the version order (arXiv 2504.02344).
     is_certain: bool,
     budget: &'a Budget<'a>,
 }
@@ -41,12 +42,11 @@ pub(crate) struct Guess<'a> {
 impl<'a> Guess<'a> {
     /// `order` has every transaction once.
     pub(crate) fn new(registers: &'a Registers<'a>, order: &[u32], budget: &'a Budget<'a>) -> Self {
-        let mut ranks = vec![0; order.len()];
-        (0..).zip(order).for_each(|(rank, txn)| ranks[*txn as usize] = rank);
-        Self { registers, ranks, is_certain: reads_what_it_replaces(registers, order), budget }
+        let ranks = positions_in(order);
+        Self { registers, ranks, is_certain: has_no_blind_writes(registers, order), budget }
     }
 
-    /// Decides whether there is an order without a cycle that breaks `class`.
+    /// Decides whether some version order has no cycle of this class.
     pub(crate) fn decide(&mut self, class: CycleClass, reach: Reach) -> LevelResult {
         if self.is_certain {
             let subgraph = self.graph_components(reach).0;
@@ -54,7 +54,8 @@ impl<'a> Guess<'a> {
                 return LevelResult::Kept;
             }
             let classes = [CycleClass::G0, CycleClass::G1c, class];
-            let finding = classes.into_iter().find_map(|class| subgraph.finding(class, reach));
+            let finding =
+                classes.into_iter().find_map(|class| shortest_cycle::finding(&subgraph, class, reach));
             return finding.map_or(LevelResult::Undecided, LevelResult::Broken);
         }
         if !self.budget.has_time() {
@@ -66,7 +67,8 @@ impl<'a> Guess<'a> {
         match self.swept(class, reach) {
             Ok(ranks) => self.ranks = ranks,
             Err(Stuck::Among(txns)) if txns.len() <= INVOLVED_MAX => {
-                if let Some(broken @ LevelResult::Broken(_)) = self.examine(&txns, class, reach) {
+                let result = self.examine(&txns, class, reach);
+                if let Some(broken @ LevelResult::Broken(_)) = result {
                     return broken;
                 }
             }
@@ -75,7 +77,7 @@ impl<'a> Guess<'a> {
         self.examine_contradictions(class, reach)
     }
 
-    /// Better ranks. An order that also keeps to time is much easier to find, if there is one.
+    /// Repaired ranks. An order that also respects real time is much easier to find, if there is one.
     fn swept(&self, class: CycleClass, reach: Reach) -> Result<Vec<u32>, Stuck> {
         let within = |reach| sweep(self.registers, &self.ranks, class, reach, &|| self.budget.has_time());
         let has_times = reach < Reach::Time && self.registers.history.clock() == Clock::Time;
@@ -98,16 +100,17 @@ impl<'a> Guess<'a> {
             if before == involved.len() || INVOLVED_MAX < involved.len() {
                 return LevelResult::Undecided;
             }
-            if let Some(answered) = self.examine(&involved, class, reach) {
-                return answered;
+            let result = self.examine(&involved, class, reach);
+            if let Some(result) = result {
+                return result;
             }
         }
     }
 
-    /// Examines all orders of some transactions. `None` if one is possible; that one is guessed from now on.
+    /// Solves the polygraph of the `involved` transactions. If it is acyclic, updates the guess and returns `None`.
     fn examine(&mut self, involved: &BTreeSet<u32>, class: CycleClass, reach: Reach) -> Option<LevelResult> {
         let subgraph = self.subgraph(involved, reach);
-        if let Some(finding) = subgraph.finding(class, reach) {
+        if let Some(finding) = shortest_cycle::finding(&subgraph, class, reach) {
             return Some(LevelResult::Broken(finding));
         }
         match polygraph::decide(&subgraph, class, reach, self.budget) {
@@ -122,14 +125,14 @@ impl<'a> Guess<'a> {
         }
     }
 
-    /// Adds those from whom the `involved` transactions read: what they read says something about the order of other writes.
+    /// Adds the writers that the `involved` transactions read from, because those reads constrain the order of other writes.
     fn add_sources(&self, involved: &mut BTreeSet<u32>) {
         let read = involved.iter().flat_map(|txn| self.registers.reads(TxnId(*txn)));
         let sources: Vec<u32> = read.map(|read| read.writer).filter(|writer| *writer != NONE).collect();
         involved.extend(sources);
     }
 
-    /// An order of all transactions that explains everything, if the guess is right.
+    /// The serial order of the current guess.
     pub(crate) fn serial_order(&self, reach: Reach) -> Vec<TxnId> {
         let (history, order) = (self.registers.history, self.order());
         let (_, found) = self.graph_components(reach);
@@ -138,14 +141,14 @@ impl<'a> Guess<'a> {
         txns.filter(|txn| order.took_effect(history, *txn)).collect()
     }
 
-    /// The transactions that are part of a contradiction if the guess is right.
+    /// The transactions that lie on a cycle under the current guess.
     fn contradictions(&self, class: CycleClass, reach: Reach) -> Vec<u32> {
         let txns = self.registers.history.len();
         let members = self.graph_components(reach).0.members_of_cycles(class, reach);
         members.into_iter().filter(|node| (*node as usize) < txns).collect()
     }
 
-    /// All cycles if the guess is right, and the components of the graph.
+    /// The cyclic subgraph and the strongly connected components under the current guess.
     fn graph_components(&self, reach: Reach) -> (CyclicSubgraph, Components) {
         let (history, order) = (self.registers.history, self.order());
         let graph = DependencyGraph::new(history, &order).with_time();
@@ -156,21 +159,19 @@ impl<'a> Guess<'a> {
         (CyclicSubgraph::of(&graph, extra_edges, &found, history.len()), found)
     }
 
-    /// The involved transactions take the ranks that they had together, in another order.
+    /// Redistributes the ranks of the transactions in `subgraph` according to `positions`.
     fn correct(&mut self, subgraph: &CyclicSubgraph, positions: &[u32]) {
-        let mut txns: Vec<(u32, u32)> = (0..subgraph.len())
-            .filter(|node| (subgraph.nodes[*node] as usize) < subgraph.txns)
-            .map(|node| (positions[node], subgraph.nodes[node]))
-            .collect();
-        let mut ranks: Vec<u32> = txns.iter().map(|(_, txn)| self.ranks[*txn as usize]).collect();
-        txns.sort_unstable();
+        let mut nodes: Vec<u32> = (0..id(subgraph.len())).collect();
+        nodes.sort_unstable_by_key(|node| positions[*node as usize]);
+        let txns: Vec<TxnId> = nodes.into_iter().filter_map(|node| subgraph.txn(node)).collect();
+        let mut ranks: Vec<u32> = txns.iter().map(|txn| self.ranks[txn.0 as usize]).collect();
         ranks.sort_unstable();
-        for ((_, txn), rank) in txns.into_iter().zip(ranks) {
-            self.ranks[txn as usize] = rank;
+        for (txn, rank) in txns.into_iter().zip(ranks) {
+            self.ranks[txn.0 as usize] = rank;
         }
     }
 
-    /// The order of the versions, if the guess is right.
+    /// The version order of the current guess.
     pub(crate) fn order(&self) -> VersionOrder {
         let registers = self.registers;
         let history = registers.history;
@@ -188,7 +189,7 @@ impl<'a> Guess<'a> {
                 order.add_slot(key, version, txn);
             }
             *order.lasts.last_mut().expect("every key has a slot") = true;
-            order.unobserved_ranges.push((0, 0));
+            order.unobserved_ranges.push(0..0);
         }
         order.slots = vec![NONE; history.access_count()];
         let mut reads = Vec::new();
@@ -229,7 +230,7 @@ impl<'a> Guess<'a> {
         self.registers.written(TxnId(writer), key).map_or(NONE, |version| made[version.0 as usize])
     }
 
-    /// What is known of the `involved` transactions without any guess.
+    /// The edges among the `involved` transactions that hold in every version order.
     fn subgraph(&self, involved: &BTreeSet<u32>, reach: Reach) -> CyclicSubgraph {
         let (registers, txns) = (self.registers, self.registers.history.len());
         let mut nodes: Vec<u32> = involved.iter().copied().collect();
@@ -238,14 +239,14 @@ impl<'a> Guess<'a> {
             nodes.extend(involved.iter().map(|txn| txn + id(txns)));
         }
         let position = |txn: u32| nodes[..count].binary_search(&txn).ok().map(id);
-        let mut edges: Vec<(u32, Edge)> = Vec::new();
-        let mut unordered: Vec<Unordered> = Vec::new();
+        let mut edges: Vec<SourcedEdge> = Vec::new();
+        let mut unordered: Vec<UnorderedWrites> = Vec::new();
         for (key, writers) in (0..).map(Key).zip(&registers.writers_of) {
             let writers: Vec<Writer> = writers
                 .iter()
                 .filter_map(|txn| Some(Writer { node: position(*txn)?, readers: Vec::new() }))
                 .collect();
-            unordered.push(Unordered { key, writers });
+            unordered.push(UnorderedWrites { key, writers });
         }
         for txn in involved.iter().copied() {
             let node = position(txn).expect("it is involved");
@@ -254,31 +255,31 @@ impl<'a> Guess<'a> {
                 if read.writer == NONE {
                     let missed = writers.iter().filter(|writer| writer.node != node);
                     let kind = EdgeKind::Data(Dependency::Missed(read.key, Version::INITIAL));
-                    edges.extend(missed.map(|writer| (node, Edge { to: writer.node, kind })));
+                    edges.extend(missed.map(|writer| SourcedEdge::new(node, writer.node, kind)));
                 } else if let Some(from) = position(read.writer) {
                     let kind = EdgeKind::Data(Dependency::ReadFrom(read.key, read.version));
-                    edges.push((from, Edge { to: node, kind }));
+                    edges.push(SourcedEdge::new(from, node, kind));
                     let writer = writers.binary_search_by_key(&from, |writer| writer.node);
-                    writers[writer.expect("who was read from wrote")].readers.push(node);
+                    writers[writer.expect("the source of a read is a writer")].readers.push(node);
                 }
             }
         }
-        self.add_time(&nodes[..count], reach, &mut edges);
+        self.add_session_and_realtime_edges(&nodes[..count], reach, &mut edges);
         unordered.retain(|same| 1 < same.writers.len());
         let mut subgraph = CyclicSubgraph::new(nodes, txns, edges);
         subgraph.unordered = unordered;
         subgraph
     }
 
-    /// The order of sessions and of time among `txns`.
-    fn add_time(&self, txns: &[u32], reach: Reach, edges: &mut Vec<(u32, Edge)>) {
+    /// Adds the session and real-time edges among `txns`.
+    fn add_session_and_realtime_edges(&self, txns: &[u32], reach: Reach, edges: &mut Vec<SourcedEdge>) {
         let (history, count) = (self.registers.history, id(txns.len()));
         if Reach::Sessions <= reach {
-            let mut last: Vec<(u32, u32)> =
-                (0..).zip(txns).map(|(node, txn)| (history.session(TxnId(*txn)), node)).collect();
-            last.sort_unstable();
-            for pair in last.windows(2).filter(|pair| pair[0].0 == pair[1].0) {
-                edges.push((pair[0].1, Edge { to: pair[1].1, kind: EdgeKind::Session }));
+            let session = |node: u32| history.session(TxnId(txns[node as usize]));
+            let mut nodes: Vec<u32> = (0..count).collect();
+            nodes.sort_by_key(|node| session(*node));
+            for pair in nodes.windows(2).filter(|pair| session(pair[0]) == session(pair[1])) {
+                edges.push(SourcedEdge::new(pair[0], pair[1], EdgeKind::Session));
             }
         }
         if reach == Reach::Time {
@@ -286,19 +287,19 @@ impl<'a> Guess<'a> {
             for (node, txn) in (0..).zip(txns) {
                 let later = id(txns.partition_point(|other| call(other) <= history.span(TxnId(*txn)).end));
                 if later < count {
-                    edges.push((node, Edge { to: count + later, kind: EdgeKind::Time }));
+                    edges.push(SourcedEdge::new(node, count + later, EdgeKind::Time));
                 }
-                edges.push((count + node, Edge { to: node, kind: EdgeKind::Auxiliary }));
+                edges.push(SourcedEdge::new(count + node, node, EdgeKind::Auxiliary));
                 if node + 1 < count {
-                    edges.push((count + node, Edge { to: count + node + 1, kind: EdgeKind::Auxiliary }));
+                    edges.push(SourcedEdge::new(count + node, count + node + 1, EdgeKind::Auxiliary));
                 }
             }
         }
     }
 }
 
-/// Whether, in this `order`, every transaction read the version that each of its writes replaces, apart from the initial ones.
-fn reads_what_it_replaces(registers: &Registers<'_>, order: &[u32]) -> bool {
+/// Whether, in this `order`, every transaction read each version that it overwrites, apart from initial ones.
+fn has_no_blind_writes(registers: &Registers<'_>, order: &[u32]) -> bool {
     let mut last_writer = vec![NONE; registers.history.key_count()];
     let mut read_last = vec![NONE; registers.history.key_count()];
     for txn in order {

@@ -1,23 +1,23 @@
-//! Corrects a guessed order of transactions from its beginning to its end. It decides nothing: the caller tries the order that it finds.
+//! Repairs a guessed commit order from first transaction to last. This is a heuristic: the caller verifies the order that it returns.
 //!
-//! Where a write comes between another write and its readers, it chooses an order of the two. Where neither order is possible, it takes back
-//! the latest guess that is to blame, and keeps the others (Ginsberg, *Dynamic backtracking*, 1993).
+//! Where a write falls between another write and its readers, it chooses an order for the two. If neither is possible, it retracts the
+//! latest guess in the conflict set and keeps the others (Ginsberg, *Dynamic backtracking*, 1993).
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::transactions::graph::adjacency::Arc;
+use crate::transactions::graph::cycle_class::CycleClass;
 use crate::transactions::graph::incremental_order::IncrementalOrder;
-use crate::transactions::graph::solver::Arc;
-use crate::transactions::graph::subgraph::CycleClass;
 use crate::transactions::phenomenon::Reach;
 use crate::transactions::registers::accesses::Registers;
 use crate::transactions::registers::start_commit_graph::{Overwrite, StartCommitGraph};
 use crate::transactions::version_order::NONE;
 
-/// It gives up after so many steps: a few seconds.
+/// The sweep gives up after this many steps, which take a few seconds.
 const STEPS_MAX: usize = 200_000_000;
 
-/// After so many steps it asks whether it may go on.
-const STEPS_UNASKED: usize = 1_000_000;
+/// How often the deadline is checked.
+const STEPS_BETWEEN_CHECKS: usize = 1_000_000;
 
 /// Why a sweep found no order.
 #[derive(Debug)]
@@ -27,7 +27,7 @@ pub(crate) enum Stuck {
     Unknown,
 }
 
-/// A rank for each transaction, so that no cycle breaks `class`. It begins with `ranks`.
+/// A rank for each transaction that leaves no cycle of this class, starting from `ranks`.
 pub(crate) fn sweep(
     registers: &Registers<'_>,
     ranks: &[u32],
@@ -40,9 +40,9 @@ pub(crate) fn sweep(
     let writers = vec![Vec::new(); registers.history.key_count()];
     let mut sweep = Sweep { graph, order, passed: 0, writers, choices: BTreeMap::new(), label: 0 };
     while let Some(wrong) = sweep.next_violation() {
-        let before = sweep.order.steps / STEPS_UNASKED;
+        let before = sweep.order.steps / STEPS_BETWEEN_CHECKS;
         sweep.choose(wrong)?;
-        if before < sweep.order.steps / STEPS_UNASKED && !may_go_on() {
+        if before < sweep.order.steps / STEPS_BETWEEN_CHECKS && !may_go_on() {
             return Err(Stuck::Unknown);
         }
     }
@@ -52,16 +52,16 @@ pub(crate) fn sweep(
 struct Sweep<'a> {
     graph: StartCommitGraph<'a>,
     order: IncrementalOrder,
-    /// So many moments are in order.
+    /// The first this many nodes are consistent.
     passed: u32,
-    /// Those of them that changed each key.
+    /// Those among them that wrote each key.
     writers: Vec<Vec<u32>>,
     /// By the label of their arcs.
     choices: BTreeMap<usize, (Overwrite, ConflictSet)>,
     label: usize,
 }
 
-/// What something follows from.
+/// The guesses and transactions that a conclusion depends on.
 #[derive(Debug, Default)]
 struct ConflictSet {
     guesses: BTreeSet<usize>,
@@ -77,7 +77,7 @@ impl ConflictSet {
 }
 
 impl Sweep<'_> {
-    /// Goes on to the next write that comes too early.
+    /// Advances to the next write that overwrites a version too early.
     fn next_violation(&mut self) -> Option<Overwrite> {
         loop {
             let new = self.order.at(self.passed)?;
@@ -100,7 +100,7 @@ impl Sweep<'_> {
 
     fn choose(&mut self, one: Overwrite) -> Result<(), Stuck> {
         let other = one.reversed();
-        let (write, conflicts) = match (self.against(one), self.against(other)) {
+        let (write, conflicts) = match (self.conflict(one), self.conflict(other)) {
             (None, None) => {
                 let nearest =
                     if self.backward_distance(one) <= self.backward_distance(other) { one } else { other };
@@ -115,12 +115,12 @@ impl Sweep<'_> {
     }
 
     /// Why this order of two writes is impossible, if it is.
-    fn against(&mut self, write: Overwrite) -> Option<ConflictSet> {
+    fn conflict(&mut self, write: Overwrite) -> Option<ConflictSet> {
         if write.new == NONE {
             return Some(ConflictSet::default());
         }
-        // Otherwise the way to a much later reader would visit everything that happened between.
-        let closed_by = |arc: Arc| self.order.cycle(arc, |node| self.graph.is_call_before(node, arc.0));
+        // Without this shortcut, the search for a much later reader would visit everything in between.
+        let closed_by = |arc: Arc| self.order.cycle(arc, |node| self.graph.is_call_before(node, arc.from));
         let cycle = self.graph.arcs(write).find_map(closed_by)?;
         let nodes = cycle.iter().map(|hop| hop.node).chain([write.old]);
         let own = ConflictSet {
@@ -133,12 +133,12 @@ impl Sweep<'_> {
         Some(conflicts)
     }
 
-    /// Takes back guesses that are to `blame`, until the opposite of one is possible.
+    /// Retracts guesses in `blame`, latest first, until the opposite of one is possible.
     fn backjump(&mut self, mut blame: ConflictSet) -> Result<(Overwrite, ConflictSet), Stuck> {
         while let Some(guess) = blame.guesses.pop_last() {
             let opposite = self.choices[&guess].0.reversed();
             self.retract(guess);
-            match self.against(opposite) {
+            match self.conflict(opposite) {
                 Some(conflicts) => blame = blame.and(&conflicts),
                 None => return Ok((opposite, blame)),
             }
@@ -151,12 +151,12 @@ impl Sweep<'_> {
         for (label, (write, _)) in
             self.choices.extract_if(guess.., |_, (_, conflicts)| conflicts.guesses.contains(&guess))
         {
-            self.graph.arcs(write).for_each(|(from, _)| self.order.remove(from, label));
+            self.graph.arcs(write).for_each(|arc| self.order.remove(arc.from, label));
         }
     }
 
     fn add(&mut self, write: Overwrite, mut conflicts: ConflictSet) {
-        let first = self.graph.arcs(write).map(|(_, to)| self.order.position(to)).min();
+        let first = self.graph.arcs(write).map(|arc| self.order.position(arc.to)).min();
         self.go_back_to(first.unwrap_or(self.passed));
         self.graph.arcs(write).for_each(|arc| self.order.add(arc, self.label));
         conflicts.txns.extend(self.graph.txn(write.old));

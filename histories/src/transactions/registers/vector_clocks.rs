@@ -1,4 +1,4 @@
-//! How much of each session every transaction knows, because it read from it, or from those that had read from it.
+//! Vector clocks for causal consistency: how much of each session is in a transaction's causal past.
 
 use crate::transactions::budget::{Budget, Exhausted};
 use crate::transactions::history::{Key, TxnId, id};
@@ -7,19 +7,19 @@ use crate::transactions::registers::commit_order::CommitOrder;
 use crate::transactions::sessions::Sessions;
 use crate::transactions::version_order::NONE;
 
-/// So many sessions are examined at a time. What a transaction knows of them is a line of the processor's cache.
+/// The number of sessions per pass, chosen so that a vector clock fills one cache line.
 const WIDTH: usize = 16;
 
-/// More work than this many transactions times sessions takes too long.
+/// The limit on transactions times sessions.
 const WORK_MAX: usize = 10_000_000_000;
 
-/// For each of some sessions, a place in it; 0 for none.
+/// A position in each session of the current pass; 0 for none.
 #[derive(Debug, Clone, Copy, Default)]
 #[repr(align(64))]
 struct VectorClock([u32; WIDTH]);
 
 impl VectorClock {
-    fn add(&mut self, other: &Self) {
+    fn join(&mut self, other: &Self) {
         self.0.iter_mut().zip(&other.0).for_each(|(one, other)| *one = (*one).max(*other));
     }
 
@@ -29,8 +29,8 @@ impl VectorClock {
     }
 }
 
-/// Calls `note` for each read with the latest transaction of each session that its reader knows of, and that wrote the same key. What had led
-/// to the version that was read is left out: it is older anyway.
+/// For each read and each session, calls `note` with the latest causal predecessor that wrote the same key. Predecessors of the version
+/// that was read are skipped, since they are known to be older.
 pub(crate) fn each_visible_write(
     commit_order: &CommitOrder<'_>,
     sessions: &Sessions,
@@ -57,7 +57,7 @@ pub(crate) fn each_visible_write(
     Ok(())
 }
 
-/// Some sessions, while one transaction after the other is examined.
+/// One pass over all transactions, for up to [`WIDTH`] sessions.
 struct Block<'a> {
     commit_order: &'a CommitOrder<'a>,
     sessions: &'a Sessions,
@@ -68,7 +68,7 @@ struct Block<'a> {
 }
 
 impl Block<'_> {
-    /// What `txn` knows, itself included. `clocks` has the same of those before it.
+    /// The vector clock of `txn`. `clocks` holds those of the earlier transactions.
     fn enter(
         &mut self,
         txn: TxnId,
@@ -81,7 +81,7 @@ impl Block<'_> {
         };
         let mut clock = clock_of(self.sessions.before(txn));
         for read in registers.reads(txn) {
-            clock.add(&clock_of(read.writer));
+            clock.join(&clock_of(read.writer));
         }
         for read in registers.reads(txn) {
             let source = clock_of(read.writer);
@@ -116,19 +116,28 @@ impl Block<'_> {
 
 /// The writes of each key, by session and place.
 struct Writes {
-    items: Vec<(u32, u32)>,
+    items: Vec<SessionPosition>,
     from: Vec<u32>,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct SessionPosition {
+    session: u32,
+    position: u32,
 }
 
 impl Writes {
     fn of(registers: &Registers<'_>, sessions: &Sessions) -> Self {
-        let from = beginnings(registers.writers_of.iter().map(Vec::len));
+        let from = prefix_sums(registers.writers_of.iter().map(Vec::len));
         let mut next = from.clone();
-        let mut items = vec![(0, 0); from[from.len() - 1] as usize];
+        let mut items = vec![SessionPosition::default(); from[from.len() - 1] as usize];
         for txn in sessions.txns() {
             for (key, _) in registers.writes(txn) {
                 let next = &mut next[key.0 as usize];
-                items[*next as usize] = (registers.history.session(txn), sessions.position(txn));
+                items[*next as usize] = SessionPosition {
+                    session: registers.history.session(txn),
+                    position: sessions.position(txn),
+                };
                 *next += 1;
             }
         }
@@ -138,13 +147,18 @@ impl Writes {
     /// The place of the last write of `session` up to `known`; 0 if there is none.
     fn last(&self, key: Key, session: u32, known: u32) -> u32 {
         let items = &self.items[self.from[key.0 as usize] as usize..self.from[key.0 as usize + 1] as usize];
-        let after = items.partition_point(|item| *item <= (session, known));
-        after.checked_sub(1).map(|last| items[last]).filter(|last| last.0 == session).map_or(0, |last| last.1)
+        let bound = SessionPosition { session, position: known };
+        let after = items.partition_point(|item| *item <= bound);
+        after
+            .checked_sub(1)
+            .map(|last| items[last])
+            .filter(|last| last.session == session)
+            .map_or(0, |last| last.position)
     }
 }
 
-/// Where the `counts` of several lists begin if they follow each other, and where the last one ends.
-fn beginnings(counts: impl Iterator<Item = usize>) -> Vec<u32> {
+/// The start of each list when lists of these lengths are concatenated, followed by the total.
+fn prefix_sums(counts: impl Iterator<Item = usize>) -> Vec<u32> {
     let mut from = vec![0];
     for count in counts {
         from.push(from[from.len() - 1] + id(count));

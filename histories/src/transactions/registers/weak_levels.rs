@@ -1,78 +1,92 @@
-//! What a transaction on registers should have seen, because it saw something that came later. Reads do not show the order of two writes,
-//! but a transaction that knew one of them and read the other one does. (After Biswas and Enea, *On the complexity of checking transactional
-//! consistency*, 2019, and Møldrup and Pavlogiannis, *AWDIT: an optimal weak database isolation tester*, 2025.)
+//! Read committed, read atomic and causal consistency for registers. If a write was visible to a transaction that read another version of
+//! the key, the visible write must have committed first. The level holds if these constraints are acyclic. (After Biswas and Enea, *On the
+//! complexity of checking transactional consistency*, 2019, and Møldrup and Pavlogiannis, *AWDIT: an optimal weak database isolation
+//! tester*, 2025.)
 
 use crate::transactions::budget::{Budget, Exhausted};
 use crate::transactions::finding::{Dependency, Step};
 use crate::transactions::history::{Key, TxnId, id};
 use crate::transactions::registers::accesses::Read;
-use crate::transactions::registers::commit_order::{Arc, CommitOrder};
+use crate::transactions::registers::commit_order::CommitOrder;
 use crate::transactions::registers::vector_clocks::each_visible_write;
 use crate::transactions::sessions::Sessions;
 use crate::transactions::version_order::NONE;
 
-/// What a transaction must know.
+/// The transactions whose writes must all be visible to a read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Visibility {
-    /// What it has read from before, each with all its writes.
+    /// Those that its transaction has already read from (read committed).
     EarlierReads,
-    /// What it reads from.
+    /// Those that its transaction reads from at any point (read atomic).
     AllReads,
-    /// Everything that had led to what it reads.
+    /// All causal predecessors of its transaction.
     CausalPast,
 }
 
-/// Why there is no order in which every transaction saw what it must know.
+/// Why no commit order was found.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Refutation {
     Cycle(Vec<Step>),
-    /// Nobody knows: it would take too long.
+    /// Undecided: the check would exceed its limits.
     TooLarge,
 }
 
-/// An order in which every transaction saw the last write of everything that it must know.
+/// A commit order in which every read returns the latest visible write.
 pub(crate) fn ordered<'a>(
     commit_order: CommitOrder<'a>,
     sessions: &Sessions,
     visibility: Visibility,
     budget: &Budget<'_>,
 ) -> Result<CommitOrder<'a>, Refutation> {
-    let mut search = Search { commit_order: &commit_order, sessions, arcs: Vec::new(), missed: None };
+    let mut search = Search { commit_order: &commit_order, sessions, constraints: Vec::new(), missed: None };
     match visibility {
-        Visibility::EarlierReads => search.read_before(),
-        Visibility::AllReads => search.read(),
-        Visibility::CausalPast => search.past(budget).map_err(|Exhausted| Refutation::TooLarge)?,
+        Visibility::EarlierReads => search.read_committed(),
+        Visibility::AllReads => search.read_atomic(),
+        Visibility::CausalPast => search.causal(budget).map_err(|Exhausted| Refutation::TooLarge)?,
     }
-    if let Some((reader, writer, key)) = search.missed {
-        return Err(Refutation::Cycle(search.explain(reader, writer, key)));
+    if let Some(missed) = search.missed {
+        return Err(Refutation::Cycle(search.explain(missed)));
     }
-    let arcs = search.arcs;
-    commit_order.with(&arcs).map_err(Refutation::Cycle)
+    let constraints = search.constraints;
+    commit_order.with(&constraints).map_err(Refutation::Cycle)
 }
 
 struct Search<'a> {
     commit_order: &'a CommitOrder<'a>,
     sessions: &'a Sessions,
-    arcs: Vec<Arc>,
-    /// A transaction that read the initial version of a key, and one that had written it before.
-    missed: Option<(u32, u32, Key)>,
+    constraints: Vec<Step>,
+    missed: Option<MissedWrite>,
 }
 
-/// For each key, something that belongs to one transaction or session, and its number.
-struct Marks(Vec<(u32, u32)>);
+/// `reader` read the initial version of `key` although `writer` was visible to it.
+#[derive(Debug, Clone, Copy)]
+struct MissedWrite {
+    reader: u32,
+    writer: u32,
+    key: Key,
+}
+
+/// A number per key that is valid only for the transaction or session that set it, so the table never needs clearing.
+struct Marks(Vec<Mark>);
+
+#[derive(Debug, Clone, Copy)]
+struct Mark {
+    owner: u32,
+    value: u32,
+}
 
 impl Marks {
     fn get(&self, key: Key, owner: u32) -> Option<u32> {
-        let (of, mark) = self.0[key.0 as usize];
-        (of == owner).then_some(mark)
+        let mark = self.0[key.0 as usize];
+        (mark.owner == owner).then_some(mark.value)
     }
 
-    fn set(&mut self, key: Key, owner: u32, mark: u32) {
-        self.0[key.0 as usize] = (owner, mark);
+    fn set(&mut self, key: Key, owner: u32, value: u32) {
+        self.0[key.0 as usize] = Mark { owner, value };
     }
 }
 
-/// Up to so many reads or writes are simply all looked at.
+/// Up to this many reads or writes are searched linearly.
 const SHORT: usize = 8;
 
 /// For each writer that the current transaction read from, the place of its first such read.
@@ -100,27 +114,28 @@ impl FirstReads {
 }
 
 impl Search<'_> {
-    /// `reader` knows that `writer` wrote the key of `read`.
+    /// Records that the write of `writer` to the key of `read` is visible to `reader`.
     fn note(&mut self, reader: TxnId, writer: u32, read: &Read) {
         if writer == read.writer || writer == reader.0 {
             return;
         }
         if read.writer == NONE {
-            self.missed.get_or_insert((reader.0, writer, read.key));
+            self.missed.get_or_insert(MissedWrite { reader: reader.0, writer, key: read.key });
         } else {
-            self.arcs.push((writer, read.writer, Dependency::Earlier(read.key, reader)));
+            let because = Dependency::Earlier(read.key, reader);
+            self.constraints.push(Step { from: TxnId(writer), to: TxnId(read.writer), because });
         }
     }
 
     fn marks(&self) -> Marks {
-        Marks(vec![(NONE, 0); self.commit_order.registers.history.key_count()])
+        Marks(vec![Mark { owner: NONE, value: 0 }; self.commit_order.registers.history.key_count()])
     }
 
-    fn read_before(&mut self) {
+    fn read_committed(&mut self) {
         let registers = self.commit_order.registers;
         let mut next = self.marks();
         let mut first_reads = FirstReads::new(registers.history.len());
-        // What they read from was written shortly before in this order, so it is still in the cache of the processor.
+        // In this order, the writers that a transaction reads from are likely to be in the CPU cache still.
         for txn in self.commit_order.txns().iter().map(|txn| TxnId(*txn)) {
             let reads = registers.reads(txn);
             first_reads.note(reads);
@@ -163,7 +178,7 @@ impl Search<'_> {
         }
     }
 
-    fn read(&mut self) {
+    fn read_atomic(&mut self) {
         let registers = self.commit_order.registers;
         let mut read_at = self.marks();
         let mut first_reads = FirstReads::new(registers.history.len());
@@ -180,35 +195,37 @@ impl Search<'_> {
             }
         }
         if self.commit_order.sessions.is_some() {
-            self.written_before();
+            self.read_your_writes();
         }
     }
 
-    /// Everybody knows the last write to each key in the same session.
-    fn written_before(&mut self) {
+    /// A session's last write to each key is visible to its later transactions.
+    fn read_your_writes(&mut self) {
         let registers = self.commit_order.registers;
         let mut last = self.marks();
         for txn in self.sessions.txns() {
             let session = registers.history.session(txn);
             for read in registers.reads(txn) {
-                last.get(read.key, session).into_iter().for_each(|writer| self.note(txn, writer, read));
+                if let Some(writer) = last.get(read.key, session) {
+                    self.note(txn, writer, read);
+                }
             }
             registers.writes(txn).iter().for_each(|(key, _)| last.set(*key, session, txn.0));
         }
     }
 
-    fn past(&mut self, budget: &Budget<'_>) -> Result<(), Exhausted> {
+    fn causal(&mut self, budget: &Budget<'_>) -> Result<(), Exhausted> {
         let (commit_order, sessions) = (self.commit_order, self.sessions);
         each_visible_write(commit_order, sessions, budget, |reader, writer, read| {
             self.note(reader, writer, read)
         })
     }
 
-    /// A transaction missed a write that it should have known.
-    fn explain(&self, reader: u32, writer: u32, key: Key) -> Vec<Step> {
+    /// The cycle: an rw edge, and the path that makes the write visible.
+    fn explain(&self, MissedWrite { reader, writer, key }: MissedWrite) -> Vec<Step> {
         let version = self.commit_order.registers.written(TxnId(writer), key).expect("it wrote this key");
         let because = Dependency::Missed(key, version);
         let missed = Step { from: TxnId(reader), to: TxnId(writer), because };
-        std::iter::once(missed).chain(self.commit_order.path(writer, reader)).collect()
+        std::iter::once(missed).chain(self.commit_order.shortest_path(writer, reader)).collect()
     }
 }

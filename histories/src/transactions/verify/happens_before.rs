@@ -1,10 +1,10 @@
-//! What a transaction knows of others, because it read from them, or from those that had read from them.
+//! The happens-before relation: which earlier transactions must be visible to each one.
 
 use super::{VerifyError, Visibility};
 use crate::transactions::budget::Budget;
 use crate::transactions::history::{Clock, History, TxnId};
 
-/// The past of one transaction after the other, in the order of their commits.
+/// The causal past of each transaction in turn, in commit order.
 pub(super) struct HappensBefore<'a> {
     history: &'a History,
     commits: &'a [TxnId],
@@ -13,8 +13,8 @@ pub(super) struct HappensBefore<'a> {
     /// The current transaction, and for each commit the last one that has read from it.
     number: u32,
     read_by: Vec<u32>,
-    /// For each commit, the last one of every session that led to it. Whoever sees that has seen all earlier ones of the session.
-    led: Vec<u32>,
+    /// Each commit's vector clock: the last commit of every session in its causal past.
+    clocks: Vec<u32>,
     sessions: usize,
     /// The last commit of each session so far.
     last: Vec<u32>,
@@ -32,7 +32,7 @@ impl<'a> HappensBefore<'a> {
         budget.allow::<u32>(size)?;
         let read_by = vec![0; commits.len() + 1];
         let last = vec![0; history.session_count()];
-        Ok(Self { history, commits, sees, budget, number: 0, read_by, led: vec![0; size], sessions, last })
+        Ok(Self { history, commits, sees, budget, number: 0, read_by, clocks: vec![0; size], sessions, last })
     }
 
     /// The next transaction commits.
@@ -41,7 +41,7 @@ impl<'a> HappensBefore<'a> {
         let session = self.session(number);
         let before = std::mem::replace(&mut self.last[session], number);
         self.learn(before);
-        if let Some(own) = self.led.get_mut(number as usize * self.sessions + session) {
+        if let Some(own) = self.clocks.get_mut(number as usize * self.sessions + session) {
             *own = number;
         }
         Ok(self.budget.spend(self.sessions)?)
@@ -57,10 +57,10 @@ impl<'a> HappensBefore<'a> {
         Ok(())
     }
 
-    /// The current transaction knows everything that the commit `other` knew.
+    /// Adds the causal past of the commit `other` to that of the current transaction.
     fn learn(&mut self, other: u32) {
         let row = |number: u32| number as usize * self.sessions..(number as usize + 1) * self.sessions;
-        if let Ok([known, other]) = self.led.get_disjoint_mut([row(self.number), row(other)]) {
+        if let Ok([known, other]) = self.clocks.get_disjoint_mut([row(self.number), row(other)]) {
             known.iter_mut().zip(other).for_each(|(known, other)| *known = (*known).max(*other));
         }
     }
@@ -74,7 +74,9 @@ impl<'a> HappensBefore<'a> {
             Visibility::Anything | Visibility::Snapshot => false,
             Visibility::Commits => is_timeless && has_read,
             Visibility::Transactions => has_read || is_timeless && session == self.session(self.number),
-            Visibility::HappensBefore => writer <= self.led[self.number as usize * self.sessions + session],
+            Visibility::HappensBefore => {
+                writer <= self.clocks[self.number as usize * self.sessions + session]
+            }
         }
     }
 
