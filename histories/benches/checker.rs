@@ -22,7 +22,8 @@ type Ask = fn(&mut Rng, u64) -> (Function, Value);
 
 /// Operations on a register of few values.
 fn few_values(rng: &mut Rng, _: u64) -> (Function, Value) {
-    let (old, new) = (rng.u32(0..5), rng.u32(0..5));
+    let old = rng.u32(0..5);
+    let new = rng.u32(0..5);
     match rng.u32(0..3) {
         0 => (Function::Read, Value::Null),
         1 => (Function::Write, json!(new)),
@@ -85,7 +86,8 @@ fn simulate(ask: Ask, clients: u64, operations: u64) -> (Builder, Value) {
     // The open operation of each client, with its outcome after it took effect.
     let mut open: Vec<Option<(Function, Value, Option<Outcome>)>> =
         vec![None; usize::try_from(clients).unwrap_or(0)];
-    let (mut asked, mut time) = (0, 0);
+    let mut asked = 0;
+    let mut time = 0;
     while asked < operations || open.iter().any(Option::is_some) {
         time += 1;
         let client = rng.usize(0..open.len());

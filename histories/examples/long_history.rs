@@ -20,7 +20,7 @@ fn main() -> io::Result<()> {
     let words: Vec<String> = std::env::args().skip(1).collect();
     let number = |place: usize, or: u64| {
         let word = words.get(place);
-        word.map_or(or, |word| word.parse().expect("a whole number"))
+        word.map_or(or, |word| word.parse().expect("an integer"))
     };
     let objects = match words.get(2..).unwrap_or_default() {
         [] => Objects::Registers,

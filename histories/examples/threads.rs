@@ -28,11 +28,14 @@ impl Model for Register {
 }
 
 fn main() {
-    let (store, calls, begin) = (Mutex::new(0), Mutex::new(Vec::new()), Instant::now());
+    let store = Mutex::new(0);
+    let calls = Mutex::new(Vec::new());
+    let begin = Instant::now();
     let now = || begin.elapsed().as_nanos() as u64;
     thread::scope(|threads| {
         for client in 0..4 {
-            let (store, calls) = (&store, &calls);
+            let store = &store;
+            let calls = &calls;
             threads.spawn(move || {
                 for number in 0..250 {
                     let input = (number % 2 == 0).then_some(client * 1_000 + number);

@@ -8,14 +8,14 @@ use crate::model::ModelName;
 use crate::op::Key;
 use crate::values::one_line;
 
-/// So many initial values are listed.
+/// This many initial values are listed.
 const NAMED_MAX: usize = 5;
 
 /// An assumption on which a verdict rests.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Assumption {
-    /// So many operations have no invocation, and count as called right after the previous one of their process.
+    /// This many operations have no invocation, and count as called right after the previous one of their process.
     NoInvocations(usize),
     /// Events have no process, so each operation is that of a client of its own.
     NoProcesses,
@@ -23,7 +23,7 @@ pub enum Assumption {
     LineOrder,
     /// Events of the same time are concurrent, because the file looks like one that this crate wrote.
     ConcurrentTies,
-    /// So many answers differ from their calls, and are the values that were written.
+    /// This many answers differ from their calls, and are the values that were written.
     AnswersAreValues(usize),
     /// Reads returned the answers of writes, which are taken for something other than the values written.
     AnswersAreReplies,
@@ -37,7 +37,7 @@ pub enum Assumption {
     WritesInsert,
     /// The registers started with these values.
     Starts(Vec<(Key, Value)>),
-    /// So many values that no transaction wrote were there at the start, such as this one.
+    /// This many values that no transaction wrote were there at the start, such as this one.
     Unwritten { count: usize, key: String, value: String },
     /// The history has only reads, so the model is a guess.
     Model(ModelName),

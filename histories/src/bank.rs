@@ -12,7 +12,7 @@ use crate::values::one_line;
 /// The name of the operation that moves money. In a [`History`] it is the key of a transaction.
 pub(crate) const TRANSFER: &str = "transfer";
 
-/// Balances are exact to so many decimal places.
+/// Balances are exact to this many decimal places.
 const DECIMALS: usize = 9;
 
 const UNIT: i128 = 10_i128.pow(DECIMALS as u32);
@@ -86,13 +86,18 @@ pub fn judge(history: &History, invariant: Invariant) -> Result<Option<Accounts>
         if operation.f != Function::Read && !is_transfer {
             return Err(Mismatch::new("bank", &operation, format!("does not support `{}`", operation.f)));
         }
-        let Some(answer) = operation.answer().filter(|_| !is_transfer) else { continue };
+        if is_transfer {
+            continue;
+        }
+        let Some(answer) = operation.answer() else { continue };
         let answer = history.values().json(answer);
         let accounts = found.get_or_insert(Accounts { reads: 0, accounts: 0, total: 0, wrong: Vec::new() });
         accounts.reads += 1;
         let event = u32::try_from(operation.index.0).unwrap_or(u32::MAX);
         let Some(balances) = Balances::of(&answer) else {
-            accounts.wrong.push((event, format!("{} is no list of balances", one_line(&answer.to_string()))));
+            accounts
+                .wrong
+                .push((event, format!("{} is not a list of balances", one_line(&answer.to_string()))));
             continue;
         };
         if firsts.is_empty() {
@@ -136,11 +141,12 @@ impl Balances {
     fn violations(&self, first: &Self, invariant: Invariant) -> Vec<String> {
         let mut sentences = Vec::new();
         if invariant != Invariant::Accounts && self.total() != first.total() {
-            let (now, before) = (shown(self.total()), shown(first.total()));
+            let now = shown(self.total());
+            let before = shown(first.total());
             sentences.push(format!("the accounts have {now} together, and had {before} before"));
         } else if !self.0.keys().eq(first.0.keys()) {
-            let (now, before): (BTreeSet<_>, BTreeSet<_>) =
-                (self.0.keys().collect(), first.0.keys().collect());
+            let now: BTreeSet<_> = self.0.keys().collect();
+            let before: BTreeSet<_> = first.0.keys().collect();
             sentences.extend(
                 now.difference(&before)
                     .next()
@@ -162,7 +168,7 @@ impl Balances {
     }
 }
 
-/// `Some(None)` for nil, and `None` for what is no amount. Drivers return decimals as strings, too.
+/// `Some(None)` for nil, and `None` for what is not an amount. Drivers return decimals as strings, too.
 #[expect(clippy::option_option, reason = "an account may lack its balance")]
 fn balance(value: &Value) -> Option<Option<i128>> {
     let text = match value {
@@ -182,7 +188,8 @@ fn balance(value: &Value) -> Option<Option<i128>> {
 
 fn shown(amount: i128) -> String {
     let sign = if amount < 0 { "-" } else { "" };
-    let (whole, fraction) = ((amount / UNIT).unsigned_abs(), (amount % UNIT).unsigned_abs());
+    let whole = (amount / UNIT).unsigned_abs();
+    let fraction = (amount % UNIT).unsigned_abs();
     format!("{sign}{whole}.{fraction:0DECIMALS$}").trim_end_matches('0').trim_end_matches('.').to_owned()
 }
 

@@ -47,7 +47,7 @@ pub trait Model {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Call<I, O> {
     pub input: I,
-    /// Its return value. `None` if it is unknown, for example after a time-out: the call then took effect at any time after its start, or
+    /// Its return value. `None` if it is unknown, for example after a timeout: the call then took effect at any time after its start, or
     /// never.
     pub output: Option<O>,
     /// When it started, in any unit.

@@ -9,7 +9,7 @@ pub(crate) struct Cursor<'a> {
     pub(crate) rest: &'a [u8],
 }
 
-/// Whole numbers with this many digits fit into 64 bits with their sign.
+/// Integers with this many digits fit into 64 bits with their sign.
 const DIGITS_MAX: usize = 18;
 
 /// A byte repeated eight times.
@@ -93,7 +93,7 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// The digits of a whole number without a sign. `None` if it has more than [`DIGITS_MAX`], or begins with a needless zero.
+    /// The digits of an integer without a sign. `None` if it has more than [`DIGITS_MAX`], or begins with a needless zero.
     #[inline(always)]
     pub(crate) fn digits(&mut self) -> Option<u64> {
         let (first, count) = self.some_digits();
@@ -119,14 +119,14 @@ impl<'a> Cursor<'a> {
     #[inline(always)]
     fn some_digits(&mut self) -> (u64, usize) {
         let digits = self.eight() ^ eight(b'0');
-        // The high bit of a byte is set if it is no digit. Carries only reach the bytes after such a byte.
+        // The high bit of a byte is set if it is not a digit. Carries only reach the bytes after such a byte.
         let others = (digits.wrapping_add(eight(0x76)) | digits) & HIGH_BITS;
         let count = others.trailing_zeros() as usize / 8;
         self.rest = &self.rest[count..];
         (digits, count)
     }
 
-    /// A whole number; `-0` is not one.
+    /// An integer; `-0` is not one.
     #[inline(always)]
     pub(crate) fn int(&mut self) -> Option<i64> {
         if self.peek() != Some(b'-') {

@@ -85,7 +85,7 @@ impl Reports {
     }
 }
 
-/// The names of the first fields of a request stand within so many bytes.
+/// The names of the first fields of a request stand within this many bytes.
 const FIRST_FIELDS_BYTES: usize = 200;
 
 /// Requests that made the same revision as another one.

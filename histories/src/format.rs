@@ -105,7 +105,7 @@ impl fmt::Display for Format {
     }
 }
 
-/// Reads the history in the file at `path`, which may be packed with gzip, tar or zip. In an archive of several files and in a folder the
+/// Reads the history in the file at `path`, which may be compressed with gzip, tar or zip. In an archive of several files and in a directory the
 /// history is searched for. To choose one, `path` goes on with its name: `run.zip/history.edn`.
 ///
 /// # Errors
@@ -130,7 +130,7 @@ pub fn read_file_with(path: &Path, options: Options) -> Result<Parsed, HistoryEr
     archive::read(file, &name, member.as_deref(), options)
 }
 
-/// Gives the text of the file at `path` to `reader`, unpacked as by [`read_file`] and as UTF-8. For formats that this crate does not know.
+/// Gives the text of the file at `path` to `reader`, decompressed as by [`read_file`] and as UTF-8. For formats that this crate does not know.
 ///
 /// # Errors
 /// Why there is no text, or the error of `reader`.

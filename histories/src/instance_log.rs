@@ -1,6 +1,6 @@
 //! Checks the logs of a replicated log: the values that each node was proposed and committed.
 //!
-//! The format is that of the course program YASP, with one file for each node: a line `generate
+//! The format is that of the Paxos exercise YASP, with one file for each node: a line `generate
 //! Instance[DATA] in seq N at TIME` for each proposal, and `commit Instance[DATA] in seq N at TIME`. The
 //! rules:
 //!

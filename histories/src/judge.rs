@@ -113,7 +113,7 @@ fn operations(history: &History, promise: &Promise, limits: &Limits<'_>) -> Resu
     }
     let is_transactional = match promise.subject {
         Some(Subject::Etcd) => {
-            return Err(Unfit::Promise("--model etcd: these are no requests to etcd".to_owned()));
+            return Err(Unfit::Promise("--model etcd: these are not requests to etcd".to_owned()));
         }
         Some(Subject::Bank) => return summary::bank(history, promise),
         None if is_bank(history) => return summary::bank(history, promise),

@@ -177,7 +177,7 @@ impl ModelName {
     }
 }
 
-/// Whether all answered reads returned whole numbers, and there is at least one.
+/// Whether all answered reads returned integers, and there is at least one.
 fn reads_numbers(history: &History) -> bool {
     let reads = history.operations().iter().filter(|operation| operation.f == Function::Read);
     let mut answers = reads.filter_map(|read| read.answer().copied()).peekable();

@@ -28,7 +28,7 @@ pub struct Proof(Form);
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Form {
     /// An order of the operations of each object, and the objects that started with values of their own.
-    Orders(Certified, certificate::InitialValues),
+    Orders(Certified, certificate::Starts),
     Commits {
         certificate: transactions::Certificate,
         /// `None` if values that nobody wrote may have been there.
@@ -41,7 +41,7 @@ enum Form {
 /// What a certificate claims.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Claim {
-    /// So many operations on so many objects are linearizable.
+    /// This many operations on this many objects are linearizable.
     Linearizable { model: ModelName, operations: u64, objects: usize },
     /// The transactions keep this level.
     Isolation(Level),
@@ -205,7 +205,7 @@ impl Proof {
         let rest = io::read_to_string(input).map_err(|error| unreadable(name, &error))?;
         let extras = if rest.trim().is_empty() { Ok(Extras::default()) } else { serde_json::from_str(&rest) };
         let Extras { initial, sources } = extras.map_err(|error| {
-            refused(format!("no certificate of transactions: {}", one_line(&error.to_string())))
+            refused(format!("not a certificate of transactions: {}", one_line(&error.to_string())))
         })?;
         Ok(Self::of_commits(certificate, initial, Choices(sources)))
     }

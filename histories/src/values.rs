@@ -2,7 +2,7 @@
 //! each of them, and comparing two values compares two numbers.
 //!
 //! Two values have the same symbol if and only if their JSON is equal. `1` and `1.0` differ, and so do `0.0`
-//! and `-0.0`. A value takes sixteen bytes, and a string its text in addition. Small whole numbers take nothing: their symbols contain
+//! and `-0.0`. A value takes sixteen bytes, and a string its text in addition. Small integers take nothing: their symbols contain
 //! them.
 //!
 //! The accesses of transactions are the exception. Nearly all of them differ and none is compared as a whole, so a reader may store them
@@ -112,7 +112,7 @@ pub(crate) const NUMBER_TOO_LARGE: &str = "a number of more than 64 bits; write 
 /// The smallest number of an array; smaller numbers are symbols.
 const LISTS_FROM: u32 = 1 << 31;
 
-/// The symbol of zero. The symbols from here on are whole numbers.
+/// The symbol of zero. The symbols from here on are integers.
 const SMALL_FROM: u32 = LISTS_FROM - (1 << 29);
 
 /// The symbol of the first entry of [`Values::accesses`]. Smaller symbols are indexes into [`Values::kept`].
@@ -235,7 +235,7 @@ impl Values {
         }
     }
 
-    /// Adds a whole number if it is new.
+    /// Adds an integer if it is new.
     #[inline]
     pub fn intern_int(&mut self, number: i64) -> Symbol {
         Symbol::small(number).unwrap_or_else(|| self.intern_kept(Kept::Int(number)))
@@ -352,7 +352,7 @@ impl Values {
         self.kept(symbol).and_then(|kept| self.text_of(kept))
     }
 
-    /// The number, if the value is a whole number of 64 bits.
+    /// The number, if the value is an integer of 64 bits.
     #[must_use]
     pub fn int(&self, symbol: Symbol) -> Option<i64> {
         match self.kept(symbol) {
@@ -713,7 +713,8 @@ mod tests {
         let mut values = Values::default();
         for text in ["[]", "[[1],2,null]", "[\"a\",\"b\"]", "[]"] {
             let value: Value = serde_json::from_str(text).unwrap();
-            let (read, interned) = (read(&mut values, text), values.intern_item(&value));
+            let read = read(&mut values, text);
+            let interned = values.intern_item(&value);
             assert_eq!(values.datum(read), values.datum(interned), "{text}");
             assert_eq!(values.json(values.datum(read)), value);
         }

@@ -95,7 +95,9 @@ mod tests {
     use super::*;
 
     fn anomaly(sentence: &str) -> Anomaly {
-        let (key, ops, sentence) = (Some("k1".to_owned()), vec![Index(3)], sentence.to_owned());
+        let key = Some("k1".to_owned());
+        let ops = vec![Index(3)];
+        let sentence = sentence.to_owned();
         Anomaly { kind: AnomalyKind::StaleRead, key, ops, sentence, at_ns: None }
     }
 

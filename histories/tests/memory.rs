@@ -135,7 +135,8 @@ fn a_search_at_its_memory_limit_drops_places_and_allocates_no_more() {
         endless.looks
     );
 
-    let (mut decided, mut given_up) = (0, 0);
+    let mut decided = 0;
+    let mut given_up = 0;
     for sort in Sort::ALL {
         for seed in 0..2 {
             let history = hard(sort, seed);
@@ -185,7 +186,8 @@ fn every_checker_keeps_its_memory_limit() {
     const BESIDE_BYTES: usize = LIMIT_BYTES * 3 / 4;
     let _counts = COUNTS.lock();
     let [register, list, set] = [ModelName::Register, ModelName::Append, ModelName::Set].map(Sequential::new);
-    let (nothing, empty) = (json!(null), json!([]));
+    let nothing = json!(null);
+    let empty = json!([]);
     let cases: [(&dyn Checker, Function, u64, &serde_json::Value); 6] = [
         (&register, Function::Write, 500, &nothing),
         (&list, Function::Append, 500, &empty),

@@ -210,7 +210,8 @@ fn draw(shape: Shape) -> History {
     let mut builder = History::builder();
     let mut open: Vec<Option<Open>> = vec![None; shape.clients];
     let mut processes: Vec<u64> = (0..shape.clients as u64).collect();
-    let (mut asked, mut time) = (0, 0);
+    let mut asked = 0;
+    let mut time = 0;
     while asked < shape.operations || open.iter().any(Option::is_some) || world.holds.contains(&true) {
         time += 1;
         let client = world.rng.usize(0..shape.clients);

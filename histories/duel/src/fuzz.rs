@@ -67,7 +67,8 @@ pub fn long(count: u64) {
 fn run(count: u64, seeds: u64, judge: impl Fn(&mut Rng, Sort) -> (History, Result<Option<Found>, String>)) {
     let sorts = Sort::ALL.into_iter().filter(|sort| peer::supports(sort.model()));
     let mut tallies: Vec<(Sort, Tally)> = sorts.map(|sort| (sort, Tally::default())).collect();
-    let (mut all, mut undecided) = (Tally::default(), 0);
+    let mut all = Tally::default();
+    let mut undecided = 0;
     for number in 0..count {
         let place = (number % tallies.len() as u64) as usize;
         let (sort, tally) = &mut tallies[place];

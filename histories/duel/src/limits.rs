@@ -48,7 +48,8 @@ pub fn long() {
             let began = Instant::now();
             let limits = Limits { may_go_on: &|| began.elapsed() < timeout, ..Limits::default() };
             let report = Linearizable::new(family.model).judge(history, &limits);
-            let (took, verdict) = (began.elapsed(), report.expect("the model fits").verdict);
+            let took = began.elapsed();
+            let verdict = report.expect("the model fits").verdict;
             println!(
                 "| {} | {milliseconds}ms | {} | | {:.0} ms |",
                 family.name,

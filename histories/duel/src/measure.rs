@@ -1,7 +1,7 @@
 //! One measurement in its own process: time to a verdict, and memory in addition to the history.
 //!
-//! Time is processor time of all threads together, so that it does not depend on other work of the machine. (The peer starts a thread for
-//! each object, so with many objects and processors its user may wait less.)
+//! Time is CPU time of all threads together, so that it does not depend on other work of the machine. (The peer starts a thread for
+//! each object, so with many objects and CPUs its user may wait less.)
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! Reads any bytes as a packed history or an archive.
+//! Reads any bytes as a compressed history or an archive.
 #![no_main]
 
 use histories_fuzz::unpacks;

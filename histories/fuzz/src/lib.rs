@@ -75,7 +75,7 @@ pub fn is_the_same_as_file_and_stream(bytes: &[u8]) {
     }
 }
 
-/// The bytes are unpacked and parsed, or refused in one sentence with the file's name.
+/// The bytes are decompressed and parsed, or refused in one sentence with the file's name.
 pub fn unpacks(bytes: &[u8]) {
     if let Err(error) = read_packed(Cursor::new(bytes), "bytes", Options::default()) {
         let sentence = error.to_string();
@@ -112,7 +112,7 @@ fn operations(history: &History, form: Format) -> Vec<String> {
             (Function::Inc, Format::Edn) => Function::Add,
             (f, _) => f,
         };
-        let key = operation.key.filter(|_| form != Format::Porcupine);
+        let key = if form == Format::Porcupine { None } else { operation.key };
         format!("{} {f} {key:?} {} {ending}", operation.process, values.json(operation.value))
     };
     history.operations().iter().map(describe).collect()
@@ -120,7 +120,10 @@ fn operations(history: &History, form: Format) -> Vec<String> {
 
 /// Judges a short history, and checks that its certificate is valid.
 fn is_judged(history: &History) {
-    let Some(model) = ModelName::of(history).filter(|_| history.operations().len() <= OPERATIONS_MAX) else {
+    if OPERATIONS_MAX < history.operations().len() {
+return;
+}
+let Some(model) = ModelName::of(history) else {
         return;
     };
     let report = Linearizable::new(model).check(history, &Limits::default());

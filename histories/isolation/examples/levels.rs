@@ -17,7 +17,8 @@ fn show(path: &str) -> Result<(), Box<dyn std::error::Error>> {
     let text = std::fs::read_to_string(path)?;
     let begin = Instant::now();
     let history = isolation::read(&text)?.ok_or("no history of transactions")?;
-    let (read, begin) = (begin.elapsed(), Instant::now());
+    let read = begin.elapsed();
+    let begin = Instant::now();
     let judgement = isolation::judge(&history)?;
     let took = begin.elapsed();
     let names = |levels: &[Level]| levels.iter().map(|level| level.name()).collect::<Vec<_>>().join(", ");

@@ -52,7 +52,7 @@ pub fn shows_accounts(head: &str) -> bool {
     beginning(head).is_some_and(|recording| recording.history().is_some_and(bank::is_bank))
 }
 
-/// Reads `text`, whatever its format is. `None` if it is no history of transactions.
+/// Reads `text`, whatever its format is. `None` if it is not a history of transactions.
 ///
 /// # Errors
 /// When it is a history, but cannot be read to its end.
@@ -76,7 +76,7 @@ pub fn read_from(input: impl Read) -> Result<Option<History>, ReadError> {
     }
 }
 
-/// Judges `text`. `None` if it is no history of bank accounts.
+/// Judges `text`. `None` if it is not a history of bank accounts.
 ///
 /// # Errors
 /// When it cannot be read.

@@ -39,6 +39,7 @@ pub fn check_file(
         line: None,
         defect: Defect::OtherModel(mismatch),
     })?;
-    let (operations, keys) = (history.operations().len(), history.key_count());
+    let operations = history.operations().len();
+    let keys = history.key_count();
     Ok(Judged { report, warnings, operations, keys })
 }

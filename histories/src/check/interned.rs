@@ -60,7 +60,8 @@ impl<'a, M: Model> Interned<'a, M> {
 
     fn number(&mut self, state: M::State) -> u32 {
         let hasher = BuildHasherDefault::<FxHasher>::default();
-        let (hash, states) = (hasher.hash_one(&state), &mut self.states);
+        let hash = hasher.hash_one(&state);
+        let states = &mut self.states;
         if let Some(&known) = self.by_state.find(hash, |&known| states[known as usize] == state) {
             return known;
         }

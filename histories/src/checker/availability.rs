@@ -39,7 +39,8 @@ impl Outage {
     /// The part of the outage inside `window`.
     #[must_use]
     pub fn within(self, window: Window) -> Option<Self> {
-        let (from, to) = (self.from.max(window.from), self.to.min(window.to));
+        let from = self.from.max(window.from);
+        let to = self.to.min(window.to);
         (from < to).then_some(Self { from, to })
     }
 }

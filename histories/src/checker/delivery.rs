@@ -68,7 +68,8 @@ impl Checker for AtLeastOnce {
     }
 
     fn check(&self, history: &History, limits: &Limits<'_>) -> Report {
-        let (objects, deadline) = (history.by_key(), Deadline::of(limits));
+        let objects = history.by_key();
+        let deadline = Deadline::of(limits);
         let late = || Verdict::Unknown("time ran out before at-least-once had seen all queues".to_owned());
         let judge = |ids: &Vec<OperationId>| {
             if deadline.check() {
@@ -124,7 +125,8 @@ struct Queue<'a> {
 
 impl<'a> Queue<'a> {
     fn of<'b>(history: &'a History, ids: impl IntoIterator<Item = &'b OperationId>) -> Self {
-        let (elements, narrator) = (BTreeMap::new(), Narrator::new(history));
+        let elements = BTreeMap::new();
+        let narrator = Narrator::new(history);
         let mut queue = Self { history, narrator, elements, empty: None, unnamed: 0, unknown: Vec::new() };
         ids.into_iter().for_each(|&id| queue.add(id, &history.operation(id)));
         queue
@@ -254,7 +256,8 @@ impl<'a> Queue<'a> {
         }
         let first_unknown = self.unknown.iter().map(|&id| order(id).call).min().unwrap_or(u32::MAX);
         self.elements.values().filter_map(move |element| {
-            let (first, enqueue) = (element.first?, element.enqueue?);
+            let first = element.first?;
+            let enqueue = element.enqueue?;
             let before = delivered.partition_point(|(ret, ..)| *ret < order(first).call);
             let (call, other) = *latest.get(before.checked_sub(1)?)?;
             (order(enqueue).ret < call && order(other).ret < first_unknown).then_some((first, other))

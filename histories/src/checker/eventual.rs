@@ -57,16 +57,19 @@ impl Checker for Eventual {
             let reason = "the run stopped before its final reads".to_owned();
             return Report::of_objects(self.name(), vec![Verdict::Unknown(reason)]);
         }
-        let (objects, deadline) = (history.objects(), Deadline::of(limits));
+        let objects = history.objects();
+        let deadline = Deadline::of(limits);
         let adds_count = ModelName::of(history) == Some(ModelName::Counter);
         let mut verdicts = Vec::new();
         deadline.check();
         for number in deadline.limit(0..objects.len()) {
-            let (key, ids) = (objects.key(number), objects.ids(number));
+            let key = objects.key(number);
+            let ids = objects.ids(number);
             verdicts.push(Object { history, key, ids, adds_count, limits, deadline: &deadline }.judge());
         }
         if verdicts.len() < objects.len() {
-            let (seen, all) = (verdicts.len(), objects.len());
+            let seen = verdicts.len();
+            let all = objects.len();
             verdicts.push(Verdict::Unknown(format!("time ran out after {seen} of {all} keys")));
         }
         Report::of_objects(self.name(), verdicts)
@@ -145,7 +148,10 @@ impl<'a> Object<'a> {
     fn reads(&self) -> impl Iterator<Item = LastRead<'a>> {
         let answered = |(id, operation): (OperationId, Operation<'a>)| {
             let is_read = matches!(operation.f, Function::Read | Function::Get);
-            let answer = *operation.answer().filter(|_| is_read)?;
+            if !is_read {
+                return None;
+            }
+            let answer = *operation.answer()?;
             Some(LastRead { id, call: operation.order.call, ret: operation.order.ret, answer })
         };
         self.operations().filter_map(answered)
@@ -229,7 +235,8 @@ mod tests {
 
     #[test]
     fn only_the_last_read_of_a_list_counts() {
-        let (a, b) = (("append", "\"a\"", "\"a\""), ("append", "\"b\"", "?"));
+        let a = ("append", "\"a\"", "\"a\"");
+        let b = ("append", "\"b\"", "?");
         check(&[a, ("read", "null", "[]"), ("read", "null", "[\"a\"]")], None);
         check(&[a, b, ("read", "null", "[\"a\"]")], None);
         check(&[a, b, ("read", "null", "[\"b\",\"a\"]")], None);
@@ -246,7 +253,8 @@ mod tests {
 
     #[test]
     fn a_list_has_an_element_as_often_as_it_was_appended() {
-        let (a, unsure) = (("append", "1", "1"), ("append", "1", "?"));
+        let a = ("append", "1", "1");
+        let unsure = ("append", "1", "?");
         check(&[a, a, ("read", "null", "[1,1]")], None);
         check(&[a, unsure, ("read", "null", "[1,1]")], None);
         check(&[a, unsure, ("read", "null", "[1]")], None);
@@ -262,7 +270,8 @@ mod tests {
 
     #[test]
     fn a_set_contains_what_was_added_last() {
-        let (add, remove) = (("add", "1", "1"), ("remove", "1", "1"));
+        let add = ("add", "1", "1");
+        let remove = ("remove", "1", "1");
         check(&[add, add, ("read", "null", "[1]")], None);
         check(&[add, remove, add, ("read", "null", "[1]")], None);
         check(&[add, remove, ("read", "null", "[]")], None);
@@ -278,7 +287,8 @@ mod tests {
 
     #[test]
     fn a_counter_has_at_least_what_was_acknowledged() {
-        let (sure, unsure) = (("inc", "2", "2"), ("inc", "1", "?"));
+        let sure = ("inc", "2", "2");
+        let unsure = ("inc", "1", "?");
         check(&[sure, unsure, ("read", "null", "0"), ("read", "null", "2")], None);
         check(&[sure, unsure, ("read", "null", "3")], None);
         let lost = "the last read returned 1; the increments acknowledged before add up to 2, and others can have added up to 1";
@@ -299,7 +309,8 @@ mod tests {
 
     #[test]
     fn a_register_ends_with_a_value_that_was_not_replaced() {
-        let (one, two) = (("write", "1", "1"), ("write", "2", "2"));
+        let one = ("write", "1", "1");
+        let two = ("write", "2", "2");
         check(&[one, two, ("read", "null", "1"), ("read", "null", "2")], None);
         check(&[one, two, one, ("read", "null", "1")], None);
         check(&[one, ("write", "2", "?"), ("read", "null", "1")], None);
@@ -313,7 +324,8 @@ mod tests {
 
     #[test]
     fn a_register_may_hold_a_value_from_before_the_history() {
-        let (old, unsure) = (("read", "null", "5"), ("write", "1", "?"));
+        let old = ("read", "null", "5");
+        let unsure = ("write", "1", "?");
         check(&[unsure, old], None);
         check(&[old, unsure, old], None);
         let phantom = "the last read returned 5, which was never written";

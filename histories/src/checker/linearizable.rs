@@ -153,7 +153,8 @@ pub fn judge_model<M: crate::model::Model>(
     limits: &Limits<'_>,
 ) -> Result<Report, Mismatch> {
     let solver = Solver { limits, method: Method::Fitting, memory_bytes_max: limits.memory_bytes_max };
-    let (case, objects) = (Case { history, solver }, history.objects());
+    let case = Case { history, solver };
+    let objects = history.objects();
     let judged = all(&objects, case, Extent::Everything, &|case, number, _| {
         object::searched(case, LegacyModel(model()), objects.ids(number))
     });
@@ -251,7 +252,8 @@ fn all(
     let decided = work_list::decide(objects, case, extent, decide);
     let mut verdicts = Vec::with_capacity(objects.len());
     let mut certificates = Vec::with_capacity(objects.len());
-    let (mut checked_keys, mut starts) = (0, Vec::new());
+    let mut checked_keys = 0;
+    let mut starts = Vec::new();
     for (object, decided) in decided {
         let decided = match decided? {
             Decided::Started(assumed, decided) => {
@@ -275,7 +277,8 @@ fn all(
             Decided::Started(..) => unreachable!("only a plain result is inside"),
         });
     }
-    let (seen, all) = (verdicts.len(), objects.len());
+    let seen = verdicts.len();
+    let all = objects.len();
     if seen < all && !verdicts.iter().any(|verdict| matches!(verdict, Verdict::Invalid(_))) {
         verdicts.push(Verdict::Unknown(format!("time ran out after {seen} of {all} keys")));
     }

@@ -85,13 +85,14 @@ impl<'a> Narrator<'a> {
             Datum::One(_) => true,
             Datum::Many(accesses) => !accesses.iter().all(is_access),
         };
-        operation.key.filter(|_| operation.f == Function::Txn && is_own)
+        if operation.f == Function::Txn && is_own { operation.key } else { None }
     }
 
     /// The operation with its process, its times and its answer.
     pub(crate) fn describe(self, id: OperationId) -> String {
         let operation = self.operation(id);
-        let (call, process) = (self.describe_call(id), operation.process);
+        let call = self.describe_call(id);
+        let process = operation.process;
         let ret = operation.ret.unwrap_or(operation.call);
         let [called, returned] = self.history.clock().show([operation.call, ret]);
         match (operation.f, operation.answer()) {
@@ -120,7 +121,8 @@ impl<'a> Narrator<'a> {
 
     /// When the first returned and when the second was called, with enough digits to tell them apart.
     pub(crate) fn returned_called(self, first: OperationId, second: OperationId) -> [String; 2] {
-        let (first, second) = (self.operation(first), self.operation(second));
+        let first = self.operation(first);
+        let second = self.operation(second);
         self.history.clock().show([first.ret.unwrap_or(first.call), second.call])
     }
 
@@ -141,8 +143,8 @@ impl<'a> Narrator<'a> {
                     self.focus.map_or(last, |focus| focus.saturating_sub(self.items_max / 2).min(last));
                 let shown: Vec<String> =
                     symbols[from..].iter().take(self.items_max).map(|&symbol| self.value(symbol)).collect();
-                let (before, after) =
-                    (if from == 0 { "" } else { ".., " }, if from == last { "" } else { ", .." });
+                let before = if from == 0 { "" } else { ".., " };
+                let after = if from == last { "" } else { ", .." };
                 format!("[{before}{}{after}]", shown.join(", "))
             }
         }

@@ -7,7 +7,7 @@
 //! * drop an operation that changes nothing;
 //! * *loosen* an operation: it may take effect at any time after its call, or never.
 //!
-//! The operations that cannot be loosened are the proof.
+//! The operations that cannot be relaxed are the proof.
 
 pub(super) mod lost;
 pub(super) mod stale;
@@ -43,7 +43,7 @@ const STATES_CHARS_MAX: usize = 80;
 /// A small history that is not linearizable.
 #[derive(Debug)]
 pub(crate) struct Shrunk<M: Searchable> {
-    /// The operations that cannot be loosened.
+    /// The operations that cannot be relaxed.
     pub(crate) core: Vec<Span<M::Op>>,
     /// The operation at which the search through them ended.
     pub(crate) stuck: OperationId,
@@ -156,7 +156,7 @@ fn opened<M: Searchable>(model: &M, span: Span<M::Op>, from: u32) -> Option<Span
     }
 }
 
-/// Loosens as many operations as possible, first many at a time.
+/// Relaxes as many operations as possible, first many at a time.
 fn relax<M: Searchable>(model: &mut M, suspect: &mut Suspect<M>, budget: &Budget<'_>) {
     let mut steps = 0;
     let mut size = suspect.spans.len().next_power_of_two() / 2;

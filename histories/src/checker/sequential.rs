@@ -90,7 +90,8 @@ impl Sequential {
     }
 
     fn explain(self, history: &History, limits: &Limits<'_>) -> Result<(), Obstacle> {
-        let (memory_budget, deadline) = (MemoryBudget::of(limits), Deadline::of(limits));
+        let memory_budget = MemoryBudget::of(limits);
+        let deadline = Deadline::of(limits);
         let constraints = Constraints::of(history, self.model, (&memory_budget, &deadline))?;
         let mut precedence = Precedence::new(history, &constraints.order, &memory_budget)?;
         rules::apply(&constraints, &mut precedence, (&memory_budget, &deadline))?;

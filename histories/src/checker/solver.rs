@@ -55,7 +55,7 @@ impl<'a> Solver<'a> {
         spans: &[Span<M::Op>],
         explain: impl Fn(&[Span<M::Op>]) -> Option<E>,
     ) -> Solved<M, E> {
-        // A search that drops its places would try an operation with unlimited uses for ever.
+        // A search that drops its places would try an operation with unlimited uses forever.
         if self.method != Method::Forgetful
             && let Some(pooled) = pooled(model, spans)
         {
@@ -84,8 +84,10 @@ impl<'a> Solver<'a> {
         spans: &[Span<M::Op>],
         explain: impl Fn(&[Span<M::Op>]) -> Option<E>,
     ) -> Solved<M, E> {
-        let (budget, start) = (self.budget(), model.init());
-        let (mut explained, mut suspect) = (None, None);
+        let budget = self.budget();
+        let start = model.init();
+        let mut explained = None;
+        let mut suspect = None;
         let mut stalled = |model: &mut M, stuck: &Stuck<M::State>| {
             explained = explain(&[spans[stuck.span]]);
             if explained.is_none() {

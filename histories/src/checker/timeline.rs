@@ -62,7 +62,8 @@ mod tests {
         let span = |call, ret| Span { op: (), id: OperationId(0), call, ret, duty: Necessity::Must };
         let spans = [span(0, 5), span(1, FOREVER), span(2, 3), span(4, 6)];
         let edges: Vec<(Edge, u32)> = Timeline::of(&spans).collect();
-        let (call, ret) = (Edge::Call, Edge::Return);
+        let call = Edge::Call;
+        let ret = Edge::Return;
         let expected = [(call, 0), (call, 1), (call, 2), (ret, 2), (call, 3), (ret, 0), (ret, 3)];
         assert_eq!(edges, expected);
     }

@@ -143,7 +143,8 @@ impl<'a> AppendIndex<'a> {
     }
 
     fn enter(&mut self, id: OperationId, operation: &Operation<'a>, recorded: Reading<RecordedOp<'a>>) {
-        let (call, ret) = (operation.order.call, operation.order.ret);
+        let call = operation.order.call;
+        let ret = operation.order.ret;
         match recorded {
             Reading::Must(RecordedOp::Read(tokens)) => self.reads.push(Read { id, call, ret, tokens }),
             Reading::Must(RecordedOp::Append(token)) => self.enter_add(Added { id, token, call, ret }),

@@ -32,7 +32,7 @@ impl View {
 pub(super) struct Store<'a> {
     /// The value that each revision gave a key, or none if it deleted the key.
     keys: BTreeMap<&'a str, BTreeMap<i64, Option<&'a Value>>>,
-    /// The revisions that are no gaps, in their order.
+    /// The revisions that are not gaps, in their order.
     answered: Vec<i64>,
     /// What gaps may have written, and the keys that they may have deleted, each with the time of the first such call.
     unanswered: BTreeMap<(&'a str, &'a Value), i64>,
@@ -91,9 +91,11 @@ impl<'a> Store<'a> {
             earliest(self.deletable.entry(&access.put.key).or_insert(i64::MAX));
         }
         let is_unanswered = operation.input.txn.is_some() && !operation.output.is_known();
-        for Access { put, delete, .. } in operation.possible_accesses().filter(|_| is_unanswered) {
-            earliest(self.unanswered.entry((&put.key, &put.value)).or_insert(i64::MAX));
-            earliest(self.deletable.entry(&delete.key).or_insert(i64::MAX));
+        if is_unanswered {
+            for Access { put, delete, .. } in operation.possible_accesses() {
+                earliest(self.unanswered.entry((&put.key, &put.value)).or_insert(i64::MAX));
+                earliest(self.deletable.entry(&delete.key).or_insert(i64::MAX));
+            }
         }
         leased().count() as i64 + i64::from(is_unanswered)
     }
@@ -130,7 +132,7 @@ impl<'a> Store<'a> {
 
     fn wrong_read(&self, range: &Range, answer: &Answer, view: View) -> Option<String> {
         let found: BTreeSet<&str> = answer.found().iter().map(|found| found.key.as_str()).collect();
-        let cut = found.last().filter(|_| found.len() == range.limit);
+        let cut = if found.len() == range.limit { found.last() } else { None };
         let keys = self.keys.range(range.start.as_str()..).map(|(key, _)| *key);
         let due = keys.take_while(|key| range.covers(key) && cut.is_none_or(|last| key < last));
         let wrong = answer.found().iter().find_map(|found| self.wrong_value(found, view));

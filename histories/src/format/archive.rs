@@ -1,4 +1,4 @@
-//! Files that may be packed with gzip, tar or zip: a history, or all files of a run. They are unpacked while they are read.
+//! Files that may be compressed with gzip, tar or zip: a history, or all files of a run. They are decompressed while they are read.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -15,7 +15,7 @@ use super::{BUFFER_BYTES, Options, unreadable};
 use crate::history::{Defect, HistoryError, Parsed, Warning};
 use crate::values::one_line;
 
-/// How a file is packed.
+/// How a file is compressed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Packing {
     Plain,
@@ -90,7 +90,7 @@ pub(super) trait Reader<T>: Fn(&mut dyn BufRead, &str) -> Result<T, HistoryError
 
 impl<T, F: Fn(&mut dyn BufRead, &str) -> Result<T, HistoryError>> Reader<T> for F {}
 
-/// What is known of a packed file.
+/// What is known of a compressed file.
 struct Packed<'a, T> {
     name: &'a str,
     member: Option<&'a str>,
@@ -138,7 +138,7 @@ impl<T> Packed<'_, T> {
             let entry = entry.map_err(failed)?;
             let name = plain(&String::from_utf8_lossy(&entry.path_bytes()));
             self.admit(names.len() + 1, &name)?;
-            // Of several members with one name, tar unpacks the last.
+            // Of several members with one name, tar decompresses the last.
             if let Some(replaced) = places.insert(name.clone(), names.len()) {
                 names[replaced].clear();
             }
@@ -163,7 +163,7 @@ impl<T> Packed<'_, T> {
     fn admit(&self, members: usize, name: &str) -> Result<(), HistoryError> {
         if MEMBERS_MAX < members {
             return Err(self.refuse(&format!(
-                "the archive has more than {MEMBERS_MAX} members; unpack the history first"
+                "the archive has more than {MEMBERS_MAX} members; extract the history first"
             )));
         }
         if NAME_BYTES_MAX < name.len() {
@@ -178,7 +178,9 @@ impl<T> Packed<'_, T> {
                 ZipError::Io(error) => reason(&error),
                 ZipError::InvalidArchive(problem) => format!("the archive is damaged: {problem}"),
                 other => {
-                    format!("unpack this archive first, because it needs more than this program has: {other}")
+                    format!(
+                        "extract this archive first, because it needs more than this program has: {other}"
+                    )
                 }
             })
         };
@@ -188,7 +190,7 @@ impl<T> Packed<'_, T> {
         names.iter().try_for_each(|name| self.admit(names.len(), name))?;
         let (place, selected) = self.select(&names)?;
         if archive.by_index_raw(place).map_err(failed)?.encrypted() {
-            return Err(self.refuse("the archive is encrypted; unpack it first"));
+            return Err(self.refuse("the archive is encrypted; extract it first"));
         }
         let text = archive.by_index(place).map_err(failed)?;
         self.read_member(Unpacked { text, archive: self.count.clone(), bytes: 0 }, &selected)
@@ -217,7 +219,7 @@ impl<T> Packed<'_, T> {
         }
     }
 
-    /// Reads a file of an archive, which may be packed once more.
+    /// Reads a file of an archive, which may be compressed once more.
     fn read_member(&self, text: impl Read, selected: &Selected) -> Result<T, HistoryError> {
         let name = format!("{}/{}", self.name, crate::plain(&selected.name));
         let mut text = BufReader::with_capacity(BUFFER_BYTES, text);

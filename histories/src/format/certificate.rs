@@ -111,7 +111,7 @@ fn write_started(
         let own = certificate.key.as_ref().and_then(|key| starts.remove_entry(key));
         lines.push(Line { starts: own.into_iter().collect(), ..certificate.into() });
     }
-    // The registers of transactions are no objects of their own.
+    // The registers of transactions are not objects of their own.
     if let Some(first) = lines.first_mut() {
         first.starts.append(&mut starts);
     }

@@ -1,4 +1,4 @@
-//! Text that is unpacked while it is read.
+//! Text that is decompressed while it is read.
 //!
 //! An archive can be made to explode. So the text may have [`FREE_BYTES`], and beyond that [`RATIO_MAX`] times as many bytes as were read
 //! from the archive, and never more than [`BYTES_MAX`].
@@ -9,10 +9,10 @@ use std::rc::Rc;
 
 const FREE_BYTES: u64 = 64 << 20;
 
-/// Histories are packed to between a fifth and a hundredth of their size.
+/// Histories are compressed to between a fifth and a hundredth of their size.
 const RATIO_MAX: u64 = 250;
 
-/// Longer text takes minutes to unpack and read.
+/// Longer text takes minutes to decompress and read.
 const BYTES_MAX: u64 = 4 << 30;
 
 /// The number of bytes that were read from an archive.
@@ -53,11 +53,11 @@ impl<R: Read> Read for Unpacked<R> {
         let length = self.text.read(buffer).map_err(damaged)?;
         self.bytes += length as u64;
         if self.bytes > FREE_BYTES + RATIO_MAX * self.archive.0.get() {
-            let text = format!("it unpacks to more than {RATIO_MAX} times its size, so it is not a history");
+            let text = format!("it expands to more than {RATIO_MAX} times its size, so it is not a history");
             return Err(io::Error::new(ErrorKind::FileTooLarge, text));
         }
         if self.bytes > BYTES_MAX {
-            let text = format!("it unpacks to more than {} GiB; unpack it first", BYTES_MAX >> 30);
+            let text = format!("it expands to more than {} GiB; extract it first", BYTES_MAX >> 30);
             return Err(io::Error::new(ErrorKind::FileTooLarge, text));
         }
         Ok(length)

@@ -1,4 +1,4 @@
-//! Finds the history in the folder of a run, of Jepsen or of another program. Only the names of the files are read.
+//! Finds the history in the directory of a run, of Jepsen or of another program. Only the names of the files are read.
 
 use std::fs::{self, DirEntry};
 use std::io;
@@ -8,7 +8,7 @@ use super::selection::select;
 use super::unreadable;
 use crate::history::{Defect, HistoryError};
 
-/// The history that was found in a folder.
+/// The history that was found in a directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Found {
     pub path: PathBuf,
@@ -16,13 +16,13 @@ pub struct Found {
     pub reason: Option<String>,
 }
 
-/// Jepsen's store has a folder for each test, and in it one for each run.
+/// Jepsen's store has a directory for each test, and in it one for each run.
 const DEPTH_MAX: usize = 3;
 
-/// The number of files and folders that are looked at.
+/// The number of files and directories that are looked at.
 const ENTRIES_MAX: usize = 100_000;
 
-/// The history in `folder`, such as `history.edn`. If there is none, the folders in it are searched.
+/// The history in `folder`, such as `history.edn`. If there is none, the directories in it are searched.
 ///
 /// # Errors
 /// If there is none, or several.
@@ -35,8 +35,8 @@ pub fn history_in(folder: &Path) -> Result<Found, HistoryError> {
     }
 }
 
-/// The names of the files in `folder` and in the folders in it, the nearest first. Pipes, devices and links that lead nowhere are left out,
-/// and folders inside that cannot be read.
+/// The names of the files in `folder` and in the directories in it, the nearest first. Pipes, devices and links that lead nowhere are left out,
+/// and directories inside that cannot be read.
 fn files(folder: &Path) -> io::Result<Vec<String>> {
     let mut files = Vec::new();
     let mut folders = Vec::new();
@@ -67,7 +67,7 @@ fn files(folder: &Path) -> io::Result<Vec<String>> {
 enum Kind {
     /// Also a link to a file.
     File,
-    /// Not a link to a folder, because links can form a circle.
+    /// Not a link to a directory, because links can form a cycle.
     Folder,
     Other,
 }

@@ -7,7 +7,7 @@ use serde_json::Deserializer;
 
 use super::Format;
 use super::fenced::FENCE;
-use super::{log, stranger};
+use super::{log, sniff};
 
 /// What the beginning of a file shows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -33,7 +33,9 @@ impl Head {
         if sniff::has_mark(text) {
             return None;
         }
-        let (mut begin, mut is_fenced, mut titles) = (0, false, 0);
+        let mut begin = 0;
+        let mut is_fenced = false;
+        let mut titles = 0;
         for line in text.split_inclusive(|&byte| byte == b'\n') {
             if let Some(format) = format_of(&text[begin..], line) {
                 let has_elements = format == Format::Jsonl && has_elements(&text[begin..]);

@@ -178,7 +178,10 @@ impl<'a> Log<'a> {
         self.torn = self.open.take_if(is_torn).map(|open| open.line);
         self.close()?;
         let first = self.ignored.map(|(line, _)| line).or(self.message);
-        if let Some(first) = first.filter(|_| self.events.is_empty() && self.torn.is_none()) {
+        if let Some(first) = first
+            && self.events.is_empty()
+            && self.torn.is_none()
+        {
             let problem = "no line is an event such as `0 :invoke :write 3`, this one is the first";
             return Err(self.error(first, Defect::Syntax(problem.to_owned())));
         }

@@ -7,7 +7,7 @@ use std::path::Path;
 use super::head::{Head, is_other_json};
 use super::{
     BUFFER_BYTES, BYTE_ORDER_MARK, Format, HEAD_BYTES, Options, ReadOptions, edn, read_file_with, sessions,
-    stranger, unreadable,
+    sniff, unreadable,
 };
 use crate::checker::executor::Executor;
 use crate::etcd::Reports;

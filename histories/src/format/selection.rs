@@ -1,4 +1,4 @@
-//! Selects the history among the files of a folder or an archive, by their names.
+//! Selects the history among the files of a directory or an archive, by their names.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ const WHOLE: usize = 2;
 /// A single file with one of these ends may be a history, whatever its name.
 const ENDS: [&str; 6] = [".edn", ".jsonl", ".ndjson", ".json", ".txt", ".log"];
 
-/// Files with such an end that are no histories, of Jepsen and of people.
+/// Files with such an end that are not histories, of Jepsen and of people.
 const OTHERS: [&str; 8] = [
     "results.edn",
     "results.json",
@@ -24,7 +24,7 @@ const OTHERS: [&str; 8] = [
     "LICENSE.txt",
 ];
 
-/// Folders in the folder of a run, with the histories of single keys or links to other runs.
+/// Folders in the directory of a run, with the histories of single keys or links to other runs.
 const INNER: [&str; 3] = ["independent", "shrunk", "original"];
 
 /// Links to the newest run, which an archive may contain as a copy.
@@ -41,7 +41,7 @@ pub(super) struct Selected {
     pub(super) reason: Option<String>,
 }
 
-/// Selects the history among files with these names, which include their folders. They are in the folder or archive `place`.
+/// Selects the history among files with these names, which include their directories. They are in the directory or archive `place`.
 ///
 /// # Errors
 /// A sentence that says what was looked for, or names the histories if there are several.
@@ -61,7 +61,7 @@ pub(super) fn select(names: &[String], place: &str) -> Result<Selected, String> 
     if runs.keys().any(|folder| !is_in(folder, &LINKS)) {
         runs.retain(|folder, _| !is_in(folder, &LINKS));
     }
-    // A history hides those in the folders beside it.
+    // A history hides those in the directories beside it.
     let is_top = |folder: &str| !parents(folder).any(|parent| runs.contains_key(parent));
     let hidden = runs.iter().find(|(folder, _)| !is_top(folder) && !is_in(folder, &INNER));
     let found: Vec<(usize, &str)> =
@@ -78,7 +78,7 @@ pub(super) fn select(names: &[String], place: &str) -> Result<Selected, String> 
     }
 }
 
-/// The folders around `folder`; the outermost one has an empty name.
+/// The directories around `folder`; the outermost one has an empty name.
 fn parents(folder: &str) -> impl Iterator<Item = &str> {
     let named = folder.match_indices('/').map(|(end, _)| &folder[..end]);
     (!folder.is_empty()).then_some("").into_iter().chain(named)
@@ -98,7 +98,7 @@ fn single(names: &[&str], place: &str) -> Result<Selected, String> {
     }
 }
 
-/// The name without the end that shows how the file is packed.
+/// The name without the end that shows how the file is compressed.
 fn unpacked(name: &str) -> &str {
     name.strip_suffix(".gz").unwrap_or(name)
 }

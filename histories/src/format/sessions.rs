@@ -80,7 +80,8 @@ fn add(builder: &mut Builder, (writes, key, value): Line<'_>) {
 
 fn read_spaced(text: &str) -> Result<History, ReadError> {
     let mut builder = Builder::new(Clock::Sessions);
-    let (mut session, mut open) = (0, None);
+    let mut session = 0;
+    let mut open = None;
     for (number, line) in (1..).zip(text.lines()) {
         let line = clean(line);
         let is_end = line.starts_with(END_OF_SESSION);
@@ -108,12 +109,12 @@ fn read_numbered(text: &str) -> Result<History, ReadError> {
         let refused = |message: String| ReadError { line: number, message };
         let Some((access, session, txn)) = numbered(clean(line)) else {
             return Err(refused(format!(
-                "\"{}\" is no access such as r(3,7,0,12): key, value, session, transaction",
+                "\"{}\" is not an access such as r(3,7,0,12): key, value, session, transaction",
                 one_line(line)
             )));
         };
         let whole = |word: &str| {
-            word.parse::<u64>().map_err(|_| refused(format!("\"{}\" is no number", one_line(word))))
+            word.parse::<u64>().map_err(|_| refused(format!("\"{}\" is not a number", one_line(word))))
         };
         let txn = (txn != ROLLED_BACK).then(|| whole(txn)).transpose()?;
         lines.push((whole(session)?, txn, number, access));
@@ -151,7 +152,7 @@ mod tests {
 
     #[test]
     fn a_line_that_is_something_else_is_named() {
-        assert_eq!(read("w 1 5\nhello", "file").expect_err("it is no access").line, Some(2));
+        assert_eq!(read("w 1 5\nhello", "file").expect_err("it is not an access").line, Some(2));
         assert!(!recognises(b"{:type :ok}"));
     }
 }

@@ -133,7 +133,7 @@ fn events(history: &History) -> impl Iterator<Item = Event<'_>> {
 impl Event<'_> {
     /// The argument, or in an `ok` the answer.
     fn value(&self) -> Value {
-        let answer = self.operation.answer().filter(|_| self.edge == Edge::Ok);
+        let answer = if self.edge == Edge::Ok { self.operation.answer() } else { None };
         self.history.values().json(answer.unwrap_or(&self.operation.value))
     }
 
@@ -213,7 +213,7 @@ fn put_edn(line: &mut String, event: &Event<'_>) {
         key: event.operation.key.map(|key| &*key.0),
         value: event.value(),
         error: event.error(),
-        saw: event.saw().filter(|_| event.edge == Edge::Fail),
+        saw: if event.edge == Edge::Fail { event.saw() } else { None },
         node: None,
     };
     client.put(line);
@@ -221,7 +221,9 @@ fn put_edn(line: &mut String, event: &Event<'_>) {
 
 /// An event of a key-value log.
 fn put_string(line: &mut String, event: &Event<'_>) {
-    let (process, edge, f) = (event.operation.process, event.edge.name(), event.operation.f);
+    let process = event.operation.process;
+    let edge = event.edge.name();
+    let f = event.operation.f;
     put(line, format_args!("{{:process {process}, :type :{edge}, :f :{f}"));
     if let Some(key) = event.operation.key {
         line.push_str(", :key ");
@@ -234,7 +236,9 @@ fn put_string(line: &mut String, event: &Event<'_>) {
 
 /// An event of the log of a register.
 fn put_log(line: &mut String, event: &Event<'_>) {
-    let (process, edge, f) = (event.operation.process, event.edge.name(), event.operation.f);
+    let process = event.operation.process;
+    let edge = event.edge.name();
+    let f = event.operation.f;
     put(line, format_args!("INFO  jepsen.util - {process}\t:{edge}\t:{f}\t"));
     match (event.edge, event.error()) {
         (Edge::Invoke | Edge::Ok, _) | (Edge::Fail, Some(PRECONDITION_FAILED)) => {

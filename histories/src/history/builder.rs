@@ -273,7 +273,7 @@ impl Builder {
         Ok(())
     }
 
-    /// Makes room for so many operations in all.
+    /// Makes room for this many operations in all.
     pub(crate) fn expect(&mut self, operations: usize) {
         let more = operations.min(EVENTS_MAX as usize).saturating_sub(self.rows.len());
         // Without this room it only takes longer.
@@ -298,7 +298,8 @@ impl Builder {
         let mut has_unknown = false;
         if self.is_incomplete || self.has_other_answers(&values) {
             let info_values = std::mem::take(&mut self.info_values);
-            let (rows, tables) = (&mut self.rows[..], &mut self.tables);
+            let rows = &mut self.rows[..];
+            let tables = &mut self.tables;
             let deletes = self.irregularities.has_deletions;
             let completion =
                 Completion { rows, tables, values: &mut values, info_values, wanted: answers, deletes };

@@ -94,12 +94,14 @@ impl<'a> Operation<'a> {
     // Inlined, so that fields that the caller does not use are never computed.
     #[inline(always)]
     pub(super) fn of(history: &'a History, row: &Row) -> Self {
-        let (tables, values) = (&history.tables, &history.values);
+        let tables = &history.tables;
+        let values = &history.values;
         let (is_over, ending) = match row.outcome() {
             StoredOutcome::Ok(answer) => (true, Ending::Ok(values.datum(answer))),
             StoredOutcome::Fail(failure) => {
                 let (why, saw) = tables.failures[failure as usize];
-                let (error, saw) = (tables.reasons.text(why), saw.map(|saw| values.datum(saw)));
+                let error = tables.reasons.text(why);
+                let saw = saw.map(|saw| values.datum(saw));
                 (true, Ending::Fail { error, saw })
             }
             StoredOutcome::Info(why) => (false, Ending::Info { error: tables.reasons.text(why) }),

@@ -74,7 +74,8 @@ impl History {
             Datum::One(symbol) => self.values.array(symbol).is_some(),
             Datum::Many(_) => true,
         };
-        let (mut has_write, mut has_list) = (false, false);
+        let mut has_write = false;
+        let mut has_list = false;
         for row in self.rows.iter() {
             match (row.f, row.outcome()) {
                 (Function::Write, _) if !is_array(row.value) => has_write = true,

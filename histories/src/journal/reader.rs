@@ -165,7 +165,10 @@ impl<R: BufRead> Reader<R> {
             return Ok(None);
         };
         // An event may have a field of this name.
-        match fields.get("format").filter(|_| !fields.contains_key("type")) {
+        if fields.contains_key("type") {
+            return Ok(None);
+        }
+        match fields.get("format") {
             None => Ok(None),
             Some(version) if *version == FORMAT => Ok(Some(Header {
                 seed: fields.get("seed").and_then(Value::as_u64),

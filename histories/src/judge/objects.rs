@@ -55,7 +55,7 @@ pub(super) fn as_model(
         checker: name,
         operations: history.operations().len() as u64,
         keys: checked_keys,
-        assumptions: if assumed.is_empty() { Vec::new() } else { vec![Assumption::InitialValues(assumed)] },
+        assumptions: if assumed.is_empty() { Vec::new() } else { vec![Assumption::Starts(assumed)] },
         notes: Vec::new(),
         proof: is_certified.then(|| Proof::of_orders(model, &history, certificates)),
         evidence: Evidence::Operations(history),

@@ -24,7 +24,8 @@ pub(super) fn bank(history: &History, promise: &Promise) -> Result<Judged, Unfit
     let Some(Accounts { reads, accounts, total, wrong }) = bank::judge(history, invariant)? else {
         return Ok(vacuous(Subject::Bank, promise));
     };
-    let (all, accounts) = (counted(reads, "read"), counted(accounts, "bank account"));
+    let all = counted(reads, "read");
+    let accounts = counted(accounts, "bank account");
     let about = format!("{all} of {accounts}, which have {total} together");
     let mut judged = of_answers(Subject::Bank, promise, reads, about, wrong);
     if invariant == Invariant::Accounts {

@@ -18,7 +18,7 @@ use crate::transactions::sources::Choices;
 use crate::transactions::{self, Judgement, Level, Start};
 use crate::{History, Key, Limits, ModelName, Verdict};
 
-/// A history with at most so many transactions is judged for every level, a longer one for the promised level only.
+/// A history with at most this many transactions is judged for every level, a longer one for the promised level only.
 const WHOLLY_JUDGED_MAX: usize = 100_000;
 
 /// The question about a history of transactions.
@@ -280,7 +280,6 @@ fn assumed_starts(recorded: &transactions::History, starts: &InitialValues) -> V
         let value = serde_json::from_str(text).unwrap_or_else(|_| Value::from(text.as_str()));
         (Key::from(recorded.key_name(*key)), value)
     };
-    let rewritten =
-        (!starts.0.is_empty()).then(|| Assumption::InitialValues(starts.0.iter().map(start).collect()));
+    let rewritten = (!starts.0.is_empty()).then(|| Assumption::Starts(starts.0.iter().map(start).collect()));
     example.into_iter().chain(rewritten).collect()
 }

@@ -34,16 +34,14 @@ impl Counter {
             (Function::Inc | Function::Add, Datum::One(amount), _) => values
                 .int(amount)
                 .map(|amount| change(operation, CounterOp::Inc(amount)))
-                .ok_or_else(|| needs("a whole number in an increment")),
-            (Function::Inc | Function::Add, Datum::Many(_), _) => {
-                Err(needs("a whole number in an increment"))
-            }
+                .ok_or_else(|| needs("an integer in an increment")),
+            (Function::Inc | Function::Add, Datum::Many(_), _) => Err(needs("an integer in an increment")),
             (Function::Read, _, None) => Ok(Reading::Nothing),
             (Function::Read, _, Some(Datum::One(value))) if value != Symbol::NULL => values
                 .int(value)
                 .map(|value| Reading::Must(CounterOp::Read(value)))
-                .ok_or_else(|| needs("a whole number from a `read`")),
-            (Function::Read, _, Some(_)) => Err(needs("a whole number from a `read`")),
+                .ok_or_else(|| needs("an integer from a `read`")),
+            (Function::Read, _, Some(_)) => Err(needs("an integer from a `read`")),
             _ => Err(ModelName::Counter.does_not_support(operation)),
         }
     }
@@ -68,7 +66,7 @@ impl Searchable for Counter {
         match op {
             CounterOp::Inc(amount) => Some(state + i128::from(amount)),
             CounterOp::Read(value) => (state == i128::from(value)).then_some(state),
-            CounterOp::IncUnknown => unreachable!("`Unsure` judges such counters"),
+            CounterOp::IncUnknown => unreachable!("`UnknownValueModel` handles such counters"),
         }
     }
 

@@ -77,7 +77,9 @@ fn extended(hash: u64, tail: &[u8]) -> u64 {
 }
 
 fn power(base: u64, exponent: usize) -> u64 {
-    let (mut power, mut square, mut left) = (1, base, exponent);
+    let mut power = 1;
+    let mut square = base;
+    let mut left = exponent;
     while left > 0 {
         if left % 2 == 1 {
             power = product(power, square);
@@ -91,7 +93,8 @@ fn power(base: u64, exponent: usize) -> u64 {
 /// The product modulo 2^61 - 1. As 2^61 is 1 there, the high bits are added to the low ones.
 fn product(a: u64, b: u64) -> u64 {
     let product = u128::from(a) * u128::from(b);
-    let (low, high) = (product as u64 & MODULUS, (product >> 61) as u64);
+    let low = product as u64 & MODULUS;
+    let high = (product >> 61) as u64;
     sum(low, high)
 }
 

@@ -37,7 +37,7 @@ pub(crate) enum Access {
 pub(crate) struct Registers {
     /// The registers that were written, or whose value was decided. Nobody knows the value if it is `None`.
     held: BTreeMap<String, Option<Value>>,
-    /// Whether nobody knows the value of the others.
+    /// Whether the value is unknown of the others.
     is_open: bool,
 }
 
@@ -62,7 +62,8 @@ impl MultiRegister {
 
     /// The initial values that the answers of transactions in this order show.
     pub(crate) fn starts_in(&self, calls: impl Iterator<Item = CallData<Self>>) -> Vec<(Key, Value)> {
-        let (mut registers, mut starts) = (self.init(), Vec::new());
+        let mut registers = self.init();
+        let mut starts = Vec::new();
         for (accesses, answers) in calls {
             for (place, access) in accesses.iter().enumerate() {
                 let answer = answers.as_ref().and_then(|answers| answers.get(place)?.clone());
@@ -179,9 +180,11 @@ impl FromHistory for MultiRegister {
         if is_unknown && is_read {
             return Ok(Reading::Nothing);
         }
-        for (access, _) in asked.iter_mut().filter(|_| is_unknown) {
-            if let Access::Write(_, value) = access {
-                *value = value.take().filter(|value| !value.is_null());
+        if is_unknown {
+            for (access, _) in &mut asked {
+                if let Access::Write(_, value) = access {
+                    *value = value.take().filter(|value| !value.is_null());
+                }
             }
         }
         let (input, answers): (Vec<Access>, Vec<Option<Value>>) = asked.into_iter().unzip();

@@ -82,7 +82,7 @@ pub(crate) enum Reading<Op> {
     Must(Op),
     /// It took effect at any time after its call, or never.
     May(Op),
-    /// No information: it surely had no effect, or it is a read without an answer.
+    /// No information: it definitely had no effect, or it is a read without an answer.
     Nothing,
 }
 

@@ -77,7 +77,8 @@ impl Set {
                     _ => None,
                 };
                 // `add` and `remove` may also return their argument.
-                let said = said.filter(|_| f == Function::Contains || answer != Some(Datum::One(value)));
+                let said =
+                    if f == Function::Contains || answer != Some(Datum::One(value)) { said } else { None };
                 let op = match (f, said) {
                     (Function::Add, None) => MemberOp::Add,
                     (Function::Add, Some(true)) => MemberOp::AddNew,

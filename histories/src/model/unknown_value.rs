@@ -1,4 +1,4 @@
-//! Objects for which a client chose a value and lost the answer, so that nobody knows the value.
+//! Objects for which a client chose a value and lost the answer, so that the value is unknown.
 //!
 //! Such a change takes effect at any time after its call, or never. An unknown value is decided by the first operation that sees it.
 
@@ -134,10 +134,11 @@ impl Model for UnknownValueModel {
             }
             (State::Set { members, added, removed }, UnknownValueOp::ReadSet(read)) => {
                 let read_as_set: BTreeSet<Symbol> = read.iter().copied().collect();
-                let (more, less) =
-                    (read_as_set.difference(members).count(), members.difference(&read_as_set).count());
+                let more = read_as_set.difference(members).count();
+                let less = members.difference(&read_as_set).count();
                 let fits = more <= *added && less <= *removed && read_as_set.len() == read.len();
-                (*added, *removed) = (added.saturating_sub(more), removed.saturating_sub(less));
+                *added = added.saturating_sub(more);
+                *removed = removed.saturating_sub(less);
                 *members = read_as_set;
                 fits
             }

@@ -20,7 +20,8 @@ impl Index {
     /// The number of `name`, if it is known. `text` returns the name with a number.
     #[inline]
     pub(crate) fn find<'a>(&self, name: &[u8], text: impl Fn(u32) -> &'a str) -> Option<u32> {
-        let (head, length) = (head(name), name.len() as u32);
+        let head = head(name);
+        let length = name.len() as u32;
         let is_same = |known: &Entry| {
             (known.head, known.length) == (head, length)
                 && (length <= 8 || text(known.number).as_bytes() == name)

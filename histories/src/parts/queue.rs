@@ -28,7 +28,7 @@ struct Parsed<'a, T: PartConsumer> {
     error: Option<T::Error>,
 }
 
-/// So many parts for each thread can wait for their turn.
+/// This many parts for each thread can wait for their turn.
 const WAITING_FOR_EACH: usize = 2;
 
 impl<'a, R: Read, T: PartConsumer> Queue<'a, R, T> {
@@ -59,7 +59,10 @@ impl<'a, R: Read, T: PartConsumer> Queue<'a, R, T> {
     fn next_text(&self) -> Option<(u64, Text)> {
         let mut texts = self.texts.lock().unwrap_or_else(PoisonError::into_inner);
         let (number, texts) = &mut *texts;
-        let text = texts.next().filter(|_| !self.parsed().is_over)?;
+        let text = texts.next()?;
+        if self.parsed().is_over {
+            return None;
+        }
         *number += 1;
         Some((*number - 1, text))
     }

@@ -39,7 +39,7 @@ impl<R: Read> Texts<R> {
         Self { text_bytes, ..self }
     }
 
-    /// Adds so many bytes to `lines`, or fewer at the end of the file.
+    /// Adds this many bytes to `lines`, or fewer at the end of the file.
     fn read(&mut self, lines: &mut Vec<u8>) -> Option<Defect> {
         let before = lines.len();
         let read = self.input.by_ref().take(self.text_bytes as u64).read_to_end(lines);
@@ -67,7 +67,9 @@ impl<R: Read> Iterator for Texts<R> {
                 lines.truncate(if is_too_long { 0 } else { end.unwrap_or(0) });
                 return Some(Text { lines, problem: problem.or(Some(Defect::LineTooLong(LINE_BYTES_MAX))) });
             }
-            if let Some(end) = end.filter(|_| !self.is_over) {
+            if let Some(end) = end
+                && !self.is_over
+            {
                 self.begun.extend_from_slice(&lines[end..]);
                 lines.truncate(end);
                 return Some(Text { lines, problem: None });

@@ -307,7 +307,8 @@ mod tests {
         let append = append.map(|value| value - 1_001);
         let proof = append.into_iter().chain((30..).take(lists.len()));
         let ops = proof.map(|number| Index(2 * number)).collect();
-        let (kind, key) = (AnomalyKind::LostAppend, Some("k".to_owned()));
+        let kind = AnomalyKind::LostAppend;
+        let key = Some("k".to_owned());
         let anomaly = Anomaly { kind, key, ops, sentence: String::new(), at_ns: None };
         let scene = Scene::of(&history, &anomaly, &[]).expect("operations prove it");
         draw(&scene).into_iter().map(|line| line.text).filter(|line| line.starts_with("> ")).collect()

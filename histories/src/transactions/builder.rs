@@ -53,7 +53,9 @@ impl Builder {
         let end = self.tick();
         let to = id(self.history.accesses.len());
         let row = &mut self.history.rows[txn.0 as usize];
-        (row.from, row.to, row.status) = (self.from, to, status);
+        row.from = self.from;
+        row.to = to;
+        row.status = status;
         if status != Status::Unknown {
             row.span.end = end;
         }
@@ -118,7 +120,8 @@ impl Builder {
             self.list.same = same.map(|position| position + 1);
             return;
         }
-        let (length, version) = (longest.len(), self.version(key, value));
+        let length = longest.len();
+        let version = self.version(key, value);
         let History { longest, elements, .. } = &mut self.history;
         match same {
             Some(position) if position as usize == length => {

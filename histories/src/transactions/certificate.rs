@@ -21,9 +21,9 @@ pub struct Certificate {
     pub snapshots: Vec<u32>,
 }
 
-/// Text that is no certificate of transactions.
+/// Text that is not a certificate of transactions.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("no certificate of transactions: {0}")]
+#[error("not a certificate of transactions: {0}")]
 pub struct Unreadable(String);
 
 #[derive(Serialize, Deserialize)]
@@ -65,7 +65,8 @@ impl Certificate {
     /// When it is something else, or of a newer version.
     pub fn read(mut input: impl BufRead) -> Result<Self, Unreadable> {
         let failed = |error: &dyn std::fmt::Display| Unreadable(error.to_string());
-        let (mut head, mut rest) = (String::new(), String::new());
+        let mut head = String::new();
+        let mut rest = String::new();
         input.read_line(&mut head).map_err(|error| failed(&error))?;
         input.read_to_string(&mut rest).map_err(|error| failed(&error))?;
         let Head { format, consistency } = serde_json::from_str(&head).map_err(|error| failed(&error))?;

@@ -120,7 +120,8 @@ impl Writer<'_> {
     fn snapshots(&self) -> Option<Certificate> {
         let order = self.order.completed(self.history, &self.ranks()?);
         let graph = DependencyGraph::new(self.history, &order).with_time();
-        let (txns, nodes) = (id(self.history.len()), id(graph.node_count()));
+        let txns = id(self.history.len());
+        let nodes = id(graph.node_count());
         // A node for the beginning of each transaction, then the auxiliary ones, and then the commits.
         let found = components((nodes + txns) as usize, |node, next| {
             let is_commit = nodes <= node;
@@ -136,7 +137,8 @@ impl Writer<'_> {
                 }
             });
         });
-        let (mut commits, mut snapshots) = (Vec::new(), Vec::new());
+        let mut commits = Vec::new();
+        let mut snapshots = Vec::new();
         let mut begun = vec![0; self.history.len()];
         for node in found.reverse_order.into_iter().rev() {
             if node < txns {

@@ -10,10 +10,10 @@ use crate::transactions::judgement::Judgement;
 use crate::transactions::level::Level;
 use crate::transactions::sources::{Choices, Sources};
 
-/// All choices of sources are tried if that means to judge at most so many accesses.
+/// All choices of sources are tried if that means to judge at most this many accesses.
 const ACCESSES_TRIED_MAX: usize = 5_000_000;
 
-/// Judging a short history takes as long as judging so many further accesses.
+/// Judging a short history takes as long as judging this many further accesses.
 const ACCESSES_OVERHEAD: usize = 50;
 
 /// A judgement, and the history that its findings are about.

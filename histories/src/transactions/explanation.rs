@@ -16,7 +16,7 @@ use crate::values::one_line;
 /// A longer list is shown by its last elements, and those that the proof is about.
 const ELEMENTS_MAX: usize = 6;
 
-/// Of a transaction, so many accesses are shown, and up to twice as many if the proof is about them.
+/// Of a transaction, this many accesses are shown, and up to twice as many if the proof is about them.
 const ACCESSES_MAX: usize = 12;
 
 /// More transactions are only counted, unless a sentence mentions them.
@@ -169,7 +169,7 @@ impl<'a> Narrator<'a> {
     }
 
     fn name(&self, txn: TxnId) -> String {
-        self.numbers.get(&txn).map_or_else(|| self.position(txn), |number| format!("T{number}"))
+        self.numbers.get(&txn).map_or_else(|| self.location(txn), |number| format!("T{number}"))
     }
 
     fn key(&self, key: Key) -> String {
@@ -198,7 +198,7 @@ impl<'a> Narrator<'a> {
             Status::Aborted => " (rolled back)",
             Status::Unknown => " (outcome unknown)",
         };
-        format!("{}: {}{end}", self.position(txn), words.join(", "))
+        format!("{}: {}{end}", self.location(txn), words.join(", "))
     }
 
     /// The accesses that matter most, in their order, and the number of the others.
@@ -230,7 +230,7 @@ impl<'a> Narrator<'a> {
     }
 
     /// `event 812 of client 3`.
-    fn position(&self, txn: TxnId) -> String {
+    fn location(&self, txn: TxnId) -> String {
         let event = self.history.event(txn);
         let unit = if self.history.clock() == Clock::Time { "event" } else { "line" };
         match self.history.client(txn).as_str() {
@@ -291,8 +291,10 @@ impl<'a> Narrator<'a> {
 
     fn loss(&self, Loss { element, earlier, later }: Loss) -> String {
         let on = self.history.key_of(element);
-        let (value, key) = (self.value(on, element), self.key(on));
-        let (earlier, later) = (self.name(earlier), self.name(later));
+        let value = self.value(on, element);
+        let key = self.key(on);
+        let earlier = self.name(earlier);
+        let later = self.name(later);
         format!(
             "{earlier} read {value} in {key}; {later} was called after {earlier} had ended, and read {key} without it"
         )
@@ -306,7 +308,9 @@ impl<'a> Narrator<'a> {
         version: Version,
         other: Option<TxnId>,
     ) -> String {
-        let (reader, key, value) = (self.name(reader), self.key(on), self.value(on, version));
+        let reader = self.name(reader);
+        let key = self.key(on);
+        let value = self.value(on, version);
         let other = other.map_or_else(|| "nobody".to_owned(), |other| self.name(other));
         let wrong = match phenomenon {
             Phenomenon::Internal => return format!("{reader} read {key} twice, and saw different states"),
@@ -328,7 +332,8 @@ impl<'a> Narrator<'a> {
 
     /// `T1 read k3 before T2 appended 7 to it (rw)`.
     fn step(&self, step: &Step) -> String {
-        let (from, to) = (self.name(step.from), self.name(step.to));
+        let from = self.name(step.from);
+        let to = self.name(step.to);
         match step.because {
             Dependency::Overwritten(on, version) => {
                 let witness = self.witnesses.get(&version);

@@ -89,7 +89,8 @@ impl Finding {
     #[must_use]
     pub fn loss(&self, history: &History) -> Option<Loss> {
         let Proof::Read { reader, key, other: Some(other), .. } = self.proof else { return None };
-        let (earlier, later) = (reader.min(other), reader.max(other));
+        let earlier = reader.min(other);
+        let later = reader.max(other);
         let is_later = history.clock() == Clock::Time && history.span(earlier).end < history.span(later).call;
         if self.phenomenon != Phenomenon::IncompatibleOrder || !is_later {
             return None;

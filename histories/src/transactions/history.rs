@@ -117,7 +117,7 @@ pub struct History {
     pub(crate) start_values: BTreeMap<Key, String>,
     /// Whether nil was written, so that a read of [`Version::INITIAL`] may have seen that write.
     pub(crate) has_deletions: bool,
-    /// Whether a transaction may have written values that nobody knows.
+    /// Whether a transaction may have written unknown values.
     pub(crate) has_unknown_writes: bool,
 }
 

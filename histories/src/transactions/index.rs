@@ -18,7 +18,7 @@ impl History {
     /// The transactions of `history`.
     ///
     /// # Errors
-    /// If it has an operation that is no transaction, read, write or append.
+    /// If it has an operation that is not a transaction, read, write or append.
     pub fn of(history: &crate::History) -> Result<Self, Mismatch> {
         let indexer = Indexer::new(history, None).run()?;
         if !(indexer.has_writes && indexer.reads_arrays) {

@@ -1,6 +1,6 @@
 //! Decides which isolation levels a history satisfies, by passing it to the checker for lists or for registers.
 
-use crate::transactions::budget::{Budget, Exhausted};
+use crate::transactions::budget::Budget;
 use crate::transactions::history::{Access, History, Version};
 use crate::transactions::index::NIL;
 use crate::transactions::judgement::Judgement;

@@ -16,8 +16,8 @@ pub(crate) struct Sessions {
 impl Sessions {
     pub(crate) fn of(history: &History) -> Self {
         let mut last = vec![(NONE, 0); history.session_count()];
-        let (mut before, mut positions) =
-            (Vec::with_capacity(history.len()), Vec::with_capacity(history.len()));
+        let mut before = Vec::with_capacity(history.len());
+        let mut positions = Vec::with_capacity(history.len());
         for txn in history.ids() {
             let last = &mut last[history.session(txn) as usize];
             before.push(last.0);

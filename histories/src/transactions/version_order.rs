@@ -66,7 +66,8 @@ impl VersionOrder {
             readers[*next as usize] = txn.0;
             *next += 1;
         }
-        (self.readers, self.readers_from) = (readers, from);
+        self.readers = readers;
+        self.readers_from = from;
     }
 
     /// Whether a transaction committed, or one of its writes was read.
@@ -103,7 +104,8 @@ impl VersionOrder {
         let mut reads = Vec::new();
         for txn in history.ids() {
             for position in history.positions(txn) {
-                let (slot, access) = (self.slots[position], history.access(position));
+                let slot = self.slots[position];
+                let access = history.access(position);
                 let is_write = matches!(access, Access::Append(..) | Access::Write(..));
                 let unread = || {
                     let found = last.binary_search_by_key(&(access.key(), txn.0), |new| (new.key, new.txn));

@@ -27,7 +27,7 @@ struct KeyVersions {
     others: HashMap<Symbol, Version, FxBuildHasher>,
 }
 
-/// Whole numbers below this are small.
+/// Integers below this are small.
 const SMALL_END: usize = 64;
 
 impl VersionTable {

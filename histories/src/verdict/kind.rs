@@ -1,7 +1,7 @@
 //! The kinds of anomalies, one row each: name, who shows it, depth, headline, the rule that it breaks, and where to look.
 //!
 //! The depth is the distance from the cause: what nodes do wrong comes before what clients see of it. The headline of a run and its signature
-//! in a campaign both name the anomaly with the least depth. The depths were chosen on 40 seeds for each of 55 known bugs: there were 316 sets
+//! in a campaign both name the anomaly with the least depth. The depths were chosen on 40 seeds for each of 55 flaws: there were 316 sets
 //! of anomalies and 69 signatures, and the main signature of a bug had 96 % of its runs.
 
 use std::fmt;
@@ -69,25 +69,25 @@ kinds! {
     PartlyApplied, "partly-applied", Clients, 23, "An operation took effect in part",
         "An operation takes effect as a whole or not at all.",
         "Check what happens to an operation that is interrupted by a crash.";
-    DuplicateDelivery, "duplicate-delivery", Clients, 26, "One element was given out twice",
+    DuplicateDelivery, "duplicate-delivery", Clients, 26, "An element was delivered twice",
         "Each element of a queue is given to one client; a set holds each value once.",
         "Check how a repeated request is recognised.";
     LostElement, "lost-element", Clients, 28, "An acknowledged element was lost",
-        "An element stays until it is taken out.",
+        "An element stays until it is removed.",
         "Look at the restarts and changes of primary between adding and reading.";
     #[serde(alias = "two-holders")]
     MutualExclusion, "mutual-exclusion", Clients, 18, "Two clients held one lock",
         "A lock has one holder at a time.",
         "Check who may release or expire a lock, and what a new primary knows of it.";
-    Fencing, "fencing", Clients, 19, "A lock gave out an old fence",
-        "Each client that gets the lock gets a greater fence than all before, so that a resource can turn away earlier ones.",
-        "Check where the last fence is stored, and whether a new primary knows it.";
+    Fencing, "fencing", Clients, 19, "A fencing token did not increase",
+        "Each new holder gets a greater fencing token, so that a resource can reject earlier holders.",
+        "Check where the last token is stored, and whether a new primary knows it.";
     LostLock, "lost-lock", Clients, 20, "A client lost its lock",
         "A client has its lock until it releases it.",
         "Look at the changes of primary while the client had the lock: what did the new primary know of it?";
-    LostUpdate, "lost-update", Clients, 21, "A lock did not protect what it was taken for",
+    LostUpdate, "lost-update", Clients, 21, "An update made under a lock was lost",
         "Only the client that has the lock changes what the lock protects.",
-        "Two clients worked at the same time with the same fence, or without one: check where the last fence is stored.";
+        "Two clients worked at the same time with the same fencing token, or without one: check where the last token is stored.";
     Starved, "starved", Clients, 22, "A client was refused a free lock",
         "A client that asks for a free lock gets it.",
         "Find out for which client the lock is kept, and whether that client was notified.";
@@ -98,15 +98,15 @@ kinds! {
         "There is one order of all operations that explains every answer and agrees with the order of each client's own operations.",
         "Find the nodes that answered this client, and what the later one had not received yet.";
     AbortedRead, "aborted-read", Clients, 34, "A transaction read what another one had rolled back",
-        "What a transaction did is gone when it is rolled back.",
+        "An aborted transaction has no visible effect.",
         "Check when changes become visible to others: before the commit, or after it.";
     IntermediateRead, "intermediate-read", Clients, 35, "A transaction read what another one was still changing",
-        "Others see a transaction as it ended, or not at all.",
+        "Only a transaction's final writes are visible to others.",
         "Check when changes become visible to others: before the commit, or after it.";
     WriteCycle, "write-cycle", Clients, 36, "The writes of several transactions are interleaved",
-        "Each transaction replaces what another one wrote on all keys, or on none.",
+        "The writes of two transactions have the same order on all keys.",
         "Check whether writes to several keys are applied together, on every node in the same order.";
-    InformationCycle, "information-cycle", Clients, 37, "Transactions read from each other in a circle",
+    InformationCycle, "information-cycle", Clients, 37, "Transactions read from each other in a cycle",
         "What a transaction reads was committed before.",
         "Check when changes become visible to others: before the commit, or after it.";
     SplitRead, "split-read", Clients, 38, "A transaction saw two states, or not its own writes",
@@ -115,8 +115,8 @@ kinds! {
     FracturedRead, "fractured-read", Clients, 39, "A transaction saw only some writes of another one",
         "All writes of a transaction become visible together.",
         "Check whether the keys are on different nodes or shards, and who makes the writes visible there.";
-    CausalViolation, "causal-violation", Clients, 40, "A transaction saw something, but not what had led to it",
-        "Whoever sees a change also sees what came before it.",
+    CausalViolation, "causal-violation", Clients, 40, "A transaction saw a write but not its causal predecessors",
+        "A transaction that sees a write also sees everything that the write depends on.",
         "Find the node that answered the later read, and how far it had caught up.";
     OverwrittenUpdate, "overwritten-update", Clients, 41, "An update was lost: two transactions read the same version, and both replaced it",
         "Of two transactions that change the same key at the same time, one fails.",
@@ -136,18 +136,18 @@ kinds! {
     Unavailable, "unavailable", Clients, 45, "The system stopped answering",
         "While enough nodes are up and connected, every client gets an answer within the stated time.",
         "Find the node that should serve now, and what it is waiting for.";
-    Departed, "departed", Clients, 17, "A node stopped though no fault stopped it",
+    Departed, "departed", Clients, 17, "A node stopped unexpectedly",
         "A node keeps running until the nemesis kills it.",
         "Find where the node gives up, shortly after the last thing it logged, and why it does not try again instead.";
     TwoPrimaries, "two-primaries", Logs, 7, "Two nodes acted as primary",
-        "A view, term or ballot has one primary, and a node that has been replaced answers nobody.",
+        "A view, term or ballot has one primary, and a node that has been replaced stops serving.",
         "Find out why each of the two considered itself primary.";
-    StaleAnswer, "stale-answer", Logs, 8, "A node answered a read from an old state",
-        "A node that answers reads from its own state has everything that was applied before.",
+    StaleAnswer, "stale-answer", Logs, 8, "A node served a stale read",
+        "A node that serves reads locally has applied every committed write.",
         "Find out why the node considered its state up to date: who confirmed that it was still primary, and when?";
     ViewRegressed, "view-regressed", Logs, 3, "A node went back to an older view or ballot",
         "View and ballot numbers never go backwards, not even across a restart.",
-        "Check that the number is flushed to disk before it is sent, and that it is read back at the start.";
+        "Check that the number is fsynced before it is sent, and that it is read back at the start.";
     BrokenSuccession, "broken-succession", Logs, 9, "A view began without everything that had been acknowledged",
         "The primary of a new view has all data that was acknowledged before.",
         "Check whose data the new view begins with, and how it is copied to the others.";
@@ -155,7 +155,7 @@ kinds! {
         "A client is answered only when the promised number of nodes holds the operation.",
         "Check how acknowledgements of replicas are counted, and from which view they are.";
     DivergentState, "divergent-state", Logs, 11, "Copies that should be equal differ",
-        "All copies carry out the same operations in the same order.",
+        "All replicas execute the same operations in the same order.",
         "Find the first position at which they differ, and from where each node got its entry.";
     TwoValues, "two-values", Logs, 6, "Two values were chosen for one position of the log",
         "The value that was chosen for a position of the log never changes.",
@@ -167,27 +167,27 @@ kinds! {
         "A node confirms and applies an entry of the log only once it has all earlier ones.",
         "Check what a node does with an entry when an earlier one is missing, and who sends it the missing one.";
     Forgotten, "forgotten", Logs, 1, "A node lost what it had stored",
-        "What a node has flushed or applied is still there after a restart.",
-        "Check the order of writing, flushing and answering, and what recovery reads.";
-    OutOfTurn, "out-of-turn", Logs, 4, "A node took part although it must not",
+        "What a node has fsynced or applied is still there after a restart.",
+        "Check the order of the write, the fsync and the reply, and what recovery reads.";
+    OutOfTurn, "out-of-turn", Logs, 4, "A node voted or served when it was not allowed to",
         "A node that recovers, or has left a view, does not vote or serve in it.",
         "Check the status that each message handler requires.";
-    AppliedTwice, "applied-twice", Logs, 10, "One operation was carried out twice",
-        "Each operation is carried out once, however often it is sent.",
+    AppliedTwice, "applied-twice", Logs, 10, "An operation was executed twice",
+        "Each operation is executed once, however often it is sent.",
         "Check whether the table of answered requests survives restarts and changes of primary.";
     AnswersDiffer, "answers-differ", Logs, 12, "One operation got two different answers",
         "A repeated request gets the recorded answer.",
         "Check that the answer is stored with the request's number.";
-    ViewChurn, "view-churn", Logs, 47, "Views changed though nothing was wrong",
+    ViewChurn, "view-churn", Logs, 47, "The view kept changing without any fault",
         "Without a fault the primary stays.",
-        "Compare the time-outs with the interval between heartbeats.";
+        "Compare the timeouts with the interval between heartbeats.";
     Chatter, "chatter", Logs, 48, "Far more messages were sent than needed",
         "The number of messages an operation takes is bounded.",
         "Look for messages that are sent again before an answer can arrive.";
     Alarm, "alarm", Logs, 46, "A node logged an alarm",
         "No line of a node's log matches the alarms of its manifest.",
         "Read the node's log around this time.";
-    MalformedReply, "malformed-reply", Clients, 50, "A reply does not fit its request",
+    MalformedReply, "malformed-reply", Clients, 50, "A reply does not match its request",
         "A reply has the type, the fields and the accesses that its request asks for.",
         "Check the code that builds this reply: in the node, or in the client program if there is one.";
     ValueChanged, "value-changed", Logs, 13, "A value that must never change has changed",
@@ -201,7 +201,7 @@ kinds! {
         "Find out where each of the two values came from.";
     FailedAssertion, "failed-assertion", Logs, 16, "An assertion of the program failed",
         "An `always` assertion is true whenever it is evaluated, and an `unreachable` one is never reached.",
-        "Read the code at the place of the assertion, and the node's log around this time.";
+        "Read the code around the assertion, and the node's log around this time.";
 }
 
 impl AnomalyKind {

@@ -76,7 +76,8 @@ pub(super) fn verify_answers(history: &History, certificate: &Certificate) -> Re
     let is_drain = |&place: &usize| order[place].f == Function::Drain;
     let mut drains: Vec<usize> = (0..order.len()).filter(is_drain).collect();
     drains.sort_unstable_by_key(|&place| order[place].order.call);
-    let (mut drains, mut bag) = (drains.into_iter().peekable(), Bag::default());
+    let mut drains = drains.into_iter().peekable();
+    let mut bag = Bag::default();
     for (place, operation) in order.iter().enumerate() {
         while let Some(drain) = drains.next_if(|&drain| order[drain].order.call < latest[place]) {
             bag.begin(drain, observation(&order[drain]));

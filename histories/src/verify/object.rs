@@ -222,7 +222,8 @@ impl Object for Lock {
         let Datum::One(holder) = operation.value else {
             return Ok(Applied::NoEffect);
         };
-        let (is_free, is_holder) = (self.0.is_none(), self.0 == Some(holder));
+        let is_free = self.0.is_none();
+        let is_holder = self.0 == Some(holder);
         Ok(match (operation.f, known(operation)) {
             (Function::Acquire, Some(Known::Answer(_) | Known::Unknown)) => {
                 self.0.get_or_insert(holder);

@@ -1,4 +1,4 @@
-//! Packed files, archives and folders: the history in them is found and read.
+//! Compressed files, archives and directories: the history in them is found and read.
 
 use std::fs::{create_dir_all, write};
 use std::io::{Cursor, Write};
@@ -103,7 +103,7 @@ fn damaged_and_encrypted_archives_are_refused_in_a_sentence() {
     let mut locked = zip(&files);
     let at = locked.windows(4).position(|bytes| bytes == b"PK\x01\x02").expect("it has a directory");
     locked[at + 8] |= 1;
-    assert_eq!(render(&locked), "file: the archive is encrypted; unpack it first");
+    assert_eq!(render(&locked), "file: the archive is encrypted; extract it first");
 }
 
 #[test]
@@ -118,13 +118,13 @@ fn an_archive_past_the_limits_is_refused() {
     check(&[(&long, EDN)], "file: a name in the archive is longer than 4096 bytes");
     let one = tar(&[("empty", "")]);
     let crowd = one[..512].repeat(100_001);
-    assert_eq!(render(&crowd), "file: the archive has more than 100000 members; unpack the history first");
+    assert_eq!(render(&crowd), "file: the archive has more than 100000 members; extract the history first");
 }
 
 #[test]
 fn an_archive_that_explodes_is_refused() {
     let text = EDN.to_owned() + &"\n".repeat(150 << 20);
-    let expected = "it unpacks to more than 250 times its size, so it is not a history";
+    let expected = "it expands to more than 250 times its size, so it is not a history";
     for archive in
         [gzip(text.as_bytes()), gzip(&tar(&[("history.edn", &text)])), zip(&[("history.edn", &text)])]
     {

@@ -88,7 +88,7 @@ fn defects_are_reported_with_their_line() {
         "history.edn line 2: completion of process 1 without its invocation",
     );
     line("{:type :ok, :f :write}", "the field `process` is missing");
-    line("{:type :ok, :f :write, :process -1}", "the field `process` must be a whole number or a keyword");
+    line("{:type :ok, :f :write, :process -1}", "the field `process` must be an integer or a keyword");
     line("{:type :ok, :f :read, :process 0}", "process 0 completes a read but invoked a write in line 1");
     line("{:type :ok, :f :write, :process 0 :time}", "a map has a key without a value");
     line("7", "an event must be a map");
@@ -307,7 +307,7 @@ fn a_client_is_not_taken_for_the_nemesis() {
     assert_eq!(judged(&text.replace(":process 7", ":process \"7\"")), "register: valid, 1 keys");
     check(
         &text.replace(":process 7", ":process \"c7\""),
-        "history.edn line 1: the field `process` must be a whole number or a keyword",
+        "history.edn line 1: the field `process` must be an integer or a keyword",
     );
 }
 

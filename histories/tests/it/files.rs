@@ -50,7 +50,8 @@ fn files_are_judged_as_expected() {
     let mut actual = String::new();
     for line in expected.lines() {
         let mut fields = line.split('\t');
-        let (file, model) = (fields.next().unwrap(), fields.next().unwrap());
+        let file = fields.next().unwrap();
+        let model = fields.next().unwrap();
         writeln!(actual, "{file}\t{model}\t{}", verdict_of(file, model.parse().unwrap())).unwrap();
     }
     if std::env::var_os("UPDATE").is_some() {

@@ -240,8 +240,10 @@ fn simulate(rng: &mut Rng, shape: Shape) -> Vec<Edge> {
     };
     let mut past = vec![state.clone()];
     let mut edges = Vec::new();
-    let (mut open, mut lost): (Vec<Live>, Vec<Live>) = (Vec::new(), Vec::new());
-    let (mut asked, mut next_process) = (0, shape.clients);
+    let mut open: Vec<Live> = Vec::new();
+    let mut lost: Vec<Live> = Vec::new();
+    let mut asked = 0;
+    let mut next_process = shape.clients;
     let mut idle: Vec<u64> = (0..shape.clients).collect();
     let is_early = |rng: &mut Rng| shape.end == End::Early && rng.u32(0..8) == 0;
     while asked < shape.operations || (!open.is_empty() && !is_early(rng)) {
@@ -324,7 +326,8 @@ fn question(
     let text = json!(["a", "b", "ab"][rng.usize(0..values)]);
     // Usually the current state of the object, so that it often matches.
     let old = if rng.u32(0..3) > 0 { state.clone() } else { some_value(rng, sort, number) };
-    let (read, write) = ((Function::Read, Value::Null), (Function::Write, value.clone()));
+    let read = (Function::Read, Value::Null);
+    let write = (Function::Write, value.clone());
     // Usually in turn: after an odd number of operations, the next one releases.
     let gives_back = if rng.u32(0..4) == 0 { rng.bool() } else { !state.is_null() };
     match (sort, rng.u32(0..4)) {

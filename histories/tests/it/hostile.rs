@@ -46,7 +46,7 @@ fn a_file_that_is_not_a_history_is_refused_with_what_it_looks_like() {
     looks(b"\x7fELF\x02\x01\x01\0\0\0", "a program");
     looks(b"\x00\x01\x02\x03", "a binary file");
     looks(b"JEPSEN\0\0\0\x01", "a Fressian file of Jepsen, beside which there is a history.edn");
-    looks(b"\x28\xb5\x2f\xfd123", "packed with zstd, which has to be unpacked first");
+    looks(b"\x28\xb5\x2f\xfd123", "compressed with zstd, which has to be decompressed first");
     looks(b"{:valid? false,\n :count 3}\n", "the result of a check");
     looks(b"{\"valid?\": false}\n", "the result of a check");
     looks(b"{:name \"etcd\", :nodes [\"n1\"]}\n", "the description of a test");
@@ -123,7 +123,8 @@ fn numbers_that_would_be_rounded_are_refused() {
 #[test]
 fn deeply_nested_values_are_refused() {
     for depth in [200, 100_000] {
-        let (open, close) = ("[".repeat(depth), "]".repeat(depth));
+        let open = "[".repeat(depth);
+        let close = "]".repeat(depth);
         let nested = format!("{open}{close}");
         check(
             format!("{}\n{ASK}\n", with(ASK, &nested)),
@@ -236,7 +237,7 @@ fn a_log_may_have_blanks_where_it_has_tabs() {
     check("INFO  jepsen.util - 3 :invoke :write 7 8\n", "file line 1: an event has one value");
     check(
         "INFO  jepsen.util - x :invoke :write 7\n",
-        "file line 1: the field `process` must be a whole number or a keyword",
+        "file line 1: the field `process` must be an integer or a keyword",
     );
     check(
         "INFO  jepsen.util - 4 :invoke :write 7\nINFO  jepsen.util - 3 :ok :write 7\n",

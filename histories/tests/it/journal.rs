@@ -130,15 +130,15 @@ fn unusual_fields_are_reported_with_their_line() {
         "process 3 completes a write of k but invoked a write in line 1",
     );
     line(OK.replace('2', "0").as_str(), "time runs backwards, from 1 to 0");
-    line(OK.replace('2', "-2").as_str(), "the field `t` must be a whole number that is not negative");
-    line(OK.replace('2', "2.5").as_str(), "the field `t` must be a whole number that is not negative");
+    line(OK.replace('2', "-2").as_str(), "the field `t` must be a non-negative integer");
+    line(OK.replace('2', "2.5").as_str(), "the field `t` must be a non-negative integer");
     line(OK.replace("\"t\":2,", "").as_str(), "the field `t` is missing");
     line(OK.replace("\"type\":\"ok\",", "").as_str(), "the field `type` is missing");
-    line(OK.replace('3', "\"x\"").as_str(), "the field `process` must be a whole number, or \"nemesis\"");
+    line(OK.replace('3', "\"x\"").as_str(), "the field `process` must be an integer, or \"nemesis\"");
     line(OK.replace("\"ok\"", "7").as_str(), "the field `type` must be a string");
     line(
         OK.replace("\"value\"", "\"key\":[1],\"value\"").as_str(),
-        "the field `key` must be a string or a whole number",
+        "the field `key` must be a string or an integer",
     );
     line(OK.replace("\"t\"", "\"i\":0,\"t\"").as_str(), "the index 0 follows 0");
     line("[1]", "a line must be a JSON object");

@@ -1,4 +1,4 @@
-//! Values and keys that only the answers have, and values that nobody knows.
+//! Values and keys that only the answers have, and unknown values.
 
 use histories::format::{Format, Options, Pairs, read_with};
 use histories::history::Parsed;
@@ -10,7 +10,10 @@ fn history(events: &str) -> String {
     let event = |line: &str| {
         let mut fields = line.trim().splitn(4, ' ');
         let mut next = || fields.next().expect("process, type, f and value");
-        let (process, kind, f, value) = (next(), next(), next(), next());
+        let process = next();
+        let kind = next();
+        let f = next();
+        let value = next();
         format!("{{:process {process}, :type :{kind}, :f :{f}, :value {value}}}\n")
     };
     events.lines().filter(|line| !line.trim().is_empty()).map(event).collect()

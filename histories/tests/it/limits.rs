@@ -100,7 +100,9 @@ fn long(model: ModelName) -> History {
         builder.answer(Time(time + 1), process, Outcome::Ok(answer)).expect("a well-formed history");
     };
     for pair in 0..PAIRS {
-        let (value, text, holder) = (json!(pair), json!(format!("v{pair}")), json!(pair % 2));
+        let value = json!(pair);
+        let text = json!(format!("v{pair}"));
+        let holder = json!(pair % 2);
         let nothing = json!(null);
         let (f, argument, then, asked, answer) = match model {
             ModelName::Register | ModelName::CasRegister => {
@@ -131,7 +133,7 @@ fn long(model: ModelName) -> History {
     builder.finish()
 }
 
-/// One client writes, and then sees again and again that nothing was written.
+/// One client writes, and then sees repeatedly that nothing was written.
 fn stale(count: u64) -> History {
     let mut builder = History::builder();
     for place in 0..2 * count {

@@ -33,7 +33,9 @@ fn alone(script: &str, called: &[u64]) -> String {
 fn crowded(count: u64) -> String {
     let mut script = "0 acquire\n".to_owned();
     for number in 1..=count {
-        let (is_first, is_last, is_long) = (number == 1, number == count, number == count / 2);
+        let is_first = number == 1;
+        let is_last = number == count;
+        let is_long = number == count / 2;
         script.push_str(if is_first || is_long { "" } else { "1 ok\n" });
         script.push_str(if is_last || is_long { "" } else { "1 release\n" });
         script.push_str(if is_last { "0 ok\n" } else { "0 ok\n0 acquire\n" });

@@ -263,7 +263,8 @@ fn is_refused(step: &Step, saw: Option<&Value>, state: &Value) -> bool {
 }
 
 fn lock(step: &Step, state: &Value) -> Option<Value> {
-    let (holders, fence) = (state["holders"].as_array()?, state["fence"].as_i64());
+    let holders = state["holders"].as_array()?;
+    let fence = state["fence"].as_i64();
     let has_lock = holders.contains(&step.argument);
     let can_acquire = match step.model {
         ModelName::ReentrantLock => holders.is_empty() || has_lock,
@@ -308,7 +309,8 @@ fn transaction(step: &Step, state: &Value) -> Option<Value> {
 
 /// What a transaction returns, and the registers after it.
 pub(crate) fn run(accesses: &Value, registers: &Value) -> (Value, Value) {
-    let (mut answers, mut registers) = (accesses.clone(), registers.clone());
+    let mut answers = accesses.clone();
+    let mut registers = registers.clone();
     for access in answers.as_array_mut().into_iter().flatten() {
         let register = access[1].as_str().expect("registers have names").to_owned();
         if access[0] == "w" {

@@ -49,7 +49,8 @@ fn calls(history: &History, model: ModelName) -> (Calls, Vec<Operation<'_>>) {
     let operations = history.operations().iter();
     let call = |operation: Operation<'_>| {
         let step = oracle::step(history, model, &operation)?;
-        let (start, end) = (operation.call.0, operation.ret.unwrap_or(operation.call).0);
+        let start = operation.call.0;
+        let end = operation.ret.unwrap_or(operation.call).0;
         Some(Call { input: (step.f, step.argument), output: step.observed, start, end })
     };
     operations.filter_map(|operation| Some((call(operation)?, operation))).unzip()

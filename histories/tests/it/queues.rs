@@ -32,7 +32,8 @@ const ONE: &str = "0 enqueue 1; 0 ok; ";
 
 #[test]
 fn only_what_was_called_before_a_drain_returned_excuses_what_it_missed() {
-    let (drain, lost) = ("1 drain; 1 ok []", "nothing dequeued it");
+    let drain = "1 drain; 1 ok []";
+    let lost = "nothing dequeued it";
     is_wrong(&format!("{ONE}{drain}"), lost);
     is_wrong(&format!("{ONE}{drain}; 2 dequeue; 2 info"), lost);
     is_wrong(&format!("{ONE}{drain}; 2 drain; 2 info"), lost);
@@ -44,7 +45,8 @@ fn only_what_was_called_before_a_drain_returned_excuses_what_it_missed() {
 
 #[test]
 fn a_dequeue_of_unknown_outcome_takes_one_value_and_a_drain_any_number() {
-    let (two, drain) = (format!("{ONE}0 enqueue 2; 0 ok; "), "1 drain; 1 ok []");
+    let two = format!("{ONE}0 enqueue 2; 0 ok; ");
+    let drain = "1 drain; 1 ok []";
     is_wrong(&format!("{two}2 dequeue; 2 info; {drain}"), "dequeues of unknown outcome can have taken 1");
     is_valid(&format!("{two}2 dequeue; 2 info; 3 dequeue; 3 info; {drain}"));
     is_valid(&format!("{two}2 drain; 2 info; {drain}"));

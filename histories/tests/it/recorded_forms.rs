@@ -46,7 +46,8 @@ fn render(events: &[Event], form: Form) -> String {
     let lines = events.iter().enumerate().map(|(index, event)| match form {
         Form::Journal => serde_json::to_string(event).expect("it is JSON"),
         Form::JepsensJson => {
-            let (value, error) = (&event["value"], &event["error"]);
+            let value = &event["value"];
+            let error = &event["error"];
             let mut line = json!({"index": index, "time": event["t"], "type": event["type"], "process": event["process"],
                 "f": event["f"], "value": value, "error": error});
             if let Some(saw) = event.get("saw") {
@@ -156,7 +157,9 @@ fn choose_late(rng: &mut Rng, events: &mut [Event]) {
         let is_call = events[place]["type"] == "invoke" && !events[place]["value"].is_null();
         let process = events[place]["process"].clone();
         let end = (place + 1..events.len()).find(|&end| events[end]["process"] == process);
-        if let Some(end) = end.filter(|_| is_call && rng.u32(0..3) == 0)
+        if let Some(end) = end
+            && is_call
+            && rng.u32(0..3) == 0
             && events[end]["type"] == "ok"
             && events[end]["value"] == events[place]["value"]
         {
@@ -190,7 +193,7 @@ fn registers_may_start_with_any_value() {
     }
 }
 
-/// A value that was already being written when it was first seen came from that write, unless values are written again and again.
+/// A value that was already being written when it was first seen came from that write, unless values are written repeatedly.
 fn may_start_as(events: &[Event], start: &Value) -> bool {
     let old_and_new = |event: &Event| match event["f"].as_str() {
         Some("cas") => (event["value"][0].clone(), event["value"][1].clone()),

@@ -104,7 +104,8 @@ fn random(rng: &mut Rng, model: ModelName) -> History {
                 (f, json!(number), Outcome::Ok(json!(number)))
             }
         };
-        let (process, time) = (names[client], 2 * number);
+        let process = names[client];
+        let time = 2 * number;
         builder.ask(Time(time), process, f, key, argument).expect("it is well formed");
         let is_unknown = rng.u32(0..8) == 0;
         let outcome = if is_unknown { Outcome::Info { error: "timeout".to_owned() } } else { outcome };
@@ -121,7 +122,9 @@ fn random(rng: &mut Rng, model: ModelName) -> History {
 
 fn agree(model: ModelName) {
     let asked = std::env::var("HISTORIES_FUZZ").ok().and_then(|text| text.parse().ok());
-    let (mut valid, mut invalid, mut unknown) = (0, 0, 0);
+    let mut valid = 0;
+    let mut invalid = 0;
+    let mut unknown = 0;
     for seed in 0..asked.unwrap_or(HISTORIES) {
         let history = random(&mut Rng::with_seed(seed), model);
         let expected = is_sequential(&history, model);

@@ -30,7 +30,8 @@ const MODELS: [(Sort, ModelName); 11] = [
 /// All orders of some of the operations.
 fn orders(history: &History) -> Vec<Vec<OperationId>> {
     let ids: Vec<OperationId> = (0..).map(OperationId).take(history.operations().len()).collect();
-    let (mut all, mut left) = (Vec::new(), vec![Vec::new()]);
+    let mut all = Vec::new();
+    let mut left = vec![Vec::new()];
     while let Some(order) = left.pop() {
         for &id in &ids {
             if !order.contains(&id) {

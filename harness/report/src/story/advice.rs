@@ -57,7 +57,7 @@ fn without_failover(run: &Run, finding: &Finding) -> Option<&'static str> {
             "Check who may release or expire a lock, and where its holder is stored."
         }
         AnomalyKind::Fencing => {
-            "Check where the last fence is stored, and how concurrent requests increase it."
+            "Check where the last token is stored, and how concurrent requests increase it."
         }
         _ => return None,
     };

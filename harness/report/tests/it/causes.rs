@@ -98,7 +98,7 @@ fn each_of_two_anomalies_has_its_own_headline_faults_and_drawing() {
     let run = lost_at_30(&[lost(4), crash]);
     let story = run.story();
     let told = |story: &Story| (story.headline.clone(), story.fault_ids.clone(), story.drawing.is_empty());
-    let (crash, loss) = ("A node stopped though no fault stopped it", "An acknowledged append was lost");
+    let (crash, loss) = ("A node stopped unexpectedly", "An acknowledged append was lost");
     let expected = [(crash.to_owned(), vec![69, 70], true), (loss.to_owned(), vec![30], false)];
     assert_eq!(story.with_others().map(told).collect::<Vec<_>>(), expected);
     let text = report::terminal::story(run.results.verdict, &story);

@@ -11,7 +11,7 @@ use fastrand::Rng;
 const CLIENTS: usize = 10;
 const SESSIONS: usize = 50;
 
-/// So many lists are in use at a time, and each gets so many elements, as Elle's generator does by default.
+/// This many lists are in use at a time, and each gets this many elements, as Elle's generator does by default.
 const LISTS: usize = 10;
 const ELEMENTS: usize = 32;
 
@@ -22,7 +22,8 @@ const REGISTERS: u32 = 10_000;
 pub fn lists(path: &Path, count: usize) -> io::Result<()> {
     let mut out = BufWriter::new(File::create(path)?);
     let mut rng = Rng::with_seed(1);
-    let (mut called, mut next_key) = (0, LISTS);
+    let mut called = 0;
+    let mut next_key = LISTS;
     let mut keys: Vec<(usize, Vec<usize>)> = (0..LISTS).map(|key| (key, Vec::new())).collect();
     let mut open: [Option<Vec<(usize, bool)>>; CLIENTS] = Default::default();
     while called < count || open.iter().any(Option::is_some) {
@@ -63,7 +64,8 @@ pub fn lists(path: &Path, count: usize) -> io::Result<()> {
 pub fn registers(path: &Path, count: usize) -> io::Result<()> {
     let mut rng = Rng::with_seed(1);
     let mut sessions: Vec<String> = vec![String::new(); SESSIONS];
-    let (mut values, mut last) = (BTreeMap::new(), 0_u32);
+    let mut values = BTreeMap::new();
+    let mut last = 0_u32;
     for _ in 0..count {
         let session = rng.choice(&mut sessions).expect("there are sessions");
         for _ in 0..4 {

@@ -1,6 +1,6 @@
-//! Measures the processor time in which histories are read and judged, and the memory of the whole process, beside adya 0.1.0 (MIT or Apache-2.0).
+//! Measures the CPU time in which histories are read and judged, and the memory of the whole process, beside adya 0.1.0 (MIT or Apache-2.0).
 //!
-//! `cargo run --release` prints the table; `cargo run --release -- 100000` does it for so many transactions.
+//! `cargo run --release` prints the table; `cargo run --release -- 100000` does it for this many transactions.
 //! `lists FILE COUNT` and `registers FILE COUNT` write a history, and `ours FILE [LEVEL]` measures a single one.
 //!
 //! `mutants [WORD..]` plants bugs in a copy of the judge and checks that its tests find each.
@@ -48,7 +48,8 @@ fn main() -> Result<(), Box<dyn Error>> {
 fn table(count: usize) -> Result<(), Box<dyn Error>> {
     let folder = std::env::temp_dir().join(format!("isolation-duel-{}", std::process::id()));
     std::fs::create_dir(&folder)?;
-    let (lists, registers) = (folder.join("lists.jsonl"), folder.join("registers.txt"));
+    let lists = folder.join("lists.jsonl");
+    let registers = folder.join("registers.txt");
     load::lists(&lists, count)?;
     load::registers(&registers, count)?;
     println!("| {count} transactions | read | judged | memory | result |\n|---|---|---|---|---|");
@@ -102,7 +103,7 @@ fn adya(path: &str) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// The processor time of this thread, which other jobs of the machine hardly change.
+/// The CPU time of this thread, which other jobs of the machine hardly change.
 fn processor_s() -> f64 {
     let stat = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap_or_default();
     stat.split(' ').next().and_then(|ns| ns.parse::<f64>().ok()).unwrap_or(0.0) / 1e9

@@ -31,7 +31,8 @@ enum Finding {
 /// Switches on the bugs whose description contains one of `wanted`, or all.
 pub fn run(wanted: &[&str]) -> Result<(), Box<dyn Error>> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let (copy, all) = (copied(&folder)?, planted::all(&folder));
+    let copy = copied(&folder)?;
+    let all = planted::all(&folder);
     for (number, planted) in all.iter().enumerate() {
         let path = copy.join("isolation").join(&planted.file);
         let source = std::fs::read_to_string(&path)?;

@@ -48,7 +48,8 @@ pub(crate) fn any_order(
 /// The reads without what a transaction had written itself, and whether each transaction always saw one state. `None` if one missed its own
 /// writes, which no level allows.
 fn external(txns: &[Txn]) -> Option<(Vec<External>, bool)> {
-    let (mut reads, mut is_whole) = (Vec::new(), true);
+    let mut reads = Vec::new();
+    let mut is_whole = true;
     for (number, txn) in txns.iter().enumerate() {
         let mut first: [Option<Vec<u32>>; 2] = Default::default();
         for (place, op) in txn.ops.iter().enumerate() {
@@ -86,7 +87,8 @@ fn fits(txns: &[Txn], reads: &[External], order: &[usize], sees: Sees) -> bool {
         for (number, txn) in order.iter().enumerate() {
             let wrote = written(*txn, *key).count();
             if length < list.len() && 0 < wrote {
-                (length, count) = (length + wrote, number + 1);
+                length += wrote;
+                count = number + 1;
             }
         }
         if length != list.len() || !whole(*key).starts_with(list) {

@@ -20,7 +20,8 @@ type Read = (usize, u8, Option<usize>);
 
 /// The reads of a transaction, and whether it saw one state. `None` if it missed its own write, which no level allows.
 fn reads(txns: &[Txn], txn: usize) -> Option<(Vec<Read>, bool)> {
-    let (mut reads, mut is_whole): (Vec<Read>, bool) = (Vec::new(), true);
+    let mut reads: Vec<Read> = Vec::new();
+    let mut is_whole: bool = true;
     let mut own = [None; 2];
     for (place, op) in txns[txn].ops.iter().enumerate() {
         match op {

@@ -18,13 +18,14 @@ fn history(events: &str) -> History {
 
 /// Each transaction takes effect at some moment between its call and its end. The keys in use move from the first `values` to the last.
 fn events(seed: u64, txns: usize, values: &mut [Option<usize>]) -> String {
-    let (mut rng, mut events) = (Rng::with_seed(seed), Vec::new());
+    let mut rng = Rng::with_seed(seed);
+    let mut events = Vec::new();
     for txn in 0..txns {
         let first = (values.len() - KEYS) * txn / txns;
         let accesses = (0..rng.usize(1..=4)).map(|place| access(values, first, 4 * txn + place, &mut rng));
         let value: String = accesses.collect();
-        let (call, end) =
-            (txn + CLIENTS - rng.usize(..CLIENTS / 2), txn + CLIENTS + rng.usize(..CLIENTS / 2));
+        let call = txn + CLIENTS - rng.usize(..CLIENTS / 2);
+        let end = txn + CLIENTS + rng.usize(..CLIENTS / 2);
         events.extend([(call, event("invoke", txn, &value)), (end, event("ok", txn, &value))]);
     }
     events.sort();

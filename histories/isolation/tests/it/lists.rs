@@ -21,7 +21,8 @@ pub(crate) fn random(rng: &mut Rng) -> Vec<Txn> {
     let mut moments: Vec<u32> = (0..2 * count as u32).collect();
     rng.shuffle(&mut moments);
     for number in 0..count {
-        let (one, other) = (moments[2 * number], moments[2 * number + 1]);
+        let one = moments[2 * number];
+        let other = moments[2 * number + 1];
         let mut ops = Vec::new();
         for _ in 0..count_of_ops(rng) {
             let key = rng.u8(0..KEYS);

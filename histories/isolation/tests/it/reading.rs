@@ -6,7 +6,8 @@ use isolation::{Access, Level, Status, TxnId, Unjudgeable, judge, read, recognis
 
 #[test]
 fn events_may_lie_across_the_parts_of_a_file() {
-    let (mut text, count) = (String::new(), 40_000);
+    let mut text = String::new();
+    let count = 40_000;
     for number in 0..count {
         // An event over several lines, with an escaped quote and letters of several bytes.
         let value = format!("[[:append \"k\\\"ü\" {number}]\n [:r \"k\\\"ü\" [{number}]]]");

@@ -20,7 +20,8 @@ pub(crate) fn random(rng: &mut Rng) -> Vec<Txn> {
     let mut written: [Vec<u32>; KEYS as usize] = Default::default();
     let mut txns: Vec<Txn> = Vec::new();
     for number in 0..count {
-        let (one, other) = (moments[2 * number], moments[2 * number + 1]);
+        let one = moments[2 * number];
+        let other = moments[2 * number + 1];
         let op = |place: u32, rng: &mut Rng| {
             let key = rng.u8(0..KEYS);
             if rng.bool() {
@@ -42,8 +43,7 @@ pub(crate) fn random(rng: &mut Rng) -> Vec<Txn> {
         }
     }
     for txn in &mut txns {
-        let mut known =
-            written.each_ref().map(|values| rng.choice(values).filter(|_| rng.u8(..) < 180).copied());
+        let mut known = written.each_ref().map(|values| usually_one_of(values, rng).copied());
         for op in &mut txn.ops {
             match op {
                 Op::Write(key, value) => known[*key as usize] = Some(*value),
@@ -71,9 +71,15 @@ fn repeat_value(ops: &mut [Op]) {
 fn change_read(ops: &mut [Op], written: &[Vec<u32>; KEYS as usize], rng: &mut Rng) {
     let mut reads: Vec<&mut Op> = ops.iter_mut().filter(|op| matches!(op, Op::Read(..))).collect();
     if let Some(Op::Read(key, value)) = rng.choice(&mut reads) {
-        *value =
-            rng.choice(&written[*key as usize]).filter(|_| rng.u8(..) < 180).into_iter().copied().collect();
+        *value = usually_one_of(&written[*key as usize], rng).into_iter().copied().collect();
     }
+}
+
+/// One of `values`, or in about 30% of the calls none.
+fn usually_one_of<'a, T>(values: &'a [T], rng: &mut fastrand::Rng) -> Option<&'a T> {
+    let value = rng.choice(values)?;
+    let is_kept = rng.u8(..) < 180;
+    is_kept.then_some(value)
 }
 
 #[test]

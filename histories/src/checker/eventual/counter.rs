@@ -14,9 +14,10 @@ pub(super) fn judge(object: &Object<'_>, read: LastRead<'_>, value: Symbol) -> F
         value => values
             .int(value)
             .map(i128::from)
-            .ok_or_else(|| format!("{} is not a whole number, and it is a counter", object.value(value))),
+            .ok_or_else(|| format!("{} is not an integer, and it is a counter", object.value(value))),
     };
-    let (mut sure, mut unsure): (i128, BTreeMap<i128, usize>) = (0, BTreeMap::new());
+    let mut sure: i128 = 0;
+    let mut unsure: BTreeMap<i128, usize> = BTreeMap::new();
     for (change, operation) in object.changes(read) {
         match (operation.f, operation.value) {
             (Function::Inc | Function::Add, Datum::One(Symbol::UNKNOWN)) => return Ok(Vec::new()),
@@ -84,7 +85,8 @@ fn is_sum(object: &Object<'_>, sum: i128, amounts: &BTreeMap<i128, usize>) -> Re
 fn parts(amounts: &BTreeMap<i128, usize>) -> Vec<i128> {
     let mut parts = Vec::new();
     for (&amount, &count) in amounts.iter().filter(|(amount, _)| **amount != 0) {
-        let (mut left, mut size) = (count, 1);
+        let mut left = count;
+        let mut size = 1;
         while left > 0 {
             let taken = size.min(left);
             parts.push(amount * taken as i128);

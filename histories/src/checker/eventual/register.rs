@@ -11,7 +11,8 @@ use crate::values::{Datum, Symbol};
 use crate::verdict::{Anomaly, AnomalyKind};
 
 pub(super) fn judge(object: &Object<'_>, read: LastRead<'_>, value: Symbol) -> Found {
-    let (mut same, mut others) = (Changes::default(), Changes::default());
+    let mut same = Changes::default();
+    let mut others = Changes::default();
     for (change, operation) in object.changes(read) {
         match written(&operation) {
             Some(Symbol::UNKNOWN) => return Ok(Vec::new()),

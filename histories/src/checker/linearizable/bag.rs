@@ -4,7 +4,7 @@ use super::case::{Case, Decided};
 use crate::checker::deadline::Deadline;
 use crate::checker::search::GaveUp;
 use crate::checker::span::Span;
-use crate::checker::special::bags::{Failure, ObjectChecker};
+use crate::checker::special::bags::{BagChecker, Failure};
 use crate::history::OperationId;
 use crate::model::Mismatch;
 use crate::model::bag::BagOp;
@@ -20,8 +20,9 @@ pub(super) fn decide(case: Case<'_>, ids: &[OperationId]) -> Result<Decided, Mis
         return Ok(case.out_of_time());
     }
     spans.sort_unstable_by_key(|span| span.call);
-    let (method, memory_bytes_max) = (case.solver.method, case.solver.memory_bytes_max);
-    let judge = ObjectChecker { method, memory_bytes_max, deadline: &deadline };
+    let method = case.solver.method;
+    let memory_bytes_max = case.solver.memory_bytes_max;
+    let judge = BagChecker { method, memory_bytes_max, deadline: &deadline };
     Ok(match judge.decide(&spans, case.narrator()) {
         Ok(order) => Decided::Order(order),
         Err(Failure::Broken(anomaly)) => Decided::Broken(anomaly),

@@ -4,7 +4,7 @@
 //! before the first acknowledged write returned.
 //!
 //! A value that was already being written when it was first seen came from that write, even if the client says that the write failed. Only
-//! where values are written again and again, it can also have been there before.
+//! where values are written repeatedly, it can also have been there before.
 
 use std::collections::BTreeMap;
 
@@ -102,7 +102,8 @@ pub(in crate::checker) struct Written<V> {
 impl<V: Ord> Written<V> {
     /// From the calls of all writes in their order.
     pub(in crate::checker) fn of(writes: impl Iterator<Item = (u32, Option<V>)>) -> Self {
-        let (mut first_calls, mut repeats) = (BTreeMap::new(), false);
+        let mut first_calls = BTreeMap::new();
+        let mut repeats = false;
         for (call, value) in writes {
             let Some(value) = value else { continue };
             repeats |= first_calls.contains_key(&value);

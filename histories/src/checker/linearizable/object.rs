@@ -128,8 +128,10 @@ fn fenced_lock(case: Case<'_>, ids: &[OperationId]) -> Answer {
     if case.solver.method != Method::Fitting {
         return search();
     }
-    let (deadline, values) = (Deadline::of(case.solver.limits), case.history.values());
-    let (mut holders, mut spans) = (Holders::default(), Vec::with_capacity(ids.len()));
+    let deadline = Deadline::of(case.solver.limits);
+    let values = case.history.values();
+    let mut holders = Holders::default();
+    let mut spans = Vec::with_capacity(ids.len());
     for &id in deadline.limit(ids) {
         let operation = case.history.operation(id);
         let Datum::One(value) = operation.value else { return search() };
@@ -156,14 +158,15 @@ fn decided(case: Case<'_>, found: Special, deadline: &Deadline<'_>) -> Option<De
     }
 }
 
-/// Decides an object whose operations have values that nobody knows.
+/// Decides an object whose operations have unknown values.
 pub(super) fn unsure(case: Case<'_>, model: ModelName, start: Symbol, ids: &[OperationId]) -> Answer {
     stepwise(case, &UnknownValueModel { model, initial: start }, ids)
 }
 
 /// Decides transactions on registers whose initial values nobody said. `broken` is the result from the values that the history says.
 pub(super) fn from_any_start(case: Case<'_>, ids: &[OperationId], broken: Decided) -> Answer {
-    let (registers, values) = (MultiRegister::of(case.history).starting_as_read(), case.history.values());
+    let registers = MultiRegister::of(case.history).starting_as_read();
+    let values = case.history.values();
     let decided = stepwise(case, &registers, ids)?;
     let Decided::Order(order) = &decided else { return Ok(decided) };
     let calls = order.iter().filter_map(|&id| match registers.read(&case.history.operation(id), values) {

@@ -66,7 +66,7 @@ impl Recheck<'_> {
             ModelName::FifoQueue => self.search(Queue::default(), &kept, &named),
             ModelName::FencedLock => self.step(&Permits::of(self.model, history), &kept, &named),
             ModelName::Queue => self.take_apart(&kept, &named),
-            // No special algorithm judges these, or it has a second look of its own.
+            // No special algorithm judges these, or it has a recheck of its own.
             ModelName::Stack | ModelName::ReentrantLock | ModelName::Semaphore | ModelName::MultiRegister => {
                 Ok(false)
             }
@@ -117,7 +117,8 @@ impl Recheck<'_> {
         kept: &[OperationId],
         named: &BTreeSet<OperationId>,
     ) -> Result<bool, Mismatch> {
-        let (history, mut read) = (self.case.history, Vec::with_capacity(kept.len()));
+        let history = self.case.history;
+        let mut read = Vec::with_capacity(kept.len());
         for &id in kept {
             let operation = history.operation(id);
             read.push((model.read(&operation, history.values())?, id, operation.order));

@@ -82,7 +82,8 @@ impl Registers {
             return None;
         };
         let mut model = self.model.starting_as(start);
-        let (initial, narrator) = (model.initial(), case.narrator());
+        let initial = model.initial();
+        let narrator = case.narrator();
         let deadline = Deadline::of(case.solver.limits);
         let found = registers::decide(spans, initial, table, narrator, &deadline);
         if deadline.has_passed() {

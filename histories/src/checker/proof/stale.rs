@@ -84,7 +84,8 @@ fn phantom(
     let (ops, sentence) = match writers().next() {
         None => (vec![finder.id], format!("{reader} found {name}, which was never written")),
         Some(writer) => {
-            let (operation, called) = (narrator.describe_call(writer.id), narrator.called(writer.id));
+            let operation = narrator.describe_call(writer.id);
+            let called = narrator.called(writer.id);
             let sentence = format!(
                 "{reader} found {name}, which was not written before {operation} was called at {called}"
             );
@@ -111,7 +112,8 @@ fn replaced(
         return None;
     }
     let [returned, called] = narrator.returned_called(replacing.id, read.id);
-    let (operation, name) = (narrator.describe_call(read.id), narrator.value(value));
+    let operation = narrator.describe_call(read.id);
+    let name = narrator.value(value);
     let found = if narrator.operation(read.id).f != Function::Cas { "returned" } else { "found" };
     let sentence = format!(
         "{operation} {found} {name} although {} was acknowledged at {returned} before the {operation} was called at {called}, and \

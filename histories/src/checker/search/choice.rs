@@ -59,7 +59,9 @@ where
     /// Takes the next possible choice at the latest place with a choice left.
     pub(super) fn next_choice(&mut self) -> Option<Config<M::State, W>> {
         while let Some(frame) = self.frames.last() {
-            let (position, config, first) = (frame.position, frame.config, frame.choices);
+            let position = frame.position;
+            let config = frame.config;
+            let first = frame.choices;
             let taken = frame.taken;
             let choice = if self.choices.len() > first { self.choices.pop() } else { None };
             if self.choices.len() == first {

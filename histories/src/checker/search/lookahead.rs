@@ -78,7 +78,8 @@ where
         let demanded = config.usable.without(&config.skip).and(&self.needing);
         demanded.slots().find_map(|slot| {
             let span = self.occupants[slot as usize];
-            let (state, span) = (self.plan.kind(span).needs, span as usize);
+            let state = self.plan.kind(span).needs;
+            let span = span as usize;
             let is_served = is_there(state)
                 || supply.called_until[span] as usize > self.position
                 || config.usable.meets(&self.givers[state as usize]);

@@ -41,7 +41,7 @@ pub(super) struct Supply<S> {
     pub(super) return_of: Vec<u32>,
 }
 
-/// The givers of one state up to the current event.
+/// The producers of one state up to the current event.
 #[derive(Debug, Clone, Copy)]
 struct Producers {
     /// The last event at which one of them returns, plus one; 0 for none.

@@ -102,7 +102,9 @@ impl Constraints {
         ids: &[OperationId],
         memory_budget: &MemoryBudget,
     ) -> Result<(), Obstacle> {
-        let (mut appends, mut acknowledged, mut reads) = (ByValue::default(), Vec::new(), Vec::new());
+        let mut appends = ByValue::default();
+        let mut acknowledged = Vec::new();
+        let mut reads = Vec::new();
         for &id in ids {
             match append::Append::interpret(&history.operation(id))? {
                 Reading::Must(append::RecordedOp::Read(tokens)) => reads.push((id, tokens)),
@@ -147,7 +149,9 @@ impl Constraints {
         ids: &[OperationId],
         memory_budget: &MemoryBudget,
     ) -> Result<(), Obstacle> {
-        let (mut adds, mut acknowledged, mut reads) = (ByValue::default(), BTreeSet::new(), Vec::new());
+        let mut adds = ByValue::default();
+        let mut acknowledged = BTreeSet::new();
+        let mut reads = Vec::new();
         for &id in ids {
             match set::Set::interpret(&history.operation(id), history.values())? {
                 Reading::Must(set::RecordedOp::Read(members)) => reads.push((id, members)),
@@ -185,8 +189,11 @@ impl Constraints {
 
 impl Versions {
     fn of(history: &History, ids: &[OperationId]) -> Result<Self, Obstacle> {
-        let (mut model, values) = (Register::with_cas(history.initial()), history.values());
-        let (mut writes, mut sure, mut possible) = (ByValue::default(), Vec::new(), BTreeMap::new());
+        let mut model = Register::with_cas(history.initial());
+        let values = history.values();
+        let mut writes = ByValue::default();
+        let mut sure = Vec::new();
+        let mut possible = BTreeMap::new();
         for &id in ids {
             let reading = model.read(&history.operation(id), values)?;
             let op = match reading {

@@ -19,7 +19,7 @@ impl MemoryBudget {
         Self { bytes_max: limits.memory_bytes_max, used: Cell::new(0) }
     }
 
-    /// Takes the place of so many items.
+    /// Takes the place of this many items.
     pub(super) fn take<T>(&self, count: usize) -> Result<(), Obstacle> {
         self.used.set(self.used.get().saturating_add((count * size_of::<T>()) as u64));
         if self.used.get() <= self.bytes_max {
@@ -31,7 +31,7 @@ impl MemoryBudget {
         )))
     }
 
-    /// Takes the place of so many more items of a growing vector.
+    /// Takes the place of this many more items of a growing vector.
     pub(super) fn grow<T>(&self, count: usize) -> Result<(), Obstacle> {
         self.take::<T>(count * GROWTH_FACTOR)
     }

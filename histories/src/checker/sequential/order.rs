@@ -80,8 +80,10 @@ pub(super) fn find(
 ) -> Result<(), Obstacle> {
     let mut search = Search::new(constraints, precedence);
     let all = search.roles.len();
-    let (mut choices, mut failed): (Vec<Choice>, BTreeSet<State>) = (Vec::new(), BTreeSet::new());
-    let (mut steps, mut furthest) = (0, Stuck { done: 0, heads: Vec::new() });
+    let mut choices: Vec<Choice> = Vec::new();
+    let mut failed: BTreeSet<State> = BTreeSet::new();
+    let mut steps = 0;
+    let mut furthest = Stuck { done: 0, heads: Vec::new() };
     loop {
         steps += search.take_enabled_reads();
         if search.order.len() == all {

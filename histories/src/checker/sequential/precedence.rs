@@ -43,7 +43,8 @@ impl Precedence {
         memory_budget: &MemoryBudget,
     ) -> Result<Self, Obstacle> {
         let mut clients: BTreeMap<Process, usize> = BTreeMap::new();
-        let (mut chains, mut places) = (Vec::new(), Vec::new());
+        let mut chains = Vec::new();
+        let mut places = Vec::new();
         for (id, operation) in (0..).map(OperationId).zip(history.operations()) {
             let client = *clients.entry(operation.process).or_insert_with(|| {
                 chains.push(Vec::new());

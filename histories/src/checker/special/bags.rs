@@ -31,7 +31,7 @@ type Place = usize;
 
 /// Decides queues.
 #[derive(Clone, Copy)]
-pub(in crate::checker) struct Judge<'a> {
+pub(in crate::checker) struct BagChecker<'a> {
     /// All methods but [`Method::Fitting`] always search.
     pub(in crate::checker) method: Method,
     pub(in crate::checker) memory_bytes_max: u64,
@@ -46,7 +46,7 @@ pub(in crate::checker) enum Failure {
 }
 
 enum Obstacle {
-    /// This operation returned a value that was not in the queue. The others were there only because nobody knows the value of some
+    /// This operation returned a value that was not in the queue. The others were there only because the value is unknown of some
     /// enqueue.
     Missing {
         by: Place,
@@ -60,7 +60,7 @@ enum Obstacle {
     GaveUp(GaveUp),
 }
 
-impl Judge<'_> {
+impl BagChecker<'_> {
     /// Finds an order of the operations, or a proof that there is none.
     pub(in crate::checker) fn decide(
         self,

@@ -1,7 +1,7 @@
 //! Locks.
 //!
 //! **Named holders**, each of which waits for one operation at a time. From the return of an acquire to the call of the next release the
-//! holder surely has the lock. The history is linearizable if and only if
+//! holder definitely has the lock. The history is linearizable if and only if
 //!
 //! * no two of these times overlap;
 //! * no release was refused during such a time of its holder;
@@ -9,7 +9,7 @@
 //!
 //! The holders follow each other in only one order. In that order fences must grow.
 //!
-//! A holder that never releases has the lock for ever. An operation of unknown outcome is the last of its holder: a release took effect
+//! A holder that never releases has the lock forever. An operation of unknown outcome is the last of its holder: a release took effect
 //! when it is convenient, and an acquire either never or after all others, which explains why later ones were refused.
 //!
 //! **No named holders**: see [`anonymous`].
@@ -37,7 +37,7 @@ use conflict::Conflict;
 /// An operation, by its place among the spans.
 type Place = usize;
 
-/// A time during which one holder surely has the lock.
+/// A time during which one holder definitely has the lock.
 #[derive(Debug, Clone, Copy)]
 struct CriticalSection {
     acquire: Place,
@@ -199,7 +199,8 @@ impl LockOps {
         places: &[Place],
         holds: &mut Vec<CriticalSection>,
     ) -> Result<(), Conflict> {
-        let (mut held, mut released) = (None, None);
+        let mut held = None;
+        let mut released = None;
         for &place in places {
             let span = &spans[place];
             match (span.op, held) {
@@ -210,7 +211,8 @@ impl LockOps {
                 (LockOp::Acquire(_), Some(before)) => return Err(Conflict::Twice(before, place)),
                 (LockOp::Release(_), Some(acquire)) => {
                     holds.push(hold(spans, acquire, Some(place)));
-                    (held, released) = (None, Some(place));
+                    held = None;
+                    released = Some(place);
                 }
                 (LockOp::Release(_), None) => return Err(Conflict::NotHeld(released, place)),
                 (LockOp::NotHeldBy(_), Some(acquire)) => return Err(Conflict::Lost(acquire, place)),

@@ -5,7 +5,7 @@
 //!
 //! * every dequeued value was enqueued, and none was dequeued twice;
 //! * no value was enqueued before another one and dequeued after it, or never;
-//! * each dequeue of an empty queue has an instant at which no value was surely in the queue.
+//! * each dequeue of an empty queue has an instant at which no value was definitely in the queue.
 //!
 //! (Henzinger, Sezgin, Vafeiadis 2013; Bouajjani et al. 2015; in O(n log n) Lee and Mathur 2025.
 //! histories/docs/checker-proofs.md has a proof that also gives the order.)
@@ -156,7 +156,8 @@ impl QueueOps {
             if let Some(other) = item.dequeue {
                 return Err(Conflict::Twice(other, place));
             }
-            let (call, ret) = (instant(span.call), instant(span.ret));
+            let call = instant(span.call);
+            let ret = instant(span.ret);
             if ret < item.enter[0] {
                 return Err(Conflict::Foreseen(place, Some(item.enqueue)));
             }
@@ -175,7 +176,7 @@ impl QueueOps {
         arrange(&dequeued, &self.nothings, deadline)
     }
 
-    /// The items, with a dequeue of unknown outcome for each that is surely gone; `None` if there are not enough such dequeues.
+    /// The items, with a dequeue of unknown outcome for each that is definitely gone; `None` if there are not enough such dequeues.
     fn matched(&self) -> Option<Vec<Item>> {
         let mut gone: Vec<(Instant, Instant, usize)> = Vec::new();
         for (number, item) in self.items.iter().enumerate().filter(|(_, item)| item.dequeue.is_none()) {

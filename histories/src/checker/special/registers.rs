@@ -3,7 +3,7 @@
 //! The write and the reads of one value form a *cluster*. A successful compare-and-set joins the cluster of
 //! the value it replaces to that of the value it writes. A longest chain of clusters is a *block*; no other
 //! block can take effect inside it. Let f be the earliest return and s the latest call in a block. If f < s,
-//! the register surely holds the block's values from f to s (a *forward zone*). Otherwise the whole block can
+//! the register definitely holds the block's values from f to s (a *forward zone*). Otherwise the whole block can
 //! take effect at any one instant from s to f (a *backward zone*). The history is linearizable if and only if
 //!
 //! * in each block no operation returns before an earlier one in the chain is called;
@@ -14,7 +14,7 @@
 //! A write or compare-and-set of unknown outcome took effect if its value was seen; otherwise it is dropped.
 //!
 //! A failed compare-and-set that does not report the value it saw contradicts the history if the register
-//! surely held the expected value from its call to its return. Otherwise it is inserted into the order of the
+//! definitely held the expected value from its call to its return. Otherwise it is inserted into the order of the
 //! other operations at one of three places. If none of them fits, the search decides.
 
 mod cluster;
@@ -60,7 +60,7 @@ enum Conflict {
     Contradiction(Place),
     /// Two compare-and-sets replaced the same value.
     Forked(Place, Place),
-    /// Compare-and-sets that each need the previous one, in a circle.
+    /// Compare-and-sets that each need the previous one, in a cycle.
     Ring(Place),
     /// `later` comes after `earlier` in the chain but returned before it was called.
     Backwards { later: Place, earlier: Place },
@@ -249,7 +249,10 @@ impl<'a> Clusters<'a> {
     /// Joins each cluster to the one whose value its writer replaced.
     fn join_clusters(&mut self) -> Result<(), Conflict> {
         for number in 0..self.all.len() {
-            let Some(writer) = self.all[number].writer.get().filter(|_| self.all[number].effective) else {
+            if !self.all[number].effective {
+                continue;
+            }
+            let Some(writer) = self.all[number].writer.get() else {
                 continue;
             };
             let RegisterOp::Cas { from, .. } = self.spans[writer].op else {
@@ -302,7 +305,8 @@ impl<'a> Clusters<'a> {
                     let later = first;
                     return Err(Conflict::Backwards { later, earlier });
                 }
-                let (calls, returns) = ([last_call, Some(last)], [first_return, Some(first)]);
+                let calls = [last_call, Some(last)];
+                let returns = [first_return, Some(first)];
                 last_call = calls.into_iter().flatten().max_by_key(|&op| self.spans[op].call);
                 first_return = returns.into_iter().flatten().min_by_key(|&op| self.spans[op].ret);
             }
@@ -323,7 +327,7 @@ impl<'a> Clusters<'a> {
         }))
     }
 
-    /// An operation of a circle, if a chain without a beginning is left.
+    /// An operation of a cycle, if a chain without a beginning is left.
     fn cas_cycle(&self) -> Conflict {
         let mut reached = vec![false; self.all.len()];
         for root in 0..self.all.len() {

@@ -71,7 +71,8 @@ impl<'a> Strings<'a> {
             spans.extend(Span::of(Access::read(&operation, history.values())?, id, operation.order));
         }
         spans.sort_unstable_by_key(|span| span.call);
-        let (writers, lengths) = (HashMap::default(), Vec::new());
+        let writers = HashMap::default();
+        let lengths = Vec::new();
         let mut strings = Self { history, deadline, spans, writers, lengths };
         strings.find_writers()?;
         (!deadline.has_passed()).then_some(strings)
@@ -106,14 +107,16 @@ impl<'a> Strings<'a> {
             self.spans.iter().filter(|span| span.ret != FOREVER).collect();
         returned.sort_unstable_by_key(|span| span.ret);
         let first = returned.partition_point(|span| self.order(span.ret).is_ok());
-        returned.get(first).map(|span| span.id).filter(|_| !self.deadline.has_passed())
+        let span = returned.get(first)?;
+        if self.deadline.has_passed() { None } else { Some(span.id) }
     }
 
     /// The order of the operations, as if nothing had happened after the event `end`.
     fn order(&self, end: u32) -> Result<Vec<OperationId>, Impossible> {
         let initial = self.history.values().find_str("").unwrap_or(Symbol::NULL);
         let spans = self.as_register(initial, end)?;
-        let (table, narrator) = (&mut ClusterTable::default(), Narrator::new(self.history));
+        let table = &mut ClusterTable::default();
+        let narrator = Narrator::new(self.history);
         match registers::decide(&spans, initial, table, narrator, self.deadline) {
             Special::Order(order) => Ok(order),
             // It does not apply only if time has run out.
@@ -175,7 +178,7 @@ impl<'a> Strings<'a> {
 }
 
 impl<'a> Access<'a> {
-    /// `None` if it is no operation on a string.
+    /// `None` if it is not an operation on a string.
     fn read(operation: &Operation<'_>, values: &'a Values) -> Option<Reading<Self>> {
         let f = operation.f;
         let access = |datum: Datum<'_>| match datum {

@@ -99,7 +99,8 @@ impl AppendIndex<'_> {
     /// How two reads differ if neither is a prefix of the other.
     pub(in crate::checker) fn divergence(&self, first: Read<'_>, second: Read<'_>) -> Option<Divergence> {
         let parting = first.tokens.iter().zip(second.tokens).position(|(mine, theirs)| mine != theirs)?;
-        let (mine, theirs) = (first.tokens[parting], second.tokens[parting]);
+        let mine = first.tokens[parting];
+        let theirs = second.tokens[parting];
         let stands_before = |read: Read<'_>, token| read.tokens[..parting].contains(&token);
         let is_sound = |read, token| self.add(token).is_some() && !stands_before(read, token);
         if !is_sound(first, mine) || !is_sound(second, theirs) {
@@ -150,8 +151,10 @@ impl AppendIndex<'_> {
         having: Read<'_>,
         lacking: Read<'_>,
     ) -> Anomaly {
-        let (name, instead_name) = (self.narrator.value(token), self.narrator.value(instead));
-        let (has, lacks) = (narrator.describe(having.id), narrator.describe(lacking.id));
+        let name = self.narrator.value(token);
+        let instead_name = self.narrator.value(instead);
+        let has = narrator.describe(having.id);
+        let lacks = narrator.describe(lacking.id);
         let appends = [token, instead].map(|token| self.add(token).map(|add| add.id));
         let ops = [appends[0], appends[1], Some(having.id), Some(lacking.id)];
         if having.ret < lacking.call {

@@ -61,7 +61,8 @@ impl AppendIndex<'_> {
     /// `add` was acknowledged before `other` was called, but comes after it, or is missing.
     pub(in crate::checker) fn overtaken(&self, add: Added, other: Added) -> Anomaly {
         let [acknowledged, called] = self.narrator.returned_called(add.id, other.id);
-        let (token, other_token) = (self.narrator.value(add.token), self.narrator.value(other.token));
+        let token = self.narrator.value(add.token);
+        let other_token = self.narrator.value(other.token);
         let began = format!(
             "{} was acknowledged at {acknowledged} before {} was called at {called}",
             self.narrator.describe_call(add.id),

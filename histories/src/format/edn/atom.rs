@@ -49,7 +49,8 @@ pub(super) fn atom<'a>(cursor: &mut Cursor<'a>) -> Option<Atom<'a>> {
 
 /// The bytes of usual names.
 const IS_PLAIN: [bool; 256] = {
-    let (mut is_plain, mut byte) = ([false; 256], 0);
+    let mut is_plain = [false; 256];
+    let mut byte = 0;
     while byte < 128 {
         is_plain[byte] = (byte as u8).is_ascii_alphanumeric() || matches!(byte as u8, b'-' | b'_' | b'.');
         byte += 1;

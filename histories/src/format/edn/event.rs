@@ -117,7 +117,7 @@ impl<'a> Raw<'a> {
             return builder.nemesis(Index(place.index), Time(place.time), self.nemesis(&f));
         };
         let edge = self.edge()?;
-        let open = builder.open_f(process).filter(|_| edge != Edge::Invoke);
+        let open = if edge == Edge::Invoke { None } else { builder.open_f(process) };
         let (f, variant) = self.function(builder, open)?;
         if edge != Edge::Invoke && open.is_none() {
             let mut call = self.event(builder, (process, Edge::Invoke, f, variant), place, Call::Missing);
@@ -262,10 +262,10 @@ impl<'a> Raw<'a> {
             parsed.value = Argument::Whole(&Form::Nil);
         }
         let values = builder.values_mut();
-        let named = match parsed.before.filter(|_| edge == Edge::Invoke) {
-            Some(form) => Named::Before(form.symbol(values)),
-            None if parsed.is_named => Named::Said,
-            None => Named::Apart,
+        let named = match parsed.before {
+            Some(form) if edge == Edge::Invoke => Named::Before(form.symbol(values)),
+            _ if parsed.is_named => Named::Said,
+            _ => Named::Apart,
         };
         ClientEvent {
             index: Index(place.index),
@@ -388,7 +388,7 @@ const fn is_list(form: &Form<'_>) -> bool {
     matches!(form, Form::Sequence(_))
 }
 
-const BAD_PROCESS: Defect = Defect::BadField { field: "process", expected: "a whole number or a keyword" };
+const BAD_PROCESS: Defect = Defect::BadField { field: "process", expected: "an integer or a keyword" };
 
 fn whole_number(form: &Form<'_>, field: &'static str) -> Result<u64, Defect> {
     match form {
@@ -396,5 +396,5 @@ fn whole_number(form: &Form<'_>, field: &'static str) -> Result<u64, Defect> {
         Form::Large(number) => Some(*number),
         _ => None,
     }
-    .ok_or(Defect::BadField { field, expected: "a whole number that is not negative" })
+    .ok_or(Defect::BadField { field, expected: "a non-negative integer" })
 }

@@ -66,7 +66,7 @@ impl Events {
         }
     }
 
-    /// Makes room for so many times the operations so far.
+    /// Makes room for this many times the operations so far.
     pub(super) fn make_room(&mut self, times: f64) {
         if let Some(builder) = &mut self.builder {
             builder.expect((builder.operations() as f64 * times * SPARE_ROOM) as usize);
@@ -118,7 +118,7 @@ impl Events {
     ) -> Result<Place, Defect> {
         let clock = if time.is_some() { Clock::Nanoseconds } else { Clock::Ranks };
         let builder = self.builder.get_or_insert_with(|| Builder::for_jepsen(clock));
-        let recorded_time = time.filter(|_| !is_timeless);
+        let recorded_time = if is_timeless { None } else { time };
         let irregularity = match (self.last, index) {
             (Some(before), Some(after)) if after <= before => {
                 Some(Defect::IndexBackwards { before: Index(before), after: Index(after) })

@@ -309,7 +309,8 @@ impl<'a> Parser<'a> {
 
     /// Skips what old versions of Clojure print for an object: `#<Atom@1f: 0>`.
     fn unreadable(&mut self) -> Result<(), String> {
-        let (mut open, mut last) = (0, ' ');
+        let mut open = 0;
+        let mut last = ' ';
         for (at, char) in self.rest.char_indices() {
             match char {
                 '<' => open += 1,
@@ -488,7 +489,7 @@ fn escaped(chars: &mut std::str::CharIndices<'_>) -> Option<char> {
 /// The number of four hexadecimal digits.
 fn utf_16_unit(chars: &mut std::str::CharIndices<'_>) -> Option<u16> {
     let digits: String = chars.by_ref().take(4).map(|(_, char)| char).collect();
-    u16::from_str_radix(&digits, 16).ok().filter(|_| digits.len() == 4)
+    if digits.len() == 4 { u16::from_str_radix(&digits, 16).ok() } else { None }
 }
 
 #[cfg(test)]

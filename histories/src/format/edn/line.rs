@@ -29,7 +29,7 @@ impl ClientLine<'_> {
         let Self { index, edge, f, .. } = self;
         put(out, format_args!("{{:index {index}, :type :{}, :f :{}, :value ", edge.name(), name(*f)));
         let accesses = self.accesses();
-        let with_value = self.key.filter(|_| accesses.is_none() && self.can_stand_before_value());
+        let with_value = if accesses.is_none() && self.can_stand_before_value() { self.key } else { None };
         match with_value {
             None => put_json(out, accesses.as_ref().unwrap_or(&self.value)),
             Some(key) => {
@@ -77,7 +77,10 @@ impl ClientLine<'_> {
             let [Value::String(f), key, value] = access.as_array()?.as_slice() else { return None };
             Some(json!([format!(":{}", f.trim_start_matches(':')), key, value]))
         };
-        self.value.as_array().filter(|_| is_whole)?.iter().map(with_keyword).collect()
+        if !is_whole {
+            return None;
+        }
+        self.value.as_array()?.iter().map(with_keyword).collect()
     }
 
     /// Whether the key can precede the value. Before anything but a pair, it would be read as the expected value of a compare-and-set.

@@ -52,7 +52,8 @@ impl Piece {
             return Err(Defect::Syntax("an event must be a map".to_owned()));
         }
         if !is_cut_off(text) {
-            let reason = parse(text).err().filter(|_| !form::is_cut(&String::from_utf8_lossy(text)));
+            let is_cut = form::is_cut(&String::from_utf8_lossy(text));
+            let reason = if is_cut { None } else { parse(text).err() };
             return Err(Defect::Syntax(reason.unwrap_or_else(|| "the event does not end".to_owned())));
         }
         Ok(true)

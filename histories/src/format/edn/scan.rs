@@ -1,4 +1,4 @@
-//! A fast parser for the usual events: one on a line, with whole numbers, strings without escapes, keywords, and vectors of these. All others
+//! A fast parser for the usual events: one on a line, with integers, strings without escapes, keywords, and vectors of these. All others
 //! are left to [`form`](super::form). Both give the same result for an event that they accept.
 
 use super::accesses::accesses;
@@ -142,7 +142,8 @@ impl Fields {
         self.client.value = value;
         if let Some(key) = key {
             let (word, spelling) = key.word(&mut tables.words)??;
-            (self.client.key, self.key_place) = (Some(word), KeyPlace::Before(spelling));
+            self.client.key = Some(word);
+            self.key_place = KeyPlace::Before(spelling);
         }
         Some(())
     }

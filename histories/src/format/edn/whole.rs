@@ -48,7 +48,8 @@ impl Part {
     pub(super) fn of(text: Text) -> Self {
         let mut tables = Tables::default();
         let mut events = Vec::with_capacity(text.lines.len() / EVENT_BYTES + 1);
-        let (mut others, mut lines) = (Vec::new(), 0);
+        let mut others = Vec::new();
+        let mut lines = 0;
         let mut cursor = Cursor { rest: &text.lines };
         while !cursor.rest.is_empty() {
             lines += 1;

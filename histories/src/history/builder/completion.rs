@@ -60,7 +60,9 @@ impl Completion<'_> {
                 Some(_) if f == Function::Cas => self.wanted != Answers::Replies,
                 Some(_) => f != Function::Txn && choice.are_values,
             };
-            if let Some(said) = said.filter(|_| completes) {
+            if let Some(said) = said
+                && completes
+            {
                 replaced +=
                     usize::from(value != Item::NULL && self.values.datum(value) != self.values.datum(said));
                 self.rows[place].value = said;
@@ -97,8 +99,10 @@ impl Completion<'_> {
                 self.rows[place].complete(end, answer);
             }
         }
-        for (_, saw) in self.tables.failures.iter_mut().filter(|_| is_register) {
-            *saw = saw.map(|saw| self.values.joined(saw));
+        if is_register {
+            for (_, saw) in &mut self.tables.failures {
+                *saw = saw.map(|saw| self.values.joined(saw));
+            }
         }
     }
 
@@ -173,7 +177,8 @@ impl Completion<'_> {
             Datum::One(value) => self.values.int(value),
             Datum::Many(_) => None,
         };
-        let (mut by_one, mut read) = (0_i64, 0);
+        let mut by_one = 0_i64;
+        let mut read = 0;
         for row in &*self.rows {
             match row.outcome() {
                 StoredOutcome::Fail(_) => {}
@@ -197,8 +202,9 @@ impl Completion<'_> {
     /// Whether answers that differ from the values of their calls are the stored form of these values. Only they must have been read, and
     /// they must not look like a count or a version, because a read of one of those may be the anomaly.
     fn answers(&self, said: &[Option<Item>], seen: &Symbols) -> Choice {
-        let (mut agreed, mut asked, mut answered) =
-            (Symbols::default(), Symbols::default(), Symbols::default());
+        let mut agreed = Symbols::default();
+        let mut asked = Symbols::default();
+        let mut answered = Symbols::default();
         let symbol = |item| match self.values.datum(item) {
             Datum::One(value) => Some(value),
             Datum::Many(_) => None,
@@ -221,7 +227,7 @@ impl Completion<'_> {
         Choice { are_values: is_doubtful && !has_status && asked.len() <= answered.len(), is_doubtful }
     }
 
-    /// Whether `answer` is true, false or a whole number, and no other spelling of `value`.
+    /// Whether `answer` is true, false or an integer, and no other spelling of `value`.
     fn is_status(&self, answer: Symbol, value: Symbol) -> bool {
         let as_number = |symbol| match self.values.text(symbol) {
             Some(text) => text.parse().ok(),

@@ -101,7 +101,7 @@ impl Builder {
         self.origin.client_names = names;
     }
 
-    /// Refuses a transaction that is no list of accesses, or that does not say what it read.
+    /// Refuses a transaction that is not a list of accesses, or that does not say what it read.
     pub(super) fn note_transaction(&mut self, event: &NumberedEvent) -> Result<(), Defect> {
         self.has_transactions = true;
         if event.key != NO_KEY || matches!(event.edge, Edge::Fail | Edge::Info) {

@@ -180,14 +180,16 @@ impl Builder {
 
     /// Makes each key and its value one value again.
     fn join_pairs(&mut self) {
-        let (forms, values) = (std::mem::take(&mut self.pairs.forms), &mut self.values);
+        let forms = std::mem::take(&mut self.pairs.forms);
+        let values = &mut self.values;
         for row in &mut self.rows {
             let Some(&form) = forms.get(row.key as usize) else { continue };
             let mut join = |item: Item| {
                 let pair = json!([values.get(form), values.json(values.datum(item))]);
                 if row.f == Function::Cas { values.intern_item(&pair) } else { values.intern(&pair).into() }
             };
-            let (takes_no_argument, value) = (row.f.takes_no_argument(), join(row.value));
+            let takes_no_argument = row.f.takes_no_argument();
+            let value = join(row.value);
             if let StoredOutcome::Ok(answer) = row.outcome() {
                 let joined = if takes_no_argument { join(answer) } else { value };
                 let is_same = values.datum(answer) == values.datum(row.value);

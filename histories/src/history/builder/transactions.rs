@@ -18,7 +18,7 @@ impl Builder {
         }
     }
 
-    /// Joins or splits the transactions. Nothing changes if some of them are no lists of accesses, as in a bank or a user's workload.
+    /// Joins or splits the transactions. Nothing changes if some of them are not lists of accesses, as in a bank or a user's workload.
     pub(crate) fn settle_transactions(&mut self) {
         if !self.has_transactions || !self.are_all_accesses() {
             return;

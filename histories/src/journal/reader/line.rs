@@ -106,7 +106,7 @@ fn client(raw: &RawLine<'_>, process: &RawValue, tables: &mut Tables) -> Result<
     let process = process
         .get()
         .parse()
-        .map_err(|_| Defect::BadField { field: "process", expected: "a whole number, or \"nemesis\"" })?;
+        .map_err(|_| Defect::BadField { field: "process", expected: "an integer, or \"nemesis\"" })?;
     let Tables { words, values } = tables;
     Ok(Client {
         process: Process(process),

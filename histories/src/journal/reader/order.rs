@@ -17,7 +17,8 @@ impl Order {
     /// The number and the time of the next event.
     pub(super) fn check(&self, stamp: Stamp) -> Result<(Index, Time), Defect> {
         let next = || self.0.map_or(0, |(before, _)| before.0.saturating_add(1));
-        let (index, t) = (Index(stamp.i.unwrap_or_else(next)), Time(stamp.t));
+        let index = Index(stamp.i.unwrap_or_else(next));
+        let t = Time(stamp.t);
         match self.0 {
             Some((before, _)) if index <= before => Err(Defect::IndexBackwards { before, after: index }),
             Some((_, before)) if t < before => Err(Defect::Backwards { before: before.0, after: t.0 }),

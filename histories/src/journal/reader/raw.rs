@@ -62,7 +62,7 @@ pub(super) fn reason(error: &serde_json::Error) -> String {
 }
 
 pub(super) const fn whole_number(field: &'static str) -> Defect {
-    Defect::BadField { field, expected: "a whole number that is not negative" }
+    Defect::BadField { field, expected: "a non-negative integer" }
 }
 
 pub(super) fn string<'a>(raw: &'a RawValue, field: &'static str) -> Result<Cow<'a, str>, Defect> {
@@ -88,6 +88,6 @@ pub(super) fn key(raw: &RawValue, words: &mut Words) -> Result<Option<Word>, Def
     match word_or_null(raw, "key", words) {
         Ok(word) => Ok(word),
         Err(_) if raw.get().parse::<i64>().is_ok() => Ok(Some(words.add(raw.get()))),
-        Err(_) => Err(Defect::BadField { field: "key", expected: "a string or a whole number" }),
+        Err(_) => Err(Defect::BadField { field: "key", expected: "a string or an integer" }),
     }
 }

@@ -1,6 +1,6 @@
 //! A fast parser for lines, without a tree and without allocations.
 //!
-//! It accepts nearly all lines: each known field once, in any order; whole numbers; strings without escapes; arrays of such values. All
+//! It accepts nearly all lines: each known field once, in any order; integers; strings without escapes; arrays of such values. All
 //! other lines are left to the slow parser. Both parsers give the same result for a line that they accept.
 
 use crate::cursor::Cursor;
@@ -144,7 +144,7 @@ pub(super) fn function(cursor: &mut Cursor<'_>) -> Option<Function> {
     Function::of(cursor.rest_of_string()?)
 }
 
-/// A string without escapes, or the digits of a whole number.
+/// A string without escapes, or the digits of an integer.
 #[inline(always)]
 fn key(cursor: &mut Cursor<'_>, words: &mut Words) -> Option<Option<Word>> {
     let from = cursor.rest;

@@ -81,9 +81,10 @@ impl Part {
 }
 
 impl Whole {
-    /// A journal of which so many lines have been read.
+    /// A journal of which this many lines have been read.
     pub(super) fn new(file: String, header: Option<Header>, lines: u64) -> Self {
-        let (order, builder) = (Order::default(), Builder::new(Clock::Nanoseconds));
+        let order = Order::default();
+        let builder = Builder::new(Clock::Nanoseconds);
         Self { file, header, lines, order, builder, warnings: Vec::new(), length: None }
     }
 

@@ -18,7 +18,7 @@ pub struct DrawnTxn {
     /// `T1`.
     pub name: String,
     /// `event 43 of client 17`.
-    pub position: String,
+    pub place: String,
     /// What it did.
     pub accesses: Vec<DrawnAccess>,
     /// Number of its other accesses.
@@ -69,8 +69,9 @@ impl Narrator<'_> {
         let party = |(step, before): (&Step, &Step)| {
             let keys: Vec<Key> = [step, before].iter().filter_map(|step| step.because.key()).collect();
             let (accesses, hidden) = self.shown(step.from, &keys);
-            let (name, position) = (self.name(step.from), self.position(step.from));
-            DrawnTxn { name, position, accesses, hidden, reason: self.step(step) }
+            let name = self.name(step.from);
+            let place = self.location(step.from);
+            DrawnTxn { name, place, accesses, hidden, reason: self.step(step) }
         };
         Drawing { given, parties: steps.iter().zip(before).map(party).collect() }
     }

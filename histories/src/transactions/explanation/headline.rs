@@ -40,7 +40,7 @@ fn of_cycle(phenomenon: Phenomenon, steps: &[Step]) -> Option<&'static str> {
         Phenomenon::G1c if has_session && !has_ww => {
             "a transaction read a write that came after it in a client's order"
         }
-        Phenomenon::G1c if has_ww => "transactions read from and overwrote each other in a circle",
+        Phenomenon::G1c if has_ww => "transactions read from and overwrote each other in a cycle",
         Phenomenon::GSingle if has_time && !has_wr && !has_ww => {
             "stale read: a transaction missed a write that had ended before it was called"
         }

@@ -36,7 +36,9 @@ pub(crate) fn components(count: usize, mut successors: impl FnMut(u32, &mut Vec<
         Components { of: vec![NONE; count], members: Vec::new(), reverse_order: Vec::with_capacity(count) };
     // The lowlink of each node; `DONE` once its component is known.
     let mut low = vec![UNSEEN; count];
-    let (mut frames, mut open, mut edges): (Vec<Frame>, Vec<u32>, Vec<u32>) = Default::default();
+    let mut frames: Vec<Frame> = Vec::new();
+    let mut open: Vec<u32> = Vec::new();
+    let mut edges: Vec<u32> = Vec::new();
     let mut number = 0;
     for root in 0..id(count) {
         let mut entered = (low[root as usize] == UNSEEN).then_some(root);

@@ -132,7 +132,8 @@ impl<'a> DependencyGraph<'a> {
     }
 
     fn each_edge_of_chain(&self, position: u32, visit: &mut impl FnMut(Edge)) {
-        let (unobserved, first) = (id(self.order.unobserved.len()), 2 * id(self.history.len()));
+        let unobserved = id(self.order.unobserved.len());
+        let first = 2 * id(self.history.len());
         let auxiliary = |to| Edge { to, kind: EdgeKind::Auxiliary };
         let (position, is_earlier) =
             if position < unobserved { (position, true) } else { (position - unobserved, false) };
@@ -191,8 +192,10 @@ impl<'a> DependencyGraph<'a> {
             }
             return;
         }
-        let (writers, from) = (self.order.unobserved_after(slot), self.order.unobserved_start(slot));
-        let (first, unobserved) = (2 * id(self.history.len()), id(self.order.unobserved.len()));
+        let writers = self.order.unobserved_after(slot);
+        let from = self.order.unobserved_start(slot);
+        let first = 2 * id(self.history.len());
+        let unobserved = id(self.order.unobserved.len());
         let kind = EdgeKind::Data(because(Version::INITIAL));
         // An unobserved writer gets edges to the others, but not to itself.
         let (earlier, later) = match writers.binary_search(&txn.0) {

@@ -67,7 +67,8 @@ impl IncrementalOrder {
     /// Adds an arc that closes no cycle. No node before its target moves.
     pub(crate) fn add(&mut self, Arc { from, to }: Arc, label: usize) {
         self.added.entry(from).or_default().push(Hop { node: to, label: Some(label) });
-        let (first, last) = (self.position(to), self.position(from));
+        let first = self.position(to);
+        let last = self.position(from);
         if first < last {
             let reached = self.reached(to, from, |_| false);
             let between = &mut self.nodes[first as usize..=last as usize];
@@ -92,7 +93,8 @@ impl IncrementalOrder {
     ) -> HashMap<u32, Hop, FxBuildHasher> {
         let mut reached = HashMap::with_capacity_and_hasher(64, FxBuildHasher);
         // Added arcs are followed only when no fixed arc is left, lowest label first.
-        let (mut fixed, mut added) = (VecDeque::from([(None, start, start)]), BinaryHeap::new());
+        let mut fixed = VecDeque::from([(None, start, start)]);
+        let mut added = BinaryHeap::new();
         while let Some((label, before, node)) =
             fixed.pop_front().or_else(|| added.pop().map(|Reverse(arc)| arc))
         {

@@ -168,7 +168,8 @@ impl Reachability {
     }
 
     fn reaches(&self, from: u32, to: u32) -> bool {
-        let (from, to) = (from as usize, to as usize);
+        let from = from as usize;
+        let to = to as usize;
         self.bits[from * self.width + to / 64] >> (to % 64) & 1 == 1
     }
 }

@@ -90,7 +90,8 @@ impl<'a> Lists<'a> {
             for access in accesses.iter().rev() {
                 if let Access::List(key, list) = *access {
                     // A transaction's own appends may still be ordered after those of others, so they are not part of the list yet.
-                    let (mut list, key) = (self.history.list(key, list), key.0 as usize);
+                    let mut list = self.history.list(key, list);
+                    let key = key.0 as usize;
                     if list.len() < self.longest[key].len().max(1) {
                         continue;
                     }
@@ -100,7 +101,8 @@ impl<'a> Lists<'a> {
                         list = others;
                     }
                     if !list.is_empty() && self.longest[key].len() <= list.len() {
-                        (self.longest[key], self.readers[key]) = (list, txn);
+                        self.longest[key] = list;
+                        self.readers[key] = txn;
                     }
                 }
             }
@@ -147,7 +149,8 @@ impl<'a> Lists<'a> {
             let base = self.order.slot_count();
             self.bases.push(base);
             self.order.add_slot(Key(id(key)), Version::INITIAL, NONE);
-            let (list, reader) = (self.longest[key], self.readers[key]);
+            let list = self.longest[key];
+            let reader = self.readers[key];
             self.committed_prefix_len
                 .push(list.iter().position(|version| self.is_aborted(*version)).unwrap_or(list.len()));
             // A prefix that nobody appended is the initial state.
@@ -176,7 +179,8 @@ impl<'a> Lists<'a> {
 
     /// Finds the slot of everything that was read or appended.
     fn place_accesses(&mut self) -> Placed {
-        let (mut reads, mut unread) = (Vec::with_capacity(self.history.access_count()), Vec::new());
+        let mut reads = Vec::with_capacity(self.history.access_count());
+        let mut unread = Vec::new();
         self.order.slots = vec![NONE; self.history.access_count()];
         let mut seen = vec![Seen::nothing(NONE); self.history.key_count()];
         for txn in self.history.ids() {
@@ -239,7 +243,8 @@ impl<'a> Lists<'a> {
             self.examine_elements(txn, key, list);
             return NONE;
         }
-        let (longest, own) = (self.longest[key.0 as usize], &list[others.len()..]);
+        let longest = self.longest[key.0 as usize];
+        let own = &list[others.len()..];
         if !is_prefix(others, longest) {
             let differs = others.iter().zip(longest).position(|(one, other)| one != other).unwrap_or(0);
             let other = self.readers[key.0 as usize];

@@ -218,7 +218,8 @@ impl<'a> WeakLevels<'a> {
 
     /// The path from the write to its reader.
     fn explain(&self, causal_graph: &CyclicSubgraph, missed: Missed) -> Finding {
-        let (from, to) = (id(self.node(missed.writer)), id(self.node(missed.reader)));
+        let from = id(self.node(missed.writer));
+        let to = id(self.node(missed.reader));
         let mut steps = vec![missed.step()];
         steps.extend(causal_graph.shortest_path(from, to));
         let needs_sessions = steps.iter().any(|step| step.because == Dependency::Session);

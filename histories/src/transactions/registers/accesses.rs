@@ -63,7 +63,8 @@ impl Seen {
 impl<'a> Registers<'a> {
     /// The error is a value that two transactions wrote, so that its writer is ambiguous.
     pub(crate) fn of(history: &'a History) -> Result<Self, Version> {
-        let (empty, accesses) = (|| Vec::with_capacity(history.len()), history.access_count());
+        let empty = || Vec::with_capacity(history.len());
+        let accesses = history.access_count();
         let mut registers = Self {
             history,
             writers: vec![NONE; history.version_count()],

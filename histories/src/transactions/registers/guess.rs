@@ -134,7 +134,8 @@ impl<'a> Guess<'a> {
 
     /// The serial order of the current guess.
     pub(crate) fn serial_order(&self, reach: Reach) -> Vec<TxnId> {
-        let (history, order) = (self.registers.history, self.order());
+        let history = self.registers.history;
+        let order = self.order();
         let (_, found) = self.graph_components(reach);
         let txns = found.reverse_order.into_iter().rev().map(TxnId);
         let txns = txns.filter(|txn| (txn.0 as usize) < history.len());
@@ -150,7 +151,8 @@ impl<'a> Guess<'a> {
 
     /// The cyclic subgraph and the strongly connected components under the current guess.
     fn graph_components(&self, reach: Reach) -> (CyclicSubgraph, Components) {
-        let (history, order) = (self.registers.history, self.order());
+        let history = self.registers.history;
+        let order = self.order();
         let graph = DependencyGraph::new(history, &order).with_time();
         let extra_edges = ExtraEdges { sessions: Reach::Sessions <= reach, time: Reach::Time <= reach };
         let found = components(graph.node_count(), |node, next| {
@@ -232,7 +234,8 @@ impl<'a> Guess<'a> {
 
     /// The edges among the `involved` transactions that hold in every version order.
     fn subgraph(&self, involved: &BTreeSet<u32>, reach: Reach) -> CyclicSubgraph {
-        let (registers, txns) = (self.registers, self.registers.history.len());
+        let registers = self.registers;
+        let txns = self.registers.history.len();
         let mut nodes: Vec<u32> = involved.iter().copied().collect();
         let count = nodes.len();
         if reach == Reach::Time {
@@ -273,7 +276,8 @@ impl<'a> Guess<'a> {
 
     /// Adds the session and real-time edges among `txns`.
     fn add_session_and_realtime_edges(&self, txns: &[u32], reach: Reach, edges: &mut Vec<SourcedEdge>) {
-        let (history, count) = (self.registers.history, id(txns.len()));
+        let history = self.registers.history;
+        let count = id(txns.len());
         if Reach::Sessions <= reach {
             let session = |node: u32| history.session(TxnId(txns[node as usize]));
             let mut nodes: Vec<u32> = (0..count).collect();

@@ -86,7 +86,8 @@ impl<'a> StartCommitGraph<'a> {
 
     /// A topological order of the known arcs: commits by their `ranks`, and other nodes as late as possible. `None` if there is a cycle.
     pub(crate) fn order(&self, ranks: &[u32], reach: Reach) -> Option<IncrementalOrder> {
-        let (arcs, count) = (self.known(reach), self.call(self.count) as usize);
+        let arcs = self.known(reach);
+        let count = self.call(self.count) as usize;
         let predecessors = Adjacency::new(count, arcs.iter().map(|arc| arc.reversed()));
         let mut waiting = vec![0_u32; count];
         arcs.iter().for_each(|arc| waiting[arc.from as usize] += 1);

@@ -101,7 +101,8 @@ impl Block<'_> {
     fn each_later(&self, clock: &VectorClock, source: &VectorClock, read: &Read, mut visit: impl FnMut(u32)) {
         let latest = &self.latest[read.key.0 as usize];
         for lane in (0..WIDTH).filter(|lane| source.0[*lane] < latest.0[*lane].min(clock.0[*lane])) {
-            let (session, known) = (id(self.first + lane), clock.0[lane]);
+            let session = id(self.first + lane);
+            let known = clock.0[lane];
             let position = if latest.0[lane] <= known {
                 latest.0[lane]
             } else {

@@ -215,7 +215,8 @@ impl Search<'_> {
     }
 
     fn causal(&mut self, budget: &Budget<'_>) -> Result<(), Exhausted> {
-        let (commit_order, sessions) = (self.commit_order, self.sessions);
+        let commit_order = self.commit_order;
+        let sessions = self.sessions;
         each_visible_write(commit_order, sessions, budget, |reader, writer, read| {
             self.note(reader, writer, read)
         })

@@ -20,7 +20,8 @@ pub(super) struct States {
 
 impl States {
     pub(super) fn of(history: &History, commits: &[TxnId]) -> Self {
-        let (versions, keys) = (history.version_count(), history.key_count());
+        let versions = history.version_count();
+        let keys = history.key_count();
         let mut states = Self {
             made: vec![0; versions],
             is_written: vec![false; versions],

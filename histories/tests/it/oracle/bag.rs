@@ -39,7 +39,8 @@ pub(super) fn is_linearizable(
 ) -> bool {
     let mut parts = Vec::new();
     for operation in ids.iter().map(|&id| history.operation(id)) {
-        let (first, mut acts) = (parts.len(), acts(&operation));
+        let first = parts.len();
+        let mut acts = acts(&operation);
         if demanded(&operation) {
             let last = acts.pop();
             parts.extend(acts.into_iter().map(|act| part(&operation, act)));
@@ -55,10 +56,12 @@ pub(super) fn is_linearizable(
 
 /// Whether the order of a certificate explains all answers. An operation of unknown outcome may take effect later than where it stands.
 pub(super) fn is_explained_by(history: &History, certificate: &Certificate) -> bool {
-    let (mut parts, mut stood) = (Vec::new(), 0);
+    let mut parts = Vec::new();
+    let mut stood = 0;
     for operation in certificate.order.iter().map(|&id| history.operation(id)) {
         let mut acts = acts(&operation);
-        let (first, last) = (parts.len(), acts.pop().expect("every operation in the order has an effect"));
+        let first = parts.len();
+        let last = acts.pop().expect("every operation in the order has an effect");
         if matches!(last, Act::PutAny | Act::TakeAny | Act::TakeMany) {
             parts.push(Part { after: stood, is_optional: false, ..part(&operation, Act::Stand) });
             stood = 1 << first;

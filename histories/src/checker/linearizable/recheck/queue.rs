@@ -1,4 +1,4 @@
-//! A queue that does not keep its order, for the second look. A drain is taken apart: its dequeues take effect one by one, and at its end the
+//! A queue that does not keep its order, for the recheck. A drain is taken apart: its dequeues take effect one by one, and at its end the
 //! queue is empty.
 
 use std::collections::BTreeMap;
@@ -25,7 +25,7 @@ pub(super) enum Part {
     /// Any number of values.
     TakeMany,
     Empty,
-    /// A drain ends after so many dequeues.
+    /// A drain ends after this many dequeues.
     End(OperationId, usize),
 }
 

@@ -69,9 +69,11 @@ pub(super) fn last_possible(
     spans: &[Span<BagOp<'_>>],
     deadline: &Deadline<'_>,
 ) -> Vec<(Place, Option<Instant>)> {
-    let (mut last, mut found) = (Instant::default(), Vec::new());
+    let mut last = Instant::default();
+    let mut found = Vec::new();
     for (edge, place) in deadline.limit(Timeline::of(spans)) {
-        let (place, span) = (place as usize, &spans[place as usize]);
+        let place = place as usize;
+        let span = &spans[place];
         if stock.can_be_empty() {
             last = Instant::before(if edge == Edge::Call { span.call } else { span.ret });
         }

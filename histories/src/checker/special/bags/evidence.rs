@@ -121,7 +121,8 @@ impl Evidence<'_> {
 
     /// The sentence for a value that was never dequeued.
     fn lost(self, by: Place, first: &ValueOps) -> String {
-        let (enqueue, found) = (self.spans[first.enqueues[0]].id, &self.spans[by]);
+        let enqueue = self.spans[first.enqueues[0]].id;
+        let found = &self.spans[by];
         let [acknowledged, called] = self.narrator.returned_called(enqueue, found.id);
         let what = match (&first.enqueues[..], &first.dequeues[..]) {
             ([_], _) => format!(
@@ -156,7 +157,8 @@ impl Evidence<'_> {
     }
 
     fn still_there(self, by: Place, ValueOps { value, .. }: &ValueOps) -> String {
-        let (found, value) = (self.narrator.describe(self.spans[by].id), self.narrator.value(*value));
+        let found = self.narrator.describe(self.spans[by].id);
+        let value = self.narrator.value(*value);
         match self.spans[by].op {
             BagOp::Drain(_) => format!("{found} did not return {value}, which was dequeued only later"),
             _ => format!("{found} found the queue empty, but {value} was in it and was dequeued only later"),

@@ -1,7 +1,7 @@
-//! Finds the few operations on a queue that no order explains. Operations that do not matter are *loosened*, so that they may take effect at
+//! Finds the few operations on a queue that no order explains. Operations that do not matter are *relaxed*, so that they may take effect at
 //! any time after their call, or never.
 
-use super::{Judge, Obstacle, Place};
+use super::{BagChecker, Obstacle, Place};
 use crate::checker::span::{Necessity, Span};
 use crate::history::{FOREVER, OperationId};
 use crate::model::bag::BagOp;
@@ -9,8 +9,8 @@ use crate::model::bag::BagOp;
 /// Approximate number of operations that are judged, in all attempts together.
 const JUDGED_MAX: usize = 400_000;
 
-/// The operations that cannot be loosened. The search got no further than to the return of the operation `stuck`.
-pub(super) fn shrink(judge: Judge<'_>, spans: &[Span<BagOp<'_>>], stuck: Place) -> Vec<OperationId> {
+/// The operations that cannot be relaxed. The search got no further than to the return of the operation `stuck`.
+pub(super) fn shrink(judge: BagChecker<'_>, spans: &[Span<BagOp<'_>>], stuck: Place) -> Vec<OperationId> {
     let until = spans[stuck].ret;
     let called = spans.iter().filter(|span| span.call < until);
     let mut kept: Vec<Span<BagOp<'_>>> =
@@ -19,7 +19,8 @@ pub(super) fn shrink(judge: Judge<'_>, spans: &[Span<BagOp<'_>>], stuck: Place) 
     if !is_refuted(judge, &kept) {
         kept = spans.to_vec();
     }
-    let (mut judged, mut size) = (0, kept.len().next_power_of_two() / 2);
+    let mut judged = 0;
+    let mut size = kept.len().next_power_of_two() / 2;
     while size > 0 {
         let ids: Vec<OperationId> =
             kept.iter().filter(|span| !span.is_indeterminate()).map(|span| span.id).collect();
@@ -41,7 +42,7 @@ pub(super) fn shrink(judge: Judge<'_>, spans: &[Span<BagOp<'_>>], stuck: Place) 
     kept.iter().filter(|span| !span.is_indeterminate()).map(|span| span.id).collect()
 }
 
-fn is_refuted(judge: Judge<'_>, spans: &[Span<BagOp<'_>>]) -> bool {
+fn is_refuted(judge: BagChecker<'_>, spans: &[Span<BagOp<'_>>]) -> bool {
     !matches!(judge.order(spans), Ok(_) | Err(Obstacle::GaveUp(_)))
 }
 

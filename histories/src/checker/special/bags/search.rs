@@ -67,7 +67,8 @@ pub(super) fn search(
     deadline: &Deadline<'_>,
 ) -> Found {
     let mut search = Search::new(spans, latest, memory_bytes_max);
-    let (mut next, mut furthest) = (Some((0, Arrangement::new(spans))), 0);
+    let mut next = Some((0, Arrangement::new(spans)));
+    let mut furthest = 0;
     while let Some((position, arrangement)) = next {
         let Err(stopped) = search.advance(position, arrangement, deadline) else {
             return Found::EmptyInstants(search.chosen.into_iter().collect());
@@ -88,7 +89,8 @@ impl<'a> Search<'a> {
     fn new(spans: &[Span<BagOp<'_>>], latest: &'a EmptyInstants, bytes_max: u64) -> Self {
         let mut stock = RequiredContents::new(spans, |_| true);
         let event = |(edge, place): (Edge, u32)| {
-            let (by, span) = (place as usize, &spans[place as usize]);
+            let by = place as usize;
+            let span = &spans[place as usize];
             let at = Instant::before(if edge == Edge::Call { span.call } else { span.ret });
             let can_be_empty = stock.can_be_empty();
             stock.pass(edge, span);
@@ -166,7 +168,8 @@ impl<'a> Search<'a> {
             if self.bytes > self.bytes_max {
                 return Err(Conflict::Full);
             }
-            let (arrangement, chosen) = (arrangement.clone(), self.chosen.len());
+            let arrangement = arrangement.clone();
+            let chosen = self.chosen.len();
             self.choices.push(Choice { position, by, arrangement, chosen, bytes });
         }
         Ok(())

@@ -2,7 +2,7 @@
 //! takes effect only when a return forces it ([`Earliest`]).
 //!
 //! That too many operations of one kind succeeded may take hundreds of operations to prove, because any client may have released the lock.
-//! Nobody can compare so many. Then the evidence is the few operations that contradict each other if clients release only what they acquired.
+//! Nobody can compare this many. Then the evidence is the few operations that contradict each other if clients release only what they acquired.
 
 use super::{Holder, LockOps, Place};
 use crate::checker::deadline::Deadline;
@@ -73,7 +73,8 @@ const fn kind(span: &Span<LockOp>) -> usize {
 /// The shortest time up to the return of `stuck` in which too many operations of its kind succeeded: two more than operations of the other
 /// kind can have taken effect meanwhile.
 fn overfull_interval(spans: &[Span<LockOp>], narrator: Narrator<'_>, stuck: Place) -> Option<Anomaly> {
-    let (until, crowd) = (spans[stuck].ret, kind(&spans[stuck]));
+    let until = spans[stuck].ret;
+    let crowd = kind(&spans[stuck]);
     let called = || spans.iter().enumerate().filter(|(_, span)| span.call < until);
     let mut others: Vec<u32> =
         called().filter(|(_, span)| kind(span) != crowd).map(|(_, span)| span.ret).collect();

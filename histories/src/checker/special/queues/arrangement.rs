@@ -32,7 +32,7 @@ fn overtaking(items: &[Item]) -> Result<(), Conflict> {
     let entered = sorted(items, |item| item.enter[1]);
     let entering = sorted(items, |item| item.enter[0]);
     let mut before = entered.into_iter().peekable();
-    // Among the values that were surely enqueued before, the one whose dequeue was called last.
+    // Among the values that were definitely enqueued before, the one whose dequeue was called last.
     let mut last: Option<&Item> = None;
     for number in entering {
         let item = &items[number];
@@ -48,7 +48,7 @@ fn overtaking(items: &[Item]) -> Result<(), Conflict> {
     Ok(())
 }
 
-/// For each dequeue of an empty queue, an instant at which no value was surely in the queue, in the order of time.
+/// For each dequeue of an empty queue, an instant at which no value was definitely in the queue, in the order of time.
 fn empties(items: &[Item], nothings: &[EmptyDequeue]) -> Result<Vec<(Instant, Place)>, Conflict> {
     if nothings.is_empty() {
         return Ok(Vec::new());
@@ -72,11 +72,12 @@ fn empties(items: &[Item], nothings: &[EmptyDequeue]) -> Result<Vec<(Instant, Pl
     Ok(empties)
 }
 
-/// The separate times during which some value was surely in the queue: from and until.
+/// The separate times during which some value was definitely in the queue: from and until.
 fn full(items: &[Item]) -> Vec<(Instant, Instant)> {
     let mut full: Vec<(Instant, Instant)> = Vec::new();
     for number in sorted(items, |item| item.enter[1]) {
-        let (from, until) = (items[number].enter[1], items[number].leave[0]);
+        let from = items[number].enter[1];
+        let until = items[number].leave[0];
         match full.last_mut() {
             _ if until <= from => {}
             Some(last) if from < last.1 => last.1 = last.1.max(until),
@@ -177,7 +178,8 @@ impl Frontier {
 
 /// Gives each enqueue and dequeue the earliest instant that the order of the values allows.
 fn merged(items: &[Item], order: &[usize], empties: &[(Instant, Place)]) -> Vec<Place> {
-    let (mut entered, mut left) = (0, 0);
+    let mut entered = 0;
+    let mut left = 0;
     let mut points = Vec::with_capacity(items.len() * 2 + empties.len());
     for &number in order {
         let item = &items[number];

@@ -12,7 +12,7 @@ pub(super) struct Cluster {
     pub(super) parent: Link,
     /// The cluster whose writer replaced this value by a compare-and-set.
     pub(super) child: Link,
-    /// Whether the writer surely took effect.
+    /// Whether the writer definitely took effect.
     pub(super) effective: bool,
     /// For a writer of unknown outcome: the operation that proves that it took effect.
     pub(super) seen_by: Link,

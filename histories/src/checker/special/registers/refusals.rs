@@ -6,7 +6,7 @@ use crate::model::register::RegisterOp;
 use crate::values::Symbol;
 
 impl Clusters<'_> {
-    /// Searches for one that failed while the register surely held the expected value.
+    /// Searches for one that failed while the register definitely held the expected value.
     pub(super) fn refusals_fit(&self) -> Result<(), Conflict> {
         if self.refusals == 0 {
             return Ok(());
