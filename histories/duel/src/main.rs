@@ -4,7 +4,7 @@
 //!   is its own process, which is killed if it takes too much time or memory.
 //! * `duel fuzz [COUNT]` compares both, and a search through every order, on random small histories.
 //! * `duel fuzz-long COUNT` compares both on random histories of up to a hundred operations.
-//! * `duel mutants [WORD..]` plants bugs in a copy of the checker and checks that the fuzz finds each.
+//! * `duel mutants [WORD..]` applies mutations to a copy of the checker and checks that the fuzz finds each.
 //! * `duel limits` measures how well the limits on memory and time are kept; `duel limits long` only the limit on time, for a million
 //!   operations on one object.
 //!
@@ -30,8 +30,8 @@ mod mutants;
 mod oracle;
 mod parsers;
 mod peer;
-#[path = "../../tests/it/planted.rs"]
-mod planted;
+#[path = "../../tests/it/mutations.rs"]
+mod mutations;
 mod table;
 #[path = "../../tests/it/tally.rs"]
 mod tally;

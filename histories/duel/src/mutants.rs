@@ -1,4 +1,4 @@
-//! Plants bugs in a copy of the checker, one at a time, and checks that the fuzz finds each.
+//! Applies mutations to a copy of the checker, one at a time, and checks that fuzzing finds each.
 //!
 //! A mutant that does not compile, or whose text is not in the file exactly once, is an error: an outdated list proves nothing.
 
@@ -8,7 +8,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use crate::bounded::{self, End};
-use crate::planted;
+use crate::mutations;
 
 /// A mutant that survives this many histories counts as not found.
 const HISTORIES: u64 = 200_000;
@@ -32,33 +32,33 @@ enum Finding {
 pub fn run(wanted: &[&str]) -> bool {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let copy = copied(&folder);
-    let all = planted::all(&folder);
+    let all = mutations::all(&folder);
     let mutants: Vec<_> = all
         .iter()
-        .filter(|mutant| wanted.is_empty() || wanted.iter().any(|word| mutant.what.contains(word)))
+        .filter(|mutant| wanted.is_empty() || wanted.iter().any(|word| mutant.description.contains(word)))
         .collect();
     assert!(
         matches!(fuzzed(&copy, HISTORIES_FIRST), Finding::Unnoticed),
         "the checker as it is must survive"
     );
-    println!("| planted in | bug | found at history |\n|---|---|---|");
+    println!("| file | mutation | found at history |\n|---|---|---|");
     let mut caught = 0;
     for mutant in &mutants {
         let path = copy.join(&mutant.file);
         let source = std::fs::read_to_string(&path).expect("the file is there");
-        std::fs::write(&path, mutant.plant(&source)).expect("the copy is ours");
+        std::fs::write(&path, mutant.replace(&source, &mutant.mutated)).expect("the copy is ours");
         let finding = fuzzed(&copy, HISTORIES);
         std::fs::write(&path, source).expect("the copy is ours");
         caught += usize::from(!matches!(finding, Finding::Unnoticed));
         let file = mutant.file.strip_prefix("src").unwrap_or(&mutant.file).display();
-        println!("| `{file}` | {} | {finding} |", mutant.what);
+        println!("| `{file}` | {} | {finding} |", mutant.description);
     }
-    println!("\n{caught} of {} planted bugs caught", mutants.len());
+    println!("\n{caught} of {} mutations caught", mutants.len());
     std::fs::remove_dir_all(&copy).expect("the copy is ours");
     caught == mutants.len()
 }
 
-/// A copy of the crate to plant bugs in.
+/// A copy of the crate to mutate.
 fn copied(folder: &Path) -> PathBuf {
     let copy = std::env::temp_dir().join(format!("histories-mutants-{}", std::process::id()));
     std::fs::create_dir_all(&copy).expect("the folder for temporary files is writable");

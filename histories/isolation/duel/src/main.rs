@@ -3,15 +3,15 @@
 //! `cargo run --release` prints the table; `cargo run --release -- 100000` does it for this many transactions.
 //! `lists FILE COUNT` and `registers FILE COUNT` write a history, and `ours FILE [LEVEL]` measures a single one.
 //!
-//! `mutants [WORD..]` plants bugs in a copy of the judge and checks that its tests find each.
+//! `mutants [WORD..]` applies mutations to a copy of the checker and checks that its tests find each.
 #![expect(clippy::disallowed_methods, reason = "it waits for other processes with a time limit")]
 
 #[path = "../../../duel/src/bounded.rs"]
 mod bounded;
 mod load;
 mod mutants;
-#[path = "../../tests/it/planted.rs"]
-mod planted;
+#[path = "../../../tests/it/mutations.rs"]
+mod mutations;
 
 use std::error::Error;
 use std::path::Path;

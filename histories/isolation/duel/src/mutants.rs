@@ -1,4 +1,4 @@
-//! Plants all bugs in a copy of the judge, switches on one at a time, and checks that the tests find each.
+//! Applies all mutations to a copy of the checker, switches on one at a time, and checks that the tests find each.
 //!
 //! The copy is compiled once. A bug whose text is not in the file exactly once is an error: an outdated list proves nothing.
 
@@ -9,7 +9,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use crate::bounded::{self, End};
-use crate::planted;
+use crate::mutations::{self, Mutation};
 
 /// The number of random histories of each test. Most bugs are found with the first one; the others are searched with the second.
 const HISTORIES: [&str; 2] = ["1500", "20000"];
@@ -18,7 +18,7 @@ const HISTORIES: [&str; 2] = ["1500", "20000"];
 const TESTS_MAX: Duration = Duration::from_secs(600);
 
 /// The variable that has the number of the bug.
-const SWITCH: &str = "PLANTED";
+const SWITCH: &str = "MUTATION";
 
 /// What a bug did to the tests.
 enum Finding {
@@ -32,11 +32,13 @@ enum Finding {
 pub fn run(wanted: &[&str]) -> Result<(), Box<dyn Error>> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let copy = copied(&folder)?;
-    let all = planted::all(&folder);
-    for (number, planted) in all.iter().enumerate() {
-        let path = copy.join("isolation").join(&planted.file);
+    let all = mutations::all(&folder);
+    for (number, mutation) in all.iter().enumerate() {
+        let path = copy.join("isolation").join(&mutation.file);
         let source = std::fs::read_to_string(&path)?;
-        std::fs::write(&path, planted.plant(&source, &format!("crate::is_planted({number})")))?;
+        let Mutation { original, mutated, .. } = mutation;
+let switched = format!("(if crate::is_mutated({number}) {{ {mutated} }} else {{ {original} }})");
+std::fs::write(&path, mutation.replace(&source, &switched))?;
     }
     let built = Command::new("cargo").current_dir(&copy).args(["test", "-p", "isolation", "--quiet", "--no-run"]).output()?;
     if !built.status.success() {
@@ -45,20 +47,20 @@ pub fn run(wanted: &[&str]) -> Result<(), Box<dyn Error>> {
     if !matches!(tested(&copy, "none", HISTORIES[0]), Finding::Unnoticed) {
         return Err("the judge as it is must pass the tests".into());
     }
-    println!("| planted in | bug | found by |\n|---|---|---|");
+    println!("| file | mutation | found by |\n|---|---|---|");
     let mut missed = 0;
-    for (number, planted) in all.iter().enumerate() {
-        if !wanted.is_empty() && !wanted.iter().any(|word| planted.what.contains(word)) {
+    for (number, mutation) in all.iter().enumerate() {
+        if !wanted.is_empty() && !wanted.iter().any(|word| mutation.description.contains(word)) {
             continue;
         }
         let mut findings = HISTORIES.iter().map(|histories| tested(&copy, &number.to_string(), histories));
         let finding =
             findings.find(|finding| !matches!(finding, Finding::Unnoticed)).unwrap_or(Finding::Unnoticed);
         missed += usize::from(matches!(finding, Finding::Unnoticed));
-        println!("| `{}` | {} | {finding} |", planted.file.display(), planted.what);
+        println!("| `{}` | {} | {finding} |", mutation.file.display(), mutation.description);
     }
     std::fs::remove_dir_all(&copy)?;
-    if missed == 0 { Ok(()) } else { Err(format!("{missed} planted bugs were not found").into()) }
+    if missed == 0 { Ok(()) } else { Err(format!("{missed} mutations were not found").into()) }
 }
 
 /// A copy of `histories` and of the crate in `folder`, as a workspace of their own.
@@ -94,7 +96,7 @@ opt-level = 1
 
 /// What the copy has in addition.
 const SWITCHED: &str = r#"
-pub(crate) fn is_planted(number: u32) -> bool {
+pub(crate) fn is_mutated(number: u32) -> bool {
     static NUMBER: std::sync::LazyLock<Option<u32>> =
         std::sync::LazyLock::new(|| std::env::var("SWITCH").ok()?.parse().ok());
     *NUMBER == Some(number)
@@ -104,7 +106,7 @@ pub(crate) fn is_planted(number: u32) -> bool {
 /// Runs the tests with the bug of this number.
 fn tested(copy: &Path, number: &str, histories: &str) -> Finding {
     let mut tests = Command::new("cargo");
-    tests.current_dir(copy).args(["test", "-p", "isolation", "--", "--skip", "planted"]);
+    tests.current_dir(copy).args(["test", "-p", "isolation"]);
     tests.env(SWITCH, number).env("HISTORIES", histories);
     let (end, out) = bounded::run(tests, TESTS_MAX);
     let failed = out.lines().find_map(|line| line.strip_prefix("test ")?.strip_suffix(" ... FAILED"));

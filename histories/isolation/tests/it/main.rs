@@ -7,7 +7,6 @@ mod certificates;
 mod formats;
 mod history;
 mod lists;
-mod planted;
 mod reading;
 mod registers;
 mod schedules;
