@@ -2,9 +2,10 @@
 
 use std::fs;
 use std::io;
-use std::os::fd::{AsFd, AsRawFd, BorrowedFd, FromRawFd, OwnedFd, RawFd};
+use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd, RawFd};
 
 use libc::{seccomp_notif, seccomp_notif_addfd, seccomp_notif_resp};
+use rustix::process::{Pid, PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
 
 /// The receiver of held system calls.
 #[derive(Debug)]
@@ -91,20 +92,9 @@ impl Call {
     pub fn descriptor(&self, argument: usize) -> io::Result<OwnedFd> {
         let status = fs::read_to_string(format!("/proc/{}/status", self.thread))?;
         let process = status.lines().find_map(|line| line.strip_prefix("Tgid:")?.trim().parse::<i32>().ok());
-        let process = process.ok_or(io::ErrorKind::NotFound)?;
-        // SAFETY: both calls take numbers only.
-        let process = owned(unsafe { libc::syscall(libc::SYS_pidfd_open, process, 0) })?;
-        // SAFETY: the same.
-        owned(unsafe { libc::syscall(libc::SYS_pidfd_getfd, process.as_raw_fd(), self.args[argument], 0) })
-    }
-}
-
-/// The descriptor that a system call has just made.
-fn owned(result: libc::c_long) -> io::Result<OwnedFd> {
-    match i32::try_from(result) {
-        // SAFETY: the kernel just made it, and nothing else owns it.
-        Ok(number) if 0 <= number => Ok(unsafe { OwnedFd::from_raw_fd(number) }),
-        _ => Err(io::Error::last_os_error()),
+        let process = process.and_then(Pid::from_raw).ok_or(io::ErrorKind::NotFound)?;
+        let process = pidfd_open(process, PidfdFlags::empty())?;
+        Ok(pidfd_getfd(process, self.args[argument] as RawFd, PidfdGetfdFlags::empty())?)
     }
 }
 

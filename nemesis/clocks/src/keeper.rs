@@ -13,6 +13,7 @@ use calls::{Call, Listener};
 use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::signalfd::SignalFd;
+use rustix::process::{WaitOptions, wait};
 
 use crate::clock::Clock;
 use crate::code::ASK;
@@ -176,19 +177,19 @@ impl<'a> Keeper<'a> {
             Some(preparing @ Activity::Prepares(_)) => {
                 // Other signals wait. If this fails, the thread was killed.
                 let _ = match (event, signal) {
-                    (0, signal) => thread.go_on(signal),
-                    (_, libc::SIGTRAP) => thread.go_on(0),
-                    _ => thread.stay_stopped(),
+                    (0, signal) => thread.resume(signal),
+                    (_, libc::SIGTRAP) => thread.resume(0),
+                    _ => thread.listen(),
                 };
                 self.threads.insert(thread, preparing);
             }
             Some(Activity::Waits(wait)) => {
                 // If this fails, the thread was killed.
                 let _ = wait.begin(thread, self.clock.nanos_ahead());
-                thread.release(if event == 0 { signal } else { 0 });
+                thread.detach(if event == 0 { signal } else { 0 });
             }
             // It did not execute a program after all.
-            Some(Activity::Executes) | None => thread.release(if event == 0 { signal } else { 0 }),
+            Some(Activity::Executes) | None => thread.detach(if event == 0 { signal } else { 0 }),
         }
         None
     }
@@ -198,7 +199,7 @@ impl<'a> Keeper<'a> {
             Ok(preparation) => drop(self.threads.insert(thread, Activity::Prepares(preparation))),
             Err(_) => {
                 self.clock.count_missed();
-                thread.release(0);
+                thread.detach(0);
             }
         }
     }
@@ -206,8 +207,7 @@ impl<'a> Keeper<'a> {
 
 /// The next child or traced thread that has stopped or ended.
 fn next_change() -> Option<(i32, i32)> {
-    let mut status = 0;
-    // SAFETY: the kernel writes one int.
-    let child = unsafe { libc::waitpid(-1, &raw mut status, libc::WNOHANG | libc::__WALL) };
-    (child > 0).then_some((child, status))
+    let all_threads = WaitOptions::from_bits_retain(libc::__WALL.cast_unsigned());
+    let (child, status) = wait(WaitOptions::NOHANG | all_threads).ok()??;
+    Some((child.as_raw_pid(), status.as_raw()))
 }

@@ -49,8 +49,8 @@ impl Preparation {
         for (place, word) in self::places(registers.rip) {
             tracee.write(place, word)?;
         }
-        let blocked = tracee.block(u64::MAX)?;
-        tracee.go_on(0)?;
+        let blocked = tracee.replace_signal_mask(u64::MAX)?;
+        tracee.resume(0)?;
         Ok(Self { tracee, registers, replaced, vdso, blocked })
     }
 
@@ -60,13 +60,13 @@ impl Preparation {
     /// When it could not. It begins with the true time then, or was killed.
     pub(crate) fn finish(self, vdso: &Vdso) -> io::Result<()> {
         let result = self.install(vdso);
-        self.tracee.release(0);
+        self.tracee.detach(0);
         result
     }
 
     fn install(&self, vdso: &Vdso) -> io::Result<()> {
         let mapped = self.tracee.registers()?;
-        self.tracee.block(self.blocked)?;
+        self.tracee.replace_signal_mask(self.blocked)?;
         for ((place, _), word) in places(self.registers.rip).zip(&self.replaced) {
             self.tracee.write(place, *word)?;
         }

@@ -1,95 +1,113 @@
-//! A thread that the keeper traces, which it does only for moments: from the call that executes a program until that is prepared.
+//! A thread under `ptrace`. It is traced only briefly: from its `execve` until the clock is injected, or while a timed wait is restarted.
 
 use std::io;
-use std::mem::MaybeUninit;
+use std::ptr;
 
-use libc::{c_long, c_uint, c_ulong, user_regs_struct};
+use libc::{c_int, c_long, c_void, user_regs_struct};
+use nix::errno::Errno;
+use nix::sys::ptrace::{self, AddressType, Options};
+use nix::unistd::Pid;
 
 /// A thread that this process traces.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Tracee(pub(crate) i32);
 
-/// The size of what the kernel reads and writes at once.
+/// The number of bytes that `ptrace` reads or writes at once.
 pub(crate) const WORD: u64 = 8;
 
+/// The requests that end a ptrace-stop. The wrappers of `nix` cannot deliver real-time signals, and lack `PTRACE_LISTEN`.
+#[derive(Debug, Clone, Copy)]
+enum Restart {
+    Continue,
+    Listen,
+    Detach,
+}
+
 impl Tracee {
-    /// Traces a running thread. It stops when it has executed a program.
+    /// Attaches to a running thread. It stops after its next successful `execve`.
     ///
     /// # Errors
-    /// When another process traces it, or the machine does not allow it.
+    /// When another process traces it, or the machine forbids `ptrace`.
     pub(crate) fn seize(thread: i32) -> io::Result<Self> {
         let tracee = Self(thread);
-        tracee.request(libc::PTRACE_SEIZE as c_uint, 0, libc::PTRACE_O_TRACEEXEC as u64)?;
+        ptrace::seize(tracee.pid(), Options::PTRACE_O_TRACEEXEC)?;
         Ok(tracee)
     }
 
-    /// Stops it as soon as it is in no system call.
+    /// Stops it as soon as it is outside a system call.
     pub(crate) fn interrupt(self) -> io::Result<()> {
-        self.request(libc::PTRACE_INTERRUPT as c_uint, 0, 0).map(drop)
+        Ok(ptrace::interrupt(self.pid())?)
     }
 
-    /// Lets it go on until its next stop, and delivers this signal to it, if it is not 0.
-    pub(crate) fn go_on(self, signal: i32) -> io::Result<()> {
-        self.request(libc::PTRACE_CONT as c_uint, 0, signal as u64).map(drop)
+    /// Resumes it until its next stop, and delivers `signal` unless that is 0.
+    pub(crate) fn resume(self, signal: i32) -> io::Result<()> {
+        self.restart(Restart::Continue, signal)
     }
 
-    /// Lets it stay stopped together with its process. It stops again when the process continues.
-    pub(crate) fn stay_stopped(self) -> io::Result<()> {
-        self.request(libc::PTRACE_LISTEN as c_uint, 0, 0).map(drop)
+    /// Leaves it in its group-stop. It reports another stop when the process continues.
+    pub(crate) fn listen(self) -> io::Result<()> {
+        self.restart(Restart::Listen, 0)
     }
 
-    /// Replaces the signals that it does not receive until later, and returns the former ones. SIGKILL and SIGSTOP are never among them.
-    pub(crate) fn block(self, signals: u64) -> io::Result<u64> {
-        let mut former = 0_u64;
-        let size = size_of::<u64>() as u64;
-        self.request(libc::PTRACE_GETSIGMASK as c_uint, size, (&raw mut former).addr() as u64)?;
-        self.request(libc::PTRACE_SETSIGMASK as c_uint, size, (&raw const signals).addr() as u64)?;
-        Ok(former)
-    }
-
-    /// Ends the tracing. It goes on, with this signal if it is not 0.
-    pub(crate) fn release(self, signal: i32) {
+    /// Detaches, and delivers `signal` unless that is 0.
+    pub(crate) fn detach(self, signal: i32) {
         // Fails only when it was killed.
-        let _ = self.request(libc::PTRACE_DETACH as c_uint, 0, signal as u64);
+        let _ = self.restart(Restart::Detach, signal);
     }
 
-    /// The id that the thread had before it executed a program.
+    /// Replaces its signal mask, and returns the previous one. SIGKILL and SIGSTOP cannot be blocked.
+    pub(crate) fn replace_signal_mask(self, mask: u64) -> io::Result<u64> {
+        let mut previous = 0_u64;
+        let size = ptr::without_provenance_mut::<c_void>(size_of::<u64>());
+        // SAFETY: the kernel writes `size` bytes to `previous`.
+        Errno::result(unsafe { libc::ptrace(libc::PTRACE_GETSIGMASK, self.0, size, &raw mut previous) })?;
+        // SAFETY: the kernel reads `size` bytes from `mask`.
+        Errno::result(unsafe { libc::ptrace(libc::PTRACE_SETSIGMASK, self.0, size, &raw const mask) })?;
+        Ok(previous)
+    }
+
+    /// The thread id that it had before `execve`.
     pub(crate) fn former_id(self) -> io::Result<i32> {
-        let mut id: c_ulong = 0;
-        self.request(libc::PTRACE_GETEVENTMSG as c_uint, 0, (&raw mut id).addr() as u64)?;
-        Ok(id as i32)
+        Ok(ptrace::getevent(self.pid())? as i32)
     }
 
     pub(crate) fn registers(self) -> io::Result<user_regs_struct> {
-        let mut registers = MaybeUninit::<user_regs_struct>::uninit();
-        self.request(libc::PTRACE_GETREGS as c_uint, 0, registers.as_mut_ptr().addr() as u64)?;
-        // SAFETY: the kernel has written all of it.
-        Ok(unsafe { registers.assume_init() })
+        Ok(ptrace::getregs(self.pid())?)
     }
 
     pub(crate) fn set_registers(self, registers: &user_regs_struct) -> io::Result<()> {
-        let registers = std::ptr::from_ref(registers).addr() as u64;
-        self.request(libc::PTRACE_SETREGS as c_uint, 0, registers).map(drop)
+        Ok(ptrace::setregs(self.pid(), *registers)?)
     }
 
     /// Reads one word of its memory.
     pub(crate) fn read(self, address: u64) -> io::Result<u64> {
-        let mut word = 0_u64;
-        // The system call writes the word to `data`, other than the function of the C library.
-        self.request(libc::PTRACE_PEEKDATA as c_uint, address, (&raw mut word).addr() as u64)?;
-        Ok(word)
+        Ok(ptrace::read(self.pid(), remote(address))?.cast_unsigned())
     }
 
-    /// Writes one word to its memory, even where the program itself may not write.
+    /// Writes one word to its memory, even to a read-only mapping.
     pub(crate) fn write(self, address: u64, word: u64) -> io::Result<()> {
-        self.request(libc::PTRACE_POKEDATA as c_uint, address, word).map(drop)
+        Ok(ptrace::write(self.pid(), remote(address), word.cast_signed())?)
     }
 
-    fn request(self, request: c_uint, address: u64, data: u64) -> io::Result<c_long> {
-        // SAFETY: where `data` is an address, the callers pass that of a variable with the type of the request.
-        match unsafe { libc::syscall(libc::SYS_ptrace, c_ulong::from(request), self.0, address, data) } {
-            -1 => Err(io::Error::last_os_error()),
-            result => Ok(result),
-        }
+    fn restart(self, how: Restart, signal: c_int) -> io::Result<()> {
+        let request = match how {
+            Restart::Continue => libc::PTRACE_CONT,
+            Restart::Listen => libc::PTRACE_LISTEN,
+            Restart::Detach => libc::PTRACE_DETACH,
+        };
+        // SAFETY: these requests ignore the address, and take a number as their data.
+        Errno::result(unsafe {
+            libc::ptrace(request, self.0, ptr::null_mut::<c_void>(), c_long::from(signal))
+        })?;
+        Ok(())
     }
+
+    const fn pid(self) -> Pid {
+        Pid::from_raw(self.0)
+    }
+}
+
+/// An address in the tracee. This process never dereferences it.
+const fn remote(address: u64) -> AddressType {
+    ptr::without_provenance_mut(address as usize)
 }

@@ -7,14 +7,16 @@
 use std::ffi::{CString, OsStr, OsString};
 use std::fs::{self, File};
 use std::io;
-use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
+use std::os::fd::AsRawFd;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use caps::{CapSet, Capability};
+use nix::fcntl::{self, OFlag};
 use nix::mount::{MsFlags, mount};
+use nix::sys::stat::Mode;
 
 use super::entrusted::entrust;
 use super::error::named;
@@ -162,14 +164,8 @@ impl Files {
 
 /// Opens a path only to bind-mount it elsewhere.
 fn open(path: &Path) -> io::Result<File> {
-    let name = CString::new(path.as_os_str().as_bytes())?;
-    // SAFETY: `name` is a C string that outlives the call.
-    let number = unsafe { libc::open(name.as_ptr(), libc::O_PATH | libc::O_CLOEXEC) };
-    if number < 0 {
-        return Err(named(path)(io::Error::last_os_error()));
-    }
-    // SAFETY: the number was just opened, and nothing else owns it.
-    Ok(File::from(unsafe { OwnedFd::from_raw_fd(number) }))
+    let opened = fcntl::open(path, OFlag::O_PATH | OFlag::O_CLOEXEC, Mode::empty());
+    opened.map(File::from).map_err(|errno| named(path)(errno.into()))
 }
 
 /// Covers a folder with an empty one in memory.

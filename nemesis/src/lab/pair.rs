@@ -3,11 +3,11 @@
 //!
 //! All hosts' cards have the same Ethernet address, so the switch need not know any.
 
-use std::ffi::CStr;
 use std::io::{self, IoSlice, IoSliceMut};
 use std::mem::size_of_val;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd, RawFd};
 
+use nix::net::if_::if_nametoindex;
 use nix::sys::socket::{AddressFamily, SockFlag, SockType, setsockopt, socket, sockopt};
 use nix::sys::uio::{readv, writev};
 
@@ -17,7 +17,6 @@ use super::tun::{INTERFACE, Offload};
 
 /// The switch's card. It has no address, so the host does not use it.
 const WIRE: &str = "wire0";
-const WIRE_C: &CStr = c"wire0";
 
 /// The Ethernet address of every host's card.
 const CARD: [u8; 6] = [2, 0, 0, 0, 0, 1];
@@ -73,8 +72,7 @@ impl Pair {
         let mut address: libc::sockaddr_ll = unsafe { std::mem::zeroed() };
         address.sll_family = libc::sa_family_t::try_from(libc::AF_PACKET).expect("AF_PACKET is 17");
         address.sll_protocol = u16::try_from(libc::ETH_P_IP).expect("it is 0x0800").to_be();
-        // SAFETY: the name is a C string.
-        address.sll_ifindex = unsafe { libc::if_nametoindex(WIRE_C.as_ptr()) }.cast_signed();
+        address.sll_ifindex = if_nametoindex(WIRE)?.cast_signed();
         let length = libc::socklen_t::try_from(size_of_val(&address)).expect("an address is short");
         // SAFETY: the socket is open, and the address as long as it says.
         check(unsafe { libc::bind(self.number(), std::ptr::from_ref(&address).cast(), length) })

@@ -4,25 +4,21 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 
 use nix::unistd::Pid;
+use rustix::process::{WaitOptions, wait};
 
 /// The children that have ended by now.
 pub(super) fn reap() -> impl Iterator<Item = (Pid, ExitStatus)> {
-    std::iter::from_fn(|| {
-        let mut status = 0;
-        // SAFETY: the kernel writes one int.
-        let child = unsafe { libc::waitpid(-1, &raw mut status, libc::WNOHANG) };
-        (child > 0).then(|| (Pid::from_raw(child), ExitStatus::from_raw(status)))
-    })
+    std::iter::from_fn(|| next_child(WaitOptions::NOHANG))
 }
 
 /// The children as they end, until none is left.
 pub(super) fn reap_all() -> impl Iterator<Item = (Pid, ExitStatus)> {
-    std::iter::from_fn(|| {
-        let mut status = 0;
-        // SAFETY: the kernel writes one int.
-        let child = unsafe { libc::waitpid(-1, &raw mut status, 0) };
-        (child > 0).then(|| (Pid::from_raw(child), ExitStatus::from_raw(status)))
-    })
+    std::iter::from_fn(|| next_child(WaitOptions::empty()))
+}
+
+fn next_child(options: WaitOptions) -> Option<(Pid, ExitStatus)> {
+    let (child, status) = wait(options).ok()??;
+    Some((Pid::from_raw(child.as_raw_pid()), ExitStatus::from_raw(status.as_raw())))
 }
 
 /// The exit code a shell reports for this status: 128 and the signal's number if a signal killed the process.

@@ -12,7 +12,7 @@ mod pump;
 
 use std::io;
 use std::net::{Ipv4Addr, TcpListener};
-use std::os::fd::{AsFd, AsRawFd};
+use std::os::fd::AsFd;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -20,6 +20,7 @@ use std::thread;
 use std::time::Duration;
 
 use calls::Listener;
+use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use replication::NodeId;
 use tokio::io::unix::AsyncFd;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
@@ -192,9 +193,9 @@ async fn listen(listener: Listener, answers: Rc<Answers>) {
 
 /// Whether a call waits: to receive one would otherwise block.
 fn has_call(listener: &Listener) -> bool {
-    let mut listener = libc::pollfd { fd: listener.as_raw_fd(), events: libc::POLLIN, revents: 0 };
-    // SAFETY: the structure is valid for the call.
-    0 < unsafe { libc::poll(&raw mut listener, 1, 0) } && listener.revents & libc::POLLIN != 0
+    let mut sources = [PollFd::new(listener.as_fd(), PollFlags::POLLIN)];
+    let polled = poll(&mut sources, PollTimeout::ZERO);
+    polled.is_ok() && sources[0].revents().is_some_and(|events| events.contains(PollFlags::POLLIN))
 }
 
 /// Lets a byte pass as those of every connection do.

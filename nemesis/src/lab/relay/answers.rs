@@ -8,7 +8,7 @@
 use std::cell::RefCell;
 use std::fs::{self, File, OpenOptions};
 use std::io;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
@@ -17,6 +17,7 @@ use std::rc::Rc;
 use calls::Call;
 use calls::filter::{ARGUMENTS, NUMBER, and, argument, call, hold, load, only_if, pass, refuse};
 use libc::sock_filter;
+use nix::sys::socket::{SockaddrIn, bind, setsockopt, sockopt};
 
 use super::super::address::HostIndex;
 use super::super::family::parse_parent;
@@ -167,21 +168,9 @@ impl Named {
 
 /// Gives a socket this address, unless it has one.
 fn bind_to(socket: &OwnedFd, address: Ipv4Addr) -> io::Result<()> {
-    let address = libc::sockaddr_in {
-        sin_family: libc::AF_INET as libc::sa_family_t,
-        sin_port: 0,
-        sin_addr: libc::in_addr { s_addr: u32::from(address).to_be() },
-        sin_zero: [0; 8],
-    };
-    let (yes, number) = (1_i32, socket.as_raw_fd());
-    let (option, level) = (libc::IP_BIND_ADDRESS_NO_PORT, libc::IPPROTO_IP);
-    let size = |bytes: usize| libc::socklen_t::try_from(bytes).expect("it is small");
-    // SAFETY: both pointers are valid for the calls, and the sizes are theirs. The kernel chooses the port when the socket is connected.
-    let bound = unsafe {
-        libc::setsockopt(number, level, option, (&raw const yes).cast(), size(size_of_val(&yes)));
-        libc::bind(number, (&raw const address).cast(), size(size_of_val(&address)))
-    };
-    if bound == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
+    // With this option the kernel chooses the port only when the socket is connected. Without it, binding still works.
+    let _ = setsockopt(socket, sockopt::IpBindAddressNoPort, &true);
+    Ok(bind(socket.as_raw_fd(), &SockaddrIn::from(SocketAddrV4::new(address, 0)))?)
 }
 
 /// The host of a thread: that of the supervisor above it, or that of the clients if the engine comes first.
