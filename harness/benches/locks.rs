@@ -104,7 +104,7 @@ fn give_back(group: &Group, locks: Locks, mut count: Count) -> Vec<Count> {
 
 /// Clients that keep a lock until another one wants it.
 fn keep(group: &Group, locks: Locks, mut count: Count) -> Vec<Count> {
-    let patience = ClientTimeouts {
+    let timeout = ClientTimeouts {
         resend_after: Duration::from_millis(400),
         give_up_after: Duration::from_secs(60),
         persistence: RetryPolicy::Retry,
@@ -112,7 +112,7 @@ fn keep(group: &Group, locks: Locks, mut count: Count) -> Vec<Count> {
     group::all((0..CLIENTS).map(|process| {
         let (me, lock) = (ClientId(process), locks.name(process));
         let finder: LeaderFinder<Node<KeyValue>> = LeaderFinder::new(group.roster.replicas.clone());
-        let session = LockClient::new(me, finder, patience, Duration::from_millis(100));
+        let session = LockClient::new(me, finder, timeout, Duration::from_millis(100));
         let mut client = Connection::new(session, me, group.addresses.0.clone());
         async move {
             while count.goes_on() {

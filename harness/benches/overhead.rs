@@ -9,20 +9,20 @@ use std::io::BufWriter;
 use std::pin::Pin;
 use std::time::{Duration, Instant};
 
-use contract::chance::{Purpose, stream};
-use contract::testimony::Departure;
+use contract::observations::UnexpectedExit;
+use contract::rng::{Purpose, stream};
 use contract::{Client, Clients, World};
 use histories::journal::{Header, Journal};
 use histories::{Completion, Invocation, Outcome, Process};
 use nemesis::{Cluster, Roster, Schedule};
-use record::quantity::Count;
 use record::results::OpCounts;
+use record::text::quantity::Count;
 use trials::Case;
-use trials::faults::{Faults, Stage};
+use trials::config::test::{Test, WorldKind};
 use trials::generator::Until;
 use trials::interpreter::Interpreter;
-use trials::progress::{Phase, Progress};
-use trials::test::{Test, WorldKind};
+use trials::interpreter::faults::{FaultContext, Faults};
+use trials::runner::progress::{Phase, Progress};
 use trials::workload::Workload;
 use worlds::real::clients::ClientThread;
 
@@ -56,8 +56,8 @@ impl Cluster for EmptyWorld {
         &self.roster
     }
 
-    fn standing(&mut self) -> nemesis::Standing {
-        nemesis::Standing::default()
+    fn standing(&mut self) -> nemesis::ClusterState {
+        nemesis::ClusterState::default()
     }
 
     fn inject(&mut self, _: nemesis::FaultId, _: &nemesis::Action) -> std::io::Result<()> {
@@ -94,7 +94,7 @@ impl World for EmptyWorld {
         self
     }
 
-    fn departures(&mut self) -> Vec<Departure> {
+    fn departures(&mut self) -> Vec<UnexpectedExit> {
         Vec::new()
     }
 
@@ -129,7 +129,7 @@ fn record(workload: Workload) -> std::io::Result<f64> {
     let mut load = Until::new((workload.definition().generator)(&test, stream(1, Purpose::Operations)), LOAD);
     let mut counter = Counter(0);
     let case = Case { test, schedule: Schedule::default() };
-    Interpreter::new(&case, Stage { world: &mut world, recorder }, &mut counter).run(&mut load)?;
+    Interpreter::new(&case, FaultContext { world: &mut world, recorder }, &mut counter).run(&mut load)?;
     Ok(counter.0 as f64)
 }
 

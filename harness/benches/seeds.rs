@@ -8,10 +8,10 @@ use std::time::Duration;
 use contract::Recording;
 use rustix::time::{ClockId, clock_gettime};
 use trials::Case;
-use trials::detection::{Witness, noticed_by, templates};
-use trials::progress::NoProgress;
-use trials::template::CaseTemplate;
-use trials::trial::{Trial, TrialOptions};
+use trials::config::template::CaseTemplate;
+use trials::flaw_search::{DetectedBy, noticed_by, templates};
+use trials::runner::progress::NoProgress;
+use trials::runner::sim::{SimRun, SimRunOptions};
 
 /// Three bugs of each system that are hard to see for clients.
 const HARD: [(&str, &str); 12] = [
@@ -78,8 +78,8 @@ fn case(template: &CaseTemplate, seed: u64) -> Case {
 
 fn is_seen(mut case: Case, flaw: &str) -> bool {
     case.test.flaw = Some(flaw.to_owned());
-    let trial = Trial::run(&case, &TrialOptions::recording(Recording::Nothing), &mut NoProgress);
-    noticed_by(&trial.judgement.results) == Some(Witness::Clients)
+    let trial = SimRun::run(&case, &SimRunOptions::recording(Recording::Nothing), &mut NoProgress);
+    noticed_by(&trial.judgement.results) == Some(DetectedBy::Clients)
 }
 
 fn processor_time_s() -> f64 {

@@ -8,13 +8,13 @@ use std::time::{Duration, Instant};
 
 use contract::Recording;
 use nemesis::Selection;
-use record::quantity::{Count, Rate};
+use record::text::quantity::{Count, Rate};
 use trials::Test;
-use trials::progress::NoProgress;
-use trials::swarm::Free;
-use trials::template::CaseTemplate;
-use trials::test::WorldKind;
-use trials::trial::TrialOptions;
+use trials::config::swarm::Randomized;
+use trials::config::template::CaseTemplate;
+use trials::config::test::WorldKind;
+use trials::runner::progress::NoProgress;
+use trials::runner::sim::SimRunOptions;
 use trials::workload::Workload;
 
 const RUN_FOR: Duration = Duration::from_secs(5);
@@ -26,16 +26,16 @@ fn main() {
             measure(workload, rate, None);
         }
     }
-    measure(Workload::Append, 500.0, Some(Free::ALL));
+    measure(Workload::Append, 500.0, Some(Randomized::ALL));
 }
 
-fn measure(workload: Workload, rate: f64, free: Option<Free>) {
+fn measure(workload: Workload, rate: f64, free: Option<Randomized>) {
     let test = Test::new("pb".parse().expect("pb is a system"), workload, WorldKind::Sim);
     let test = Test { concurrency: Count::new(5), rate: Rate::new(rate), time_limit: TIME_LIMIT, ..test };
-    let families = trials::test::families(&*test.system);
+    let families = trials::config::test::families(&*test.system);
     let nemeses = Selection::within("all", &families).expect("all is a selection");
     let template = CaseTemplate { test, nemeses, free, schedule: None };
-    let options = TrialOptions::recording(Recording::Nothing);
+    let options = SimRunOptions::recording(Recording::Nothing);
     let (begin, mut runs, mut operations, mut simulated_s) = (Instant::now(), 0_u32, 0, 0.0);
     while begin.elapsed() < RUN_FOR {
         let run =

@@ -1,44 +1,30 @@
 //! The command line.
 
 pub mod campaign;
-pub mod check;
-pub mod completions;
-mod console;
-pub mod convert;
 pub mod detect;
-pub mod doctor;
-mod found;
-pub mod help;
-pub mod init;
-pub mod inspect;
+pub mod error;
+pub mod history;
 #[cfg(feature = "builtin")]
 mod instances;
-pub mod list;
 #[cfg(feature = "maelstrom")]
 pub mod maelstrom;
-pub mod man;
+pub mod manual;
 pub mod memory;
-mod next;
 mod output;
-mod read_args;
-pub mod refusal;
-pub mod replay;
 pub mod run;
-#[cfg(feature = "serve")]
-pub mod serve;
-pub mod shrink;
-mod threads;
-pub mod tidy;
-pub mod try_system;
-pub mod verify;
+pub mod setup;
+pub mod stored;
 
 use clap::{Parser, Subcommand};
 use trials::Registry;
-use trials::node_command::NodeCommand;
-use trials::test::VERSION_AND_COMMIT;
+use trials::config::test::VERSION_AND_COMMIT;
+use trials::runner::node_command::NodeCommand;
 
-use record::duration;
-pub use refusal::Refusal;
+pub use error::CliError;
+use record::text::duration;
+
+#[doc(hidden)]
+pub use crate::compat::in_cli::*;
 
 /// Tests replicated systems with real processes and real faults, and gives a verdict with evidence.
 #[derive(Debug, Parser)]
@@ -55,45 +41,45 @@ enum Command {
     /// Makes thousands of runs within a time budget, groups the failures, and reports to CI
     Campaign(Box<campaign::CampaignArgs>),
     /// Replays a recorded run
-    Replay(replay::ReplayArgs),
+    Replay(stored::replay::ReplayArgs),
     /// Finds the smallest case that fails in the same way as a recorded run
-    Shrink(shrink::ShrinkArgs),
+    Shrink(stored::shrink::ShrinkArgs),
     /// Explains what went wrong in a recorded run: the cause, what clients saw, and what each node believed
-    Inspect(inspect::InspectArgs),
+    Inspect(stored::inspect::InspectArgs),
     /// Shows all runs of a store in the browser
     #[cfg(feature = "serve")]
-    Serve(serve::ServeArgs),
+    Serve(stored::serve::ServeArgs),
     /// Removes old runs from a store until it has a certain size
-    Tidy(tidy::TidyArgs),
+    Tidy(stored::tidy::TidyArgs),
     /// Judges recorded histories, of trials or from other tools
-    Check(check::CheckArgs),
+    Check(history::check::CheckArgs),
     /// Verifies the certificate of a valid history independently of the checker
-    Verify(verify::VerifyArgs),
+    Verify(history::verify::VerifyArgs),
     /// Converts a recorded history to another format
-    Convert(convert::ConvertArgs),
+    Convert(history::convert::ConvertArgs),
     /// Lists the systems, workloads, nemeses or flaws
-    List(list::ListArgs),
+    List(setup::list::ListArgs),
     /// Checks whether this machine can run trials, and prints how to enable what is missing
-    Doctor(doctor::DoctorArgs),
+    Doctor(setup::doctor::DoctorArgs),
     /// Writes a manifest and a client for a system of your own
-    Init(init::InitArgs),
+    Init(setup::init::InitArgs),
     /// Starts a system once and does every operation once
-    Try(try_system::TryArgs),
+    Try(setup::try_system::TryArgs),
     /// Tests a program written for Maelstrom, with the options of Maelstrom's own `test`
     #[cfg(feature = "maelstrom")]
     Maelstrom(maelstrom::MaelstromArgs),
     /// Explains a command, or prints a page of the documentation: try `tribunal help pages`
-    Help(help::HelpArgs),
+    Help(manual::help::HelpArgs),
     /// Prints completions of this command line for your shell
-    Completions(completions::CompletionsArgs),
+    Completions(manual::completions::CompletionsArgs),
     /// Writes manual pages
-    Man(man::ManArgs),
+    Man(manual::man::ManArgs),
     /// Searches for known bugs; the earlier name of `campaign --flaws`
     #[command(hide = true)]
     Detect(detect::DetectArgs),
     /// Tries a system inside the lab
     #[command(hide = true)]
-    TryInside(try_system::TryInsideArgs),
+    TryInside(setup::try_system::TryInsideArgs),
     /// Runs a node of one of our own systems
     #[command(hide = true, subcommand)]
     Node(Node),
@@ -145,11 +131,11 @@ impl Cli {
             Command::Man(args) => args.execute(),
             Command::Detect(args) => args.execute(registry),
             Command::TryInside(args) => args.execute(registry),
-            Command::Node(Node::OfSystem(node)) => Ok(trials::entry::node(node, registry)),
+            Command::Node(Node::OfSystem(node)) => Ok(trials::runner::entry::node(node, registry)),
             #[cfg(feature = "builtin")]
             Command::Node(Node::Instances(args)) => args.run(),
-            Command::Worker => ::campaign::jobs::serve(registry).map(|()| 0).map_err(Refusal::from),
+            Command::Worker => ::campaign::jobs::serve(registry).map(|()| 0).map_err(CliError::from),
         };
-        done.unwrap_or_else(|refusal| refusal.report())
+        done.unwrap_or_else(|error| error.report())
     }
 }

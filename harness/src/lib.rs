@@ -1,16 +1,19 @@
 //! The command line of `tribunal`: its commands parse their arguments, call the libraries, and print.
 
 pub mod cli;
+mod compat;
 pub mod page;
-
-pub mod screen;
+pub mod summary;
 
 use std::process::ExitCode;
 
 use clap::Parser;
-use cli::{Cli, Refusal};
+use cli::{Cli, CliError};
 use record::exit_code::BAD_ARGUMENTS;
 use trials::Registry;
+
+#[doc(hidden)]
+pub use crate::compat::in_root::*;
 
 /// The whole program with the systems of this project. Call it before there is a second thread.
 #[must_use]
@@ -41,8 +44,8 @@ pub fn main_with(registry: &Registry) -> ExitCode {
 
 /// Prints an error of the command line, the help or the version.
 fn refuse(error: &clap::Error) -> u8 {
-    if let Some(refusal) = Refusal::of_value(error) {
-        return refusal.report();
+    if let Some(cli_error) = CliError::of_value(error) {
+        return cli_error.report();
     }
     // If the terminal is closed, the exit code still shows the error.
     drop(error.print());

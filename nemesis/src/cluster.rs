@@ -3,9 +3,9 @@
 use std::io;
 
 use crate::action::Action;
+use crate::cluster_state::ClusterState;
 use crate::episode::FaultId;
 use crate::roster::Roster;
-use crate::standing::Standing;
 use crate::trigger::{Occurrence, Trigger};
 
 /// Whether a fault is really in force.
@@ -25,7 +25,7 @@ pub trait Cluster {
     fn roster(&self) -> &Roster;
 
     /// The roles of the nodes now.
-    fn standing(&mut self) -> Standing;
+    fn standing(&mut self) -> ClusterState;
 
     /// Does `action`, as fault `id`.
     ///

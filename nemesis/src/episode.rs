@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::fault::Fault;
 use crate::target::Target;
-use crate::trigger::{Sight, Trigger};
+use crate::trigger::{Trigger, Visibility};
 
 /// The number of a fault in its schedule, counted from 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -48,25 +48,25 @@ impl Episode {
 
     /// What a world must see of the system to do this.
     #[must_use]
-    pub fn sight(&self) -> Sight {
+    pub fn sight(&self) -> Visibility {
         let Triggers { on, off, .. } = &self.triggers;
         let events = [on, off].into_iter().flatten().map(|trigger| trigger.event.sight());
-        events.chain([self.fault.sight()]).max().unwrap_or(Sight::Outside)
+        events.chain([self.fault.sight()]).max().unwrap_or(Visibility::Outside)
     }
 }
 
 impl Episode {
-    /// Whether a world with this `sight` can do it.
+    /// Whether a world with this `visibility` can do it.
     ///
     /// # Errors
     /// The reason why not.
-    pub fn exists_at(&self, sight: Sight) -> Result<(), String> {
+    pub fn exists_at(&self, visibility: Visibility) -> Result<(), String> {
         let Triggers { on, off, .. } = &self.triggers;
         let needs_real_run = [on, off].into_iter().flatten().any(|trigger| trigger.event.is_real());
-        if (needs_real_run && sight == Sight::Inside) || sight < self.sight() {
+        if (needs_real_run && visibility == Visibility::Inside) || visibility < self.sight() {
             return Err("the event for which it waits does not exist there".to_owned());
         }
-        self.fault.exists_at(sight)
+        self.fault.exists_at(visibility)
     }
 
     /// Whether it begins or ends when something happens to a file.

@@ -11,9 +11,9 @@ use strum::{EnumMessage, IntoStaticStr, VariantArray};
 use self::spec::Spec;
 use crate::action::Plan;
 use crate::roster::Roster;
-use crate::target::{Situation, Target};
-use crate::trigger::Sight;
-use crate::unknown::UnknownName;
+use crate::target::{ChoiceContext, Target};
+use crate::trigger::Visibility;
+use crate::unknown_name::UnknownName;
 
 mod clock;
 mod disk;
@@ -262,7 +262,7 @@ impl Fault {
     ///
     /// # Errors
     /// The reason why nothing is done.
-    pub(crate) fn plan(self, target: &Target, now: &mut Situation<'_>) -> Result<Plan, String> {
+    pub(crate) fn plan(self, target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
         match self {
             Self::Partition(shape) => shape.plan(target, now),
             Self::Pause => process::pause(target, now),
@@ -290,28 +290,32 @@ impl Fault {
         self.spec().fits(target, roster).map_err(|reason| format!("{self} {reason}"))
     }
 
-    /// Whether random schedules of its family draw it in a world with this `sight`.
-    pub(crate) fn is_usual_at(self, sight: Sight) -> bool {
+    /// Whether random schedules of its family draw it in a world with this `visibility`.
+    pub(crate) fn is_usual_at(self, visibility: Visibility) -> bool {
         match self {
-            Self::Packet(fault) => fault.is_usual_at(sight),
-            Self::Disk(fault) => fault.is_usual_at(sight),
+            Self::Packet(fault) => fault.is_usual_at(visibility),
+            Self::Disk(fault) => fault.is_usual_at(visibility),
             _ => true,
         }
     }
 
     /// What a world must see of the system to inject it.
     #[must_use]
-    pub fn sight(self) -> Sight {
+    pub fn sight(self) -> Visibility {
         let is_inside = matches!(self, Self::Packet(PacketFault::HoldKind));
-        if is_inside { Sight::Inside } else { Sight::Outside }
+        if is_inside { Visibility::Inside } else { Visibility::Outside }
     }
 
-    /// Whether a world with this `sight` can inject it.
+    /// Whether a world with this `visibility` can inject it.
     ///
     /// # Errors
     /// The reason why not.
-    pub fn exists_at(self, sight: Sight) -> Result<(), String> {
-        if sight < self.sight() { Err(format!("{self} exists only in the simulated world")) } else { Ok(()) }
+    pub fn exists_at(self, visibility: Visibility) -> Result<(), String> {
+        if visibility < self.sight() {
+            Err(format!("{self} exists only in the simulated world"))
+        } else {
+            Ok(())
+        }
     }
 
     pub(crate) fn takes(self, target: &Target) -> bool {

@@ -2,7 +2,7 @@
 //!
 //! Each node is a host with its own address, network card and processes; the clients have a host too. One switch forwards all packets, and
 //! each directed link has its own rules. Nothing is visible outside, the only requirement is user namespaces, and
-//! nothing is left behind, no matter which process is killed and when (see [`confine`]).
+//! nothing is left behind, no matter which process is killed and when (see [`sandbox`]).
 //!
 //! The lab only injects faults and reports what it sees. Its caller chooses the faults and counts overlapping ones.
 //!
@@ -48,92 +48,53 @@ use ::disks::{Failure, Loss};
 use clocks::Clock;
 use replication::NodeId;
 
-mod address;
-mod allowance;
-mod backlog;
-mod capture;
-mod card;
-mod chance;
-mod clock;
-mod confine;
-mod disk;
 mod doctor;
-mod entrusted;
-mod entry;
-mod environment;
 mod error;
-mod family;
-mod files;
-mod gate;
-mod host;
-mod idmap;
-mod init;
-mod level;
-mod lifeline;
-mod links;
-mod logs;
-mod messages;
-mod missing;
-mod netdevice;
 mod network;
 mod node;
-mod packet;
-mod pair;
-mod parking;
-mod part;
-pub mod plain;
-mod privilege;
-mod probe;
-mod reaper;
-mod relay;
-mod remedy;
-mod role;
-mod signals;
-mod state;
-mod supervisor;
-mod switch;
-mod switch_time;
-mod tun;
-mod turns;
-mod waits;
-mod warden;
+pub mod safe_open;
+mod sandbox;
 
 pub use crate::limit::{Limit, Limits};
 pub use crate::link::Link;
 use crate::trigger::Trigger;
 pub use ::disks::Evidence;
-pub use address::HOSTS_MAX;
-pub use capture::{Capture, Packet};
-pub use confine::{EngineCommand, confine, was_asked_to_end};
-pub use disk::FileNotice;
+pub use doctor::feature::{Feature, FeatureUse};
+pub use doctor::missing::MissingFeature;
 pub use doctor::{
     Outcome, Probe, check, check_clocks, check_disks, check_namespaces, check_tcp_waits, examine,
 };
-pub use entrusted::entrusted_folder;
-pub use entry::entry;
-pub use environment::{is_installed, program_folders};
 pub use error::LabError;
-pub use files::{Access, Files, Folder, can_isolate};
-pub use host::PROBE_PORT;
-pub use links::{Counters, Impairment, Sent};
-pub use missing::Missing;
+pub use network::address::HOSTS_MAX;
+pub use network::capture::{Capture, Packet};
+pub use network::host::PROBE_PORT;
+pub use network::links::{Counters, Impairment, Sent};
 pub use network::name_hosts;
+pub use network::probe::ProbeResult;
+pub use network::switch::QUEUE_DELAY_MAX;
+pub use node::cpu_waits::CpuWaits;
+pub use node::disk::NodeFileEvent;
+pub use node::mounts::{Access, Files, Folder, can_isolate};
+pub use node::private_mount::private_mount;
+pub use node::state::{NodeState, group_state};
 pub use node::{NodeCommand, NodeExit};
-pub use part::{Part, Use};
-pub use probe::ProbeResult;
-pub use state::{NodeState, group_state};
-pub use switch::QUEUE_DELAY_MAX;
-pub use waits::ProcessorWaits;
+pub use sandbox::entry::entry;
+pub use sandbox::environment::{is_installed, program_folders};
+pub use sandbox::{EngineCommand, confine, termination_requested};
 
 pub use clocks::{Ahead, Drift, Shift};
 
-use address::HostIndex;
-use disk::NodeDisk;
-use links::{LinkState, Links};
-use logs::Logs;
+use self::node::clock;
 use network::Network;
-use node::{KILL_LIMIT, Node, NodeResources};
-use tun::Offload;
+use network::address::HostIndex;
+use network::links::{LinkState, Links};
+use network::tun::Offload;
+use node::disk::NodeDisk;
+use node::logs::Logs;
+use node::{KILL_TIMEOUT, Node, NodeResources};
+
+#[doc(hidden)]
+pub use crate::compat::in_lab::*;
 
 /// The hosts of a lab, and their settings.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -171,7 +132,7 @@ pub struct Lab {
 }
 
 impl Lab {
-    /// Makes the hosts and connects them. Must be called in a process started by [`confine`], from a thread in the engine's own network.
+    /// Makes the hosts and connects them. Must be called in a process started by [`sandbox`], from a thread in the engine's own network.
     ///
     /// # Errors
     /// When called outside, when there are more hosts than [`HOSTS_MAX`], two of a name, or the machine refuses a device or a namespace.
@@ -205,7 +166,7 @@ impl Lab {
 
     /// What the machine lacks for this lab, which works nevertheless.
     #[must_use]
-    pub fn replaced(&self) -> Option<&Missing> {
+    pub fn replaced(&self) -> Option<&MissingFeature> {
         self.network.replaced()
     }
 
@@ -222,7 +183,7 @@ impl Lab {
     /// # Errors
     /// [`LabError::Missing`] when the machine cannot mount it.
     pub fn add_disk(&mut self, node: NodeId, folders: &[PathBuf]) -> Result<(), LabError> {
-        let disk = NodeDisk::mount(folders).map_err(|error| Missing::of(Part::Disks, &error))?;
+        let disk = NodeDisk::mount(folders).map_err(|error| MissingFeature::of(Feature::Disks, &error))?;
         self.disks.insert(node, disk);
         Ok(())
     }
@@ -240,7 +201,7 @@ impl Lab {
     pub fn lose_power(&mut self, nodes: &BTreeSet<NodeId>, loss: Loss) -> Result<BTreeSet<NodeId>, LabError> {
         let running = self.nodes.iter().filter(|(name, node)| nodes.contains(name) && !node.is_gone());
         running.for_each(|(_, node)| node.send_kill());
-        let limit = Instant::now() + KILL_LIMIT;
+        let limit = Instant::now() + KILL_TIMEOUT;
         let mut kept = BTreeSet::new();
         for name in nodes {
             let disk = self.disks.get_mut(name).ok_or(LabError::NoDisk(*name))?;
@@ -269,13 +230,13 @@ impl Lab {
 
     /// What programs are about to do to files since the last call.
     #[must_use]
-    pub fn file_notices(&self) -> Vec<FileNotice> {
+    pub fn file_notices(&self) -> Vec<NodeFileEvent> {
         self.disks.iter().flat_map(|(node, disk)| disk.notices(*node)).collect()
     }
 
     /// Lets a program go on that was held.
-    pub fn pass_file(&self, notice: &FileNotice) {
-        self.disks.get(&notice.node).into_iter().for_each(|disk| disk.pass(notice.number));
+    pub fn pass_file(&self, event: &NodeFileEvent) {
+        self.disks.get(&event.node).into_iter().for_each(|disk| disk.pass(event.number));
     }
 
     /// Tests whether the disk of `node` fails like this.
@@ -294,7 +255,7 @@ impl Lab {
         match self.nodes.get_mut(&node) {
             // A supervisor ends a moment after its program.
             Some(former) if former.state() == NodeState::Down => {
-                former.await_end(Instant::now() + KILL_LIMIT)?
+                former.await_end(Instant::now() + KILL_TIMEOUT)?
             }
             Some(_) => return Err(LabError::Runs(node)),
             None => {}
@@ -368,7 +329,7 @@ impl Lab {
     pub fn kill(&mut self, node: NodeId) -> Result<(), LabError> {
         self.running(node)?.send_kill();
         self.disks.get(&node).into_iter().for_each(NodeDisk::release);
-        let limit = Instant::now() + KILL_LIMIT;
+        let limit = Instant::now() + KILL_TIMEOUT;
         self.nodes.get_mut(&node).map_or(Ok(()), |node| node.await_end(limit))
     }
 
@@ -427,7 +388,7 @@ impl Lab {
 
     /// How long the threads of a node have waited for a processor; nothing for a node that is down.
     #[must_use]
-    pub fn processor_waits(&self, node: NodeId) -> ProcessorWaits {
+    pub fn processor_waits(&self, node: NodeId) -> CpuWaits {
         self.nodes.get(&node).map(Node::processor_waits).unwrap_or_default()
     }
 
@@ -529,7 +490,7 @@ impl Lab {
     fn kill_all(&mut self) {
         self.nodes.values().for_each(Node::send_kill);
         self.disks.values().for_each(NodeDisk::release);
-        let limit = Instant::now() + KILL_LIMIT;
+        let limit = Instant::now() + KILL_TIMEOUT;
         for mut node in std::mem::take(&mut self.nodes).into_values() {
             let _ = node.await_end(limit);
         }

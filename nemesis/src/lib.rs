@@ -7,7 +7,8 @@ pub mod action;
 pub mod agenda;
 pub mod change;
 pub mod cluster;
-mod deck;
+pub mod cluster_state;
+mod compat;
 pub mod disturbance;
 pub mod effect;
 pub mod episode;
@@ -16,24 +17,25 @@ pub mod grudge;
 pub mod lab;
 pub mod limit;
 pub mod link;
-pub mod mistake;
 pub mod profile;
 pub mod reactive;
 pub mod renaming;
 pub mod resolution;
 pub mod roster;
 pub mod schedule;
+mod shuffle_bag;
 pub mod span;
-pub mod standing;
 pub mod target;
+pub mod toml_error;
 pub mod trigger;
-pub mod unknown;
+pub mod unknown_name;
 
 pub use action::{Action, Plan};
 pub use agenda::{Agenda, Edge};
 pub use change::{Change, MEMBERS_MIN};
 pub use clocks::Shift;
 pub use cluster::{Cluster, Verification};
+pub use cluster_state::ClusterState;
 pub use disks::{Failure, Loss};
 pub use disturbance::{Disturbance, Fate, Release};
 pub use effect::{Effect, Impact};
@@ -44,7 +46,6 @@ pub use fault::{
 pub use grudge::Grudge;
 pub use limit::{Limit, Limits};
 pub use link::Link;
-pub use mistake::Mistake;
 pub use profile::{
     COMMON_NODE, KILL_ONE, LATE_VOTES, Nemesis, Overlap, PAUSE_CLIENTS, PAUSE_ONE, Profile, ROUND, SPLITS,
     STOP, Selection, TURNS, catalogue,
@@ -54,7 +55,10 @@ pub use renaming::Renaming;
 pub use resolution::resolve;
 pub use roster::Roster;
 pub use schedule::Schedule;
-pub use standing::Standing;
 pub use target::Target;
-pub use trigger::{Event, Occurrence, Sight, Trigger};
-pub use unknown::UnknownName;
+pub use toml_error::TomlError;
+pub use trigger::{Event, Occurrence, Trigger, Visibility};
+pub use unknown_name::UnknownName;
+
+#[doc(hidden)]
+pub use crate::compat::in_root::*;

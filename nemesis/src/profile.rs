@@ -6,16 +6,19 @@ use std::time::Duration;
 use crate::episode::Episode;
 use crate::fault::Family;
 use crate::span::Span;
-use crate::trigger::Sight;
+use crate::trigger::Visibility;
 
 mod catalogue;
 mod selection;
 
 pub use catalogue::{
-    Attack, COMMON_NODE, KILL_ONE, LATE_VOTES, Nemesis, PAUSE_CLIENTS, PAUSE_ONE, ROUND, Rhythm, SPLITS,
+    Attack, COMMON_NODE, Cadence, KILL_ONE, LATE_VOTES, Nemesis, PAUSE_CLIENTS, PAUSE_ONE, ROUND, SPLITS,
     STOP, TURNS, catalogue,
 };
 pub use selection::{Selection, SelectionError};
+
+#[doc(hidden)]
+pub use crate::compat::in_profile::*;
 
 /// The settings from which random schedules are drawn. All times are within their bounds.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,7 +27,7 @@ pub struct Profile {
     interval: Duration,
     time_limit: Duration,
     detector: Duration,
-    sight: Sight,
+    sight: Visibility,
     overlap: Overlap,
 }
 
@@ -66,7 +69,7 @@ impl Profile {
         interval: Duration,
         time_limit: Duration,
         detector: Duration,
-        sight: Sight,
+        visibility: Visibility,
     ) -> Result<Self, ProfileError> {
         if !nemeses.nemeses().is_empty() {
             within("the nemesis interval", interval, Self::INTERVAL_MIN)?;
@@ -74,7 +77,7 @@ impl Profile {
             within("the failure detector's limit", detector, Self::DETECTOR_MIN)?;
             check_count(&nemeses, interval, time_limit)?;
         }
-        Ok(Self { nemeses, interval, time_limit, detector, sight, overlap: Overlap::Usual })
+        Ok(Self { nemeses, interval, time_limit, detector, sight: visibility, overlap: Overlap::Usual })
     }
 
     /// The same profile with another overlap.
@@ -109,7 +112,7 @@ impl Profile {
 
     /// How much of the system the world can see.
     #[must_use]
-    pub fn sight(&self) -> Sight {
+    pub fn sight(&self) -> Visibility {
         self.sight
     }
 

@@ -15,11 +15,11 @@ use std::time::Duration;
 use replication::NodeId;
 
 use self::script::Script;
+use crate::cluster_state::ClusterState;
 use crate::episode::{Episode, FaultId};
 use crate::profile::Selection;
 use crate::roster::Roster;
 use crate::schedule::{DrawError, Schedule};
-use crate::standing::Standing;
 use crate::trigger::{Occurrence, Trigger};
 
 mod elections;
@@ -30,7 +30,7 @@ mod restarts;
 mod scheduler;
 mod script;
 mod single;
-mod tactics;
+mod steps;
 
 /// The settings of a reactive nemesis.
 #[derive(Debug, Clone)]
@@ -61,7 +61,7 @@ pub enum LastCopy {
 pub struct Snapshot {
     /// Since the start of the load.
     pub now: Duration,
-    pub standing: Standing,
+    pub standing: ClusterState,
     /// Active faults that the system has not yet carried out, such as a change of members.
     pub pending: BTreeSet<FaultId>,
     /// See [`crate::Cluster::uses_datagrams`].

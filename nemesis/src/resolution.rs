@@ -5,10 +5,10 @@ use rand_chacha::ChaCha8Rng;
 use replication::NodeId;
 
 use crate::action::Plan;
+use crate::cluster_state::ClusterState;
 use crate::episode::Episode;
 use crate::roster::Roster;
-use crate::standing::Standing;
-use crate::target::Situation;
+use crate::target::ChoiceContext;
 
 /// What to do for `episode` now. `that_node` is the node of the event at which it begins.
 ///
@@ -17,12 +17,14 @@ use crate::target::Situation;
 pub fn resolve(
     episode: &Episode,
     roster: &Roster,
-    standing: &Standing,
+    state: &ClusterState,
     that_node: Option<NodeId>,
 ) -> Result<Plan, String> {
     episode.fault.fits(&episode.target, roster)?;
     let mut rng = ChaCha8Rng::seed_from_u64(episode.seed);
-    episode.fault.plan(&episode.target, &mut Situation { roster, standing, that_node, rng: &mut rng })
+    episode
+        .fault
+        .plan(&episode.target, &mut ChoiceContext { roster, standing: state, that_node, rng: &mut rng })
 }
 
 #[cfg(test)]

@@ -8,15 +8,15 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
 
+use crate::cluster_state::ClusterState;
 use crate::episode::{Episode, FaultId, Triggers};
 use crate::fault::Family;
-use crate::profile::{Rhythm, Selection};
+use crate::profile::{Cadence, Selection};
 use crate::resolution::resolve;
 use crate::roster::Roster;
 use crate::span::Span;
-use crate::standing::Standing;
 use crate::target::{Target, list};
-use crate::trigger::{Sight, Spot};
+use crate::trigger::{Spot, Visibility};
 
 mod draw;
 mod file;
@@ -87,9 +87,11 @@ impl Schedule {
     /// When one of them cannot affect a system of these nodes.
     pub fn reactive(nemeses: &Selection, roster: &Roster) -> Result<Option<Self>, DrawError> {
         for nemesis in nemeses.nemeses() {
-            nemesis.attacks_on(roster, Sight::Outside).map_err(|reason| DrawError::new(nemesis, reason))?;
+            nemesis
+                .attacks_on(roster, Visibility::Outside)
+                .map_err(|reason| DrawError::new(nemesis, reason))?;
         }
-        let can_react = nemeses.nemeses().iter().all(|nemesis| nemesis.rhythm == Rhythm::Apart);
+        let can_react = nemeses.nemeses().iter().all(|nemesis| nemesis.rhythm == Cadence::Apart);
         Ok(can_react.then(|| Self { episodes: Vec::new(), reactive: nemeses.clone() }))
     }
 
@@ -176,7 +178,7 @@ impl Episode {
         let Target::Named(_) = self.target else {
             return Ok(());
         };
-        resolve(self, roster, &Standing::default(), None).map(drop)
+        resolve(self, roster, &ClusterState::default(), None).map(drop)
     }
 }
 

@@ -6,11 +6,11 @@ use replication::NodeId;
 use strum::{EnumIter, EnumString, IntoEnumIterator, IntoStaticStr};
 
 use crate::roster::Roster;
-use crate::unknown::UnknownName;
+use crate::unknown_name::UnknownName;
 
 mod choice;
 
-pub(crate) use choice::{Choice, Pool, Situation, one_of, sample};
+pub(crate) use choice::{Choice, ChoiceContext, Pool, one_of, sample};
 
 /// Which nodes a fault hits.
 #[derive(Debug, Clone, PartialEq, Eq, EnumIter, EnumString, IntoStaticStr)]

@@ -9,7 +9,10 @@ use std::str::FromStr;
 use replication::NodeId;
 use strum::{EnumIter, EnumString, IntoEnumIterator, IntoStaticStr};
 
-use crate::unknown::UnknownName;
+use crate::unknown_name::UnknownName;
+
+#[doc(hidden)]
+pub use crate::compat::in_trigger::*;
 
 /// A kind of event. In the simulated world, time stops at the event until the fault has begun or ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, EnumIter, EnumString, IntoStaticStr)]
@@ -47,7 +50,7 @@ pub enum Event {
 
 /// What a world can see of the system, and can hold back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Sight {
+pub enum Visibility {
     /// What clients, packets and logs show.
     Outside,
     /// Also single messages and writes, as in the simulated world.
@@ -139,7 +142,7 @@ impl Trigger {
 impl Event {
     /// How much a world must see to notice this event.
     #[must_use]
-    pub const fn sight(self) -> Sight {
+    pub const fn sight(self) -> Visibility {
         match self {
             Self::NewPrimary
             | Self::ViewChange
@@ -150,8 +153,8 @@ impl Event {
             | Self::FileSync
             | Self::FileRename
             | Self::Ready
-            | Self::FirstMessage => Sight::Outside,
-            Self::BeforeSend | Self::AfterSend | Self::BeforeWrite | Self::AfterWrite => Sight::Inside,
+            | Self::FirstMessage => Visibility::Outside,
+            Self::BeforeSend | Self::AfterSend | Self::BeforeWrite | Self::AfterWrite => Visibility::Inside,
         }
     }
 

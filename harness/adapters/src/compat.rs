@@ -41,7 +41,7 @@ pub mod command {
             match self {
                 Self::Vr(place) => Self::Own { system: "vr".to_owned(), place }.run(),
                 Self::Own { system: name, place } => {
-                    let system = crate::own_systems().into_iter().find(|system| system.name() == name);
+                    let system = crate::builtin_systems().into_iter().find(|system| system.name() == name);
                     let system = system.ok_or(NodeError::System(name))?;
                     log_to_stderr();
                     system.serve(place.name, &place.checked()?)?;
@@ -53,4 +53,63 @@ pub mod command {
             }
         }
     }
+}
+
+/// Re-exported by `adapters`.
+pub(crate) mod in_root {
+    #[doc(hidden)]
+    #[deprecated(note = "use `adapters::Builtin`")]
+    pub use crate::Builtin as Own;
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `adapters::BuiltinNode`")]
+    pub use crate::BuiltinNode as OwnNode;
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `adapters::BuiltinSystem`")]
+    pub use crate::BuiltinSystem as OwnSystem;
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `adapters::builtin`")]
+    pub mod own {
+        pub use crate::builtin::replicas_in_turn;
+
+        #[doc(hidden)]
+        #[deprecated(note = "use `adapters::builtin::Builtin`")]
+        pub use crate::builtin::Builtin as Own;
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `adapters::builtin_systems`")]
+    pub use crate::builtin_systems as own_systems;
+}
+
+/// Re-exported by `adapters::paxos`.
+pub(crate) mod in_paxos {
+    #[doc(hidden)]
+    #[deprecated(note = "use `adapters::paxos::PaxosObserver`")]
+    pub use crate::paxos::PaxosObserver as PaxosWitness;
+}
+
+/// Re-exported by `adapters::pb`.
+pub(crate) mod in_pb {
+    /// The former name of [`crate::pb::PbObserver`].
+    #[doc(hidden)]
+    #[deprecated(note = "use `adapters::pb::PbObserver`")]
+    pub type PbWitness = crate::pb::PbObserver;
+}
+
+/// Re-exported by `adapters::rsm`.
+pub(crate) mod in_rsm {
+    /// The former name of [`crate::rsm::RsmObserver`].
+    #[doc(hidden)]
+    #[deprecated(note = "use `adapters::rsm::RsmObserver`")]
+    pub type RsmWitness = crate::rsm::RsmObserver;
+}
+
+/// Re-exported by `adapters::vr`.
+pub(crate) mod in_vr {
+    #[doc(hidden)]
+    #[deprecated(note = "use `adapters::vr::VrObserver`")]
+    pub use crate::vr::VrObserver as VrWitness;
 }

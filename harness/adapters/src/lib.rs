@@ -1,9 +1,9 @@
 //! The systems that tribunal can put on trial by name: how each is started, how clients reach it, and how its event logs are read.
 //!
-//! A new system of our own needs an implementation of [`OwnSystem`], an oracle, and a line in [`own_systems`].
+//! A new system of our own needs an implementation of [`BuiltinSystem`], an oracle, and a line in [`builtin_systems`].
 
+pub mod builtin;
 mod compat;
-pub mod own;
 pub mod paxos;
 pub mod pb;
 pub mod rsm;
@@ -13,21 +13,24 @@ use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use contract::System;
-use foreign::{Foreign, ManifestError, Package};
+use foreign::{ExternalSystem, ManifestError, Package};
 
+pub use builtin::Builtin;
 pub use compat::*;
-pub use contract::OwnNode;
-pub use own::Own;
-pub use worlds::own::OwnSystem;
+pub use contract::BuiltinNode;
+pub use worlds::builtin::BuiltinSystem;
+
+#[doc(hidden)]
+pub use crate::compat::in_root::*;
 
 /// A system that a program has added to those of this project.
-struct Added(fn() -> Box<dyn OwnNode>);
+struct Added(fn() -> Box<dyn BuiltinNode>);
 
 static ADDED: Mutex<Vec<Added>> = Mutex::new(Vec::new());
 
 /// Adds a system to this program. Call it before anything asks for systems.
 #[deprecated(note = "use `Registry::with`, and pass the registry to `main_with`")]
-pub fn add(system: fn() -> Box<dyn OwnNode>) {
+pub fn add(system: fn() -> Box<dyn BuiltinNode>) {
     added().push(Added(system));
 }
 
@@ -44,22 +47,26 @@ fn added() -> MutexGuard<'static, Vec<Added>> {
 
 /// The systems whose code is part of this program.
 #[must_use]
-pub fn own_systems() -> Vec<Box<dyn OwnNode>> {
-    let ours: [Box<dyn OwnNode>; 4] =
-        [Box::new(Own(pb::Pb)), Box::new(Own(vr::Vr)), Box::new(Own(paxos::Paxos)), Box::new(Own(rsm::Rsm))];
+pub fn builtin_systems() -> Vec<Box<dyn BuiltinNode>> {
+    let ours: [Box<dyn BuiltinNode>; 4] = [
+        Box::new(Builtin(pb::Pb)),
+        Box::new(Builtin(vr::Vr)),
+        Box::new(Builtin(paxos::Paxos)),
+        Box::new(Builtin(rsm::Rsm)),
+    ];
     ours.into_iter().chain(added().iter().map(|Added(system)| system())).collect()
 }
 
 /// The same, as systems to put on trial.
 #[must_use]
 pub fn systems() -> Vec<Box<dyn System>> {
-    own_systems().into_iter().map(|system| -> Box<dyn System> { system }).collect()
+    builtin_systems().into_iter().map(|system| -> Box<dyn System> { system }).collect()
 }
 
 /// Systems of others that tribunal has manifests for.
 #[must_use]
 pub fn shipped() -> Vec<Box<dyn System>> {
-    let system = |shipped| -> Box<dyn System> { Box::new(Foreign::new(Package::shipped(shipped))) };
+    let system = |shipped| -> Box<dyn System> { Box::new(ExternalSystem::new(Package::shipped(shipped))) };
     foreign::shipped::ALL.iter().map(system).collect()
 }
 
@@ -74,5 +81,5 @@ pub fn system(name: &str) -> Option<Box<dyn System>> {
 /// # Errors
 /// When the manifest cannot be read or used.
 pub fn described(path: &Path) -> Result<Box<dyn System>, ManifestError> {
-    Package::load(path).map(|package| -> Box<dyn System> { Box::new(Foreign::new(package)) })
+    Package::load(path).map(|package| -> Box<dyn System> { Box::new(ExternalSystem::new(package)) })
 }

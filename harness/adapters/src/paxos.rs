@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
-use contract::{ClientsConfig, FlawTrial, Health, NodeOptions, Observing, SimConfig, Witness};
+use contract::{ClientsConfig, ClusterObserver, EventObserver, FlawSettings, Health, NodeOptions, SimConfig};
 use histories::Process;
-use nemesis::{Roster, Standing};
+use nemesis::{ClusterState, Roster};
 use oracles::paxos::PaxosOracle;
 use strum::VariantNames;
 use systems::claims::{self, Claims};
@@ -15,9 +15,12 @@ use systems::group::LeaderFinder;
 use systems::paxos::{Config, Event, Flaw, Message, Node, Observer, Reads};
 use systems::session::{ClientTimeouts, Retry};
 use systems::{NodeId, Slot};
-use worlds::own::{NoAdministrator, OwnSystem};
+use worlds::builtin::{BuiltinSystem, NoAdministrator};
 
-use crate::own::{self, SIMULATED_KEPT_TRANSFERS};
+use crate::builtin::{self, SIMULATED_KEPT_TRANSFERS};
+
+#[doc(hidden)]
+pub use crate::compat::in_paxos::*;
 
 /// Minimum size of a piece of a state transfer in a simulation, in bytes. With smaller ones a node would never catch up.
 const SIMULATED_PIECE_BYTES_MIN: usize = 512;
@@ -31,13 +34,13 @@ pub struct Paxos;
 
 /// Reads the event logs of its nodes.
 #[derive(Debug)]
-pub struct PaxosWitness(Observer);
+pub struct PaxosObserver(Observer);
 
-impl OwnSystem for Paxos {
+impl BuiltinSystem for Paxos {
     type Replica = Node;
     type Session = Retry<LeaderFinder<Node>>;
     type Admin = NoAdministrator<Node>;
-    type Witness = PaxosWitness;
+    type Witness = PaxosObserver;
     type Oracle = PaxosOracle;
 
     const CLAIMS: &'static Claims = &claims::PAXOS;
@@ -47,7 +50,7 @@ impl OwnSystem for Paxos {
         message.into()
     }
 
-    fn flaws() -> Vec<(&'static Description, Option<FlawTrial>)> {
+    fn flaws() -> Vec<(&'static Description, Option<FlawSettings>)> {
         Flaw::ALL.into_iter().map(|flaw| (flaw.description(), trial(flaw))).collect()
     }
 
@@ -56,8 +59,8 @@ impl OwnSystem for Paxos {
     }
 
     fn configure(config: &mut Config, options: &NodeOptions) -> io::Result<()> {
-        config.flaw = own::parse(&options.flaw)?;
-        config.reads = own::parse(&options.reads)?.unwrap_or(config.reads);
+        config.flaw = builtin::parse(&options.flaw)?;
+        config.reads = builtin::parse(&options.reads)?.unwrap_or(config.reads);
         Ok(())
     }
 
@@ -89,14 +92,14 @@ impl OwnSystem for Paxos {
     fn session(
         roster: &Roster,
         process: Process,
-        patience: ClientTimeouts,
+        timeout: ClientTimeouts,
         _: ClientsConfig,
     ) -> Self::Session {
-        Retry::new(LeaderFinder::new(own::replicas_in_turn(roster, process)), patience)
+        Retry::new(LeaderFinder::new(builtin::replicas_in_turn(roster, process)), timeout)
     }
 
-    fn witness(_: &Roster) -> PaxosWitness {
-        PaxosWitness(Observer::default())
+    fn witness(_: &Roster) -> PaxosObserver {
+        PaxosObserver(Observer::default())
     }
 
     fn oracle(config: &Config) -> PaxosOracle {
@@ -104,7 +107,7 @@ impl OwnSystem for Paxos {
     }
 }
 
-impl Observing for PaxosWitness {
+impl EventObserver for PaxosObserver {
     type Event = Event;
 
     fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis::Event> {
@@ -117,18 +120,18 @@ impl Observing for PaxosWitness {
     }
 }
 
-impl Witness for PaxosWitness {
+impl ClusterObserver for PaxosObserver {
     fn formed(&self) -> bool {
         !self.0.leaders().is_empty()
     }
 
-    fn standing(&self, health: &Health) -> Standing {
+    fn standing(&self, health: &Health) -> ClusterState {
         let leaders = self.0.leaders().iter();
         let alive = leaders.filter(|(node, _)| health.running.contains(node));
-        Standing {
+        ClusterState {
             primaries: alive.map(|(node, ballot)| (*node, format!("leader of ballot {ballot}"))).collect(),
             expendable: health.running.clone(),
-            ..Standing::default()
+            ..ClusterState::default()
         }
     }
 
@@ -143,23 +146,27 @@ impl Witness for PaxosWitness {
 }
 
 /// Settings with which real processes show `flaw`.
-const fn trial(flaw: Flaw) -> Option<FlawTrial> {
+const fn trial(flaw: Flaw) -> Option<FlawSettings> {
     match flaw {
-        Flaw::LeaderLocalRead => Some(FlawTrial::of("register").under("primaries")),
-        Flaw::AcceptNotDurable => Some(FlawTrial::of("append").under("kill-all")),
-        Flaw::PromiseNotDurable => Some(FlawTrial::of("append").under("kill,primaries").every_s(1).for_s(40)),
+        Flaw::LeaderLocalRead => Some(FlawSettings::of("register").under("primaries")),
+        Flaw::AcceptNotDurable => Some(FlawSettings::of("append").under("kill-all")),
+        Flaw::PromiseNotDurable => {
+            Some(FlawSettings::of("append").under("kill,primaries").every_s(1).for_s(40))
+        }
         Flaw::GatherCommittedOnly | Flaw::NoopWithoutRead | Flaw::OwnValueFirst => {
-            Some(FlawTrial::of("append").under("primaries,kill-primaries").for_s(40))
+            Some(FlawSettings::of("append").under("primaries,kill-primaries").for_s(40))
         }
         Flaw::CommitWithoutValue => {
-            Some(FlawTrial::of("append").under("primaries,pause-primaries").for_s(40))
+            Some(FlawSettings::of("append").under("primaries,pause-primaries").for_s(40))
         }
-        Flaw::DuplicateCommand => Some(FlawTrial::of("append").under("partition,kill-primaries").for_s(40)),
-        Flaw::QuorumTwoOfFive => Some(FlawTrial::of("append").under("majority").for_s(40)),
+        Flaw::DuplicateCommand => {
+            Some(FlawSettings::of("append").under("partition,kill-primaries").for_s(40))
+        }
+        Flaw::QuorumTwoOfFive => Some(FlawSettings::of("append").under("majority").for_s(40)),
         Flaw::HoleSkipped | Flaw::RoundWithoutQuorum | Flaw::BlockingSend | Flaw::BroadcastSubset => {
-            Some(FlawTrial::of("append").under("partition,pause,kill").for_s(40))
+            Some(FlawSettings::of("append").under("partition,pause,kill").for_s(40))
         }
-        Flaw::StartNeedsAllPeers => Some(FlawTrial::of("append").under("one,kill").every_s(2).for_s(40)),
+        Flaw::StartNeedsAllPeers => Some(FlawSettings::of("append").under("one,kill").every_s(2).for_s(40)),
         Flaw::PreferRemote
         | Flaw::AcceptBelowPromise
         | Flaw::StalePromiseCounted

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
-use contract::{ClientsConfig, FlawTrial, Health, NodeOptions, Observing, SimConfig, Witness};
+use contract::{ClientsConfig, ClusterObserver, EventObserver, FlawSettings, Health, NodeOptions, SimConfig};
 use histories::Process;
-use nemesis::{Roster, Standing};
+use nemesis::{ClusterState, Roster};
 use oracles::pb::PbOracle;
 use strum::VariantNames;
 use systems::NodeId;
@@ -14,9 +14,12 @@ use systems::claims::{self, Claims};
 use systems::flaw::Description;
 use systems::pb::{Config, Event, Flaw, Message, Node, Observer, PrimaryFinder, Role};
 use systems::session::{ClientTimeouts, Retry};
-use worlds::own::{NoAdministrator, OwnSystem};
+use worlds::builtin::{BuiltinSystem, NoAdministrator};
 
-use crate::own;
+use crate::builtin;
+
+#[doc(hidden)]
+pub use crate::compat::in_pb::*;
 
 /// The primary/backup service with its view service.
 #[derive(Debug, Clone, Copy)]
@@ -24,7 +27,7 @@ pub struct Pb;
 
 /// Reads the event logs of its nodes.
 #[derive(Debug)]
-pub struct PbWitness {
+pub struct PbObserver {
     observer: Observer,
     replicas: usize,
 }
@@ -40,11 +43,11 @@ impl Pb {
     }
 }
 
-impl OwnSystem for Pb {
+impl BuiltinSystem for Pb {
     type Replica = Node;
     type Session = Retry<PrimaryFinder>;
     type Admin = NoAdministrator<Node>;
-    type Witness = PbWitness;
+    type Witness = PbObserver;
     type Oracle = PbOracle;
 
     const CLAIMS: &'static Claims = &claims::PB;
@@ -54,7 +57,7 @@ impl OwnSystem for Pb {
         message.into()
     }
 
-    fn flaws() -> Vec<(&'static Description, Option<FlawTrial>)> {
+    fn flaws() -> Vec<(&'static Description, Option<FlawSettings>)> {
         Flaw::ALL.into_iter().map(|flaw| (flaw.description(), trial(flaw))).collect()
     }
 
@@ -67,7 +70,7 @@ impl OwnSystem for Pb {
     }
 
     fn configure(config: &mut Config, options: &NodeOptions) -> io::Result<()> {
-        config.flaw = own::parse(&options.flaw)?;
+        config.flaw = builtin::parse(&options.flaw)?;
         Ok(())
     }
 
@@ -86,12 +89,12 @@ impl OwnSystem for Pb {
         config.dead_after()
     }
 
-    fn session(_: &Roster, _: Process, patience: ClientTimeouts, _: ClientsConfig) -> Self::Session {
-        Retry::new(PrimaryFinder::new(Self::service()), patience)
+    fn session(_: &Roster, _: Process, timeout: ClientTimeouts, _: ClientsConfig) -> Self::Session {
+        Retry::new(PrimaryFinder::new(Self::service()), timeout)
     }
 
-    fn witness(roster: &Roster) -> PbWitness {
-        PbWitness { observer: Observer::new(Self::service()), replicas: roster.replicas.len() }
+    fn witness(roster: &Roster) -> PbObserver {
+        PbObserver { observer: Observer::new(Self::service()), replicas: roster.replicas.len() }
     }
 
     fn oracle(config: &Config) -> PbOracle {
@@ -99,7 +102,7 @@ impl OwnSystem for Pb {
     }
 }
 
-impl Observing for PbWitness {
+impl EventObserver for PbObserver {
     type Event = Event;
 
     fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis::Event> {
@@ -112,7 +115,7 @@ impl Observing for PbWitness {
     }
 }
 
-impl Witness for PbWitness {
+impl ClusterObserver for PbObserver {
     fn note_death(&mut self, node: NodeId) {
         self.observer.note_death(node);
     }
@@ -122,15 +125,15 @@ impl Witness for PbWitness {
         self.observer.formed() || (self.replicas == 1 && !self.observer.primaries().is_empty())
     }
 
-    fn standing(&self, health: &Health) -> Standing {
+    fn standing(&self, health: &Health) -> ClusterState {
         let primaries = self.observer.primaries().iter();
         let alive = primaries.filter(|(node, _)| health.running.contains(node));
         let is_expendable = |node: &NodeId| self.is_expendable(*node, health);
-        Standing {
+        ClusterState {
             primaries: alive.map(|(node, view)| (*node, format!("primary of view {view}"))).collect(),
             expendable: health.running.iter().copied().filter(is_expendable).collect(),
             copies: self.observer.copies(&health.running),
-            ..Standing::default()
+            ..ClusterState::default()
         }
     }
 
@@ -140,12 +143,12 @@ impl Witness for PbWitness {
 }
 
 /// Settings with which real processes show `flaw`.
-const fn trial(flaw: Flaw) -> Option<FlawTrial> {
+const fn trial(flaw: Flaw) -> Option<FlawSettings> {
     match flaw {
-        Flaw::GetLocalRead => Some(FlawTrial::of("register").under("primaries")),
-        Flaw::RestartedBackupNotResynced => Some(FlawTrial::of("append").under("kill").every_s(2)),
-        Flaw::SolePrimaryRestartServes => Some(FlawTrial::of("append").under("kill-all")),
-        Flaw::Volatile => Some(FlawTrial::of("append").under("kill-service,partition")),
+        Flaw::GetLocalRead => Some(FlawSettings::of("register").under("primaries")),
+        Flaw::RestartedBackupNotResynced => Some(FlawSettings::of("append").under("kill").every_s(2)),
+        Flaw::SolePrimaryRestartServes => Some(FlawSettings::of("append").under("kill-all")),
+        Flaw::Volatile => Some(FlawSettings::of("append").under("kill-service,partition")),
         Flaw::IgnoreBackupError
         | Flaw::DedupNotSynced
         | Flaw::SyncOutsideLock
@@ -161,7 +164,7 @@ const fn trial(flaw: Flaw) -> Option<FlawTrial> {
     }
 }
 
-impl PbWitness {
+impl PbObserver {
     /// Whether the others can serve without `node`, whatever its own state. If a fault has affected the view service recently, it may still
     /// declare any server dead, so no other server can be expected to take over.
     fn is_expendable(&self, node: NodeId, health: &Health) -> bool {

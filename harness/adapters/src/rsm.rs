@@ -4,9 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
-use contract::{ClientsConfig, FlawTrial, Health, Locks, NodeOptions, Observing, SimConfig, Witness};
+use contract::{
+    ClientsConfig, ClusterObserver, EventObserver, FlawSettings, Health, Locks, NodeOptions, SimConfig,
+};
 use histories::Process;
-use nemesis::{Roster, Standing};
+use nemesis::{ClusterState, Roster};
 use oracles::rsm::RsmOracle;
 use strum::VariantNames;
 use systems::claims::{self, Claims};
@@ -16,15 +18,18 @@ use systems::rsm::{Client, Config, Event, Flaw, Message, Node, Observer, View};
 use systems::service::kv::{KeyValue, Op};
 use systems::session::ClientTimeouts;
 use systems::{ClientId, NodeId, quorum};
-use worlds::own::{NoAdministrator, OwnSystem};
+use worlds::builtin::{BuiltinSystem, NoAdministrator};
 
-use crate::own::{self, SIMULATED_KEPT_TRANSFERS};
+use crate::builtin::{self, SIMULATED_KEPT_TRANSFERS};
 
 mod client;
 
-use client::Keeper;
+use client::LockCachingClient;
 
 pub use client::RsmClient;
+
+#[doc(hidden)]
+pub use crate::compat::in_rsm::*;
 
 /// Minimum size of a piece of a state transfer in a simulation, in bytes. With smaller ones a node would never catch up.
 const SIMULATED_PIECE_BYTES_MIN: usize = 4 << 10;
@@ -35,18 +40,18 @@ pub struct Rsm;
 
 /// Reads the event logs of its nodes.
 #[derive(Debug)]
-pub struct RsmWitness {
+pub struct RsmObserver {
     observer: Observer,
     replicas: usize,
     /// Views that nodes have accepted as the next one. Each may still be decided.
     accepted: Vec<View>,
 }
 
-impl OwnSystem for Rsm {
+impl BuiltinSystem for Rsm {
     type Replica = Node<KeyValue>;
     type Session = RsmClient;
     type Admin = NoAdministrator<Node<KeyValue>>;
-    type Witness = RsmWitness;
+    type Witness = RsmObserver;
     type Oracle = RsmOracle;
 
     const CLAIMS: &'static Claims = &claims::RSM;
@@ -57,7 +62,7 @@ impl OwnSystem for Rsm {
         message.into()
     }
 
-    fn flaws() -> Vec<(&'static Description, Option<FlawTrial>)> {
+    fn flaws() -> Vec<(&'static Description, Option<FlawSettings>)> {
         // A run replaces each client that gives up, so it seldom shows that one of them is stuck.
         let is_shown = |flaw: &Flaw| *flaw != Flaw::MembersExhausted;
         Flaw::ALL.into_iter().filter(is_shown).map(|flaw| (flaw.description(), trial(flaw))).collect()
@@ -68,7 +73,7 @@ impl OwnSystem for Rsm {
     }
 
     fn configure(config: &mut Config, options: &NodeOptions) -> io::Result<()> {
-        config.flaw = own::parse(&options.flaw)?;
+        config.flaw = builtin::parse(&options.flaw)?;
         let Some(reads) = &options.reads else { return Ok(()) };
         Err(io::Error::other(format!("rsm answers reads in one way only, not by {reads:?}")))
     }
@@ -95,23 +100,23 @@ impl OwnSystem for Rsm {
     fn session(
         roster: &Roster,
         process: Process,
-        patience: ClientTimeouts,
+        timeout: ClientTimeouts,
         config: ClientsConfig,
     ) -> RsmClient {
         let flaw = config.flaw.and_then(|flaw| flaw.parse().ok());
-        let nodes = own::replicas_in_turn(roster, process);
+        let nodes = builtin::replicas_in_turn(roster, process);
         match config.locks {
-            Locks::Returned => RsmClient::Usual(Client::new(nodes, patience, flaw)),
+            Locks::Returned => RsmClient::Usual(Client::new(nodes, timeout, flaw)),
             Locks::Kept => {
                 let (me, finder) = (ClientId(process.0), LeaderFinder::new(nodes));
-                let client = LockClient::new(me, finder, patience, patience.resend_after / 4);
-                RsmClient::Keeper(Keeper::new(client, flaw))
+                let client = LockClient::new(me, finder, timeout, timeout.resend_after / 4);
+                RsmClient::Keeper(LockCachingClient::new(client, flaw))
             }
         }
     }
 
-    fn witness(roster: &Roster) -> RsmWitness {
-        RsmWitness { observer: Observer::default(), replicas: roster.replicas.len(), accepted: Vec::new() }
+    fn witness(roster: &Roster) -> RsmObserver {
+        RsmObserver { observer: Observer::default(), replicas: roster.replicas.len(), accepted: Vec::new() }
     }
 
     fn oracle(config: &Config) -> RsmOracle {
@@ -119,7 +124,7 @@ impl OwnSystem for Rsm {
     }
 }
 
-impl Observing for RsmWitness {
+impl EventObserver for RsmObserver {
     type Event = Event;
 
     fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis::Event> {
@@ -139,13 +144,13 @@ impl Observing for RsmWitness {
     }
 }
 
-impl Witness for RsmWitness {
+impl ClusterObserver for RsmObserver {
     fn formed(&self) -> bool {
         let members = self.observer.view().map_or(0, |view| view.members.len());
         members == self.replicas && !self.observer.serving().is_empty()
     }
 
-    fn standing(&self, health: &Health) -> Standing {
+    fn standing(&self, health: &Health) -> ClusterState {
         let running = &health.running;
         let serving = self.observer.serving().iter().filter(|(node, _)| running.contains(node));
         // Without a majority of its members a view has no successor. A node that has left and not joined again does not help.
@@ -154,10 +159,10 @@ impl Witness for RsmWitness {
         };
         let views = || self.observer.view().into_iter().chain(&self.accepted);
         let is_spare = |node: &NodeId| views().all(|view| can_spare(view, node));
-        Standing {
+        ClusterState {
             primaries: serving.map(|(node, view)| (*node, format!("primary of view {view}"))).collect(),
             expendable: running.iter().copied().filter(is_spare).collect(),
-            ..Standing::default()
+            ..ClusterState::default()
         }
     }
 
@@ -178,16 +183,16 @@ fn members_up(view: &View, running: &BTreeSet<NodeId>) -> usize {
 }
 
 /// Settings with which real processes show `flaw`.
-const fn trial(flaw: Flaw) -> Option<FlawTrial> {
+const fn trial(flaw: Flaw) -> Option<FlawSettings> {
     match flaw {
         Flaw::PrimaryExecutesFirst | Flaw::PrimaryNotFromPreviousView => {
-            Some(FlawTrial::of("append").under("kill-primaries,primaries").for_s(40))
+            Some(FlawSettings::of("append").under("kill-primaries,primaries").for_s(40))
         }
-        Flaw::CommandsNotDurable => Some(FlawTrial::of("append").under("kill-all")),
-        Flaw::MinorityView => Some(FlawTrial::of("append").under("primaries").for_s(40)),
-        Flaw::RpcInHandler | Flaw::RetryLostOnFailover => Some(FlawTrial::of("lock").under("primaries")),
+        Flaw::CommandsNotDurable => Some(FlawSettings::of("append").under("kill-all")),
+        Flaw::MinorityView => Some(FlawSettings::of("append").under("primaries").for_s(40)),
+        Flaw::RpcInHandler | Flaw::RetryLostOnFailover => Some(FlawSettings::of("lock").under("primaries")),
         Flaw::NondeterministicWaiter | Flaw::RevokerNullClient => {
-            Some(FlawTrial::of("lock").under("kill-primaries").for_s(40))
+            Some(FlawSettings::of("lock").under("kill-primaries").for_s(40))
         }
         Flaw::ViewstampBeforeExecution
         | Flaw::SeqnoGapStuck
@@ -198,7 +203,7 @@ const fn trial(flaw: Flaw) -> Option<FlawTrial> {
         | Flaw::HeartbeatMismatchKills
         | Flaw::MembersExhausted
         | Flaw::AcquireAfterBusyNewNumber => None,
-        Flaw::LockForgottenInUse => Some(FlawTrial { locks: Locks::Kept, ..FlawTrial::of("lock") }),
+        Flaw::LockForgottenInUse => Some(FlawSettings { locks: Locks::Kept, ..FlawSettings::of("lock") }),
     }
 }
 
@@ -211,10 +216,10 @@ mod tests {
     #[test]
     fn a_silence_is_excused_while_no_majority_of_the_last_view_runs() {
         let [one, two, three] = [1, 2, 3].map(NodeId::replica);
-        let mut witness = RsmWitness { observer: Observer::default(), replicas: 3, accepted: Vec::new() };
+        let mut observer = RsmObserver { observer: Observer::default(), replicas: 3, accepted: Vec::new() };
         let view = View { number: ViewNumber(2), members: vec![two, three], primary: three };
-        witness.observe(two, &Event::Installed { view });
-        assert!(witness.excuse(&BTreeSet::from([one, two])).is_some(), "n1 is no member");
-        assert!(witness.excuse(&BTreeSet::from([two, three])).is_none());
+        observer.observe(two, &Event::Installed { view });
+        assert!(observer.excuse(&BTreeSet::from([one, two])).is_some(), "n1 is no member");
+        assert!(observer.excuse(&BTreeSet::from([two, three])).is_none());
     }
 }

@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
-use contract::{ClientsConfig, FlawTrial, Group, Health, NodeOptions, Observing, SimConfig, Witness};
+use contract::{
+    ClientsConfig, ClusterObserver, EventObserver, FlawSettings, Group, Health, NodeOptions, SimConfig,
+};
 use histories::Process;
-use nemesis::{Roster, Standing};
+use nemesis::{ClusterState, Roster};
 use oracles::vr::VrOracle;
 use strum::VariantNames;
 use systems::NodeId;
@@ -18,9 +20,12 @@ use systems::session::{ClientTimeouts, Retry};
 use systems::vr::{
     Batching, Config, Event, Flaw, LEASE, Message, Node, Observer, Reads, Reconfiguration, Role,
 };
-use worlds::own::OwnSystem;
+use worlds::builtin::BuiltinSystem;
 
-use crate::own;
+use crate::builtin;
+
+#[doc(hidden)]
+pub use crate::compat::in_vr::*;
 
 /// A simulated replica takes snapshots often if the size limit of its state transfers is below this, in bytes.
 const OFTEN_BELOW_BYTES: u32 = 100 << 10;
@@ -34,13 +39,13 @@ pub struct Vr;
 
 /// Reads the event logs of its nodes.
 #[derive(Debug)]
-pub struct VrWitness(Observer);
+pub struct VrObserver(Observer);
 
-impl OwnSystem for Vr {
+impl BuiltinSystem for Vr {
     type Replica = Node<KeyValue>;
     type Session = Retry<LeaderFinder<Node<KeyValue>>>;
     type Admin = Retry<LeaderFinder<Reconfiguration<KeyValue>>>;
-    type Witness = VrWitness;
+    type Witness = VrObserver;
     type Oracle = VrOracle;
 
     const CLAIMS: &'static Claims = &claims::VR;
@@ -50,7 +55,7 @@ impl OwnSystem for Vr {
         message.into()
     }
 
-    fn flaws() -> Vec<(&'static Description, Option<FlawTrial>)> {
+    fn flaws() -> Vec<(&'static Description, Option<FlawSettings>)> {
         Flaw::ALL.into_iter().map(|flaw| (flaw.description(), trial(flaw))).collect()
     }
 
@@ -65,9 +70,9 @@ impl OwnSystem for Vr {
     }
 
     fn configure(config: &mut Config, options: &NodeOptions) -> io::Result<()> {
-        config.flaw = own::parse(&options.flaw)?;
-        config.reads = own::parse(&options.reads)?.unwrap_or(config.reads);
-        config.batching = own::parse(&options.batching)?.unwrap_or(config.batching);
+        config.flaw = builtin::parse(&options.flaw)?;
+        config.reads = builtin::parse(&options.reads)?.unwrap_or(config.reads);
+        config.batching = builtin::parse(&options.batching)?.unwrap_or(config.batching);
         Ok(())
     }
 
@@ -97,19 +102,19 @@ impl OwnSystem for Vr {
     fn session(
         roster: &Roster,
         process: Process,
-        patience: ClientTimeouts,
+        timeout: ClientTimeouts,
         _: ClientsConfig,
     ) -> Self::Session {
-        Retry::new(LeaderFinder::new(own::replicas_in_turn(roster, process)), patience)
+        Retry::new(LeaderFinder::new(builtin::replicas_in_turn(roster, process)), timeout)
     }
 
-    fn admin(roster: &Roster, patience: ClientTimeouts) -> Option<Self::Admin> {
+    fn admin(roster: &Roster, timeout: ClientTimeouts) -> Option<Self::Admin> {
         let can_change = !roster.reserve.is_empty();
-        can_change.then(|| Retry::new(LeaderFinder::new(roster.all_nodes()), patience))
+        can_change.then(|| Retry::new(LeaderFinder::new(roster.all_nodes()), timeout))
     }
 
-    fn witness(roster: &Roster) -> VrWitness {
-        VrWitness(Observer::new(roster.replicas.iter().copied()))
+    fn witness(roster: &Roster) -> VrObserver {
+        VrObserver(Observer::new(roster.replicas.iter().copied()))
     }
 
     fn oracle(config: &Config) -> VrOracle {
@@ -125,7 +130,7 @@ const fn drawn_reads(seed: u64) -> Reads {
     }
 }
 
-impl Observing for VrWitness {
+impl EventObserver for VrObserver {
     type Event = Event;
 
     fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis::Event> {
@@ -138,7 +143,7 @@ impl Observing for VrWitness {
     }
 }
 
-impl Witness for VrWitness {
+impl ClusterObserver for VrObserver {
     fn note_death(&mut self, node: NodeId) {
         self.0.note_death(node);
     }
@@ -147,14 +152,14 @@ impl Witness for VrWitness {
         self.0.formed()
     }
 
-    fn standing(&self, health: &Health) -> Standing {
+    fn standing(&self, health: &Health) -> ClusterState {
         let primaries = self.0.primaries().into_iter();
         let alive = primaries.filter(|(node, _)| health.running.contains(node));
         let spare = |node: &NodeId| self.0.can_continue_with(&(&health.sound - &[*node].into()));
-        Standing {
+        ClusterState {
             primaries: alive.map(|(node, view)| (node, format!("primary of view {view}"))).collect(),
             expendable: health.running.iter().copied().filter(spare).collect(),
-            ..Standing::default()
+            ..ClusterState::default()
         }
     }
 
@@ -169,27 +174,31 @@ impl Witness for VrWitness {
 }
 
 /// Settings with which real processes show `flaw`.
-const fn trial(flaw: Flaw) -> Option<FlawTrial> {
+const fn trial(flaw: Flaw) -> Option<FlawSettings> {
     match flaw {
         Flaw::ReadWithoutLease | Flaw::LeaseIgnoresNewView => {
-            Some(FlawTrial::of("register").under("primaries"))
+            Some(FlawSettings::of("register").under("primaries"))
         }
-        Flaw::QuorumCountsSelfTwice | Flaw::NoSvcQuorum => Some(FlawTrial::of("append").under("primaries")),
+        Flaw::QuorumCountsSelfTwice | Flaw::NoSvcQuorum => {
+            Some(FlawSettings::of("append").under("primaries"))
+        }
         Flaw::ClientTablePrimaryOnly => {
-            Some(FlawTrial::of("append").under("client-to-node,kill-primaries").every_s(1))
+            Some(FlawSettings::of("append").under("client-to-node,kill-primaries").every_s(1))
         }
         Flaw::DvcLongestLog | Flaw::DvcLastEntryViewstamp => {
-            Some(FlawTrial::of("append").under("turns").every_s(2))
+            Some(FlawSettings::of("append").under("turns").every_s(2))
         }
-        Flaw::OldViewPrepare => Some(FlawTrial::of("append").under("pause-primaries,partition").every_s(1)),
+        Flaw::OldViewPrepare => {
+            Some(FlawSettings::of("append").under("pause-primaries,partition").every_s(1))
+        }
         Flaw::PrepareGapAccepted
         | Flaw::RecoverySingleResponse
         | Flaw::RecoveryNoNonce
-        | Flaw::RecoveryForgetsView => Some(FlawTrial::of("append").under("kill,partition").every_s(1)),
+        | Flaw::RecoveryForgetsView => Some(FlawSettings::of("append").under("kill,partition").every_s(1)),
         Flaw::RecoveringParticipates | Flaw::RecoveryStrictlyGreater => {
-            Some(FlawTrial::of("append").under("kill").every_s(2))
+            Some(FlawSettings::of("append").under("kill").every_s(2))
         }
-        Flaw::EpochWithoutTransfer => Some(FlawTrial::of("append").under("membership")),
+        Flaw::EpochWithoutTransfer => Some(FlawSettings::of("append").under("membership")),
         Flaw::StateTransferTruncates | Flaw::StartViewOlderView | Flaw::PrepareKnownBySender => None,
     }
 }

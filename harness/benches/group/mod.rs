@@ -6,7 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use contract::{Addresses, Client, ClientsConfig, Locks, NodeOptions, Object, Place, System};
+use contract::{Addresses, Client, ClientsConfig, Locks, NodeConfig, NodeOptions, Object, System};
 use histories::Process;
 use nemesis::Roster;
 use nemesis::lab::{self, EngineCommand, Files, Lab, LabConfig, NodeCommand};
@@ -65,7 +65,7 @@ impl Group {
         let home = self.home.path().join(node.as_str());
         let data = home.join("data");
         fs::create_dir_all(&data).unwrap();
-        let place = Place {
+        let place = NodeConfig {
             addresses: self.addresses.clone(),
             reserve: Vec::new(),
             data,

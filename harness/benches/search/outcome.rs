@@ -5,7 +5,7 @@ use std::path::Path;
 use std::{fmt, fs};
 
 use histories::Anomaly;
-use record::results::{Decision, Results};
+use record::results::{Results, VerdictKind};
 use serde_json::Value;
 
 use crate::subject::Subject;
@@ -35,7 +35,7 @@ impl Outcome {
             .flat_map(|node| fs::read_to_string(node.path().join("events.jsonl")));
         let primaries: usize = logs.map(|log| log.matches("\"became-primary\"").count()).sum();
         Ok(Self {
-            found_s: times.min_by(f64::total_cmp).filter(|_| results.verdict == Decision::Invalid),
+            found_s: times.min_by(f64::total_cmp).filter(|_| results.verdict == VerdictKind::Invalid),
             reason: results.reason.clone(),
             minutes: load_s / 60.0,
             faults: results.faults.iter().filter(|fault| fault.skipped.is_none() && !fault.is_final()).count()

@@ -8,7 +8,7 @@
 
 use std::cmp::Reverse;
 
-use record::shard::Group;
+use record::aggregate::shard::Group;
 
 /// Puts `groups` with one cause together, the one with the most runs first.
 pub(crate) fn by_cause<'a>(groups: impl IntoIterator<Item = &'a Group>) -> Vec<Vec<&'a Group>> {
@@ -28,10 +28,10 @@ fn have_one_cause(one: &Group, other: &Group) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use record::outcome::{Outcome, Red};
-    use record::results::{Cause, Decision};
-    use record::shard::Shard;
-    use record::signature::Signature;
+    use record::aggregate::outcome::{FailureInfo, Outcome};
+    use record::aggregate::shard::Shard;
+    use record::aggregate::signature::Signature;
+    use record::results::{Cause, VerdictKind};
 
     use super::by_cause;
 
@@ -40,8 +40,9 @@ mod tests {
         let shows: Vec<Signature> = kinds.iter().map(|kind| Signature::new("vr", kind)).collect();
         let failed = Outcome::failed("vr", seed, String::new());
         let (signature, shows) = (shows[0].clone(), shows.into_iter().collect());
-        let red = failed.red.map(|red| Red { signature, shows, cause: Cause::Violation, ..red });
-        Outcome { verdict: Decision::Invalid, red, ..failed }
+        let failure =
+            failed.red.map(|failure| FailureInfo { signature, shows, cause: Cause::Violation, ..failure });
+        Outcome { verdict: VerdictKind::Invalid, red: failure, ..failed }
     }
 
     fn check(runs: &[&[&str]], expected: &[&[&str]]) {

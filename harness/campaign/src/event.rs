@@ -3,9 +3,9 @@
 use std::io;
 use std::path::Path;
 
-use record::outcome::Red;
-use record::results::{Decision, Results};
-use record::shard::Shard;
+use record::aggregate::outcome::FailureInfo;
+use record::aggregate::shard::Shard;
+use record::results::{Results, VerdictKind};
 use record::store::RunFolder;
 use trials::Test;
 
@@ -18,7 +18,7 @@ pub enum Event<'a> {
     /// A run that had the machine to itself has ended.
     Ran { test: &'a Test, results: &'a Results, folder: Option<&'a RunFolder> },
     /// One of many simulated runs is not valid.
-    Failed { seed: u64, verdict: Decision, red: &'a Red, record: Option<&'a Path> },
+    Failed { seed: u64, verdict: VerdictKind, red: &'a FailureInfo, record: Option<&'a Path> },
     /// Why a run could not be made or kept. The other runs go on.
     Trouble(&'a str),
     /// A series has got this far. Comes several times a second.

@@ -8,22 +8,25 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use contract::FlawNote;
-use record::duration;
-use record::quantity::weight;
+use record::text::duration;
+use record::text::quantity::weight;
 use serde::de::Error;
 use serde::{Deserialize, Deserializer};
 use toml::Table;
-use trials::mistake::{self, Mistake};
-use trials::own::Chosen;
-use trials::settings::SettingsError;
-use trials::test::{SystemOnTrial, WorldKind};
+use trials::config::settings::SettingsError;
+use trials::config::test::{SystemUnderTest, WorldKind};
+use trials::toml_error::{self, TomlError};
 use trials::workload::Workload;
+use trials::workload::custom::WorkloadChoice;
 use trials::{Case, Registry, Settings, SystemName, is_manifest};
 
 use self::source::{Source, at_line};
-use crate::canary::Canary;
+use crate::expected_flaw::ExpectedFlaw;
 use crate::known::Known;
 use crate::plan::{Cell, Goals};
+
+#[doc(hidden)]
+pub use crate::compat::in_file::*;
 
 /// Version of the format.
 const FORMAT: u32 = 1;
@@ -35,10 +38,10 @@ const ALL: &str = "all";
 const SIMULATED: Duration = Duration::from_secs(10);
 
 /// The most runs until a known bug is found.
-const FLAW_WITHIN: u64 = 2_000;
+const FLAW_RUNS_DEFAULT: u64 = 2_000;
 
 /// The most runs until clients see a known bug that was found.
-const CLIENTS_WITHIN: u64 = 60;
+const CLIENT_RUNS_DEFAULT: u64 = 60;
 
 /// Distance between the first seeds of two searches for a known bug, so that no seed is tried twice.
 const START_STEP: u64 = 1_000_000;
@@ -71,7 +74,7 @@ pub struct CampaignFile {
     /// Folder of recorded cases that must not fail again.
     pub regressions: Option<PathBuf>,
     cells: Vec<CellEntry>,
-    canaries: Vec<Canary>,
+    canaries: Vec<ExpectedFlaw>,
     known: Vec<Known>,
     /// `None` if the campaign was given by options.
     #[serde(skip)]
@@ -122,9 +125,9 @@ impl CampaignFile {
     /// When it cannot be read, or has a mistake; the sentence names the line.
     pub fn read(path: &Path) -> Result<Self, String> {
         let text =
-            mistake::read(path).map_err(|error| format!("failed to read {}: {error}", path.display()))?;
+            toml_error::read(path).map_err(|error| format!("failed to read {}: {error}", path.display()))?;
         let mut file: Self = toml::from_str(&text).map_err(|error| {
-            let Mistake { line, message } = Mistake::of(&text, &error);
+            let TomlError { line, message } = TomlError::of(&text, &error);
             at_line(path, line, &message)
         })?;
         if let Some(format) = file.format.filter(|format| *format != FORMAT) {
@@ -229,12 +232,12 @@ impl CellEntry {
     ///
     /// # Errors
     /// When a system is unknown.
-    pub fn canaries(&self, starts: u64, registry: &Registry) -> Result<Vec<Canary>, String> {
-        let canary = |flaw: FlawNote, start: u64| Canary {
+    pub fn canaries(&self, starts: u64, registry: &Registry) -> Result<Vec<ExpectedFlaw>, String> {
+        let canary = |flaw: FlawNote, start: u64| ExpectedFlaw {
             system: flaw.system.to_owned(),
             flaw: flaw.name.to_owned(),
-            within: FLAW_WITHIN,
-            clients_within: CLIENTS_WITHIN,
+            within: FLAW_RUNS_DEFAULT,
+            clients_within: CLIENT_RUNS_DEFAULT,
             start: start * START_STEP,
         };
         let flaws = self
@@ -245,19 +248,19 @@ impl CellEntry {
         Ok(flaws.flat_map(|flaw| (0..starts).map(move |start| canary(flaw, start))).collect())
     }
 
-    fn systems(&self, registry: &Registry) -> Result<Vec<SystemOnTrial>, SettingsError> {
+    fn systems(&self, registry: &Registry) -> Result<Vec<SystemUnderTest>, SettingsError> {
         self.system.or_all("system", || registry.systems(), |name| registry.installed(&name.into()))
     }
 
     /// A cell for each of the `systems` with each workload.
-    fn cells(&self, systems: &[SystemOnTrial]) -> Result<Vec<Cell>, SettingsError> {
+    fn cells(&self, systems: &[SystemUnderTest]) -> Result<Vec<Cell>, SettingsError> {
         if !WEIGHTS.contains(&self.weight) {
             let reason = format!("\"weight\" must be from {} to {}", WEIGHTS.start(), WEIGHTS.end());
             return Err(SettingsError::new("weight", &reason));
         }
         let mut cells = Vec::new();
         for system in systems {
-            let offered = || Workload::offered_by(&**system).map(Chosen::Known).collect();
+            let offered = || Workload::offered_by(&**system).map(WorkloadChoice::Known).collect();
             for workload in self.workload.or_all("workload", offered, str::parse)? {
                 let settings = self.settings(system, &workload)?;
                 cells.push(Cell::new(
@@ -273,7 +276,11 @@ impl CellEntry {
         Ok(cells.into_iter().map(|cell| Cell { weight, ..cell }).collect())
     }
 
-    fn settings(&self, system: &SystemOnTrial, workload: &Chosen) -> Result<Settings, SettingsError> {
+    fn settings(
+        &self,
+        system: &SystemUnderTest,
+        workload: &WorkloadChoice,
+    ) -> Result<Settings, SettingsError> {
         // Only the code of this program can be simulated.
         let world = if system.is_external() { WorldKind::Real } else { self.world };
         let is_shortened =

@@ -7,15 +7,15 @@ use std::time::Duration;
 
 use fs_err::File;
 use jiff::Timestamp;
-use record::files;
-use record::shard::Shard;
+use record::aggregate::shard::Shard;
 use record::store::RunFolder;
+use record::store::files;
 use rustix::io::Errno;
-use trials::own::OwnWorkload;
-use trials::test::SystemOnTrial;
+use trials::config::test::SystemUnderTest;
+use trials::workload::custom::CustomWorkload;
 use trials::{Case, Registry, Settings, SystemName, is_manifest};
 
-use crate::claim::Claim;
+use crate::lease::Lease;
 use crate::plan::{Cell, Plan};
 
 /// The folder of a campaign.
@@ -30,14 +30,14 @@ pub(crate) enum Lock {
     /// The system frees it when the process ends, however it ends.
     System { _file: File },
     /// On file systems that do not lock files.
-    Claim(Claim),
+    Claim(Lease),
 }
 
 /// The folder in that of a campaign with the systems that are not part of this program.
 const SYSTEMS: &str = "systems";
 
 /// How long the process that has a claim on a shard may do nothing until another one takes over.
-const PATIENCE: Duration = Duration::from_secs(20);
+const LOCK_TIMEOUT: Duration = Duration::from_secs(20);
 
 impl CampaignFolder {
     /// The campaign in the folder `path`.
@@ -93,7 +93,7 @@ impl CampaignFolder {
     pub fn copy_regressions(
         &self,
         from: &Path,
-        systems: &[SystemOnTrial],
+        systems: &[SystemUnderTest],
         registry: &Registry,
     ) -> io::Result<Vec<String>> {
         let mut names = Vec::new();
@@ -121,7 +121,7 @@ impl CampaignFolder {
     ///
     /// # Errors
     /// When a file cannot be copied.
-    pub fn copy_systems(&self, systems: &[SystemOnTrial], cells: &mut [Cell]) -> io::Result<()> {
+    pub fn copy_systems(&self, systems: &[SystemUnderTest], cells: &mut [Cell]) -> io::Result<()> {
         for (number, system) in systems.iter().enumerate().filter(|(_, system)| system.manifest().is_some()) {
             let folder = Path::new(SYSTEMS).join(number.to_string());
             let Some(copy) = system.save(&self.path.join(&folder))? else { continue };
@@ -150,7 +150,7 @@ impl CampaignFolder {
     fn copy_workloads(&self, cells: &mut [Cell]) -> io::Result<()> {
         let workloads = cells.iter_mut().map(|cell| &mut cell.settings.workload);
         for (number, file) in workloads.filter(|name| is_manifest(name)).enumerate() {
-            let own = OwnWorkload::load(Path::new(file)).map_err(io::Error::other)?;
+            let own = CustomWorkload::load(Path::new(file)).map_err(io::Error::other)?;
             let folder = Path::new(SYSTEMS).join(format!("workload-{number}"));
             own.save(&self.path.join(&folder))?;
             *file = folder.join(Path::new(file).file_name().unwrap_or_default()).display().to_string();
@@ -213,7 +213,7 @@ impl CampaignFolder {
             Ok(()) => Some(Lock::System { _file: file }),
             Err(TryLockError::WouldBlock) => None,
             Err(TryLockError::Error(error)) if has_no_locks(&error) => {
-                Claim::take(&shard.join("claim"), PATIENCE)?.map(Lock::Claim)
+                Lease::take(&shard.join("claim"), LOCK_TIMEOUT)?.map(Lock::Claim)
             }
             Err(TryLockError::Error(error)) => return Err(error),
         };

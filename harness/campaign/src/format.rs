@@ -1,8 +1,8 @@
-//! The summary of a campaign for each of its readers. Text from elsewhere passes the one function of [`record::quoting`] for that format.
+//! The summary of a campaign for each of its readers. Text from elsewhere passes the one function of [`record::text::quoting`] for that format.
 
 mod junit;
 
-use record::quoting::{annotation, code, markdown, plain};
+use record::text::quoting::{annotation, code, markdown, plain};
 use report::terminal::banner;
 
 use crate::summary::{Failure, Summary};
@@ -63,5 +63,5 @@ fn in_markdown(summary: &Summary) -> String {
     }
     text.extend(summary.tables().iter().map(|table| format!("\n{}", table.markdown())));
     text.extend(summary.total.sum().gaps().map(|gaps| format!("\nNot exercised: {}.\n", markdown(&gaps))));
-    format!("{text}\n{}; commit {}.\n", summary.runs(), markdown(&summary.plan.commit_on_trial()))
+    format!("{text}\n{}; commit {}.\n", summary.runs(), markdown(&summary.plan.commit_under_test()))
 }

@@ -4,12 +4,12 @@ use std::fs::OpenOptions;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
-use record::files;
-use record::quoting::html;
-use record::results::Decision;
+use record::results::VerdictKind;
+use record::store::files;
+use record::text::quoting::html;
 use serde::{Deserialize, Serialize};
 
-use crate::finding::Bug;
+use crate::flaw_stats::FlawStats;
 use crate::folder::CampaignFolder;
 use crate::summary::Summary;
 
@@ -20,7 +20,7 @@ struct Entry {
     folder: PathBuf,
     /// The commit of what was on trial.
     commit: String,
-    verdict: Decision,
+    verdict: VerdictKind,
     runs: u64,
     cpu_s: f64,
     seconds: f64,
@@ -41,13 +41,13 @@ pub fn add(parent: &Path, folder: &CampaignFolder, summary: &Summary) -> io::Res
     let Summary { total, bugs, failures, .. } = summary;
     let entry = Entry {
         folder: folder.path().file_name().unwrap_or_default().into(),
-        commit: summary.plan.commit_on_trial(),
+        commit: summary.plan.commit_under_test(),
         verdict: summary.verdict,
         runs: total.runs(),
         cpu_s: total.cells.iter().map(|counts| counts.cpu_s).sum(),
         seconds: total.seconds,
         failures: failures.iter().map(|failure| (failure.signature.to_string(), failure.runs)).collect(),
-        canaries: Bug::count(bugs),
+        canaries: FlawStats::count(bugs),
         runs_until_found: bugs.iter().filter_map(|bug| bug.found.median()).sum(),
     };
     append(parent, &entry)
@@ -110,7 +110,7 @@ mod tests {
         let entry = |folder: &str| Entry {
             folder: folder.into(),
             commit: "abc".to_owned(),
-            verdict: Decision::Invalid,
+            verdict: VerdictKind::Invalid,
             runs: 12,
             cpu_s: 3.0,
             seconds: 2.0,

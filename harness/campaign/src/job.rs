@@ -3,15 +3,15 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use record::outcome::Outcome;
-use record::shard::{Finding, Shrunk};
-use record::signature::Signature;
+use record::aggregate::outcome::Outcome;
+use record::aggregate::shard::{Finding, Shrunk};
+use record::aggregate::signature::Signature;
 use record::store::RunFolder;
 use serde::{Deserialize, Serialize};
 use trials::Settings;
-use trials::test_file::TestFile;
+use trials::config::test_file::TestFile;
 
-use crate::canary::Canary;
+use crate::expected_flaw::ExpectedFlaw;
 use crate::plan::Candidates;
 
 /// What all jobs of a worker have in common. It is the first line of its input.
@@ -37,7 +37,7 @@ pub(crate) enum Job {
     /// Runs the recorded case in a folder, and keeps the run if it is not valid.
     Replay { case: PathBuf },
     /// Runs a system with a known bug until that is found.
-    Find(Canary),
+    Find(ExpectedFlaw),
 }
 
 /// What a worker answers.
@@ -93,7 +93,7 @@ fn recorded_load(folder: &Path) -> Duration {
 
 #[cfg(test)]
 mod tests {
-    use trials::test::WorldKind;
+    use trials::config::test::WorldKind;
     use trials::workload::Workload;
     use trials::{Case, Test};
 

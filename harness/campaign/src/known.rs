@@ -7,8 +7,8 @@ use histories::{Anomaly, AnomalyKind};
 use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
+use record::aggregate::signature::Signature;
 use record::results::Results;
-use record::signature::Signature;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// A failure that is known, and does not make the campaign fail until a date.

@@ -6,29 +6,33 @@
 //!
 //! The runs are done by worker processes. A [`series`] uses the same [`pool`] for one cell, with one seed after another.
 
-pub mod canary;
 mod cause;
-mod claim;
+mod compat;
 pub mod event;
+pub mod expected_flaw;
 pub mod file;
-mod finding;
+mod flaw_stats;
 pub mod folder;
 pub mod format;
 pub mod history;
-mod in_order;
 mod job;
-pub mod jobs;
 pub mod known;
+mod lease;
 pub mod plan;
 pub mod pool;
 pub mod progress;
+mod reorder_buffer;
 pub mod series;
 pub mod summary;
 mod table;
 mod totals;
 pub mod work;
 mod worker;
+pub mod worker_main;
 
 pub use folder::CampaignFolder;
 pub use plan::Plan;
 pub use summary::Summary;
+
+#[doc(hidden)]
+pub use crate::compat::in_root::*;

@@ -5,15 +5,15 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
-use record::quantity::optional_seconds;
-use record::quoting::shell;
-use record::signature::Signature;
+use record::aggregate::signature::Signature;
+use record::text::quantity::optional_seconds;
+use record::text::quoting::shell;
 use serde::{Deserialize, Serialize};
-use trials::test::{COMMIT, WorldKind};
+use trials::config::test::{COMMIT, WorldKind};
 use trials::{Registry, Settings};
 use twox_hash::XxHash64;
 
-use crate::canary::Canary;
+use crate::expected_flaw::ExpectedFlaw;
 use crate::known::Known;
 
 /// Each run chooses among this many seeds the one with the most faults for its rate of operations.
@@ -37,7 +37,7 @@ pub struct Goals {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub real_runs: Option<usize>,
     pub cells: Vec<Cell>,
-    pub canaries: Vec<Canary>,
+    pub canaries: Vec<ExpectedFlaw>,
     /// For each bug of the canaries that is a variant of another one, the name of that one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub variants: BTreeMap<String, String>,
@@ -120,8 +120,8 @@ pub(crate) struct Candidates {
 impl Goals {
     /// Searches for `canaries`, whose bugs are known to the systems of `registry`.
     #[must_use]
-    pub fn of_canaries(canaries: Vec<Canary>, registry: &Registry) -> Self {
-        let is_searched = |flaw: &str| canaries.iter().any(|canary| canary.flaw == flaw);
+    pub fn of_canaries(canaries: Vec<ExpectedFlaw>, registry: &Registry) -> Self {
+        let is_searched = |flaw: &str| canaries.iter().any(|expected| expected.flaw == flaw);
         let mut variants = BTreeMap::new();
         for flaw in registry.systems().iter().flat_map(|system| system.flaws()) {
             if let Some(other) = flaw.variant_of
@@ -142,7 +142,7 @@ impl Goals {
 
 impl Plan {
     /// The commits of what is on trial: `8ab1 of kv`; that of this program if the systems are part of it.
-    pub(crate) fn commit_on_trial(&self) -> String {
+    pub(crate) fn commit_under_test(&self) -> String {
         let commits = self.commits.iter().map(|(system, commit)| format!("{commit} of {system}"));
         let commits: Vec<String> = commits.collect();
         if commits.is_empty() { self.program.commit.clone() } else { commits.join(", ") }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use histories::plain;
-use record::shard::{Counts, Group, Shard};
+use record::aggregate::shard::{Counts, Group, Shard};
 
 use crate::Plan;
 use crate::series::Totals;

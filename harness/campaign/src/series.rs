@@ -5,14 +5,15 @@ mod sweep;
 use std::io;
 
 use contract::Recording;
-use record::outcome::Outcome;
+use record::aggregate::outcome::Outcome;
 use record::results::Cause;
 use record::store::Store;
-use trials::progress::ProgressLine;
-use trials::template::CaseTemplate;
-use trials::test::WorldKind;
-use trials::trial::TrialOptions;
-use trials::{Case, Kept, RunOptions, Settings, interrupt, lab};
+use trials::config::template::CaseTemplate;
+use trials::config::test::WorldKind;
+use trials::runner::progress::ProgressLine;
+use trials::runner::sim::SimRunOptions;
+use trials::runner::{interrupt, real};
+use trials::{Case, RunOptions, Settings, StoredRun};
 
 use crate::event::{Event, Reporter};
 pub use crate::totals::Totals;
@@ -47,14 +48,14 @@ impl Series {
     fn in_lab(&self, totals: &mut Totals, reporter: &mut dyn Reporter) -> io::Result<()> {
         let cases = (0..self.count).map(|number| self.template.case(totals.seed(number), 0));
         let cases: Vec<Case> = cases.collect::<Result<_, _>>()?;
-        lab::check(&cases, self.options)?;
+        real::check(&cases, self.options)?;
         for case in &cases {
             if interrupt::came_during_a_real_run() {
                 totals.interrupt();
                 break;
             }
             match trials::run(case, &self.store, self.options) {
-                Ok(Kept { folder, results }) => {
+                Ok(StoredRun { folder, results }) => {
                     let (test, kept) = (&case.test, Some(&folder));
                     reporter.report(Event::Ran { test, results: &results, folder: kept })?;
                     totals.add(&Outcome::of(&results, None));
@@ -78,7 +79,7 @@ impl Series {
 
     /// A folder that cannot be written does not hide the verdict. An interrupted run has no folder: its seed gives it again.
     fn single(&self, totals: &mut Totals, reporter: &mut dyn Reporter) -> io::Result<()> {
-        let options = TrialOptions { recording: Recording::Events, interrupted: interrupt::flag()? };
+        let options = SimRunOptions { recording: Recording::Events, interrupted: interrupt::flag()? };
         let progress =
             || ProgressLine::new(self.options.progress.on_terminals(), self.template.test.time_limit);
         let trial = self.template.run(totals.seed(0), &options, &mut progress())?.trial;

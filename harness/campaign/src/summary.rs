@@ -3,18 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use record::aggregate::outcome::Outcome;
+use record::aggregate::shard::{Counts, Group, Shard, Shrunk};
+use record::aggregate::signature::Signature;
+use record::aggregate::tally::{Tally, Thresholds};
 use record::counted;
 use record::exit_code::{HARNESS_FAILURE, INVALID, UNKNOWN, VALID, worse};
-use record::outcome::Outcome;
-use record::quoting::{path, shell};
-use record::results::{Cause, Decision};
-use record::shard::{Counts, Group, Shard, Shrunk};
-use record::signature::Signature;
-use record::tally::{Tally, Thresholds};
+use record::results::{Cause, VerdictKind};
+use record::text::quoting::{path, shell};
 use serde::Serialize;
 
 use crate::cause::by_cause;
-use crate::finding::Bug;
+use crate::flaw_stats::FlawStats;
 use crate::folder::CampaignFolder;
 use crate::plan::{Cell, Plan};
 use crate::table::Table;
@@ -23,7 +23,7 @@ use crate::table::Table;
 #[derive(Debug, Clone, Serialize)]
 pub struct Summary {
     /// `valid`, `invalid` or `unknown`.
-    pub verdict: Decision,
+    pub verdict: VerdictKind,
     pub exit_code: u8,
     /// What is wrong, in short sentences. None if the campaign is valid.
     pub reasons: Vec<String>,
@@ -41,7 +41,7 @@ pub struct Summary {
     #[serde(skip)]
     pub plan: Plan,
     #[serde(skip)]
-    pub(crate) bugs: Vec<Bug>,
+    pub(crate) bugs: Vec<FlawStats>,
 }
 
 /// A failure and its runs.
@@ -126,14 +126,14 @@ impl Summary {
             total.failures.values().partition(|group| Status::of(group, &plan) == Status::New);
         let causes = by_cause(new).into_iter().chain(rest.into_iter().map(|group| vec![group]));
         let failures: Vec<Failure> = causes.map(|cause| Failure::of(&cause, &plan)).collect();
-        let bugs = Bug::all(&plan, &total.canaries);
+        let bugs = FlawStats::all(&plan, &total.canaries);
         let mut summary = Self {
-            verdict: Decision::Valid,
+            verdict: VerdictKind::Valid,
             exit_code: VALID,
             reasons: Vec::new(),
             failures,
             regressions: total.regressions.iter().map(Check::of_regression).collect(),
-            canaries: bugs.iter().map(Check::of_bug).collect(),
+            canaries: bugs.iter().map(Check::of_flaw).collect(),
             unfinished,
             commit: plan.program.commit.clone(),
             system_commits: plan.commits.clone(),
@@ -169,7 +169,7 @@ impl Summary {
         let checks = self.regressions.iter().chain(&self.canaries).map(|check| check.exit_code);
         let shards = if self.unfinished.is_empty() { VALID } else { UNKNOWN };
         self.exit_code = cells.chain(checks).fold(shards, worse);
-        self.verdict = Decision::of_exit_code(self.exit_code);
+        self.verdict = VerdictKind::of_exit_code(self.exit_code);
         self.reasons = self.what_is_wrong();
     }
 
@@ -224,7 +224,10 @@ impl Summary {
         let (Counts { runs, valid, unknown, invalid, cpu_s, .. }, seconds) =
             (self.total.sum(), self.total.seconds);
         if self.total.cells.is_empty() {
-            return format!("{} in {seconds:.0} s", counted(Bug::count(&self.bugs).0 as u64, "known bug"));
+            return format!(
+                "{} in {seconds:.0} s",
+                counted(FlawStats::count(&self.bugs).0 as u64, "known bug")
+            );
         }
         let (rate, runs) = (runs as f64 / seconds.max(1e-9), counted(runs, "run"));
         format!(
@@ -240,7 +243,7 @@ impl Summary {
     /// The runs, and the known bugs of each system.
     pub(crate) fn tables(&self) -> Vec<Table> {
         let cells = (!self.plan.goals.cells.is_empty()).then(|| Table::of_runs(&self.plan, &self.total));
-        cells.into_iter().chain(Table::of_bugs(&self.bugs)).collect()
+        cells.into_iter().chain(Table::of_flaws(&self.bugs)).collect()
     }
 }
 
@@ -334,13 +337,15 @@ impl std::fmt::Display for Status {
 
 impl Check {
     fn of_regression((name, outcome): (&String, &Outcome)) -> Self {
-        let red = outcome.red.as_ref();
-        let result =
-            red.map_or_else(|| "valid".to_owned(), |red| format!("{}: {}", red.signature, red.reason));
+        let failure = outcome.red.as_ref();
+        let result = failure.map_or_else(
+            || "valid".to_owned(),
+            |failure| format!("{}: {}", failure.signature, failure.reason),
+        );
         Self { name: name.clone(), exit_code: outcome.exit_code(), result }
     }
 
-    fn of_bug(bug: &Bug) -> Self {
+    fn of_flaw(bug: &FlawStats) -> Self {
         let exit_code = if bug.is_caught() { VALID } else { HARNESS_FAILURE };
         Self { name: format!("canary {} {}", bug.system, bug.flaw), exit_code, result: bug.to_string() }
     }

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::once;
 
-use record::quoting::{markdown, plain};
-use record::shard::{Counts, Shard};
-use trials::test::WorldKind;
+use record::aggregate::shard::{Counts, Shard};
+use record::text::quoting::{markdown, plain};
+use trials::config::test::WorldKind;
 
-use crate::finding::{Bug, Runs};
+use crate::flaw_stats::{FlawStats, Runs};
 use crate::plan::{Cell, Plan};
 
 /// Rows of cells. The first row is the head.
@@ -32,18 +32,19 @@ impl Table {
 
     /// One table for each system: how many searches found each of its known bugs, and after how many runs. The bugs that are hardest to see
     /// for clients come first.
-    pub(crate) fn of_bugs(bugs: &[Bug]) -> Vec<Self> {
-        let row = |Bug { flaw, counted_as, searches, found, seen_by_clients: clients, .. }: &Bug| {
-            let of = |runs: &Runs| format!("{} of {searches}", runs.number());
-            let name = counted_as
-                .as_ref()
-                .map_or_else(|| flaw.clone(), |other| format!("{flaw} (counted as {other})"));
-            vec![name, of(found), found.to_string(), of(clients), clients.to_string()]
-        };
+    pub(crate) fn of_flaws(bugs: &[FlawStats]) -> Vec<Self> {
+        let row =
+            |FlawStats { flaw, counted_as, searches, found, seen_by_clients: clients, .. }: &FlawStats| {
+                let of = |runs: &Runs| format!("{} of {searches}", runs.number());
+                let name = counted_as
+                    .as_ref()
+                    .map_or_else(|| flaw.clone(), |other| format!("{flaw} (counted as {other})"));
+                vec![name, of(found), found.to_string(), of(clients), clients.to_string()]
+            };
         let table = |system: String| {
-            let mut bugs: Vec<&Bug> = bugs.iter().filter(|bug| bug.system == system).collect();
+            let mut bugs: Vec<&FlawStats> = bugs.iter().filter(|bug| bug.system == system).collect();
             bugs.sort_by_key(|bug| bug.ease());
-            let (all, caught) = Bug::count(bugs.iter().copied());
+            let (all, caught) = FlawStats::count(bugs.iter().copied());
             let name = format!("{system}: {caught} of {all} known bugs caught");
             let head = [&name, "found", "runs", "seen by clients", "runs"].map(str::to_owned).to_vec();
             Self(once(head).chain(bugs.into_iter().map(row)).collect())

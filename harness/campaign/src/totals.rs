@@ -6,15 +6,15 @@ use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use record::aggregate::outcome::Outcome;
+use record::aggregate::shard::Counts;
+use record::aggregate::tally::{Tally, Thresholds};
 use record::exit_code::{HARNESS_FAILURE, UNKNOWN, VALID, worse};
-use record::outcome::Outcome;
-use record::results::{Cause, Decision, Results};
-use record::shard::Counts;
+use record::results::{Cause, Results, VerdictKind};
 use record::store::RunFolder;
-use record::tally::{Tally, Thresholds};
 use report::terminal::banner;
 use serde_json::{Value, json};
-use trials::fail_fast::FailFast;
+use trials::config::fail_fast::FailFast;
 
 /// The runs of a series so far, counted in the order of their seeds.
 #[derive(Debug, Default)]
@@ -71,7 +71,7 @@ impl Totals {
         let (last_seed, took_s) = (self.last_seed(), took.as_secs_f64().max(1e-9));
         let only = |is_so: bool, text: String| if is_so { text } else { String::new() };
         [
-            format!("\n{}\n\n", banner(Decision::of_exit_code(self.exit_code()))),
+            format!("\n{}\n\n", banner(VerdictKind::of_exit_code(self.exit_code()))),
             only(self.interrupted, format!("  interrupted after {runs} of {asked} runs\n")),
             format!("  runs        {runs} with seeds {first_seed} to {last_seed}: "),
             format!("{valid} valid, {unknown} unknown, {invalid} invalid"),
@@ -123,17 +123,21 @@ impl Totals {
     pub(crate) fn add(&mut self, outcome: &Outcome) {
         self.counts.add(outcome);
         self.redrawn += u64::from(outcome.redrawn);
-        self.tally.add(outcome.verdict, outcome.red.as_ref().map(|red| red.cause));
+        self.tally.add(outcome.verdict, outcome.red.as_ref().map(|failure| failure.cause));
         self.code = self.exit_code();
-        let (seed, red) = (outcome.seed, outcome.red.clone());
-        self.not_valid.extend(red.map(|red| NotValid { seed, failure: red.failure, reason: red.reason }));
+        let (seed, failure) = (outcome.seed, outcome.red.clone());
+        self.not_valid.extend(failure.map(|failure| NotValid {
+            seed,
+            failure: failure.failure,
+            reason: failure.reason,
+        }));
     }
 
     /// Counts a run that could not be judged.
     pub(crate) fn add_failed(&mut self, reason: String) {
         self.counts.runs += 1;
         self.not_judged += 1;
-        self.tally.add(Decision::Unknown, Some(Cause::Harness));
+        self.tally.add(VerdictKind::Unknown, Some(Cause::Harness));
         self.code = self.exit_code();
         self.not_valid.push(NotValid { seed: self.last_seed(), failure: "not judged".to_owned(), reason });
     }

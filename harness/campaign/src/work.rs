@@ -12,11 +12,11 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use record::shard::{Group, Shard};
+use record::aggregate::shard::{Group, Shard};
 use record::store::RunFolder;
-use record::tidy::remove_run;
-use trials::interrupt;
-use trials::test::WorldKind::{Real, Sim};
+use record::store::tidy::remove_run;
+use trials::config::test::WorldKind::{Real, Sim};
+use trials::runner::interrupt;
 use worlds::real::machine_time;
 
 use self::cells::Cells;
@@ -29,7 +29,7 @@ use crate::plan::Plan;
 use crate::pool::{self, End};
 
 /// Time between two writes of the shard's file.
-const WRITE_EVERY: Duration = Duration::from_secs(2);
+const SAVE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The most real runs at a time for each processor. They mostly wait; how many the machine bears is measured.
 const REAL_RUNS_PER_PROCESSOR: usize = 4;
@@ -125,10 +125,10 @@ impl Work<'_> {
 
     fn tick(&mut self) -> io::Result<()> {
         self.shard.seconds = self.spent().as_secs_f64();
-        if self.shard.runs() != 0 && self.written + WRITE_EVERY <= machine_time() {
+        if self.shard.runs() != 0 && self.written + SAVE_INTERVAL <= machine_time() {
             self.write()?;
         }
-        if self.renewed + WRITE_EVERY <= machine_time() {
+        if self.renewed + SAVE_INTERVAL <= machine_time() {
             self.lock.renew()?;
             self.renewed = machine_time();
         }

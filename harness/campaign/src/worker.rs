@@ -18,7 +18,7 @@ const THIS_PROGRAM: &str = "/proc/self/exe";
 const SIGKILL: i32 = 9;
 
 /// Maximum length of a dead worker's last output in an error message, in bytes.
-const LAST_WORDS_BYTES: usize = 2_000;
+const STDERR_TAIL_BYTES: usize = 2_000;
 
 /// A worker process. It is killed when this is dropped.
 #[derive(Debug)]
@@ -33,11 +33,11 @@ pub(crate) struct Worker {
 /// Waits at most `patience` until some of these busy workers have answered or died, and returns their places.
 pub(crate) fn ready<'a>(
     workers: impl Iterator<Item = &'a Worker>,
-    patience: Duration,
+    timeout: Duration,
 ) -> io::Result<Vec<usize>> {
     let mut pipes: Vec<_> =
         workers.map(|worker| PollFd::new(worker.answers.get_ref(), PollFlags::IN)).collect();
-    match poll(&mut pipes, Some(&Timespec::try_from(patience).map_err(io::Error::other)?)) {
+    match poll(&mut pipes, Some(&Timespec::try_from(timeout).map_err(io::Error::other)?)) {
         Ok(_) | Err(Errno::INTR) => {
             Ok((0..pipes.len()).filter(|&at| !pipes[at].revents().is_empty()).collect())
         }
@@ -84,7 +84,7 @@ impl Worker {
         let mut words = Vec::new();
         self.errors.seek(SeekFrom::Start(0))?;
         self.errors.read_to_end(&mut words)?;
-        let last = words.len().saturating_sub(LAST_WORDS_BYTES);
+        let last = words.len().saturating_sub(STDERR_TAIL_BYTES);
         let words = String::from_utf8_lossy(&words[last..]).trim().replace('\n', "; ");
         Ok(cause(status, &words))
     }

@@ -4,7 +4,7 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::PathBuf;
 
-use nemesis::lab::plain;
+use nemesis::lab::safe_open;
 
 /// At most this much is read at a time.
 const READ_BYTES_MAX: u64 = 64 << 20;
@@ -90,7 +90,7 @@ impl EventLog {
         let file = match &mut self.file {
             Some(file) => file,
             None => {
-                let mut file = match plain::open_with(&self.path, OpenOptions::new().read(true)) {
+                let mut file = match safe_open::open_with(&self.path, OpenOptions::new().read(true)) {
                     Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
                     opened => opened?,
                 };

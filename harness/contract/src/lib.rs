@@ -1,40 +1,44 @@
 //! The contract between tribunal and a system on trial.
 //!
-//! A [`System`] says which nodes take part, which command starts each of them, and how clients reach them. A [`Witness`] reads the nodes'
+//! A [`System`] says which nodes take part, which command starts each of them, and how clients reach them. A [`ClusterObserver`] reads the nodes'
 //! event logs, so that the nemesis knows the primary even while the network is cut. A [`World`] is the place where a trial happens.
 //!
 //! Nothing here imports a simulator or names a system of ours: ours are in `adapters`.
 
-mod broken;
-pub mod chance;
+mod broken_program;
 pub mod client;
+mod compat;
 pub mod conditions;
-pub mod copies;
 pub mod delivery;
 pub mod event_log;
-pub mod examination;
-mod flaw_trial;
+mod flaw_settings;
+pub mod log_checker;
 pub mod membership;
 pub mod message;
+pub mod node_config;
+pub mod observations;
+pub mod observer;
 pub mod oracle;
-pub mod place;
+pub mod replica_states;
+pub mod rng;
 pub mod simulation;
 pub mod system;
-pub mod testimony;
-pub mod witness;
 pub mod world;
 
-pub use broken::BrokenProgram;
+pub use broken_program::BrokenProgram;
 pub use client::{Client, Clients, ClientsConfig, Lifetime, Locks, MALFORMED_REPLY, Object, Pause};
 pub use conditions::Conditions;
-pub use copies::Copies;
 pub use delivery::Delivery;
-pub use flaw_trial::FlawTrial;
+pub use flaw_settings::FlawSettings;
 pub use membership::{Administration, Administrator, Group};
 pub use message::{Framed, Message, MessageTotals};
-pub use place::{NodeOptions, Place};
+pub use node_config::{NodeConfig, NodeOptions};
+pub use observer::{ClusterObserver, EventObserver, Health, LogObserver};
 pub use record::crash::error_line;
+pub use replica_states::ReplicaStates;
 pub use simulation::{Recording, SimConfig, Simulation};
-pub use system::{Addresses, FlawNote, NodeProgram, OwnNode, Setting, System};
-pub use witness::{Health, LogWitness, Observing, Witness};
+pub use system::{Addresses, BuiltinNode, FlawNote, NodeProgram, Setting, System};
 pub use world::World;
+
+#[doc(hidden)]
+pub use crate::compat::in_root::*;

@@ -4,7 +4,7 @@
 //! copy differs from the others, an answer depends on a write that only one node has. An oracle reads the event logs of all nodes in the
 //! order of time. It believes what a node says it did, and derives everything else itself: what was committed, who was elected.
 //!
-//! Simulations pass each event to the oracle as it happens. After a run with real processes, [`FromLines`] reads the log files.
+//! Simulations pass each event to the oracle as it happens. After a run with real processes, [`LogFileChecker`] reads the log files.
 //!
 //! A node writes its events after its records are durable, and before it sends anything that follows them. So a kill can lose any number of
 //! its last events while the disk keeps what they were about, but no other node or client has heard of them. The first event after a restart
@@ -17,7 +17,7 @@ use histories::{Anomaly, AnomalyKind};
 use replication::server::EventLine;
 use replication::{ClientId, NodeId, Replica};
 
-use crate::examination::{Examination, Examiner, FINDINGS_PER_KIND_MAX, InvolvedNodes, RunFacts};
+use crate::log_checker::{FINDINGS_PER_KIND_MAX, InvolvedNodes, LogChecker, LogReport, RunFacts};
 
 /// Checks the events of a system's nodes against the rules of its protocol.
 pub trait Oracle<R: Replica>: Debug {
@@ -28,7 +28,7 @@ pub trait Oracle<R: Replica>: Debug {
     fn answer(&mut self, t: u64, from: NodeId, to: ClientId, response: &R::Response);
 
     /// Returns everything that was wrong in the finished run.
-    fn conclude(&self, hindsight: &RunFacts<'_>) -> Vec<Anomaly>;
+    fn conclude(&self, run_facts: &RunFacts<'_>) -> Vec<Anomaly>;
 
     /// The nodes that took part in these anomalies. Reports use them to choose the faults that may be the cause.
     fn involved_nodes(&self, _hindsight: &RunFacts<'_>) -> Vec<InvolvedNodes> {
@@ -38,7 +38,7 @@ pub trait Oracle<R: Replica>: Debug {
 
 /// Feeds an oracle from the log files of a finished run.
 #[derive(Debug)]
-pub struct FromLines<R: Replica, O> {
+pub struct LogFileChecker<R: Replica, O> {
     oracle: O,
     lines: Vec<EventLine<R::Event>>,
 }
@@ -62,14 +62,14 @@ struct Violation {
     sentence: String,
 }
 
-impl<R: Replica, O: Oracle<R>> FromLines<R, O> {
+impl<R: Replica, O: Oracle<R>> LogFileChecker<R, O> {
     /// `oracle` must not have received any event yet.
     pub const fn new(oracle: O) -> Self {
         Self { oracle, lines: Vec::new() }
     }
 }
 
-impl<R: Replica, O: Oracle<R>> Examiner for FromLines<R, O> {
+impl<R: Replica, O: Oracle<R>> LogChecker for LogFileChecker<R, O> {
     fn read(&mut self, node: NodeId, line: &str) {
         // A kill can tear the last line of a log. Nothing that depends on that event has left the node, so the line can be ignored.
         if let Ok(line) = serde_json::from_str::<EventLine<R::Event>>(line)
@@ -79,15 +79,15 @@ impl<R: Replica, O: Oracle<R>> Examiner for FromLines<R, O> {
         }
     }
 
-    fn examine(&mut self, hindsight: &RunFacts<'_>) -> Examination {
+    fn examine(&mut self, run_facts: &RunFacts<'_>) -> LogReport {
         // A stable sort keeps events of one node in order if their times are equal.
         self.lines.sort_by_key(|line| line.t);
         for line in &self.lines {
             self.oracle.note(line);
         }
-        let anomalies = self.oracle.conclude(hindsight);
-        let involved_nodes = self.oracle.involved_nodes(hindsight);
-        Examination { events: self.lines.len() as u64, anomalies, involved_nodes, version: None }
+        let anomalies = self.oracle.conclude(run_facts);
+        let involved_nodes = self.oracle.involved_nodes(run_facts);
+        LogReport { events: self.lines.len() as u64, anomalies, involved_nodes, version: None }
     }
 }
 
@@ -143,10 +143,10 @@ impl Findings {
 
     /// The nodes that took part in each violation, with the times of the history.
     #[must_use]
-    pub fn involved_nodes(&self, hindsight: &RunFacts<'_>) -> Vec<InvolvedNodes> {
+    pub fn involved_nodes(&self, run_facts: &RunFacts<'_>) -> Vec<InvolvedNodes> {
         let involved = |Violation { t, kind, nodes, .. }: &Violation| InvolvedNodes {
             kind: *kind,
-            at_ns: t.saturating_sub(hindsight.began_ns),
+            at_ns: t.saturating_sub(run_facts.began_ns),
             nodes: nodes.clone(),
         };
         self.violations.iter().map(involved).collect()
@@ -154,11 +154,11 @@ impl Findings {
 
     /// The violations, with the times of the history.
     #[must_use]
-    pub fn anomalies(&self, hindsight: &RunFacts<'_>) -> Vec<Anomaly> {
+    pub fn anomalies(&self, run_facts: &RunFacts<'_>) -> Vec<Anomaly> {
         let anomaly = |found: &Violation| {
             let t = found.t;
-            let sentence = format!("at {}, {}", time(t, hindsight), found.sentence);
-            Anomaly { at_ns: Some(t.saturating_sub(hindsight.began_ns)), ..anomaly(found.kind, sentence) }
+            let sentence = format!("at {}, {}", time(t, run_facts), found.sentence);
+            Anomaly { at_ns: Some(t.saturating_sub(run_facts.began_ns)), ..anomaly(found.kind, sentence) }
         };
         self.violations.iter().map(anomaly).collect()
     }
@@ -172,6 +172,6 @@ pub const fn anomaly(kind: AnomalyKind, sentence: String) -> Anomaly {
 
 /// Time `t` of the event logs in seconds since the start of the history, like the times of operations.
 #[must_use]
-pub fn time(t: u64, hindsight: &RunFacts<'_>) -> String {
-    format!("{:.3} s", (t as f64 - hindsight.began_ns as f64) / 1e9)
+pub fn time(t: u64, run_facts: &RunFacts<'_>) -> String {
+    format!("{:.3} s", (t as f64 - run_facts.began_ns as f64) / 1e9)
 }

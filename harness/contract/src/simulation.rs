@@ -9,7 +9,7 @@ use histories::History;
 use histories::checker::progress::Window;
 use replication::NodeId;
 
-use crate::examination::Examination;
+use crate::log_checker::LogReport;
 use crate::{Conditions, Message, World};
 
 /// A simulated cluster with its clients.
@@ -27,7 +27,7 @@ pub trait Simulation: World {
     fn messages(&self) -> Vec<Message>;
 
     /// What went wrong inside the system, given what the clients saw and the time in which no fault was active.
-    fn examine(&self, history: &History, quiet: Option<Window>) -> Examination;
+    fn examine(&self, history: &History, quiet: Option<Window>) -> LogReport;
 }
 
 /// How to simulate a cluster.

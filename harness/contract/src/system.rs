@@ -14,17 +14,17 @@ use replication::NodeId;
 use replication::claims::{Claims, FaultKind};
 use serde::Serialize;
 
-use crate::examination::Examiner;
+use crate::log_checker::LogChecker;
 use crate::{
-    Administration, Clients, ClientsConfig, Delivery, FlawTrial, Framed, LogWitness, MessageTotals,
-    NodeOptions, Place, SimConfig, Simulation,
+    Administration, Clients, ClientsConfig, Delivery, FlawSettings, Framed, LogObserver, MessageTotals,
+    NodeConfig, NodeOptions, SimConfig, Simulation,
 };
 
 /// File name of a node's event log in the node's folder.
 pub const EVENT_LOG: &str = "events.jsonl";
 
 /// How long a real cluster may take to be formed, unless its system says otherwise.
-const FORMS_WITHIN: Duration = Duration::from_secs(20);
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A system that can be put on trial: how its nodes are started, how clients reach it, and how its event logs are read.
 pub trait System: fmt::Debug + Send + Sync {
@@ -97,7 +97,7 @@ pub trait System: fmt::Debug + Send + Sync {
 
     /// How long a real cluster may take to be formed after its processes were started.
     fn forms_within(&self) -> Duration {
-        FORMS_WITHIN
+        STARTUP_TIMEOUT
     }
 
     /// The nodes of a cluster with `nodes` replicas.
@@ -154,7 +154,7 @@ pub trait System: fmt::Debug + Send + Sync {
     ///
     /// # Errors
     /// When the program cannot be found.
-    fn node_program(&self, node: NodeId, place: &Place) -> io::Result<NodeProgram>;
+    fn node_program(&self, node: NodeId, place: &NodeConfig) -> io::Result<NodeProgram>;
 
     /// The clients of a real cluster.
     fn clients(&self, roster: &Roster, addresses: &Addresses, config: ClientsConfig) -> Box<dyn Clients>;
@@ -165,10 +165,10 @@ pub trait System: fmt::Debug + Send + Sync {
     }
 
     /// A reader of its nodes' event logs.
-    fn witness(&self, roster: &Roster) -> Box<dyn LogWitness>;
+    fn witness(&self, roster: &Roster) -> Box<dyn LogObserver>;
 
     /// A judge of its nodes' event logs, if there is one for this protocol.
-    fn examiner(&self, _roster: &Roster) -> Option<Box<dyn Examiner>> {
+    fn examiner(&self, _roster: &Roster) -> Option<Box<dyn LogChecker>> {
         None
     }
 
@@ -211,12 +211,12 @@ pub trait System: fmt::Debug + Send + Sync {
 }
 
 /// A system whose nodes this program runs.
-pub trait OwnNode: System {
+pub trait BuiltinNode: System {
     /// Runs `node` in this thread until SIGTERM.
     ///
     /// # Errors
     /// If an option is wrong, or the node cannot start, or its disk fails.
-    fn serve(&self, node: NodeId, place: &Place) -> io::Result<()>;
+    fn serve(&self, node: NodeId, place: &NodeConfig) -> io::Result<()>;
 }
 
 /// A program to start, with its arguments.
@@ -257,7 +257,7 @@ pub struct FlawNote {
     pub anomaly: &'static str,
     /// Settings with which real processes show it within a minute, if any are known.
     #[serde(skip)]
-    pub settings: Option<FlawTrial>,
+    pub settings: Option<FlawSettings>,
     /// The same, as options of `tribunal run`.
     pub trial: Option<&'static str>,
     /// Another known bug that is part of this one. Runs find both for the same reason, so they count as one.

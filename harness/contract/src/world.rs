@@ -7,9 +7,9 @@ use histories::{Completion, Invocation, Key, Process};
 use nemesis::{Cluster, Verification};
 use replication::NodeId;
 
-use crate::examination::Shortage;
-use crate::testimony::{Departure, Starvation};
-use crate::{Copies, Pause};
+use crate::log_checker::Shortage;
+use crate::observations::{Starvation, UnexpectedExit};
+use crate::{Pause, ReplicaStates};
 
 /// Carries out operations and faults.
 pub trait World {
@@ -37,7 +37,7 @@ pub trait World {
     fn cluster(&mut self) -> &mut dyn Cluster;
 
     /// Nodes whose process ended since the last call although the nemesis did not kill them.
-    fn departures(&mut self) -> Vec<Departure>;
+    fn departures(&mut self) -> Vec<UnexpectedExit>;
 
     /// Times since the last call in which a node or the clients got too little of the processors; none in a world where computing takes
     /// no time.
@@ -65,7 +65,7 @@ pub trait World {
 
     /// Reads `keys` from each replica separately, until all copies are the same or `within` has passed. `None` if the system does not allow
     /// that.
-    fn copies(&mut self, _keys: &[Key], _within: Duration) -> Option<Copies> {
+    fn copies(&mut self, _keys: &[Key], _within: Duration) -> Option<ReplicaStates> {
         None
     }
 

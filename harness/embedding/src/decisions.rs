@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use contract::examination::{InvolvedNodes, RunFacts};
+use contract::log_checker::{InvolvedNodes, RunFacts};
 use contract::oracle::{Findings, Oracle};
 use foreign::event::Event;
 use histories::{Anomaly, AnomalyKind};
@@ -34,11 +34,11 @@ impl<P: Protocol> Oracle<Hosted<P>> for Decisions {
 
     fn answer(&mut self, _: u64, _: NodeId, _: ClientId, _: &Response<Answer>) {}
 
-    fn involved_nodes(&self, hindsight: &RunFacts<'_>) -> Vec<InvolvedNodes> {
-        self.findings.involved_nodes(hindsight)
+    fn involved_nodes(&self, run_facts: &RunFacts<'_>) -> Vec<InvolvedNodes> {
+        self.findings.involved_nodes(run_facts)
     }
 
-    fn conclude(&self, hindsight: &RunFacts<'_>) -> Vec<Anomaly> {
-        self.findings.anomalies(hindsight)
+    fn conclude(&self, run_facts: &RunFacts<'_>) -> Vec<Anomaly> {
+        self.findings.anomalies(run_facts)
     }
 }

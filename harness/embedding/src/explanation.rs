@@ -5,13 +5,13 @@ use std::fmt::Write;
 use std::path::PathBuf;
 
 use contract::Recording;
-use record::failure::Failure;
+use record::aggregate::failure::Failure;
 use record::store::Store;
 use trials::Case;
-use trials::progress::NoProgress;
-use trials::shrink::{Shrinker, Tries};
-use trials::template::CaseTemplate;
-use trials::trial::{Trial, TrialOptions};
+use trials::config::template::CaseTemplate;
+use trials::runner::progress::NoProgress;
+use trials::runner::sim::{SimRun, SimRunOptions};
+use trials::shrink::{Attempts, Shrinker};
 
 use crate::seed::{SEED, simulate};
 
@@ -22,9 +22,9 @@ const SMALLER_MAX: u64 = 300;
 pub(crate) fn explain(template: &CaseTemplate, seed: u64, test: &str) -> String {
     let failed = simulate(template, seed).judgement;
     let smallest = Failure::of(&failed.results).and_then(|failure| smallest(&failed.case, failure));
-    let run = Trial::run(
+    let run = SimRun::run(
         &smallest.unwrap_or(failed.case),
-        &TrialOptions::recording(Recording::Events),
+        &SimRunOptions::recording(Recording::Events),
         &mut NoProgress,
     );
     let results = &run.judgement.results;
@@ -42,13 +42,13 @@ pub(crate) fn explain(template: &CaseTemplate, seed: u64, test: &str) -> String 
 }
 
 fn smallest(case: &Case, failure: Failure) -> Option<Case> {
-    let mut reproducer = Tries { seeds: 1, ..Tries::new(Store::at(env::temp_dir()), None) };
+    let mut reproducer = Attempts { seeds: 1, ..Attempts::new(Store::at(env::temp_dir()), None) };
     let shrunk = Shrinker::new(&mut reproducer, failure, SMALLER_MAX).shrink(case, |_, _| {});
     shrunk.ok().flatten().map(|shrunk| shrunk.case)
 }
 
 /// Writes the run beside the compiled tests. Returns its report. The verdict does not depend on it.
-fn keep(run: &Trial) -> Option<PathBuf> {
+fn keep(run: &SimRun) -> Option<PathBuf> {
     let program = env::current_exe().ok()?;
     let target = program.ancestors().find(|path| path.ends_with("deps"))?.parent()?.parent()?;
     Some(run.keep(&Store::at(target.join("tribunal"))).ok()?.report())

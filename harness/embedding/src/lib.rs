@@ -20,8 +20,8 @@ mod trial;
 use std::marker::PhantomData;
 use std::process::ExitCode;
 
-use contract::OwnNode;
-use worlds::own::Own;
+use contract::BuiltinNode;
+use worlds::builtin::Builtin;
 
 pub use installed::real;
 pub use io::Io;
@@ -35,8 +35,8 @@ use system::Embedded;
 
 /// The system whose nodes run `P`, for programs that use the harness as a library.
 #[must_use]
-pub fn system<P: Protocol>() -> impl OwnNode + 'static {
-    Own(Embedded::<P>(PhantomData))
+pub fn system<P: Protocol>() -> impl BuiltinNode + 'static {
+    Builtin(Embedded::<P>(PhantomData))
 }
 
 /// The whole program `tribunal` with `P` as one of its systems, called [`Protocol::NAME`]. Call it first in `main`.

@@ -4,8 +4,8 @@ use std::io;
 use std::marker::PhantomData;
 use std::time::Duration;
 
-use contract::{ClientsConfig, FlawTrial, NodeOptions, SimConfig};
-use foreign::witness::{Durability, ForeignWitness, Leadership};
+use contract::{ClientsConfig, FlawSettings, NodeOptions, SimConfig};
+use foreign::observer::{Durability, ExternalObserver, Leadership};
 use histories::Process;
 use nemesis::Roster;
 use replication::NodeId;
@@ -13,8 +13,8 @@ use replication::claims::{Claims, FaultKind, Promise, Spares, Survival};
 use replication::flaw::Description;
 use replication::group::LeaderFinder;
 use replication::session::{ClientTimeouts, Retry};
-use worlds::own::replicas_in_turn;
-use worlds::own::{NoAdministrator, OwnSystem};
+use worlds::builtin::replicas_in_turn;
+use worlds::builtin::{BuiltinSystem, NoAdministrator};
 
 use crate::decisions::Decisions;
 use crate::hosted::Hosted;
@@ -23,11 +23,11 @@ use crate::protocol::Protocol;
 /// A system whose nodes run `P`.
 pub(crate) struct Embedded<P>(pub(crate) PhantomData<fn() -> P>);
 
-impl<P: Protocol> OwnSystem for Embedded<P> {
+impl<P: Protocol> BuiltinSystem for Embedded<P> {
     type Replica = Hosted<P>;
     type Session = Retry<LeaderFinder<Hosted<P>>>;
     type Admin = NoAdministrator<Hosted<P>>;
-    type Witness = ForeignWitness;
+    type Witness = ExternalObserver;
     type Oracle = Decisions;
 
     const CLAIMS: &'static Claims = &Claims {
@@ -57,7 +57,7 @@ impl<P: Protocol> OwnSystem for Embedded<P> {
         Self::KINDS[0]
     }
 
-    fn flaws() -> Vec<(&'static Description, Option<FlawTrial>)> {
+    fn flaws() -> Vec<(&'static Description, Option<FlawSettings>)> {
         Vec::new()
     }
 
@@ -80,14 +80,14 @@ impl<P: Protocol> OwnSystem for Embedded<P> {
     fn session(
         roster: &Roster,
         process: Process,
-        patience: ClientTimeouts,
+        timeout: ClientTimeouts,
         _: ClientsConfig,
     ) -> Self::Session {
-        Retry::new(LeaderFinder::new(replicas_in_turn(roster, process)), patience)
+        Retry::new(LeaderFinder::new(replicas_in_turn(roster, process)), timeout)
     }
 
-    fn witness(roster: &Roster) -> ForeignWitness {
-        ForeignWitness::new(roster, Leadership::Announced, Durability::Durable)
+    fn witness(roster: &Roster) -> ExternalObserver {
+        ExternalObserver::new(roster, Leadership::Announced, Durability::Durable)
     }
 
     fn oracle(_: &Vec<NodeId>) -> Decisions {

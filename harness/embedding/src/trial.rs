@@ -9,13 +9,13 @@ use std::time::Duration;
 use std::{env, panic};
 
 use nemesis::Selection;
-use record::quantity::Count;
-use record::results::{Cause, Decision};
-use record::tally::{Conclusion, Tally, Thresholds};
+use record::aggregate::tally::{Conclusion, Tally, Thresholds};
+use record::results::{Cause, VerdictKind};
+use record::text::quantity::Count;
 use trials::Test;
-use trials::swarm::{Choice, Free};
-use trials::template::CaseTemplate;
-use trials::test::{SystemOnTrial, WorldKind, families};
+use trials::config::swarm::{Choice, Randomized};
+use trials::config::template::CaseTemplate;
+use trials::config::test::{SystemUnderTest, WorldKind, families};
 
 use crate::explanation::explain;
 use crate::protocol::Protocol;
@@ -64,7 +64,7 @@ impl Trial {
     /// When one of them breaks a promise, with the story of the smallest run that does; when a run cannot be judged, or none shows
     /// anything; and when there is no such workload or fault.
     pub fn check<P: Protocol>(&self) {
-        let template = self.template::<P>().unwrap_or_else(|mistake| panic!("{mistake}"));
+        let template = self.template::<P>().unwrap_or_else(|error| panic!("{error}"));
         let (first, runs) = match env::var(SEED).map(|seed| seed.parse()) {
             Ok(Ok(seed)) => (seed, 1),
             Ok(Err(_)) => panic!("{SEED} is not a number"),
@@ -97,7 +97,7 @@ impl Trial {
     }
 
     fn template<P: Protocol>(&self) -> Result<CaseTemplate, String> {
-        let system = SystemOnTrial::of(system::<P>());
+        let system = SystemUnderTest::of(system::<P>());
         let workload = self.workload.parse().map_err(|error| format!("workload: {error}"))?;
         let nemeses =
             Selection::within(self.nemesis, &families(&*system)).map_err(|error| error.to_string())?;
@@ -111,7 +111,10 @@ impl Trial {
             ..defaults
         };
         test.check().map_err(|error| error.to_string())?;
-        let free = Free { nodes: if nodes.is_some() { Choice::Given } else { Choice::Drawn }, ..Free::ALL };
+        let free = Randomized {
+            nodes: if nodes.is_some() { Choice::Given } else { Choice::Drawn },
+            ..Randomized::ALL
+        };
         let template = CaseTemplate { test, nemeses, free: Some(free), schedule: None };
         template.case(self.first_seed, 0).map_err(|error| error.to_string())?;
         Ok(template)
@@ -143,10 +146,12 @@ fn run(template: &CaseTemplate, first: u64, runs: u64) -> Series {
             let mut series = series.lock().expect("no run panics while it holds this");
             series.tally.add(results.verdict, results.cause);
             match results.verdict {
-                Decision::Valid => {}
-                Decision::Unknown if results.cause == Some(Cause::Vacuous) => {}
-                Decision::Unknown => drop(series.undecided.insert(seed, results.reason.unwrap_or_default())),
-                Decision::Invalid => {
+                VerdictKind::Valid => {}
+                VerdictKind::Unknown if results.cause == Some(Cause::Vacuous) => {}
+                VerdictKind::Unknown => {
+                    drop(series.undecided.insert(seed, results.reason.unwrap_or_default()))
+                }
+                VerdictKind::Invalid => {
                     series.failed = Some(series.failed.map_or(seed, |failed| failed.min(seed)));
                     has_failed.store(true, Ordering::Relaxed);
                 }

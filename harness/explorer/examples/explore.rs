@@ -6,7 +6,7 @@ use std::error::Error;
 use std::time::Instant;
 
 use clap::{Parser, ValueEnum};
-use explorer::{Bounds, End, Explored, Found, Past, Plan, Question, detect};
+use explorer::{Bounds, End, Explored, Found, Plan, SearchGoal, StartingPoint, detect};
 use systems::service::kv::KeyValue;
 use systems::{paxos, pb, rsm, vr};
 
@@ -96,9 +96,9 @@ impl Options {
             nodes: self.nodes,
             operations: self.operations,
             flaw: self.flaw.as_deref(),
-            past: if self.succeeded { Past::Succeeded } else { Past::Started },
+            past: if self.succeeded { StartingPoint::Succeeded } else { StartingPoint::Started },
             late: self.late.as_deref(),
-            question: if self.deaf { Question::DeafNode } else { Question::Safety },
+            question: if self.deaf { SearchGoal::DeafNode } else { SearchGoal::Safety },
             bounds: Bounds { timeouts, crashes, resends, copies, states },
         }
     }

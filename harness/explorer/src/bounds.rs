@@ -1,6 +1,6 @@
 //! How far a search goes.
 
-use crate::atlas::Spent;
+use crate::state_table::Spent;
 
 /// The limits of a search. Lost and late messages need none: a lost one is one that never arrives.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

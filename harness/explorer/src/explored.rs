@@ -57,7 +57,7 @@ pub trait Explored: Replica + 'static {
     }
 
     /// A client's session.
-    fn session(config: &Self::Config, patience: ClientTimeouts) -> Self::Session;
+    fn session(config: &Self::Config, timeout: ClientTimeouts) -> Self::Session;
 
     /// Whether clients get answers from this node, which is called `node`.
     fn leads(&self, node: NodeId) -> bool;
@@ -82,8 +82,8 @@ impl Explored for vr::Node<KeyValue> {
         vr::Config { suspect_after_beats: 2, checkpoint_ops: 1, batching, flaw, ..usual }
     }
 
-    fn session(config: &vr::Config, patience: ClientTimeouts) -> Self::Session {
-        Retry::new(LeaderFinder::new(config.members.clone()), patience)
+    fn session(config: &vr::Config, timeout: ClientTimeouts) -> Self::Session {
+        Retry::new(LeaderFinder::new(config.members.clone()), timeout)
     }
 
     fn leads(&self, _: NodeId) -> bool {
@@ -105,12 +105,12 @@ impl Explored for paxos::Node {
         ("nodes", "patience=100ms patience-max=400ms resend-after=100ms");
 
     fn config(replicas: Vec<NodeId>, flaw: Option<paxos::Flaw>) -> paxos::Config {
-        let (patience, patience_max, resend_after) = (2 * SHORT, 8 * SHORT, 2 * SHORT);
-        paxos::Config { patience, patience_max, resend_after, flaw, ..paxos::Config::new(replicas) }
+        let (timeout, patience_max, resend_after) = (2 * SHORT, 8 * SHORT, 2 * SHORT);
+        paxos::Config { patience: timeout, patience_max, resend_after, flaw, ..paxos::Config::new(replicas) }
     }
 
-    fn session(config: &paxos::Config, patience: ClientTimeouts) -> Self::Session {
-        Retry::new(LeaderFinder::new(config.members.clone()), patience)
+    fn session(config: &paxos::Config, timeout: ClientTimeouts) -> Self::Session {
+        Retry::new(LeaderFinder::new(config.members.clone()), timeout)
     }
 
     fn leads(&self, _: NodeId) -> bool {
@@ -139,8 +139,8 @@ impl Explored for pb::Node {
         vec![SERVICE.parse().expect("this is a valid name")]
     }
 
-    fn session(config: &pb::Config, patience: ClientTimeouts) -> Self::Session {
-        Retry::new(PrimaryFinder::new(config.service), patience)
+    fn session(config: &pb::Config, timeout: ClientTimeouts) -> Self::Session {
+        Retry::new(PrimaryFinder::new(config.service), timeout)
     }
 
     fn leads(&self, node: NodeId) -> bool {
@@ -162,12 +162,12 @@ impl Explored for rsm::Node<KeyValue> {
         ("nodes", "patience=100ms stall-after=200ms resend-after=100ms");
 
     fn config(replicas: Vec<NodeId>, flaw: Option<rsm::Flaw>) -> rsm::Config {
-        let (patience, stall_after, resend_after) = (2 * SHORT, 4 * SHORT, 2 * SHORT);
-        rsm::Config { patience, stall_after, resend_after, flaw, ..rsm::Config::new(replicas) }
+        let (timeout, stall_after, resend_after) = (2 * SHORT, 4 * SHORT, 2 * SHORT);
+        rsm::Config { patience: timeout, stall_after, resend_after, flaw, ..rsm::Config::new(replicas) }
     }
 
-    fn session(config: &rsm::Config, patience: ClientTimeouts) -> Self::Session {
-        rsm::Client::new(config.nodes.clone(), patience, config.flaw)
+    fn session(config: &rsm::Config, timeout: ClientTimeouts) -> Self::Session {
+        rsm::Client::new(config.nodes.clone(), timeout, config.flaw)
     }
 
     fn leads(&self, _: NodeId) -> bool {

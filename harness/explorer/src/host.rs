@@ -3,13 +3,13 @@
 use systems::server::EventLine;
 use systems::{Boot, Effect, Incarnation, Input, NodeId, Outbox, Replica, Time};
 
-use crate::cause::Cause;
 use crate::clock::Clock;
 use crate::explored::Explored;
 use crate::fingerprint::fingerprint;
 use crate::kind::kind;
-use crate::packet::{Body, Packet, Place};
-use crate::reaction::{Reaction, Sight};
+use crate::packet::{Body, Endpoint, Packet};
+use crate::reaction::{Observation, Reaction};
+use crate::stimulus::Stimulus;
 
 /// Incarnations of one node are this far apart, and their last digits name the node.
 const LIFE: u64 = 1000;
@@ -49,19 +49,20 @@ impl<S: Explored> Host<S> {
     }
 
     /// All that can come of `cause`: the node handles it, or dies at one of the effects and is started again.
-    pub(crate) fn react(&self, cause: Cause<Packet<S>>, config: &S::Config) -> Vec<(Self, Reaction<S>)> {
+    pub(crate) fn react(&self, cause: Stimulus<Packet<S>>, config: &S::Config) -> Vec<(Self, Reaction<S>)> {
         let mut host = self.clone();
-        host.waits += u32::from(matches!(cause, Cause::Timeout | Cause::Wait) && self.clock.must_wait());
+        host.waits +=
+            u32::from(matches!(cause, Stimulus::Timeout | Stimulus::Wait) && self.clock.must_wait());
         let effects = match cause {
-            Cause::Packet(packet) => host.step(input_of(packet)),
-            Cause::Timeout => host.time_out(),
-            Cause::Restart => host.restart(config),
-            Cause::Wait => {
+            Stimulus::Packet(packet) => host.step(input_of(packet)),
+            Stimulus::Timeout => host.time_out(),
+            Stimulus::Restart => host.restart(config),
+            Stimulus::Wait => {
                 let due = self.clock.due().expect("only a node with a timer waits");
                 host.clock.wait_until(Time::from_nanos(due.as_nanos().saturating_sub(1)));
                 Vec::new()
             }
-            Cause::Call => unreachable!("a node calls no operation"),
+            Stimulus::Call => unreachable!("a node calls no operation"),
         };
         let differs =
             |last: &usize| is_durable(&effects[*last]) && effects[..*last].iter().any(leaves_a_trace);
@@ -112,20 +113,26 @@ impl<S: Explored> Host<S> {
     /// Carries out `effects`, and adds to `reaction` what they do to others.
     pub(crate) fn perform(&mut self, effects: Vec<Effect<S>>, mut reaction: Reaction<S>) -> Reaction<S> {
         let (node, incarnation) = (self.node, self.incarnation());
-        let mut send = |to, body| reaction.sent.push(Packet { from: Place::Node(node), to, body });
+        let mut send = |to, body| reaction.sent.push(Packet { from: Endpoint::Node(node), to, body });
         for effect in effects {
             match effect {
-                Effect::Send { to, message } => send(Place::Node(to), Body::Message(message)),
+                Effect::Send { to, message } => send(Endpoint::Node(to), Body::Message(message)),
                 Effect::Reply { to, response } => {
-                    send(Place::Client(to), Body::Response(response.clone()));
-                    reaction.seen.push(Sight::Answer { from: node, to, response });
+                    send(Endpoint::Client(to), Body::Response(response.clone()));
+                    reaction.seen.push(Observation::Answer { from: node, to, response });
                 }
                 Effect::Arm { timer, after } => self.clock.arm(timer, after),
                 Effect::Disarm(timer) => self.clock.disarm(timer),
                 Effect::Persist(record) => self.disk.push(record),
                 Effect::Compact(records) => self.disk = records,
                 Effect::Observe(event) => {
-                    reaction.seen.push(Sight::Event(EventLine { t: 0, wall: 0, node, incarnation, event }));
+                    reaction.seen.push(Observation::Event(EventLine {
+                        t: 0,
+                        wall: 0,
+                        node,
+                        incarnation,
+                        event,
+                    }));
                 }
             }
         }
@@ -136,8 +143,8 @@ impl<S: Explored> Host<S> {
 /// `packet` as the node that receives it sees it.
 pub(crate) fn input_of<S: Explored>(packet: Packet<S>) -> Input<S> {
     match (packet.from, packet.body) {
-        (Place::Node(from), Body::Message(message)) => Input::Message { from, message },
-        (Place::Client(from), Body::Request(request)) => Input::Request { from, request },
+        (Endpoint::Node(from), Body::Message(message)) => Input::Message { from, message },
+        (Endpoint::Client(from), Body::Request(request)) => Input::Request { from, request },
         (from, body) => unreachable!("{from:?} does not send {body:?} to a node"),
     }
 }

@@ -3,44 +3,44 @@
 //! What happened before is part of a state: a cluster that has lost an answered operation may look like one that never had it.
 
 use contract::Lifetime;
-use contract::examination::RunFacts;
+use contract::log_checker::RunFacts;
 use hashbrown::{HashMap, HashSet};
 use oracles::Oracle;
 use rustc_hash::FxBuildHasher;
 use systems::Time;
 
-use crate::atlas::{SeenId, StepId};
-use crate::collection::Collection;
+use crate::client_history::{ClientHistory, Edge};
 use crate::explored::Explored;
 use crate::fingerprint::fingerprint;
-use crate::reaction::Sight;
-use crate::story::{Edge, Story};
+use crate::interner::Interner;
+use crate::reaction::Observation;
+use crate::state_table::{SeenId, StepId};
 
 /// The number of a state of the oracle.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct OracleId(u32);
 
-/// The number of a [`Story`].
+/// The number of a [`ClientHistory`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(crate) struct StoryId(u32);
+pub(crate) struct HistoryId(u32);
 
 /// Judges the states of one search.
 #[derive(Debug)]
 pub(crate) struct Judge<S: Explored> {
-    pub(crate) oracles: Collection<S::Oracle>,
-    stories: Collection<Story>,
+    pub(crate) oracles: Interner<S::Oracle>,
+    stories: Interner<ClientHistory>,
     /// The largest number of operations that were answered in one state.
     pub(crate) answered: usize,
     noted: HashMap<(OracleId, SeenId), OracleId, FxBuildHasher>,
-    told: HashMap<(StoryId, StepId), StoryId, FxBuildHasher>,
-    judged: HashSet<(OracleId, StoryId), FxBuildHasher>,
+    told: HashMap<(HistoryId, StepId), HistoryId, FxBuildHasher>,
+    judged: HashSet<(OracleId, HistoryId), FxBuildHasher>,
 }
 
 impl<S: Explored> Judge<S> {
     pub(crate) fn new() -> Self {
         Self {
-            oracles: Collection::new(),
-            stories: Collection::new(),
+            oracles: Interner::new(),
+            stories: Interner::new(),
             answered: 0,
             noted: HashMap::default(),
             told: HashMap::default(),
@@ -48,58 +48,64 @@ impl<S: Explored> Judge<S> {
         }
     }
 
-    pub(crate) fn hash(&self, oracle: OracleId, story: StoryId) -> u64 {
+    pub(crate) fn hash(&self, oracle: OracleId, story: HistoryId) -> u64 {
         self.oracles.hash(oracle.0).wrapping_add(self.stories.hash(story.0))
     }
 
-    /// The state of `oracle` after it has seen `sights`, whose number is `seen`.
-    pub(crate) fn see(&mut self, oracle: OracleId, seen: SeenId, sights: &[Sight<S>]) -> OracleId {
-        if sights.is_empty() {
+    /// The state of `oracle` after it has seen `observations`, whose number is `seen`.
+    pub(crate) fn see(
+        &mut self,
+        oracle: OracleId,
+        seen: SeenId,
+        observations: &[Observation<S>],
+    ) -> OracleId {
+        if observations.is_empty() {
             return oracle;
         }
         if let Some(&known) = self.noted.get(&(oracle, seen)) {
             return known;
         }
-        let next = self.show(oracle, sights);
+        let next = self.show(oracle, observations);
         self.noted.insert((oracle, seen), next);
         next
     }
 
     /// The same for sights that have no number.
-    pub(crate) fn show(&mut self, oracle: OracleId, sights: &[Sight<S>]) -> OracleId {
+    pub(crate) fn show(&mut self, oracle: OracleId, observations: &[Observation<S>]) -> OracleId {
         let mut oracle = self.oracles.get(oracle.0).clone();
-        for sight in sights {
-            match sight {
-                Sight::Event(line) => oracle.note(line),
-                Sight::Answer { from, to, response } => oracle.answer(0, *from, *to, response),
+        for observation in observations {
+            match observation {
+                Observation::Event(line) => oracle.note(line),
+                Observation::Answer { from, to, response } => oracle.answer(0, *from, *to, response),
             }
         }
-        self.enter_oracle(oracle)
+        self.intern_oracle(oracle)
     }
 
-    pub(crate) fn enter_oracle(&mut self, oracle: S::Oracle) -> OracleId {
+    pub(crate) fn intern_oracle(&mut self, oracle: S::Oracle) -> OracleId {
         OracleId(self.oracles.enter(fingerprint(Time::ZERO, &oracle), oracle))
     }
 
     /// The story after `edge`, which belongs to `step`.
-    pub(crate) fn tell(&mut self, story: StoryId, step: StepId, edge: &Edge) -> StoryId {
+    pub(crate) fn tell(&mut self, story: HistoryId, step: StepId, edge: &Edge) -> HistoryId {
         if let Some(&known) = self.told.get(&(story, step)) {
             return known;
         }
-        let next = self.enter_story(self.stories.get(story.0).edges.iter().chain([edge]).cloned().collect());
+        let next =
+            self.intern_history(self.stories.get(story.0).edges.iter().chain([edge]).cloned().collect());
         self.told.insert((story, step), next);
         next
     }
 
     /// The number of the story of `edges`.
-    pub(crate) fn enter_story(&mut self, edges: Vec<Edge>) -> StoryId {
-        let story = Story::new(edges);
+    pub(crate) fn intern_history(&mut self, edges: Vec<Edge>) -> HistoryId {
+        let story = ClientHistory::new(edges);
         self.answered = self.answered.max(story.answered());
-        StoryId(self.stories.enter(fingerprint(Time::ZERO, &story.edges), story))
+        HistoryId(self.stories.enter(fingerprint(Time::ZERO, &story.edges), story))
     }
 
     /// What is wrong after `oracle` and `story`, if they were not judged before.
-    pub(crate) fn judge(&mut self, oracle: OracleId, story: StoryId) -> Vec<String> {
+    pub(crate) fn judge(&mut self, oracle: OracleId, story: HistoryId) -> Vec<String> {
         if !self.judged.insert((oracle, story)) {
             return Vec::new();
         }

@@ -2,29 +2,33 @@
 //!
 //! Random runs find bugs, but cannot show that there is none. For a few nodes and operations, this crate can, up to the [`Bounds`].
 
-mod atlas;
 mod bounds;
-mod caller;
-mod cause;
+mod client;
+mod client_history;
 mod clock;
-mod collection;
+mod compat;
+mod deepening;
 mod explored;
 mod fingerprint;
 mod host;
+mod initial_state;
+mod interner;
 mod judge;
 mod kind;
-mod ladder;
-mod opening;
 mod packet;
 mod plan;
 mod reaction;
 mod script;
 mod search;
-mod story;
+mod state_table;
+mod stimulus;
 
 pub use bounds::Bounds;
+pub use deepening::detect;
 pub use explored::Explored;
-pub use ladder::detect;
-pub use opening::Past;
-pub use plan::{Plan, Question};
+pub use initial_state::StartingPoint;
+pub use plan::{Plan, SearchGoal};
 pub use search::{End, Found};
+
+#[doc(hidden)]
+pub use crate::compat::in_root::*;

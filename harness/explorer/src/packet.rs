@@ -7,7 +7,7 @@ use crate::kind::kind;
 
 /// A sender or receiver.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Place {
+pub(crate) enum Endpoint {
     Node(NodeId),
     Client(ClientId),
 }
@@ -23,8 +23,8 @@ pub(crate) enum Body<S: Explored> {
 /// A message on its way.
 #[derive(Debug, Clone)]
 pub(crate) struct Packet<S: Explored> {
-    pub(crate) from: Place,
-    pub(crate) to: Place,
+    pub(crate) from: Endpoint,
+    pub(crate) to: Endpoint,
     pub(crate) body: Body<S>,
 }
 

@@ -7,15 +7,15 @@ use systems::service::kv::Op;
 use systems::session::{ClientTimeouts, RetryPolicy};
 use systems::{ClientId, NodeId};
 
-use crate::atlas::{Actor, Atlas};
 use crate::bounds::Bounds;
-use crate::caller::Caller;
+use crate::client::Client;
 use crate::explored::Explored;
-use crate::opening::{Opening, Past};
+use crate::initial_state::{InitialState, StartingPoint};
 use crate::search::{End, Found, Search};
+use crate::state_table::{Actor, StateTable};
 
 /// Clients repeat their requests until they are answered.
-const PATIENCE: ClientTimeouts = ClientTimeouts {
+const CLIENT_TIMEOUTS: ClientTimeouts = ClientTimeouts {
     resend_after: Duration::from_millis(400),
     give_up_after: Duration::from_secs(60),
     persistence: RetryPolicy::Retry,
@@ -23,7 +23,7 @@ const PATIENCE: ClientTimeouts = ClientTimeouts {
 
 /// What a search looks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Question {
+pub enum SearchGoal {
     /// Can the nodes break a rule of their protocol, or clients see a wrong answer?
     Safety,
     /// Can the last node end the work of a primary that all others hear, if no message reaches that node for a while? Only its timers run
@@ -40,10 +40,10 @@ pub struct Plan<'a> {
     pub operations: u64,
     /// The name of the known bug to inject.
     pub flaw: Option<&'a str>,
-    pub past: Past,
+    pub past: StartingPoint,
     /// A kind of message, such as `start-view`. One of those that the first primary's succession caused arrives once more, at any time.
     pub late: Option<&'a str>,
-    pub question: Question,
+    pub question: SearchGoal,
     pub bounds: Bounds,
 }
 
@@ -56,22 +56,23 @@ impl Plan<'_> {
         let replicas: Vec<NodeId> = (1..=self.nodes).map(NodeId::replica).collect();
         let config = S::config(replicas.clone(), self.flaw.map(str::parse).transpose()?);
         let nodes: Vec<NodeId> = S::services().into_iter().chain(replicas).collect();
-        let Opening { hosts, seen, delivered, script, .. } = Opening::<S>::play(&config, &nodes, self.past);
+        let InitialState { hosts, seen, delivered, script, .. } =
+            InitialState::<S>::play(&config, &nodes, self.past);
 
         let callers = (1..=self.operations).map(|client| {
-            let caller = Caller::new(ClientId(client), self.op(client), S::session(&config, PATIENCE));
+            let caller = Client::new(ClientId(client), self.op(client), S::session(&config, CLIENT_TIMEOUTS));
             Actor::Caller(Box::new(caller))
         });
         let hosts = hosts.into_iter().map(|host| Actor::Host(Box::new(host)));
         let actors: Vec<Actor<S>> = hosts.chain(callers).collect();
 
-        let mut atlas = Atlas::new(config, actors.iter().map(Actor::place).collect());
-        let actors = actors.into_iter().map(|actor| atlas.enter(actor)).collect();
+        let mut states = StateTable::new(config, actors.iter().map(Actor::place).collect());
+        let actors = actors.into_iter().map(|actor| states.enter(actor)).collect();
         let late = delivered.into_iter().filter(|packet| self.late == Some(packet.kind().as_str()));
-        let late: Vec<_> = late.map(|packet| atlas.enter_packet(packet).late()).collect();
-        let deaf = (self.question == Question::DeafNode).then_some(nodes.len() - 1);
-        let found = Search::new(self.bounds, deaf, atlas).run(actors, &seen, &late);
-        Ok(Found { end: self.with_opening::<S>(script, found.end), ..found })
+        let late: Vec<_> = late.map(|packet| states.intern_packet(packet).late()).collect();
+        let deaf = (self.question == SearchGoal::DeafNode).then_some(nodes.len() - 1);
+        let found = Search::new(self.bounds, deaf, states).run(actors, &seen, &late);
+        Ok(Found { end: self.with_initial_state::<S>(script, found.end), ..found })
     }
 
     /// The operation of `client`. All are about one list.
@@ -83,12 +84,12 @@ impl Plan<'_> {
     }
 
     /// Adds the commands that start the cluster and its clients.
-    fn with_opening<S: Explored>(&self, opening: Vec<String>, end: End) -> End {
+    fn with_initial_state<S: Explored>(&self, initial_state: Vec<String>, end: End) -> End {
         let End::Violation { script: path, wrong } = end else { return end };
         let (noun, settings) = S::SETTINGS;
         let flaw = self.flaw.map(|flaw| format!(" flaw={flaw}")).unwrap_or_default();
         let mut script = vec![format!("cluster {noun}={} {settings}{flaw}", self.nodes)];
-        script.extend(opening);
+        script.extend(initial_state);
         script.extend((1..=self.operations).map(|client| format!("client c{client}")));
         script.extend(path);
         script.push("check run".to_owned());

@@ -3,16 +3,16 @@
 use systems::server::EventLine;
 use systems::{ClientId, NodeId};
 
+use crate::client_history::Edge;
 use crate::explored::Explored;
 use crate::packet::Packet;
-use crate::story::Edge;
 
 /// What a step does to the others.
 #[derive(Debug, Clone)]
 pub(crate) struct Reaction<S: Explored> {
     pub(crate) sent: Vec<Packet<S>>,
     /// What the oracle sees.
-    pub(crate) seen: Vec<Sight<S>>,
+    pub(crate) seen: Vec<Observation<S>>,
     /// What the history records.
     pub(crate) edge: Option<Edge>,
     /// The effect before which the node died, if it did.
@@ -23,7 +23,7 @@ pub(crate) struct Reaction<S: Explored> {
 
 /// What an oracle sees.
 #[derive(Debug, Clone)]
-pub(crate) enum Sight<S: Explored> {
+pub(crate) enum Observation<S: Explored> {
     Event(EventLine<S::Event>),
     Answer { from: NodeId, to: ClientId, response: S::Response },
 }

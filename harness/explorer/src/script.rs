@@ -2,35 +2,35 @@
 
 use systems::service::kv::Op;
 
-use crate::atlas::{Actor, ActorId, Atlas, PacketId, StepId};
-use crate::cause::Cause;
 use crate::explored::Explored;
-use crate::packet::{Body, Packet, Place};
+use crate::packet::{Body, Endpoint, Packet};
+use crate::state_table::{Actor, ActorId, PacketId, StateTable, StepId};
+use crate::stimulus::Stimulus;
 
 /// A step of a path.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Passage {
+pub(crate) struct Delivery {
     /// Who did it, in the state before.
     pub(crate) actor: ActorId,
-    pub(crate) cause: Cause<PacketId>,
+    pub(crate) cause: Stimulus<PacketId>,
     pub(crate) step: StepId,
     /// Whether the message that arrived may arrive once more.
     pub(crate) again: bool,
 }
 
 /// The commands for the steps of `path`.
-pub(crate) fn commands<S: Explored>(atlas: &Atlas<S>, path: &[Passage]) -> Vec<String> {
+pub(crate) fn commands<S: Explored>(states: &StateTable<S>, path: &[Delivery]) -> Vec<String> {
     let (mut wire, mut commands) = (Vec::new(), Vec::new());
     for passage in path {
-        let actor = atlas.actor(passage.actor);
-        let (name, step) = (name(actor.place()), atlas.step(passage.step));
+        let actor = states.actor(passage.actor);
+        let (name, step) = (name(actor.place()), states.step(passage.step));
         commands.extend(step.death.as_ref().map(|effect| format!("kill {name} before {effect}")));
         commands.push(match (passage.cause, actor) {
-            (Cause::Packet(packet), _) => deliver(&mut wire, atlas, packet, passage),
-            (Cause::Timeout, _) => format!("time-out {name}"),
-            (Cause::Wait, _) => format!("idle {name}"),
-            (Cause::Call, Actor::Caller(caller)) => format!("begin {name} {}", operation(&caller.op)),
-            (Cause::Restart | Cause::Call, _) => format!("restart {name}"),
+            (Stimulus::Packet(packet), _) => deliver(&mut wire, states, packet, passage),
+            (Stimulus::Timeout, _) => format!("time-out {name}"),
+            (Stimulus::Wait, _) => format!("idle {name}"),
+            (Stimulus::Call, Actor::Caller(caller)) => format!("begin {name} {}", operation(&caller.op)),
+            (Stimulus::Restart | Stimulus::Call, _) => format!("restart {name}"),
         });
         commands.extend(step.death.as_ref().map(|_| format!("start {name}")));
         wire.extend(&step.sent);
@@ -41,16 +41,16 @@ pub(crate) fn commands<S: Explored>(atlas: &Atlas<S>, path: &[Passage]) -> Vec<S
 /// The command that delivers `id`. `wire` has the messages on their way, in the order in which they were sent.
 fn deliver(
     wire: &mut Vec<PacketId>,
-    atlas: &Atlas<impl Explored>,
+    states: &StateTable<impl Explored>,
     id: PacketId,
-    passage: &Passage,
+    passage: &Delivery,
 ) -> String {
-    let words = description(atlas.packet(id));
+    let words = description(states.packet(id));
     let Some(place) = wire.iter().position(|other| *other == id) else {
         // It was sent before the search began.
         return format!("deliver late {words}");
     };
-    let before = wire[..place].iter().filter(|other| description(atlas.packet(**other)) == words).count();
+    let before = wire[..place].iter().filter(|other| description(states.packet(**other)) == words).count();
     let number = if before == 0 { String::new() } else { format!(" number={}", before + 1) };
     if passage.again {
         return format!("deliver again {words}{number}");
@@ -68,10 +68,10 @@ fn description<S: Explored>(packet: &Packet<S>) -> String {
     }
 }
 
-fn name(place: Place) -> String {
+fn name(place: Endpoint) -> String {
     match place {
-        Place::Node(node) => node.to_string(),
-        Place::Client(client) => format!("c{}", client.0),
+        Endpoint::Node(node) => node.to_string(),
+        Endpoint::Client(client) => format!("c{}", client.0),
     }
 }
 

@@ -3,14 +3,14 @@
 use hashbrown::HashSet;
 use rustc_hash::FxBuildHasher;
 
-use crate::atlas::{Actor, ActorId, Atlas, PacketId, Spent};
 use crate::bounds::Bounds;
-use crate::caller::Progress;
-use crate::cause::Cause;
+use crate::client::Progress;
 use crate::explored::Explored;
-use crate::judge::{Judge, OracleId, StoryId};
-use crate::reaction::Sight;
-use crate::script::{Passage, commands};
+use crate::judge::{HistoryId, Judge, OracleId};
+use crate::reaction::Observation;
+use crate::script::{Delivery, commands};
+use crate::state_table::{Actor, ActorId, PacketId, Spent, StateTable};
+use crate::stimulus::Stimulus;
 
 /// A state of all nodes, clients and messages, with what happened before, as a few numbers.
 #[derive(Debug, Clone)]
@@ -25,7 +25,7 @@ struct Cluster {
     /// The sum of the hashes of all nodes, clients and messages.
     sum: u64,
     oracle: OracleId,
-    story: StoryId,
+    story: HistoryId,
 }
 
 /// How a state was reached first.
@@ -33,7 +33,7 @@ struct Cluster {
 struct Link {
     /// The number of the state before.
     before: u32,
-    passage: Passage,
+    passage: Delivery,
 }
 
 /// What a search has found.
@@ -73,7 +73,7 @@ pub(crate) struct Search<S: Explored> {
     bounds: Bounds,
     /// The only node whose clock advances, if the question is whether it disturbs the others.
     deaf: Option<usize>,
-    atlas: Atlas<S>,
+    states: StateTable<S>,
     judge: Judge<S>,
     known: HashSet<u64, FxBuildHasher>,
     /// `None` for a state in which the search began.
@@ -85,11 +85,11 @@ pub(crate) struct Search<S: Explored> {
 
 impl<S: Explored> Search<S> {
     /// A search that has not begun.
-    pub(crate) fn new(bounds: Bounds, deaf: Option<usize>, atlas: Atlas<S>) -> Self {
+    pub(crate) fn new(bounds: Bounds, deaf: Option<usize>, states: StateTable<S>) -> Self {
         Self {
             bounds,
             deaf,
-            atlas,
+            states,
             judge: Judge::new(),
             known: HashSet::default(),
             links: Vec::new(),
@@ -100,13 +100,13 @@ impl<S: Explored> Search<S> {
 
     /// Searches everything that can follow a cluster of `actors`, whose nodes have reported `seen`. One message of `late` may still arrive,
     /// if there are any.
-    pub(crate) fn run(mut self, actors: Box<[ActorId]>, seen: &[Sight<S>], late: &[PacketId]) -> Found {
-        let blank = self.judge.enter_oracle((S::ORACLE)(&self.atlas.config));
+    pub(crate) fn run(mut self, actors: Box<[ActorId]>, seen: &[Observation<S>], late: &[PacketId]) -> Found {
+        let blank = self.judge.intern_oracle((S::ORACLE)(&self.states.config));
         let oracle = self.judge.show(blank, seen);
-        let story = self.judge.enter_story(Vec::new());
+        let story = self.judge.intern_history(Vec::new());
         let beginnings = if late.is_empty() { vec![late] } else { late.chunks(1).collect() };
         for (number, packets) in (0..).zip(beginnings) {
-            let sum = packets.first().map_or(0, |packet| self.atlas.packet_hash(*packet));
+            let sum = packets.first().map_or(0, |packet| self.states.packet_hash(*packet));
             let (actors, packets) = (actors.clone(), packets.into());
             self.next.push(Cluster { number, actors, packets, copies: 0, sum, oracle, story });
             self.links.push(None);
@@ -128,11 +128,11 @@ impl<S: Explored> Search<S> {
         let end = if self.wrong.is_empty() {
             end
         } else {
-            End::Violation { script: commands(&self.atlas, &self.path()), wrong: self.wrong }
+            End::Violation { script: commands(&self.states, &self.path()), wrong: self.wrong }
         };
         Found {
             states: self.known.len(),
-            actors: self.atlas.actors.len(),
+            actors: self.states.actors.len(),
             oracles: self.judge.oracles.len(),
             answered: self.judge.answered,
             steps,
@@ -142,23 +142,23 @@ impl<S: Explored> Search<S> {
 
     /// Finds all states that can follow `cluster`.
     fn expand(&mut self, cluster: &Cluster) {
-        let urgent = cluster.packets.iter().find(|packet| self.atlas.is_urgent(**packet));
+        let urgent = cluster.packets.iter().find(|packet| self.states.is_urgent(**packet));
         if let Some(&urgent) = urgent.filter(|_| self.bounds.hurries_clients()) {
             return self.deliver(cluster, urgent);
         }
         for equal in cluster.packets.chunk_by(PartialEq::eq) {
             self.deliver(cluster, equal[0]);
         }
-        let spent = self.atlas.spent(cluster.actors.iter().copied());
-        let waiting = cluster.actors.iter().find(|actor| self.atlas.is_planned_append(**actor)).copied();
+        let spent = self.states.spent(cluster.actors.iter().copied());
+        let waiting = cluster.actors.iter().find(|actor| self.states.is_planned_append(**actor)).copied();
         for (place, &actor) in cluster.actors.iter().enumerate() {
             // Clients that append are alike, so they begin in the order of their names.
-            let is_later = Some(actor) != waiting && self.atlas.is_planned_append(actor);
+            let is_later = Some(actor) != waiting && self.states.is_planned_append(actor);
             let may_wait = self.deaf.is_none_or(|deaf| deaf == place);
             let spent = if may_wait { spent } else { Spent { timeouts: self.bounds.timeouts, ..spent } };
-            for cause in self.own_causes(actor, spent).filter(|_| !is_later) {
-                for step in self.atlas.steps(actor, cause) {
-                    self.reach(cluster, Passage { actor, cause, step, again: false }, None);
+            for cause in self.local_stimuli(actor, spent).filter(|_| !is_later) {
+                for step in self.states.steps(actor, cause) {
+                    self.reach(cluster, Delivery { actor, cause, step, again: false }, None);
                 }
             }
         }
@@ -166,19 +166,24 @@ impl<S: Explored> Search<S> {
 
     /// `packet` arrives, and perhaps once more later.
     fn deliver(&mut self, cluster: &Cluster, packet: PacketId) {
-        let (actor, cause) = (cluster.actors[self.atlas.receiver(packet)], Cause::Packet(packet.original()));
-        for step in self.atlas.steps(actor, cause) {
-            self.reach(cluster, Passage { actor, cause, step, again: false }, Some(packet));
+        let (actor, cause) =
+            (cluster.actors[self.states.receiver(packet)], Stimulus::Packet(packet.original()));
+        for step in self.states.steps(actor, cause) {
+            self.reach(cluster, Delivery { actor, cause, step, again: false }, Some(packet));
             if cluster.copies < self.bounds.copies && packet == packet.original() {
-                self.reach(cluster, Passage { actor, cause, step, again: true }, Some(packet));
+                self.reach(cluster, Delivery { actor, cause, step, again: true }, Some(packet));
             }
         }
     }
 
     /// What a node or client can do without a message.
-    fn own_causes(&self, actor: ActorId, spent: Spent) -> impl Iterator<Item = Cause<PacketId>> + use<S> {
+    fn local_stimuli(
+        &self,
+        actor: ActorId,
+        spent: Spent,
+    ) -> impl Iterator<Item = Stimulus<PacketId>> + use<S> {
         let bounds = self.bounds;
-        let (may_time_out, may_restart, may_wait, may_call) = match self.atlas.actor(actor) {
+        let (may_time_out, may_restart, may_wait, may_call) = match self.states.actor(actor) {
             Actor::Host(host) => {
                 let may_wait = spent.timeouts < bounds.timeouts && host.clock.must_wait();
                 let may_time_out = host.clock.due().is_some() && (may_wait || !host.clock.must_wait());
@@ -190,41 +195,41 @@ impl<S: Explored> Search<S> {
             }
         };
         let causes = [
-            (may_time_out, Cause::Timeout),
-            (may_restart, Cause::Restart),
-            (may_wait, Cause::Wait),
-            (may_call, Cause::Call),
+            (may_time_out, Stimulus::Timeout),
+            (may_restart, Stimulus::Restart),
+            (may_wait, Stimulus::Wait),
+            (may_call, Stimulus::Call),
         ];
         causes.into_iter().filter_map(|(may, cause)| may.then_some(cause))
     }
 
     /// Does the step of `passage`. If a message caused it, that one has `arrived`.
-    fn reach(&mut self, cluster: &Cluster, passage: Passage, arrived: Option<PacketId>) {
+    fn reach(&mut self, cluster: &Cluster, passage: Delivery, arrived: Option<PacketId>) {
         if !self.wrong.is_empty() {
             return;
         }
-        let Self { atlas, judge, bounds, .. } = self;
-        let (step, former) = (atlas.step(passage.step), passage.actor);
+        let Self { states, judge, bounds, .. } = self;
+        let (step, former) = (states.step(passage.step), passage.actor);
         let link = Some(Link { before: cluster.number, passage });
         if let Some(broken) = &step.broken {
             self.wrong.push(broken.clone());
             self.links.push(link);
             return;
         }
-        let oracle = judge.see(cluster.oracle, step.seen, atlas.seen(step.seen));
-        let told = step.edge.as_ref().map(|edge| judge.tell(cluster.story, passage.step, edge));
-        let story = told.unwrap_or(cluster.story);
+        let oracle = judge.see(cluster.oracle, step.seen, states.seen(step.seen));
+        let text = step.edge.as_ref().map(|edge| judge.tell(cluster.story, passage.step, edge));
+        let story = text.unwrap_or(cluster.story);
         let changes = step.actor != former || oracle != cluster.oracle || !step.sent.is_empty();
-        let unblocks = bounds.hurries_clients() && arrived.is_some_and(|packet| atlas.is_urgent(packet));
+        let unblocks = bounds.hurries_clients() && arrived.is_some_and(|packet| states.is_urgent(packet));
         let actors = cluster.actors.iter().map(|&actor| if actor == former { step.actor } else { actor });
-        if !(changes || unblocks) || !bounds.allow(atlas.spent(actors.clone())) {
+        if !(changes || unblocks) || !bounds.allow(states.spent(actors.clone())) {
             return;
         }
         let copies = cluster.copies + u32::from(passage.again);
         let sent = step.sent.iter().copied().chain(arrived.filter(|_| passage.again).map(PacketId::late));
-        let sum = cluster.sum.wrapping_sub(arrived.map_or(0, |packet| atlas.packet_hash(packet)));
-        let sum = sent.clone().fold(sum, |sum, packet| sum.wrapping_add(atlas.packet_hash(packet)));
-        let sum = sum.wrapping_sub(atlas.actor_hash(former)).wrapping_add(atlas.actor_hash(step.actor));
+        let sum = cluster.sum.wrapping_sub(arrived.map_or(0, |packet| states.packet_hash(packet)));
+        let sum = sent.clone().fold(sum, |sum, packet| sum.wrapping_add(states.packet_hash(packet)));
+        let sum = sum.wrapping_sub(states.actor_hash(former)).wrapping_add(states.actor_hash(step.actor));
         let hash = sum.wrapping_add(judge.hash(oracle, story)).wrapping_add(u64::from(copies));
         if !self.known.insert(hash) {
             return;
@@ -234,12 +239,12 @@ impl<S: Explored> Search<S> {
         self.links.push(link);
         self.next.push(Cluster { number, actors, packets, copies, sum, oracle, story });
         self.wrong = judge.judge(oracle, story);
-        self.wrong.extend(self.disturbance(former, self.atlas.step(passage.step).actor));
+        self.wrong.extend(self.disturbance(former, self.states.step(passage.step).actor));
     }
 
     /// Whether a primary stopped although only one node does not hear it.
     fn disturbance(&self, before: ActorId, after: ActorId) -> Option<String> {
-        let leads = |actor| match self.atlas.actor(actor) {
+        let leads = |actor| match self.states.actor(actor) {
             Actor::Host(host) if host.leads() => Some(host.node),
             Actor::Host(_) | Actor::Caller(_) => None,
         };
@@ -248,7 +253,7 @@ impl<S: Explored> Search<S> {
     }
 
     /// The steps that lead to the last state.
-    fn path(&self) -> Vec<Passage> {
+    fn path(&self) -> Vec<Delivery> {
         let mut path = Vec::new();
         let mut last = self.links.last().copied().flatten();
         while let Some(Link { before, passage }) = last {

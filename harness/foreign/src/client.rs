@@ -12,7 +12,7 @@ pub mod answer;
 mod pauses;
 mod pool;
 mod program;
-mod rehearsal;
+mod warm_up;
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -29,7 +29,10 @@ use self::program::Program;
 
 pub use self::answer::is_conditional;
 pub(crate) use self::pool::Pool;
-pub use self::rehearsal::is_mistake;
+pub use self::warm_up::is_client_bug;
+
+#[doc(hidden)]
+pub use crate::compat::in_client::*;
 
 /// The error with which a client reports that it does not know an operation.
 pub const NOT_OFFERED: &str = "not-offered";
@@ -41,7 +44,7 @@ pub const REFUSED: &str = "connection-refused";
 pub(crate) const CLIENT_LOGS: &str = "clients";
 
 /// Longest time until a program has read a question, its start included.
-const READS_WITHIN: Duration = Duration::from_secs(31);
+const READ_TIMEOUT: Duration = Duration::from_secs(31);
 
 /// How long a client waits after all nodes have refused a connection.
 const ALL_DOWN_PAUSE: Duration = Duration::from_millis(50);
@@ -51,14 +54,14 @@ const MISTAKE_TIME_MIN: Duration = Duration::from_millis(100);
 
 /// Opens clients that are programs.
 #[derive(Debug, Clone)]
-pub(crate) struct ForeignClients {
+pub(crate) struct ExternalClients {
     pub(crate) config: ClientsConfig,
     pub(crate) nodes: Vec<NodeId>,
     pub(crate) pool: Arc<Pool>,
 }
 
-struct ForeignClient {
-    all: ForeignClients,
+struct ExternalClient {
+    all: ExternalClients,
     purpose: Purpose,
     node: NodeId,
     program: Option<Program>,
@@ -78,9 +81,9 @@ enum Purpose {
     Alone,
 }
 
-impl ForeignClients {
-    fn client(&self, purpose: Purpose, node: NodeId) -> ForeignClient {
-        ForeignClient {
+impl ExternalClients {
+    fn client(&self, purpose: Purpose, node: NodeId) -> ExternalClient {
+        ExternalClient {
             all: self.clone(),
             purpose,
             node,
@@ -121,7 +124,7 @@ pub(crate) fn node_of(nodes: &[NodeId], concurrency: u64, process: Process) -> N
     nodes[usize::try_from(index).expect("it is less than the number of nodes")]
 }
 
-impl Clients for ForeignClients {
+impl Clients for ExternalClients {
     fn open(&self, process: Process) -> Box<dyn Client> {
         Box::new(self.client(Purpose::Load(process), self.node_of(process)))
     }
@@ -145,15 +148,11 @@ impl Clients for ForeignClients {
     fn rehearse<'a>(&'a self) -> Pin<Box<dyn Future<Output = Result<(), String>> + 'a>> {
         let processes = (0..self.config.concurrency).map(Process);
         let clients = processes.map(|process| self.client(Purpose::Rehearsal, self.node_of(process)));
-        Box::pin(rehearsal::rehearse(
-            clients.collect(),
-            self.config.object,
-            self.pool.manifest.starts_within.0,
-        ))
+        Box::pin(warm_up::warm_up(clients.collect(), self.config.object, self.pool.manifest.starts_within.0))
     }
 }
 
-impl Client for ForeignClient {
+impl Client for ExternalClient {
     fn invoke<'a>(&'a mut self, invocation: &'a Invocation) -> Pin<Box<dyn Future<Output = Outcome> + 'a>> {
         Box::pin(self.ask(invocation))
     }
@@ -163,7 +162,7 @@ impl Client for ForeignClient {
     }
 }
 
-impl ForeignClient {
+impl ExternalClient {
     async fn ask(&mut self, invocation: &Invocation) -> Outcome {
         let begin = Instant::now();
         self.asked += 1;
@@ -181,7 +180,7 @@ impl ForeignClient {
     /// Asks a program. It is ended if it says anything but an answer.
     async fn attempt(&mut self, invocation: &Invocation) -> Result<Outcome, String> {
         let mut program = self.ready_program()?;
-        let is_read = timeout(READS_WITHIN, program.ask(self.question(invocation).as_bytes())).await;
+        let is_read = timeout(READ_TIMEOUT, program.ask(self.question(invocation).as_bytes())).await;
         is_read.unwrap_or_else(|_| Err("the client does not read its standard input".to_owned()))?;
         let Some(line) = self.await_answer(&mut program, self.waits_in(invocation)).await else {
             self.all.pool.await_late_answer(program);
@@ -212,22 +211,22 @@ impl ForeignClient {
         // An operation of a user's own workload is called what the workload calls it.
         let (f, key) = if object == Object::Own { (&*key.0, "") } else { (f.name(), &*key.0) };
         let ip = self.all.pool.addresses.0[&self.node].ip();
-        let mut question = json!({
+        let mut request = json!({
             "id": self.asked, "process": process.0, "node": self.node, "ip": ip,
             "object": object.name(), "f": f, "key": key, "value": value,
         });
         if self.purpose == Purpose::Alone {
-            question["alone"] = json!(true);
+            request["alone"] = json!(true);
         }
         if let Some(isolation) = isolation {
-            question["isolation"] = json!(isolation);
+            request["isolation"] = json!(isolation);
         }
-        format!("{question}\n")
+        format!("{request}\n")
     }
 
     /// The program of this client, or another one if it has none, or has said more than its answers.
     fn ready_program(&mut self) -> Result<Program, String> {
-        let own = self.program.take().filter(|program| !program.has_said_more());
+        let own = self.program.take().filter(|program| !program.has_extra_output());
         let program = own.map_or_else(|| self.all.pool.take(self.node), Ok);
         let program = program.map_err(|error| format!("the client cannot be started: {error}"))?;
         if let Purpose::Load(process) = self.purpose {
@@ -257,7 +256,7 @@ impl ForeignClient {
     }
 }
 
-impl Drop for ForeignClient {
+impl Drop for ExternalClient {
     fn drop(&mut self) {
         if let Purpose::Load(process) = self.purpose {
             self.all.pool.pauses().serving.remove(&process);

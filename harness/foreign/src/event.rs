@@ -10,7 +10,7 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use nemesis::lab::plain;
+use nemesis::lab::safe_open;
 use replication::NodeId;
 use replication::replica::Incarnation;
 use replication::server::EventLine;
@@ -78,7 +78,7 @@ impl EventLog {
 
     /// The same for an `incarnation` that has written to it before.
     pub(crate) fn resume(path: &Path, node: NodeId, incarnation: Incarnation) -> io::Result<Self> {
-        let mut file = plain::open_with(path, OpenOptions::new().create(true).append(true))?;
+        let mut file = safe_open::open_with(path, OpenOptions::new().create(true).append(true))?;
         if file.metadata()?.len() != 0 {
             // An earlier incarnation may have left half a line.
             file.write_all(b"\n")?;

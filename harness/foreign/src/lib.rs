@@ -1,7 +1,7 @@
 //! Systems that are not part of this program: any server that a shell command starts, and any program that can be its client.
 //!
 //! A [`Manifest`] of about ten lines contains the commands that start a node and a client. A [`Package`] is a manifest with the files that
-//! it names, so that a run can be repeated from its folder. [`Foreign`] makes a [`contract::System`] of them.
+//! it names, so that a run can be repeated from its folder. [`ExternalSystem`] makes a [`contract::System`] of them.
 //!
 //! [`node`] runs on each node. It starts the server and writes an event log about it: whether it is ready, whether it is the primary, and
 //! which of its log lines are alarms. So the nemesis reads from a file which node is primary, as with our own systems, even while the
@@ -14,29 +14,33 @@
 
 pub mod antithesis;
 pub mod client;
-pub mod dialogue;
+mod compat;
 pub mod event;
-mod examiner;
 pub mod json;
+pub mod line_protocol;
+mod log_checker;
 pub mod maelstrom;
 pub mod manifest;
 pub mod node;
+pub mod observer;
 pub mod package;
 mod reply;
 pub mod report;
+pub mod scaffold;
 mod shell;
 pub mod shipped;
-pub mod starter;
 mod state_file;
 pub mod system;
 mod template;
-pub mod witness;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub use manifest::{Manifest, ManifestError};
 pub use package::{Package, is_manifest};
-pub use system::Foreign;
+pub use system::ExternalSystem;
+
+#[doc(hidden)]
+pub use crate::compat::in_root::*;
 
 /// Locks `mutex`, also after a panic of another thread.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

@@ -1,7 +1,7 @@
 //! Programs written for Maelstrom: nodes that read and write messages as JSON lines, and know nothing of sockets.
 //!
-//! On each node a [`carrier`] runs such a program and carries its messages to the other nodes, over connections that the nemesis can cut.
-//! The [`hub`] does the same for the clients and for the [`services`] that Maelstrom offers to programs. [`vocabulary`] says how the
+//! On each node a [`relay`] runs such a program and carries its messages to the other nodes, over connections that the nemesis can cut.
+//! The [`router`] does the same for the clients and for the [`services`] that Maelstrom offers to programs. [`translation`] says how the
 //! operations of a workload are called in messages.
 #![cfg_attr(
     feature = "maelstrom",
@@ -12,8 +12,6 @@
 )]
 
 #[cfg(feature = "maelstrom")]
-pub(crate) mod carrier;
-#[cfg(feature = "maelstrom")]
 mod client;
 #[cfg(feature = "maelstrom")]
 mod connection;
@@ -22,13 +20,15 @@ pub(crate) mod console;
 #[cfg(feature = "maelstrom")]
 pub(crate) mod counter;
 #[cfg(feature = "maelstrom")]
-mod hub;
-#[cfg(feature = "maelstrom")]
 mod inbox;
 pub mod message;
 mod names;
 #[cfg(feature = "maelstrom")]
 mod net_log;
+#[cfg(feature = "maelstrom")]
+pub(crate) mod relay;
+#[cfg(feature = "maelstrom")]
+mod router;
 pub mod schema;
 #[cfg(feature = "maelstrom")]
 mod sender;
@@ -38,12 +38,12 @@ mod settings;
 #[cfg(feature = "maelstrom")]
 mod store;
 mod topology;
-pub mod vocabulary;
+pub mod translation;
 
 #[cfg(feature = "maelstrom")]
 pub(crate) use client::MaelstromClients;
-#[cfg(feature = "maelstrom")]
-pub(crate) use hub::Hub;
 pub use names::check_names;
+#[cfg(feature = "maelstrom")]
+pub(crate) use router::Router;
 pub use settings::{Distribution, Settings};
 pub use topology::Topology;

@@ -13,7 +13,7 @@ use std::time::Duration;
 use contract::Delivery;
 use histories::Function;
 use nemesis::span::Span;
-use nemesis::{Mistake, UnknownName};
+use nemesis::{TomlError, UnknownName};
 use regex_lite::Regex;
 use replication::NodeId;
 use serde::de::Error;
@@ -267,8 +267,8 @@ impl Manifest {
             ("client", "the command that runs a client is empty".to_owned())
         } else if let Some(share) = self.availability.filter(|share| !(0.0..=1.0).contains(share)) {
             ("availability", format!("{share} is no share from 0 to 1, such as 0.99"))
-        } else if let Some(mistake) = self.invariants.iter().find_map(|it| it.mistake(&self.values)) {
-            ("invariants", mistake)
+        } else if let Some(error) = self.invariants.iter().find_map(|it| it.mistake(&self.values)) {
+            ("invariants", error)
         } else if let Err(reason) = check_names(&names) {
             ("names", reason)
         } else if !names.is_empty() && names.len() < nodes {
@@ -326,21 +326,21 @@ fn keys() -> Vec<String> {
 
 /// Turns an error of the TOML parser into a sentence that says what to write.
 fn explain(file: &str, text: &str, error: &toml::de::Error) -> ManifestError {
-    let (said, mistake) = (error.message(), Mistake::of(text, error));
-    let name = said.split('`').nth(1).unwrap_or_default();
+    let (output, problem) = (error.message(), TomlError::of(text, error));
+    let name = output.split('`').nth(1).unwrap_or_default();
     let is_key = keys().iter().any(|key| key == name);
-    let message = if said.starts_with("unknown field") && said.contains("`run`") && !is_key {
+    let message = if output.starts_with("unknown field") && output.contains("`run`") && !is_key {
         UnknownName::new("key", name, keys()).to_string()
-    } else if said.starts_with("missing field") {
+    } else if output.starts_with("missing field") {
         missing(name)
-    } else if said.contains("untagged enum Primary") {
+    } else if output.contains("untagged enum Primary") {
         "write a command, such as primary = \"redis-cli role | grep master\", or two patterns of log lines, such as \
          primary = { gained = \"became leader\", lost = \"became follower\" }"
             .to_owned()
     } else {
-        mistake.message
+        problem.message
     };
-    let line = mistake.line.filter(|_| !said.starts_with("missing field"));
+    let line = problem.line.filter(|_| !output.starts_with("missing field"));
     ManifestError { file: file.to_owned(), line, message }
 }
 
@@ -409,8 +409,8 @@ mod tests {
     #[test]
     fn an_error_names_the_line_and_what_to_write() {
         let check = |text: &str, expected: &str| {
-            let told = refusal(text);
-            assert!(told.starts_with(expected), "{told}");
+            let description = refusal(text);
+            assert!(description.starts_with(expected), "{description}");
         };
         check(
             "nodse = 3\nrun = 'a'\nclient = 'b'",
@@ -468,16 +468,16 @@ mod tests {
             ("{ one-primary-per = [] }", "`one-primary-per` needs a value"),
             ("{ grows = 'term' }", "unknown field `grows`"),
         ] {
-            let told = refusal(&format!("run = 'a'\nclient = 'b'\n{values}\ninvariants = [{invariant}]"));
-            assert!(told.starts_with(&format!("x.toml, line 4: {expected}")), "{told}");
+            let text = refusal(&format!("run = 'a'\nclient = 'b'\n{values}\ninvariants = [{invariant}]"));
+            assert!(text.starts_with(&format!("x.toml, line 4: {expected}")), "{text}");
         }
     }
 
     #[test]
     fn nodes_of_maelstrom_need_distinct_names_that_no_client_has() {
         let check = |names: &str, expected: &str| {
-            let told = refusal(&format!("run = 'a'\nprotocol = 'maelstrom'\n[maelstrom]\nnames = {names}"));
-            assert_eq!(told, format!("x.toml, line 4: {expected}"));
+            let text = refusal(&format!("run = 'a'\nprotocol = 'maelstrom'\n[maelstrom]\nnames = {names}"));
+            assert_eq!(text, format!("x.toml, line 4: {expected}"));
         };
         check("['a', 'b']", "3 nodes need 3 names");
         check("['a', 'b', 'a']", "two nodes are called \"a\"");

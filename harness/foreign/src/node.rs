@@ -20,8 +20,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use contract::Place;
-use nemesis::lab::entrusted_folder;
+use contract::NodeConfig;
+use nemesis::lab::private_mount;
 use nix::unistd::User;
 use replication::NodeId;
 use signal_hook::consts::SIGTERM;
@@ -32,15 +32,15 @@ use self::probe::{Pace, Probe};
 use self::query::Query;
 use crate::event::{Event, EventLog};
 #[cfg(feature = "maelstrom")]
-use crate::maelstrom::carrier::Carrier;
+use crate::maelstrom::relay::Relay;
 #[cfg(feature = "maelstrom")]
 use crate::manifest::Protocol;
-use crate::package::room_for;
+use crate::package::create_parent;
 use crate::template::Template;
 use crate::{Manifest, Package, antithesis};
 
 /// Time between two checks of the server's state.
-const LOOK_AGAIN: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Time limit for one run of `ready`, `primary` or a command of `values`.
 const PROBE_TIME_MAX: Duration = Duration::from_secs(5);
@@ -49,7 +49,7 @@ const READY: Pace = Pace { every: Duration::from_millis(100), limit: PROBE_TIME_
 const PRIMARY: Pace = Pace { every: Duration::from_millis(300), limit: PROBE_TIME_MAX };
 
 /// Time between two attempts of `setup`.
-const SETUP_EVERY: Duration = Duration::from_millis(250);
+const SETUP_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The file in a node's home that says that `setup` has succeeded.
 const SETUP_DONE: &str = "setup.done";
@@ -64,12 +64,12 @@ const PROTOCOL_ERROR: u8 = 76;
 ///
 /// # Errors
 /// When the manifest or a file cannot be read, or the command cannot be started.
-pub fn run(manifest: &Path, node: NodeId, place: &Place) -> io::Result<u8> {
+pub fn run(manifest: &Path, node: NodeId, place: &NodeConfig) -> io::Result<u8> {
     let package = Package::load(manifest).map_err(io::Error::other)?;
     let (manifest, data) = (&package.manifest, &place.data);
     let home = data.parent().unwrap_or(data);
     // The servers can only read it.
-    let records = entrusted_folder()?.unwrap_or_else(|| home.to_owned());
+    let records = private_mount()?.unwrap_or_else(|| home.to_owned());
     let named = without_quotes(home)?;
     let template = Template::new(manifest, node, &place.addresses)
         .with_paths(&named, &named.join(data.file_name().unwrap_or_default()));
@@ -99,9 +99,9 @@ pub fn run(manifest: &Path, node: NodeId, place: &Place) -> io::Result<u8> {
         |error: io::Error| io::Error::new(error.kind(), format!("failed to start a shell: {error}"));
     let mut server = server.spawn().map_err(without_shell)?;
     #[cfg(feature = "maelstrom")]
-    let carrier = manifest
+    let relay = manifest
         .protocol
-        .map(|Protocol::Maelstrom| Carrier::start(&mut server, node, place, &manifest.maelstrom, &records));
+        .map(|Protocol::Maelstrom| Relay::start(&mut server, node, place, &manifest.maelstrom, &records));
     let probe = |text: Option<&String>, name: &str, pace| {
         text.map(|text| Probe::new(command(text, manifest, &template, data), &records.join(name), pace))
     };
@@ -113,8 +113,8 @@ pub fn run(manifest: &Path, node: NodeId, place: &Place) -> io::Result<u8> {
     let setup = manifest.setup.as_ref().filter(|_| is_first && !home.join(SETUP_DONE).exists());
     let watch = Watch {
         #[cfg(feature = "maelstrom")]
-        carrier: carrier.transpose()?,
-        setup: probe(setup, "setup.log", Pace { every: SETUP_EVERY, limit: manifest.starts_within.0 }),
+        relay: relay.transpose()?,
+        setup: probe(setup, "setup.log", Pace { every: SETUP_INTERVAL, limit: manifest.starts_within.0 }),
         ready: probe(manifest.ready.as_ref(), "ready.log", READY),
         primary: probe(manifest.primary_command(), "primary.log", PRIMARY),
         version: probe(manifest.version.as_ref().filter(|_| is_first), VERSION, READY),
@@ -163,10 +163,10 @@ fn find_user(name: &str) -> io::Result<Option<User>> {
 fn set_up(package: &Package, template: &Template, data: &Path) -> io::Result<()> {
     let folder = package.folder.as_deref().expect("a node's manifest is a file");
     for (name, text) in package.manifest.files.iter().filter(|(name, _)| !data.join(name).exists()) {
-        fs::write(room_for(data, name)?, template.fill(text))?;
+        fs::write(create_parent(data, name)?, template.fill(text))?;
     }
     for name in package.files().filter(|name| !data.join(name).exists()) {
-        symlink(folder.join(name), room_for(data, name)?)?;
+        symlink(folder.join(name), create_parent(data, name)?)?;
     }
     Ok(())
 }
@@ -191,7 +191,7 @@ struct Watch<'a> {
     records: &'a Path,
     /// Carries the messages of a program that speaks a protocol, and knows whether it is ready.
     #[cfg(feature = "maelstrom")]
-    carrier: Option<Arc<Carrier>>,
+    relay: Option<Arc<Relay>>,
     /// Runs until it has succeeded once, before `ready`.
     setup: Option<Probe>,
     /// Runs until it has succeeded once.
@@ -214,16 +214,16 @@ impl Watch<'_> {
             self.output.read(&mut self.log)?;
             let ended = server.try_wait()?.filter(|status| self.has_ended(*status));
             #[cfg(feature = "maelstrom")]
-            if let Some(carrier) = &self.carrier {
+            if let Some(relay) = &self.relay {
                 if ended.is_some() {
-                    carrier.await_end_of_output();
+                    relay.await_end_of_output();
                 }
-                if let Some(mistake) = carrier.mistake() {
+                if let Some(error) = relay.mistake() {
                     // First the kill, so that the mistake is the last line of the log.
                     server.kill()?;
                     server.wait()?;
                     self.output.drain(&mut self.log)?;
-                    writeln!(io::stderr(), "\n{mistake}")?;
+                    writeln!(io::stderr(), "\n{error}")?;
                     return Ok(PROTOCOL_ERROR);
                 }
             }
@@ -232,7 +232,7 @@ impl Watch<'_> {
                 return Ok(code(status));
             }
             #[cfg(feature = "maelstrom")]
-            let has_answered_init = self.carrier.as_deref().is_none_or(Carrier::is_ready);
+            let has_answered_init = self.relay.as_deref().is_none_or(Relay::is_ready);
             #[cfg(not(feature = "maelstrom"))]
             let has_answered_init = true;
             if is_silent && has_answered_init {
@@ -244,7 +244,7 @@ impl Watch<'_> {
                 self.query()?;
             }
             self.note_version()?;
-            self.output.wait(LOOK_AGAIN);
+            self.output.wait(POLL_INTERVAL);
         }
     }
 

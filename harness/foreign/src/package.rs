@@ -9,7 +9,7 @@ use std::path::{Component, Path, PathBuf};
 use std::time::SystemTime;
 
 use nemesis::lab::program_folders;
-use nemesis::mistake;
+use nemesis::toml_error;
 
 use crate::{Manifest, ManifestError};
 
@@ -59,7 +59,7 @@ impl Package {
     pub fn load(path: &Path) -> Result<Self, ManifestError> {
         let file = path.display().to_string();
         let refuse = |message: String| ManifestError { file: file.clone(), line: None, message };
-        let text = mistake::read(path).map_err(|error| refuse(format!("cannot be read: {error}")))?;
+        let text = toml_error::read(path).map_err(|error| refuse(format!("cannot be read: {error}")))?;
         let manifest = Manifest::parse(&file, &text)?;
         let path = path.canonicalize().map_err(|error| refuse(error.to_string()))?;
         let folder = path.parent().unwrap_or(Path::new("/")).to_owned();
@@ -130,8 +130,8 @@ impl Package {
         fs::create_dir_all(folder)?;
         for (name, content) in &self.files {
             match content {
-                Content::Disk(source) => copy_file(source, &room_for(folder, name)?)?,
-                Content::Program(text) => fs::write(room_for(folder, name)?, text)?,
+                Content::Disk(source) => copy_file(source, &create_parent(folder, name)?)?,
+                Content::Program(text) => fs::write(create_parent(folder, name)?, text)?,
             }
         }
         // Not with_extension, which would make kv-1.toml of kv-1.2.
@@ -142,7 +142,7 @@ impl Package {
 }
 
 /// The path of the file `name` in `folder`. Makes the folders on the way to it.
-pub(crate) fn room_for(folder: &Path, name: impl AsRef<Path>) -> io::Result<PathBuf> {
+pub(crate) fn create_parent(folder: &Path, name: impl AsRef<Path>) -> io::Result<PathBuf> {
     let path = folder.join(name);
     path.parent().map_or(Ok(()), fs::create_dir_all)?;
     Ok(path)
@@ -165,7 +165,7 @@ fn copy_file(source: &Path, path: &Path) -> io::Result<()> {
 /// # Errors
 /// When a file cannot be read or written.
 pub fn copy(files: &[PathBuf], from: &Path, to: &Path) -> io::Result<()> {
-    files.iter().try_for_each(|name| copy_file(&from.join(name), &room_for(to, name)?))
+    files.iter().try_for_each(|name| copy_file(&from.join(name), &create_parent(to, name)?))
 }
 
 /// The files in `folder` that `commands` name, and the `included` ones.
@@ -214,7 +214,7 @@ mod tests {
 
     /// Writes a file. Returns its path.
     fn write(folder: &Path, name: &str, text: &str) -> PathBuf {
-        let path = room_for(folder, name).unwrap();
+        let path = create_parent(folder, name).unwrap();
         fs::write(&path, text).unwrap();
         path
     }

@@ -43,7 +43,7 @@ pub const ALL: [Shipped; 13] = [
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Foreign, Package};
+    use crate::{ExternalSystem, Package};
     use contract::System;
 
     #[test]
@@ -55,7 +55,7 @@ mod tests {
             let named: Vec<String> = package.files().map(|file| file.display().to_string()).collect();
             let files: Vec<&str> = shipped.files.iter().map(|(name, _)| *name).collect();
             assert_eq!(named, files, "the commands of {} name its files", shipped.name);
-            assert!(!Foreign::new(package).summary().is_empty());
+            assert!(!ExternalSystem::new(package).summary().is_empty());
         }
     }
 }

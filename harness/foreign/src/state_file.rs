@@ -5,7 +5,7 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-use nemesis::lab::plain;
+use nemesis::lab::safe_open;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -21,12 +21,13 @@ pub(crate) struct StateFile(File);
 impl StateFile {
     /// Opens the file at `path`, which keeps its state until the first write.
     pub(crate) fn open(path: &Path) -> io::Result<Self> {
-        plain::open_with(path, OpenOptions::new().create(true).write(true)).map(Self)
+        safe_open::open_with(path, OpenOptions::new().create(true).write(true)).map(Self)
     }
 
     /// The state in the file at `path`, if it has one.
     pub(crate) fn read<T: DeserializeOwned>(path: &Path) -> Option<T> {
-        (0..READS_MAX).find_map(|_| serde_json::from_slice(&plain::read_begin(path, BYTES as u64).ok()?).ok())
+        (0..READS_MAX)
+            .find_map(|_| serde_json::from_slice(&safe_open::read_begin(path, BYTES as u64).ok()?).ok())
     }
 
     pub(crate) fn write(&self, state: &impl Serialize) -> io::Result<()> {

@@ -8,10 +8,10 @@ use std::sync::OnceLock;
 use std::time::Duration;
 use std::{fs, io};
 
-use contract::examination::Examiner;
+use contract::log_checker::LogChecker;
 use contract::system::EVENT_LOG;
 use contract::{
-    Addresses, Clients, ClientsConfig, Delivery, FlawNote, LogWitness, NodeProgram, Place, System,
+    Addresses, Clients, ClientsConfig, Delivery, FlawNote, LogObserver, NodeConfig, NodeProgram, System,
 };
 #[cfg(feature = "maelstrom")]
 use contract::{Framed, MessageTotals};
@@ -22,14 +22,17 @@ use replication::NodeId;
 use replication::claims::{Claims, FaultKind, Promise, Spares, Survival};
 
 use crate::Package;
-use crate::client::{CLIENT_LOGS, ForeignClients, Pool};
-use crate::examiner::ForeignExaminer;
+use crate::client::{CLIENT_LOGS, ExternalClients, Pool};
+use crate::log_checker::ExternalLogChecker;
 #[cfg(feature = "maelstrom")]
-use crate::maelstrom::{Hub, MaelstromClients, console, counter, message};
+use crate::maelstrom::{MaelstromClients, Router, console, counter, message};
 use crate::manifest::Protocol;
 use crate::node::assertions;
 use crate::node::output::catch_up;
-use crate::witness::{Durability, ForeignWitness, Leadership};
+use crate::observer::{Durability, ExternalObserver, Leadership};
+
+#[doc(hidden)]
+pub use crate::compat::in_system::*;
 
 /// Faults that every replicated system is expected to survive. A user who expects less leaves them out of `--nemesis`.
 const SURVIVES: &[Survival] = &[
@@ -44,15 +47,15 @@ const SURVIVES: &[Survival] = &[
 
 /// A system that a manifest describes.
 #[derive(Debug)]
-pub struct Foreign {
+pub struct ExternalSystem {
     package: Package,
     claims: Claims,
     /// Connects clients with programs that speak a protocol. Opened when a cluster starts.
     #[cfg(feature = "maelstrom")]
-    hub: OnceLock<Arc<Hub>>,
+    router: OnceLock<Arc<Router>>,
 }
 
-impl Foreign {
+impl ExternalSystem {
     /// The system that `package` describes.
     #[must_use]
     pub fn new(package: Package) -> Self {
@@ -74,13 +77,13 @@ impl Foreign {
             package,
             claims,
             #[cfg(feature = "maelstrom")]
-            hub: OnceLock::new(),
+            router: OnceLock::new(),
         }
     }
 
     /// A node's view of the machine's files: it can write to its data, its assertions and its private folders. Beside its data lie logs, which its servers
     /// can only read.
-    fn files(&self, place: &Place) -> io::Result<Files> {
+    fn files(&self, place: &NodeConfig) -> io::Result<Files> {
         let home = place.data.parent().unwrap_or(&place.data);
         let folder = |path: PathBuf, access| Folder { path: path.clone(), source: path, access };
         let readable = self.package.manifest.readable.iter().cloned().chain([self.folder()]);
@@ -103,7 +106,7 @@ impl Foreign {
     }
 }
 
-impl System for Foreign {
+impl System for ExternalSystem {
     fn name(&self) -> &str {
         &self.package.name
     }
@@ -204,8 +207,8 @@ impl System for Foreign {
         let mut git = Command::new("git");
         git.arg("-C").arg(self.package.folder.as_ref()?);
         git.args(["describe", "--always", "--dirty", "--abbrev=12", "--exclude=*"]);
-        let said = git.output().ok().filter(|output| output.status.success())?.stdout;
-        Some(String::from_utf8_lossy(&said).trim().to_owned()).filter(|commit| !commit.is_empty())
+        let message = git.output().ok().filter(|output| output.status.success())?.stdout;
+        Some(String::from_utf8_lossy(&message).trim().to_owned()).filter(|commit| !commit.is_empty())
     }
 
     fn save(&self, folder: &Path) -> io::Result<Option<PathBuf>> {
@@ -220,13 +223,13 @@ impl System for Foreign {
         #[cfg(feature = "maelstrom")]
         if let Some(Protocol::Maelstrom) = self.package.manifest.protocol {
             let settings = &self.package.manifest.maelstrom;
-            self.hub.get_or_init(|| Hub::open(addresses, settings.topology));
+            self.router.get_or_init(|| Router::open(addresses, settings.topology));
             console::follow(settings, addresses, folder);
         }
         name_hosts(&hosts)
     }
 
-    fn node_program(&self, node: NodeId, place: &Place) -> io::Result<NodeProgram> {
+    fn node_program(&self, node: NodeId, place: &NodeConfig) -> io::Result<NodeProgram> {
         let manifest = self.package.path.clone().unwrap_or_default();
         let args = place.arguments(vec!["foreign".into(), "--manifest".into(), manifest.into()], node);
         // The node may have a private folder in the place where this program lies.
@@ -236,20 +239,20 @@ impl System for Foreign {
     fn clients(&self, roster: &Roster, addresses: &Addresses, config: ClientsConfig) -> Box<dyn Clients> {
         let (manifest, nodes) = (&self.package.manifest, roster.replicas.clone());
         #[cfg(feature = "maelstrom")]
-        if let Some(hub) = self.hub.get().cloned() {
-            return Box::new(MaelstromClients { hub, nodes, config, timeout: manifest.timeout.0 });
+        if let Some(router) = self.router.get().cloned() {
+            return Box::new(MaelstromClients { router, nodes, config, timeout: manifest.timeout.0 });
         }
         let pool = Arc::new(Pool::new(manifest.clone(), addresses.clone(), self.folder()));
-        Box::new(ForeignClients { config, nodes, pool })
+        Box::new(ExternalClients { config, nodes, pool })
     }
 
-    fn witness(&self, roster: &Roster) -> Box<dyn LogWitness> {
+    fn witness(&self, roster: &Roster) -> Box<dyn LogObserver> {
         let manifest = &self.package.manifest;
         let leadership = if manifest.primary.is_some() { Leadership::Known } else { Leadership::Unknown };
         let durability = if manifest.durable { Durability::Durable } else { Durability::Volatile };
         let has_probe = manifest.ready.is_some() || manifest.setup.is_some();
         let protocol = if has_probe { None } else { manifest.protocol };
-        Box::new(ForeignWitness::new(roster, leadership, durability).speaking(protocol))
+        Box::new(ExternalObserver::new(roster, leadership, durability).speaking(protocol))
     }
 
     #[cfg(feature = "maelstrom")]
@@ -278,8 +281,8 @@ impl System for Foreign {
         Some(self.package.folder.as_ref()?.join(CLIENT_LOGS))
     }
 
-    fn examiner(&self, _: &Roster) -> Option<Box<dyn Examiner>> {
-        Some(Box::new(ForeignExaminer::of(&self.package.manifest)))
+    fn examiner(&self, _: &Roster) -> Option<Box<dyn LogChecker>> {
+        Some(Box::new(ExternalLogChecker::of(&self.package.manifest)))
     }
 }
 
@@ -299,8 +302,11 @@ mod tests {
     #[test]
     fn a_readable_directory_must_exist_before_the_start() {
         let manifest = "run = 'a'\nclient = 'b'\nreadable = ['/no/such/directory']";
-        let system =
-            Foreign::new(Package::shipped(&crate::package::Shipped { name: "kv", manifest, files: &[] }));
+        let system = ExternalSystem::new(Package::shipped(&crate::package::Shipped {
+            name: "kv",
+            manifest,
+            files: &[],
+        }));
         let missing = system.missing_program().expect("it cannot run");
         assert!(
             can_isolate().is_err() || missing.contains("/no/such/directory is in `readable`"),

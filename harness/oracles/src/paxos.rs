@@ -25,7 +25,7 @@ mod reads;
 
 use std::time::Duration;
 
-use contract::examination::{InvolvedNodes, RunFacts};
+use contract::log_checker::{InvolvedNodes, RunFacts};
 use histories::{Anomaly, AnomalyKind};
 use systems::group::{CommandId, Members, Response};
 use systems::paxos::{Ballot, Cause, Config, Event, Node, Role, Round};
@@ -203,16 +203,16 @@ impl Oracle<Node> for PaxosOracle {
         }
     }
 
-    fn involved_nodes(&self, hindsight: &RunFacts<'_>) -> Vec<InvolvedNodes> {
-        self.findings.involved_nodes(hindsight)
+    fn involved_nodes(&self, run_facts: &RunFacts<'_>) -> Vec<InvolvedNodes> {
+        self.findings.involved_nodes(run_facts)
     }
 
-    fn conclude(&self, hindsight: &RunFacts<'_>) -> Vec<Anomaly> {
-        let mut anomalies = self.findings.anomalies(hindsight);
-        anomalies.extend(self.requests.conclude(hindsight));
-        anomalies.extend(self.log.catch_up.conclude(hindsight));
-        anomalies.extend(self.leader_changes.conclude(hindsight));
-        anomalies.extend(self.chatter(hindsight));
+    fn conclude(&self, run_facts: &RunFacts<'_>) -> Vec<Anomaly> {
+        let mut anomalies = self.findings.anomalies(run_facts);
+        anomalies.extend(self.requests.conclude(run_facts));
+        anomalies.extend(self.log.catch_up.conclude(run_facts));
+        anomalies.extend(self.leader_changes.conclude(run_facts));
+        anomalies.extend(self.chatter(run_facts));
         anomalies
     }
 }

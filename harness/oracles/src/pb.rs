@@ -21,7 +21,7 @@ mod succession;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use contract::examination::{InvolvedNodes, RunFacts};
+use contract::log_checker::{InvolvedNodes, RunFacts};
 use histories::{Anomaly, AnomalyKind};
 use systems::group::CommandId;
 use systems::pb::{Config, Event, Node, Response, Role, ViewNumber};
@@ -87,8 +87,8 @@ impl PbOracle {
     }
 
     /// Whether the view service received too many pings.
-    fn chatter(&self, hindsight: &RunFacts<'_>) -> Option<Anomaly> {
-        let traffic = hindsight.traffic.as_ref()?;
+    fn chatter(&self, run_facts: &RunFacts<'_>) -> Option<Anomaly> {
+        let traffic = run_facts.traffic.as_ref()?;
         let pings = traffic.sent.get("Ping").copied().unwrap_or(0);
         let intervals = (traffic.within.as_nanos() / self.ping_interval.as_nanos().max(1)) as u64 + 1;
         let restarts = (self.instances.len() as u64).saturating_sub(self.servers);
@@ -152,15 +152,15 @@ impl Oracle<Node> for PbOracle {
         }
     }
 
-    fn involved_nodes(&self, hindsight: &RunFacts<'_>) -> Vec<InvolvedNodes> {
-        self.findings.involved_nodes(hindsight)
+    fn involved_nodes(&self, run_facts: &RunFacts<'_>) -> Vec<InvolvedNodes> {
+        self.findings.involved_nodes(run_facts)
     }
 
-    fn conclude(&self, hindsight: &RunFacts<'_>) -> Vec<Anomaly> {
-        let mut anomalies = self.findings.anomalies(hindsight);
-        anomalies.extend(self.requests.conclude(hindsight));
-        anomalies.extend(self.succession.view_changes.conclude(hindsight));
-        anomalies.extend(self.chatter(hindsight));
+    fn conclude(&self, run_facts: &RunFacts<'_>) -> Vec<Anomaly> {
+        let mut anomalies = self.findings.anomalies(run_facts);
+        anomalies.extend(self.requests.conclude(run_facts));
+        anomalies.extend(self.succession.view_changes.conclude(run_facts));
+        anomalies.extend(self.chatter(run_facts));
         anomalies
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use contract::Lifetime;
-use contract::examination::{FINDINGS_PER_KIND_MAX, RunFacts};
+use contract::log_checker::{FINDINGS_PER_KIND_MAX, RunFacts};
 use histories::history::Ending;
 use histories::{Anomaly, AnomalyKind, Function, Operation, Process, plain};
 use systems::group::CommandId;
@@ -83,32 +83,32 @@ impl<P: Copy + PartialEq + Display> Requests<P> {
     }
 
     /// Compares what the nodes did with what the clients saw.
-    pub(super) fn conclude(&self, hindsight: &RunFacts<'_>) -> Vec<Anomaly> {
-        if hindsight.clients != Lifetime::Process {
+    pub(super) fn conclude(&self, run_facts: &RunFacts<'_>) -> Vec<Anomaly> {
+        if run_facts.clients != Lifetime::Process {
             return Vec::new();
         }
-        let early = requests(hindsight).filter_map(|(id, op)| self.answered_early(id, &op, hindsight));
-        let twice = requests(hindsight).filter_map(|(id, op)| self.applied_twice(id, &op, hindsight));
+        let early = requests(run_facts).filter_map(|(id, op)| self.answered_early(id, &op, run_facts));
+        let twice = requests(run_facts).filter_map(|(id, op)| self.applied_twice(id, &op, run_facts));
         [first_different(early), first_different(twice)].concat()
     }
 
     /// Whether a client received an answer before any node had executed its request.
-    fn answered_early(&self, id: CommandId, op: &Operation<'_>, hindsight: &RunFacts<'_>) -> Option<Anomaly> {
+    fn answered_early(&self, id: CommandId, op: &Operation<'_>, run_facts: &RunFacts<'_>) -> Option<Anomaly> {
         let answered = matches!(op.ending, Ending::Ok(_)).then_some(op.completed)??;
-        let answered = hindsight.began_ns + answered.0;
+        let answered = run_facts.began_ns + answered.0;
         let first = self.executed.get(&id).map(|executed| executed.first);
         if first.is_some_and(|first| first.t <= answered) {
             return None;
         }
-        let under_way = hindsight.began_ns + op.call.0..=answered;
+        let under_way = run_facts.began_ns + op.call.0..=answered;
         if self.unlogged.iter().any(|t| under_way.contains(t)) {
             return None;
         }
         let executed = match first {
-            Some(Execution { t, node, .. }) => format!("{node} was the first, at {}", time(t, hindsight)),
+            Some(Execution { t, node, .. }) => format!("{node} was the first, at {}", time(t, run_facts)),
             None => "no node ever did".to_owned(),
         };
-        let (operation_name, answered) = (name(op), time(answered, hindsight));
+        let (operation_name, answered) = (name(op), time(answered, run_facts));
         let by = op.node.map_or_else(String::new, |node| format!(" by {node}"));
         let sentence = format!(
             "{operation_name} was answered{by} at {answered} before any node had executed it: {executed}"
@@ -117,10 +117,10 @@ impl<P: Copy + PartialEq + Display> Requests<P> {
     }
 
     /// Whether a write took effect at two positions.
-    fn applied_twice(&self, id: CommandId, op: &Operation<'_>, hindsight: &RunFacts<'_>) -> Option<Anomaly> {
+    fn applied_twice(&self, id: CommandId, op: &Operation<'_>, run_facts: &RunFacts<'_>) -> Option<Anomaly> {
         let [Some(first), Some(second)] = self.executed.get(&id)?.effects else { return None };
         let effect = |Execution { t, node, position }: Execution<P>| {
-            format!("{} {position} (by {node} at {})", self.noun, time(t, hindsight))
+            format!("{} {position} (by {node} at {})", self.noun, time(t, run_facts))
         };
         let writes = !matches!(op.f, Function::Read | Function::Get);
         writes.then(|| {
@@ -141,9 +141,9 @@ fn first_different(anomalies: impl Iterator<Item = Anomaly>) -> Vec<Anomaly> {
 }
 
 /// All operations with the number that the client's session gave them. Each process counts from 1.
-fn requests<'a>(hindsight: &'a RunFacts<'_>) -> impl Iterator<Item = (CommandId, Operation<'a>)> {
+fn requests<'a>(run_facts: &'a RunFacts<'_>) -> impl Iterator<Item = (CommandId, Operation<'a>)> {
     let mut counts: BTreeMap<Process, u64> = BTreeMap::new();
-    hindsight.history.operations().iter().map(move |operation| {
+    run_facts.history.operations().iter().map(move |operation| {
         let count = counts.entry(operation.process).or_default();
         *count += 1;
         (CommandId { client: ClientId(operation.process.0), number: RequestNumber(*count) }, operation)

@@ -30,7 +30,7 @@ mod reports;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use contract::examination::{InvolvedNodes, RunFacts};
+use contract::log_checker::{InvolvedNodes, RunFacts};
 use histories::{Anomaly, AnomalyKind};
 use systems::group::{CommandId, Epoch, Members, Response};
 use systems::server::EventLine;
@@ -298,15 +298,15 @@ impl Oracle<Node<KeyValue>> for VrOracle {
         }
     }
 
-    fn involved_nodes(&self, hindsight: &RunFacts<'_>) -> Vec<InvolvedNodes> {
-        self.findings.involved_nodes(hindsight)
+    fn involved_nodes(&self, run_facts: &RunFacts<'_>) -> Vec<InvolvedNodes> {
+        self.findings.involved_nodes(run_facts)
     }
 
-    fn conclude(&self, hindsight: &RunFacts<'_>) -> Vec<Anomaly> {
-        let mut anomalies = self.findings.anomalies(hindsight);
-        anomalies.extend(self.requests.conclude(hindsight));
-        anomalies.extend(self.applied.catch_up.conclude(hindsight));
-        anomalies.extend(self.view_changes.conclude(hindsight));
+    fn conclude(&self, run_facts: &RunFacts<'_>) -> Vec<Anomaly> {
+        let mut anomalies = self.findings.anomalies(run_facts);
+        anomalies.extend(self.requests.conclude(run_facts));
+        anomalies.extend(self.applied.catch_up.conclude(run_facts));
+        anomalies.extend(self.view_changes.conclude(run_facts));
         anomalies
     }
 }

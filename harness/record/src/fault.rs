@@ -206,7 +206,7 @@ mod tests {
 
     #[test]
     fn a_partition_is_told_by_what_it_did() {
-        let check = |nodes: &[NodeId], effect: Effect, label: &str, told: &str| {
+        let check = |nodes: &[NodeId], effect: Effect, label: &str, text: &str| {
             let fault = FaultRecord {
                 family: "partition".to_owned(),
                 fault: "primaries".to_owned(),
@@ -216,7 +216,7 @@ mod tests {
                 ..FaultRecord::default()
             };
             assert_eq!(fault.label(), label);
-            assert_eq!(fault.sentence(), format!("from 0.000 s to 1.500 s, {told} (as named)"));
+            assert_eq!(fault.sentence(), format!("from 0.000 s to 1.500 s, {text} (as named)"));
         };
         let [n1, n2, n3] = [1, 2, 3].map(NodeId::replica);
         check(&[n3], Effect::CutOff(vec![n1, n2]), "n3 cut off", "n3 was cut off from n1, n2");

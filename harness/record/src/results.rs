@@ -1,11 +1,16 @@
 //! `results.json`: the judgement of a run, in a format that scripts rely on.
 
 mod counts;
+pub mod cycle;
 mod decision;
-mod earlier;
 mod gap;
 mod involved_nodes;
+pub mod latency;
+mod legacy;
+pub(crate) mod naming;
+pub mod net;
 mod property;
+pub mod stable_latency;
 mod unjudged;
 
 use std::collections::BTreeMap;
@@ -18,19 +23,23 @@ use histories::{Anomaly, AnomalyKind, Verdict};
 use replication::NodeId;
 use serde::{Deserialize, Serialize};
 
+use crate::Story;
 use crate::counted;
-use crate::cycle::Cycle;
 use crate::fault::FaultRecord;
-use crate::latency::Latency;
-use crate::net::Net;
-use crate::stable_latency::StableLatencies;
-use crate::{Story, files};
+use crate::results::cycle::Cycle;
+use crate::results::latency::Latency;
+use crate::results::net::Net;
+use crate::results::stable_latency::StableLatencies;
+use crate::store::files;
 
 pub use counts::{DeliveryCounts, OkCount, OpCounts, OutcomeCounts, Refused};
-pub use decision::{Cause, Decision};
+pub use decision::{Cause, VerdictKind};
 pub use gap::Gap;
 pub use involved_nodes::InvolvedNodes;
 pub use property::{Property, PropertyKind, PropertyStatus};
+
+#[doc(hidden)]
+pub use crate::compat::in_results::*;
 
 /// Version of the format.
 pub const FORMAT: u32 = 1;
@@ -65,7 +74,7 @@ pub struct Results {
     /// The commit of the system, if it is not part of the program.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub system_commit: Option<String>,
-    pub verdict: Decision,
+    pub verdict: VerdictKind,
     /// Why the run is not valid.
     pub cause: Option<Cause>,
     /// The cause in one sentence.
@@ -111,7 +120,7 @@ pub struct Results {
     pub longest_unavailable_of: Option<String>,
     /// The longest time without an answer for a single client or key, if it is notably longer.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub longest_alone: Option<OutageAlone>,
+    pub longest_alone: Option<PartialOutage>,
     /// The longest outage while a quorum was connected. `None` where the system names no quorum.
     pub longest_silence_in_touch_ns: Option<u64>,
     /// Number of log positions that each node had applied at the end, if the workload waits for the nodes to catch up.
@@ -171,7 +180,7 @@ impl NodeExit {
 
 /// The outage of a single client or key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OutageAlone {
+pub struct PartialOutage {
     /// `client 3`, `key k7` or `operation transfer`.
     pub of: String,
     pub ns: u64,
@@ -182,7 +191,7 @@ pub struct OutageAlone {
 #[serde(default)]
 pub struct CheckerResult {
     pub name: String,
-    pub verdict: Decision,
+    pub verdict: VerdictKind,
     /// How long it took, in milliseconds.
     pub ms: f64,
     /// Number of keys it checked; for the oracles, number of events.
@@ -221,7 +230,7 @@ impl Results {
     /// The gaps that are worth showing. What an invalid run did not reach is beside the point.
     #[must_use]
     pub fn gaps(&self) -> &[Gap] {
-        if self.verdict == Decision::Invalid { &[] } else { &self.not_exercised }
+        if self.verdict == VerdictKind::Invalid { &[] } else { &self.not_exercised }
     }
 
     /// Length of the run, without setup and judging.
@@ -234,9 +243,9 @@ impl Results {
     #[must_use]
     pub fn to_verdict(&self) -> Verdict {
         match self.verdict {
-            Decision::Valid => Verdict::Valid,
-            Decision::Unknown => Verdict::Unknown(self.reason.clone().unwrap_or_default()),
-            Decision::Invalid => Verdict::Invalid(self.anomalies.clone()),
+            VerdictKind::Valid => Verdict::Valid,
+            VerdictKind::Unknown => Verdict::Unknown(self.reason.clone().unwrap_or_default()),
+            VerdictKind::Invalid => Verdict::Invalid(self.anomalies.clone()),
         }
     }
 

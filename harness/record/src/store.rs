@@ -1,5 +1,12 @@
 //! The store: one folder for each run, and `latest` links. All files are readable without this program.
 
+pub mod dedup;
+pub mod file_list;
+pub mod files;
+pub mod layout;
+pub mod node_output;
+pub mod tidy;
+
 use std::ffi::OsString;
 use std::io::{self, BufWriter};
 use std::path::{Path, PathBuf};
@@ -9,7 +16,7 @@ use histories::format::archive_of;
 use jiff::Timestamp;
 use replication::NodeId;
 
-use crate::files::point;
+use crate::store::files::point;
 
 /// In the folder of a run that was shrunk: a link to the run of the smallest case.
 pub const SHRUNK: &str = "shrunk";

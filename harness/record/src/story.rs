@@ -10,6 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::Moment;
 
+#[doc(hidden)]
+pub use crate::compat::in_story::*;
+
 /// A judge may stop after this many findings of one kind. From there on, their number is a lower bound.
 pub const FINDINGS_PER_KIND_MAX: usize = 1_000;
 
@@ -57,7 +60,7 @@ pub struct Story {
 /// Findings of one kind, told by the earliest of them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Finding {
-    pub seen: Seen,
+    pub seen: EvidenceSource,
     pub kind: AnomalyKind,
     /// The earliest, in a sentence.
     pub sentence: String,
@@ -76,7 +79,7 @@ pub struct Finding {
 /// Where it was seen. The first is nearest to the cause.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Seen {
+pub enum EvidenceSource {
     /// The logs of the nodes show it.
     Inside,
     /// The answers that clients got show it.

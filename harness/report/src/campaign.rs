@@ -4,8 +4,8 @@ use std::io;
 use std::path::Path;
 use std::time::SystemTime;
 
-use record::files::{optional, read_json};
-use record::shard::{Counts, Shard};
+use record::aggregate::shard::{Counts, Shard};
+use record::store::files::{optional, read_json};
 use serde::Serialize;
 
 use crate::folder::{is_recent, names};

@@ -137,10 +137,10 @@ impl Event {
             return format!("{}: {}", self.name, values.join(", "));
         }
         let shown = self.fields.iter().filter(|(name, _)| is_shown(name));
-        let told = |(name, value): (&String, _)| {
+        let text = |(name, value): (&String, _)| {
             if TEXTS.contains(&name.as_str()) { brief(value) } else { named(name, value) }
         };
-        let fields: Vec<String> = self.request().into_iter().chain(shown.map(told)).collect();
+        let fields: Vec<String> = self.request().into_iter().chain(shown.map(text)).collect();
         let name = spaced(&self.name);
         if fields.is_empty() { name } else { format!("{name}: {}", fields.join(", ")) }
     }

@@ -5,13 +5,13 @@ use std::time::{Duration, SystemTime};
 use std::{fs, io};
 
 /// A file that was written to within this time belongs to a run or a campaign that is still going on.
-const RUNNING_WITHIN: Duration = Duration::from_secs(15);
+const ACTIVITY_WINDOW: Duration = Duration::from_secs(15);
 
 /// Whether whatever writes to `file` is still going on.
 #[must_use]
 pub fn is_recent(file: &Path, now: SystemTime) -> bool {
     let written = fs::metadata(file).and_then(|file| file.modified());
-    written.is_ok_and(|at| now.duration_since(at).unwrap_or_default() < RUNNING_WITHIN)
+    written.is_ok_and(|at| now.duration_since(at).unwrap_or_default() < ACTIVITY_WINDOW)
 }
 
 /// The names of the folders in `parent`, without links such as `latest`.

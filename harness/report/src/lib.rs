@@ -6,14 +6,15 @@
 //! This crate knows only records, so it works for old runs and for any system. It judges nothing.
 
 mod campaign;
-mod clock;
+mod compat;
 mod event;
 mod explanation;
 mod folder;
-pub mod gauge;
 pub mod index;
+mod legacy_clock;
 pub mod node_log;
 pub mod page;
+pub mod progress_bar;
 pub mod run;
 pub mod story;
 pub mod terminal;
@@ -24,3 +25,6 @@ pub use index::Index;
 pub use page::page;
 pub use run::Run;
 pub use timeline::{Selection, Timeline};
+
+#[doc(hidden)]
+pub use crate::compat::in_root::*;

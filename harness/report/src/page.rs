@@ -12,11 +12,11 @@ use std::path::Path;
 
 use data::Data;
 use record::fault::FaultRecord;
-use record::latency::Speed;
-use record::quoting::html as escaped;
+use record::results::latency::Speed;
 use record::results::{OpCounts, Results};
 use record::store::{ORIGINAL, SHRUNK};
 use record::story::Story;
+use record::text::quoting::html as escaped;
 
 use crate::run::Run;
 
@@ -132,9 +132,9 @@ fn skipped(results: &Results) -> Option<String> {
             *counts.entry(format!("{name}: {reason}")).or_default() += 1;
         }
     }
-    let told = |(skipped, count)| if count == 1 { skipped } else { format!("{skipped} ({count} times)") };
-    let told: Vec<String> = counts.into_iter().map(told).collect();
-    (!told.is_empty()).then(|| told.join("; "))
+    let text = |(skipped, count)| if count == 1 { skipped } else { format!("{skipped} ({count} times)") };
+    let text: Vec<String> = counts.into_iter().map(text).collect();
+    (!text.is_empty()).then(|| text.join("; "))
 }
 
 /// A table with a row for each function, with and without faults.

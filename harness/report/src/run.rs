@@ -8,13 +8,13 @@ use histories::history::{Operation, OperationId};
 use histories::journal::{Header, Index};
 use histories::{History, Verdict};
 use record::Moment;
-use record::files::optional;
 use record::message::Message;
 use record::results::Results;
 use record::store::RunFolder;
-use record::traces::Traces;
+use record::store::files::optional;
+use record::store::node_output::NodeOutput;
 
-use crate::clock;
+use crate::legacy_clock;
 use crate::node_log::NodeLog;
 
 /// A recorded run.
@@ -47,14 +47,14 @@ impl Run {
         let journal = fs_err::read(folder.journal());
         // A run that failed before its first operation has no journal.
         let journal = if results.is_some() { optional(journal)?.unwrap_or_default() } else { journal? };
-        Self::parse(results.as_deref(), &journal, Traces::read(folder.path())?)
+        Self::parse(results.as_deref(), &journal, NodeOutput::read(folder.path())?)
     }
 
     /// The run with these files.
     ///
     /// # Errors
     /// When the journal or the results are malformed.
-    pub fn parse(results: Option<&[u8]>, journal: &[u8], traces: Traces) -> io::Result<Self> {
+    pub fn parse(results: Option<&[u8]>, journal: &[u8], traces: NodeOutput) -> io::Result<Self> {
         let (history, header) = if journal.is_empty() {
             (History::builder().finish(), Header::default())
         } else {
@@ -70,10 +70,10 @@ impl Run {
 
     /// A run whose journal has been parsed already. `concurrency` is the number of clients, 0 if it is unknown.
     #[must_use]
-    pub fn new(results: Results, history: History, concurrency: u64, traces: Traces) -> Self {
-        let Traces { logs, stderr, messages } = traces;
+    pub fn new(results: Results, history: History, concurrency: u64, traces: NodeOutput) -> Self {
+        let NodeOutput { logs, stderr, messages } = traces;
         let is_real = results.world == "real";
-        let estimated = || clock::began_ns(&history, &logs).filter(|_| is_real);
+        let estimated = || legacy_clock::began_ns(&history, &logs).filter(|_| is_real);
         let began_ns = results.began_ns.or_else(estimated).unwrap_or(0);
         let logs = logs.into_iter().map(|(name, text)| NodeLog::new(name, text, began_ns));
         let mut logs: Vec<NodeLog> = logs.collect();
@@ -92,7 +92,7 @@ impl Run {
             Verdict::Invalid(anomalies) => results.anomalies.clone_from(anomalies),
         }
         results.count(&history);
-        Self { title: title.to_owned(), ..Self::new(results, history, 0, Traces::default()) }
+        Self { title: title.to_owned(), ..Self::new(results, history, 0, NodeOutput::default()) }
     }
 
     /// The same run, known to go on. Its files do not tell.

@@ -6,9 +6,9 @@
 mod advice;
 mod findings;
 mod incidents;
+mod leader_terms;
 mod loss;
 mod nodes;
-mod reigns;
 mod suspects;
 
 use std::ops::RangeInclusive;
@@ -18,7 +18,7 @@ use histories::report::text::draw;
 use histories::report::{Band, Scene};
 use record::Moment;
 use record::fault::FaultRecord;
-use record::results::Decision;
+use record::results::VerdictKind;
 use record::story::Story;
 
 use self::findings::Found;
@@ -45,7 +45,8 @@ impl Run {
     #[must_use]
     pub fn story(&self) -> Story {
         let findings = findings::of(self);
-        let mut stories = incidents::of(self, &findings).into_iter().map(|incident| told(self, &incident));
+        let mut stories =
+            incidents::of(self, &findings).into_iter().map(|incident| story_of(self, &incident));
         let Some(first) = stories.next() else {
             let other_faults = self.results.injected().count();
             return Story { headline: without_finding(self), other_faults, ..Story::default() };
@@ -76,7 +77,7 @@ impl Run {
 }
 
 /// The story of one incident. It does not tell what the nodes believed.
-fn told(run: &Run, incident: &Incident<'_>) -> Story {
+fn story_of(run: &Run, incident: &Incident<'_>) -> Story {
     let cause = incident.cause;
     let (meaning, faults) = (cause.finding.kind.meaning(), suspects::of(run, cause));
     let scene = incident.all().find_map(|found| scene(run, found, &faults));
@@ -94,7 +95,7 @@ fn told(run: &Run, incident: &Incident<'_>) -> Story {
         faults: faults.iter().map(|fault| fault.sentence()).collect(),
         fault_ids: scheduled.clone().map(|fault| fault.id).collect(),
         other_faults: run.results.injected().count() - scheduled.count(),
-        primaries: incident.all().find_map(|found| reigns::told(run, found)),
+        primaries: incident.all().find_map(|found| leader_terms::describe(run, found)),
         drawing: scene.as_ref().map(draw).unwrap_or_default(),
         scene,
         ..Story::default()
@@ -103,9 +104,9 @@ fn told(run: &Run, incident: &Incident<'_>) -> Story {
 
 /// The operations that prove `found`, with the faults that led to it and those in `told`. A fault that has nothing to do with it hides more
 /// than it shows.
-fn scene(run: &Run, found: &Found, told: &[&FaultRecord]) -> Option<Scene> {
+fn scene(run: &Run, found: &Found, story_of: &[&FaultRecord]) -> Option<Scene> {
     let own = suspects::of(run, found);
-    let others = told.iter().filter(|fault| own.iter().all(|known| known.id != fault.id));
+    let others = story_of.iter().filter(|fault| own.iter().all(|known| known.id != fault.id));
     let band = |fault: &&FaultRecord| Band {
         name: fault.label(),
         from: Time(fault.begin_ns),
@@ -119,8 +120,8 @@ fn scene(run: &Run, found: &Found, told: &[&FaultRecord]) -> Option<Scene> {
 /// The headline of a run in which nothing was found.
 fn without_finding(run: &Run) -> String {
     match run.results.verdict {
-        Decision::Valid => "Every promise was kept".to_owned(),
-        Decision::Unknown | Decision::Invalid => {
+        VerdictKind::Valid => "Every promise was kept".to_owned(),
+        VerdictKind::Unknown | VerdictKind::Invalid => {
             run.results.reason.as_deref().map_or_else(|| "Nothing could be decided".to_owned(), capitalised)
         }
     }

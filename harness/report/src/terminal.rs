@@ -1,6 +1,6 @@
 //! Text for a terminal: colours for verdicts and evidence, and the only way to standard output.
 
-mod harmless;
+mod sanitize;
 
 use std::io;
 
@@ -8,18 +8,19 @@ use anstyle::{AnsiColor, Style};
 use histories::Anomaly;
 use histories::report::Scene;
 use histories::report::text::{Line, Tone, draw};
-use record::results::Decision;
-use record::{Story, files};
+use record::Story;
+use record::results::VerdictKind;
+use record::store::files;
 use serde::Serialize;
 
-use self::harmless::harmless;
+use self::sanitize::sanitize;
 
 /// Prints `text` for people on standard output, without colours if it is no terminal.
 ///
 /// # Errors
 /// When standard output cannot be written. A closed pipe is no error.
 pub fn print(text: &str) -> io::Result<()> {
-    put_out(&mut anstream::stdout().lock(), &harmless(text))
+    put_out(&mut anstream::stdout().lock(), &sanitize(text))
 }
 
 /// Prints a document for a program, such as a script.
@@ -47,17 +48,17 @@ fn put_out(out: &mut impl io::Write, text: &str) -> io::Result<()> {
 
 /// `VALID`, `INVALID` or `UNKNOWN` in its colour.
 #[must_use]
-pub fn banner(verdict: Decision) -> String {
+pub fn banner(verdict: VerdictKind) -> String {
     coloured(verdict, &verdict.name().to_uppercase())
 }
 
 /// `word` in the colour of a verdict.
 #[must_use]
-pub fn coloured(verdict: Decision, word: &str) -> String {
+pub fn coloured(verdict: VerdictKind, word: &str) -> String {
     let colour = match verdict {
-        Decision::Valid => AnsiColor::Green,
-        Decision::Invalid => AnsiColor::Red,
-        Decision::Unknown => AnsiColor::Yellow,
+        VerdictKind::Valid => AnsiColor::Green,
+        VerdictKind::Invalid => AnsiColor::Red,
+        VerdictKind::Unknown => AnsiColor::Yellow,
     };
     let style = colour.on_default().bold();
     format!("{style}{word}{style:#}")
@@ -65,18 +66,18 @@ pub fn coloured(verdict: Decision, word: &str) -> String {
 
 /// The story of a run with its verdict. Headings are bold.
 #[must_use]
-pub fn story(verdict: Decision, story: &Story) -> String {
+pub fn story(verdict: VerdictKind, story: &Story) -> String {
     story.with_others().map(|story| one_story(verdict, story)).collect::<Vec<_>>().join("\n")
 }
 
-fn one_story(verdict: Decision, story: &Story) -> String {
-    let told = story.above_drawing().to_string();
-    let told = told.lines().map(|line| {
+fn one_story(verdict: VerdictKind, story: &Story) -> String {
+    let text = story.above_drawing().to_string();
+    let text = text.lines().map(|line| {
         let is_heading = !line.is_empty() && !line.starts_with(' ');
         let style = if is_heading { Style::new().bold() } else { Style::new() };
         format!("{style}{line}{style:#}\n")
     });
-    format!("{}  {}", banner(verdict), told.chain(story.drawing.iter().map(drawn)).collect::<String>())
+    format!("{}  {}", banner(verdict), text.chain(story.drawing.iter().map(drawn)).collect::<String>())
 }
 
 /// Describes an anomaly, and draws its `scene`.

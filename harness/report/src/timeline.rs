@@ -108,8 +108,8 @@ fn asked(run: &Run, at: Moment, id: OperationId) -> Line {
         (_, None) => "never answered".to_owned(),
     };
     let by = operation.node.map_or_else(String::new, |node| format!(" by {node}"));
-    let (told, line) = (describe(&run.history, id), Run::journal_line(operation.index));
-    let what = format!("{key}{told}  ({took}{by}, journal line {line})");
+    let (text, line) = (describe(&run.history, id), Run::journal_line(operation.index));
+    let what = format!("{key}{text}  ({took}{by}, journal line {line})");
     Line { at, who: format!("client {}", operation.process), what }
 }
 

@@ -1,9 +1,9 @@
 //! `tribunal campaign`: thousands of runs within a budget, and one verdict. Its parts `plan`, `work` and `merge` are for several machines.
 
-#[cfg(feature = "schedulers")]
-mod engine;
 mod results;
-mod what;
+#[cfg(feature = "schedulers")]
+mod scheduler;
+mod selection;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -14,19 +14,19 @@ use campaign::{CampaignFolder, Plan, history, work};
 use clap::{Args, Subcommand};
 use jiff::Timestamp;
 use record::exit_code::{UNKNOWN, VALID};
-use record::quantity::Count;
-use record::quoting::{path, shell};
-use report::gauge::{Gauge, ProgressMode};
+use record::text::quantity::Count;
+use record::text::quoting::{path, shell};
+use report::progress_bar::{ProgressDisplay, ProgressMode};
 use report::terminal;
 use trials::{Registry, SystemName};
 
-#[cfg(feature = "schedulers")]
-use self::engine::EngineArgs;
 use self::results::ResultArgs;
-pub(super) use self::what::STARTS_MAX;
-use self::what::{Machines, What};
-use super::Refusal;
-use super::console::{Console, Form};
+#[cfg(feature = "schedulers")]
+use self::scheduler::SchedulerArgs;
+pub(super) use self::selection::STARTS_MAX;
+use self::selection::{Machines, Selection};
+use super::CliError;
+use super::output::console::{Console, Form};
 
 /// Where campaigns are kept by default.
 const STORE: &str = "store/campaigns";
@@ -35,7 +35,7 @@ const STORE: &str = "store/campaigns";
 const PROCESSORS_MAX: u64 = 4_096;
 
 /// Time between two plain lines of progress.
-const LINE_EVERY: Duration = Duration::from_secs(10);
+const LINE_INTERVAL: Duration = Duration::from_secs(10);
 /// The most shards.
 const SHARDS_MAX: u64 = 100_000;
 
@@ -51,9 +51,9 @@ pub struct CampaignArgs {
     #[command(subcommand)]
     step: Option<Step>,
     #[command(flatten)]
-    what: What,
+    what: Selection,
     #[command(flatten)]
-    how: How,
+    how: WorkOptions,
     /// Folder in which campaigns are kept
     #[arg(long, default_value = STORE)]
     store: PathBuf,
@@ -78,17 +78,17 @@ enum Step {
     },
     /// Runs all unfinished shards on a cluster, waits, and gives the verdict
     #[cfg(feature = "schedulers")]
-    Submit(EngineArgs),
+    Submit(SchedulerArgs),
     /// Prints the job for a cluster without submitting it
     #[cfg(feature = "schedulers")]
-    Emit(EngineArgs),
+    Emit(SchedulerArgs),
 }
 
 #[derive(Debug, Args)]
 #[command(after_help = "Example: tribunal campaign plan nightly.toml --shards 8 --folder /shared/nightly")]
 struct PlanArgs {
     #[command(flatten)]
-    what: What,
+    what: Selection,
     /// Number of parts
     #[arg(long)]
     shards: Count<SHARDS_MAX>,
@@ -106,12 +106,12 @@ struct WorkArgs {
     #[arg(long)]
     shard: u64,
     #[command(flatten)]
-    how: How,
+    how: WorkOptions,
 }
 
 /// How a machine works on a campaign.
 #[derive(Debug, Args)]
-struct How {
+struct WorkOptions {
     /// Number of simulated runs at a time [default: one for each processor]
     #[arg(long)]
     processors: Option<Count<PROCESSORS_MAX>>,
@@ -125,8 +125,8 @@ impl CampaignArgs {
     pub(super) fn for_flaws(system: &SystemName, flaw: Option<String>, starts: Count<STARTS_MAX>) -> Self {
         Self {
             step: None,
-            what: What::for_flaws(system, flaw, starts),
-            how: How { processors: None, progress: ProgressMode::Auto },
+            what: Selection::for_flaws(system, flaw, starts),
+            how: WorkOptions { processors: None, progress: ProgressMode::Auto },
             store: STORE.into(),
             results: ResultArgs::default(),
         }
@@ -136,7 +136,7 @@ impl CampaignArgs {
     ///
     /// # Errors
     /// When the arguments do not go together, or files cannot be read or written.
-    pub fn execute(self, registry: &Registry) -> Result<u8, Refusal> {
+    pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         match self.step {
             None => self.whole(registry),
             Some(Step::Plan(args)) => args.execute(registry),
@@ -151,7 +151,7 @@ impl CampaignArgs {
         }
     }
 
-    fn whole(self, registry: &Registry) -> Result<u8, Refusal> {
+    fn whole(self, registry: &Registry) -> Result<u8, CliError> {
         let (folder, plan) = self.unfinished(registry)?.map_or_else(|| self.begin(registry), Ok)?;
         let is_finished = self.how.work(&folder, &plan, 0)?;
         let summary = self.results.conclude(&folder, registry)?;
@@ -161,7 +161,7 @@ impl CampaignArgs {
         Ok(summary.exit_code)
     }
 
-    fn begin(&self, registry: &Registry) -> Result<(CampaignFolder, Plan), Refusal> {
+    fn begin(&self, registry: &Registry) -> Result<(CampaignFolder, Plan), CliError> {
         let folder = CampaignFolder::create_in(&self.store, Timestamp::now())?;
         // Mistakes in the arguments leave no folder behind.
         let plan = self
@@ -173,7 +173,7 @@ impl CampaignArgs {
     }
 
     /// The last campaign, if it was planned in the same way by the same program, and interrupted.
-    fn unfinished(&self, registry: &Registry) -> Result<Option<(CampaignFolder, Plan)>, Refusal> {
+    fn unfinished(&self, registry: &Registry) -> Result<Option<(CampaignFolder, Plan)>, CliError> {
         let goals = self.what.goals(registry)?;
         let Some(folder) = CampaignFolder::latest_in(&self.store) else { return Ok(None) };
         // A folder without a plan was never begun.
@@ -198,9 +198,9 @@ impl CampaignArgs {
 }
 
 impl PlanArgs {
-    fn execute(self, registry: &Registry) -> Result<u8, Refusal> {
+    fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         if self.folder.join("plan.json").exists() {
-            return Err(Refusal::arguments(format!("{} has a campaign already", self.folder.display())));
+            return Err(CliError::arguments(format!("{} has a campaign already", self.folder.display())));
         }
         fs_err::create_dir_all(&self.folder)?;
         let folder = CampaignFolder::at(&self.folder);
@@ -216,18 +216,18 @@ impl PlanArgs {
 }
 
 impl WorkArgs {
-    fn execute(self, registry: &Registry) -> Result<u8, Refusal> {
+    fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         let folder = CampaignFolder::at(&self.folder);
-        let plan = folder.plan().map_err(Refusal::arguments)?;
+        let plan = folder.plan().map_err(CliError::arguments)?;
         if plan.shards <= self.shard {
-            return Err(Refusal::arguments(format!(
+            return Err(CliError::arguments(format!(
                 "there is no shard {}: the campaign has {}, from 0 on",
                 self.shard, plan.shards
             )));
         }
         let program = Program::this()?;
         if plan.program != program {
-            return Err(Refusal::arguments(format!(
+            return Err(CliError::arguments(format!(
                 "the campaign was planned by another build, of commit {}; this one is of commit {}",
                 plan.program.commit, program.commit
             )));
@@ -235,7 +235,7 @@ impl WorkArgs {
         // Otherwise every run would fail, and the shard would be finished.
         for cell in &plan.goals.cells {
             let missing =
-                |refusal| Refusal::arguments(format!("this machine cannot run {}: {refusal}", cell.name()));
+                |error| CliError::arguments(format!("this machine cannot run {}: {error}", cell.name()));
             cell.settings.template(registry).map_err(missing)?;
         }
         let is_finished = self.how.work(&folder, &plan, self.shard)?;
@@ -243,11 +243,11 @@ impl WorkArgs {
     }
 }
 
-impl How {
+impl WorkOptions {
     /// Works on a shard. Returns whether it is finished.
-    fn work(&self, folder: &CampaignFolder, plan: &Plan, shard: u64) -> Result<bool, Refusal> {
+    fn work(&self, folder: &CampaignFolder, plan: &Plan, shard: u64) -> Result<bool, CliError> {
         let workers = self.processors.map_or_else(processors, Count::size);
-        let gauge = Gauge::with_lines(self.progress, Duration::ZERO, LINE_EVERY);
-        Ok(work::execute(folder, plan, shard, workers, &mut Console::new(gauge, Form::Text))?)
+        let display = ProgressDisplay::with_lines(self.progress, Duration::ZERO, LINE_INTERVAL);
+        Ok(work::execute(folder, plan, shard, workers, &mut Console::new(display, Form::Text))?)
     }
 }

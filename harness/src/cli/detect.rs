@@ -1,10 +1,10 @@
 //! `tribunal detect`: the earlier name of `tribunal campaign` with a known bug.
 
 use clap::Args;
-use record::quantity::Count;
+use record::text::quantity::Count;
 use trials::{Registry, SystemName};
 
-use super::Refusal;
+use super::CliError;
 use super::campaign::{CampaignArgs, STARTS_MAX};
 
 /// Which bugs to search for.
@@ -28,7 +28,7 @@ impl DetectArgs {
     ///
     /// # Errors
     /// When there is no such system or bug.
-    pub fn execute(self, registry: &Registry) -> Result<u8, Refusal> {
+    pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         CampaignArgs::for_flaws(&self.system, self.flaw, self.starts).execute(registry)
     }
 }

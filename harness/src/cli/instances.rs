@@ -13,13 +13,13 @@ use systems::paxos::instances::{INSTANCE_BYTES, InstanceConfig, InstanceEvent, I
 use systems::paxos::{Config, Turn};
 use systems::server::{BootArgs, EventFormat, Listen, ServeOptions, serve_with_options};
 
-use crate::cli::Refusal;
+use crate::cli::CliError;
 
 /// A follower replaces a leader that is silent for this fraction of its turn.
-const PATIENCES_PER_TURN: u32 = 4;
+const TIMEOUTS_PER_TURN: u32 = 4;
 
 /// Number of heartbeats that a leader sends in that time.
-const BEATS_PER_PATIENCE: u32 = 5;
+const HEARTBEATS_PER_TIMEOUT: u32 = 5;
 
 /// A node runs on for this time after the last proposal, so that all nodes catch up.
 const SETTLE: Duration = Duration::from_secs(2);
@@ -71,13 +71,13 @@ impl InstanceArgs {
     ///
     /// # Errors
     /// If it cannot start, or its disk fails.
-    pub(super) fn run(&self) -> Result<u8, Refusal> {
-        trials::node_command::log_to_stderr();
+    pub(super) fn run(&self) -> Result<u8, CliError> {
+        trials::runner::node_command::log_to_stderr();
         let rank = self.rank;
         let peers = self.peers()?;
         let log = self.folder.join(format!("instancelog{rank}.log"));
         // A restarted node writes its whole log again.
-        record::files::optional(fs::remove_file(&log))?;
+        record::store::files::optional(fs::remove_file(&log))?;
         let node = name(rank);
         let boot = BootArgs { node, seed: u64::from(rank) };
         let listen = Listen { address: peers[&node], peers };
@@ -86,7 +86,7 @@ impl InstanceArgs {
             ServeOptions { event_format: EventFormat::Own(line), lasts: Some(config.proposes_for + SETTLE) };
         let data = self.folder.join(format!("rank{rank}"));
         serve_with_options::<InstanceNode>(&config, boot, listen, &data, &log, options)
-            .map_err(Refusal::harness)?;
+            .map_err(CliError::harness)?;
         Ok(0)
     }
 
@@ -97,13 +97,13 @@ impl InstanceArgs {
             Some(Pressure::High) => (1, 10_000, 5),
         };
         let lasts = Duration::from_secs(self.timeout.unwrap_or(timeout_s).max(1));
-        let patience = lasts / PATIENCES_PER_TURN;
+        let timeout = lasts / TIMEOUTS_PER_TURN;
         let turn = Turn { lasts, commands_max: self.interval.unwrap_or(interval) };
         InstanceConfig {
             log: Config {
-                patience,
+                patience: timeout,
                 patience_max: lasts,
-                beat_interval: patience / BEATS_PER_PATIENCE,
+                beat_interval: timeout / HEARTBEATS_PER_TIMEOUT,
                 turn: Some(turn),
                 ..Config::new((0..self.ranks).map(name).collect())
             },
@@ -112,16 +112,16 @@ impl InstanceArgs {
         }
     }
 
-    fn peers(&self) -> Result<BTreeMap<NodeId, SocketAddr>, Refusal> {
+    fn peers(&self) -> Result<BTreeMap<NodeId, SocketAddr>, CliError> {
         if self.ranks <= self.rank {
             let last = self.ranks.saturating_sub(1);
-            return Err(Refusal::arguments(format!("--rank {}: ranks go from 0 to {last}", self.rank)));
+            return Err(CliError::arguments(format!("--rank {}: ranks go from 0 to {last}", self.rank)));
         }
         let address = |rank: u16| {
             let port = rank.checked_mul(PORT_STEP).and_then(|above| self.base_port.checked_add(above));
-            let refusal =
+            let error =
                 format!("--base-port {}: the port of rank {rank} would be above 65535", self.base_port);
-            let port = port.ok_or(Refusal::arguments(refusal))?;
+            let port = port.ok_or(CliError::arguments(error))?;
             Ok((name(rank), SocketAddr::from((Ipv4Addr::LOCALHOST, port))))
         };
         (0..self.ranks).map(address).collect()

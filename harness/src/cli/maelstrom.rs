@@ -12,17 +12,17 @@ use foreign::maelstrom::check_names;
 use histories::plain;
 use nemesis::profile::SPLITS;
 use record::exit_code::{VALID, worse};
-use record::quantity::{Count, DURATION_MAX, Rate};
-use report::gauge::ProgressMode;
+use record::text::quantity::{Count, DURATION_MAX, Rate};
+use report::progress_bar::ProgressMode;
 use toml::{Table, toml};
-use trials::consistency::Consistency;
+use trials::config::consistency::Consistency;
+use trials::config::settings::{Concurrency, SettingsError};
+use trials::config::test::{KEYS_MAX, NODES_MAX, OPS_PER_KEY_MAX, TXN_LENGTH_MAX};
 use trials::generator::Load;
-use trials::own::SHIPPED;
-use trials::settings::{Concurrency, SettingsError};
-use trials::test::{KEYS_MAX, NODES_MAX, OPS_PER_KEY_MAX, TXN_LENGTH_MAX};
+use trials::workload::custom::SHIPPED;
 use trials::{Registry, Settings};
 
-use super::Refusal;
+use super::CliError;
 use super::run::{RUNS_MAX, RunArgs};
 
 /// Where the files of the system and of its workload are, in the store. They lie deeper than runs, so that none is taken for one.
@@ -173,7 +173,7 @@ struct JepsenArgs {
 }
 
 impl JepsenArgs {
-    fn refuse(&self) -> Result<(), Refusal> {
+    fn refuse(&self) -> Result<(), CliError> {
         let no_ssh = "the nodes run on this machine, without SSH";
         let options = [
             ("username", self.username.is_some(), no_ssh),
@@ -185,7 +185,7 @@ impl JepsenArgs {
         ];
         match options.into_iter().find(|(_, is_given, _)| *is_given) {
             Some((name, _, reason)) => {
-                Err(Refusal::arguments(format!("--{name} is not supported: {reason}")))
+                Err(CliError::arguments(format!("--{name} is not supported: {reason}")))
             }
             None => Ok(()),
         }
@@ -208,7 +208,7 @@ impl MaelstromArgs {
     ///
     /// # Errors
     /// When there is no such program, the store cannot be written, or the arguments contradict each other.
-    pub fn execute(self, registry: &Registry) -> Result<u8, Refusal> {
+    pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         let Command::Test(test) = self.command;
         test.jepsen.refuse()?;
         let files = test.write_files()?;
@@ -260,8 +260,8 @@ impl TestArgs {
     }
 
     /// The promises to test, each in a run of its own.
-    fn consistencies(&self) -> Result<Vec<Consistency>, Refusal> {
-        let refuse = |reason| Refusal::arguments(format!("--consistency-models: {reason}"));
+    fn consistencies(&self) -> Result<Vec<Consistency>, CliError> {
+        let refuse = |reason| CliError::arguments(format!("--consistency-models: {reason}"));
         let wanted = models::parse(&self.consistency_models).map_err(refuse)?;
         if wanted.is_empty() || !self.has_keys() {
             return Ok(vec![Consistency::default()]);
@@ -309,8 +309,8 @@ impl TestArgs {
     }
 
     /// Writes the manifest and the workload. `replay` reads them again, so other tests must never change them.
-    fn write_files(&self) -> Result<Files, Refusal> {
-        let unusable = |error| Refusal::arguments(format!("--bin {}: {error}", self.bin.display()));
+    fn write_files(&self) -> Result<Files, CliError> {
+        let unusable = |error| CliError::arguments(format!("--bin {}: {error}", self.bin.display()));
         let program = executable(&self.bin).map_err(unusable)?;
         let manifest = self.manifest(&program)?.to_string();
         let name = format!("{}.toml", program.file_stem().unwrap_or_default().to_string_lossy());
@@ -322,22 +322,22 @@ impl TestArgs {
     }
 
     /// The names that the options give the nodes. Empty if they are numbered from `n0`.
-    fn names(&self) -> Result<Vec<String>, Refusal> {
+    fn names(&self) -> Result<Vec<String>, CliError> {
         if self.node_count.is_some() {
             return Ok(Vec::new());
         }
         let mut names: Vec<String> = self.nodes.iter().map(|name| name.trim().to_owned()).collect();
         if let Some(path) = &self.nodes_file {
             let refuse =
-                |reason: String| Refusal::arguments(format!("--nodes-file {}: {reason}", path.display()));
-            let text = nemesis::mistake::read(path).map_err(|error| refuse(error.to_string()))?;
+                |reason: String| CliError::arguments(format!("--nodes-file {}: {reason}", path.display()));
+            let text = nemesis::toml_error::read(path).map_err(|error| refuse(error.to_string()))?;
             names.extend(text.trim_start_matches('\u{feff}').split_whitespace().map(str::to_owned));
             if names.is_empty() {
                 return Err(refuse("it names no node".to_owned()));
             }
         }
         if NODES_MAX < names.len() as u64 {
-            return Err(Refusal::arguments(format!(
+            return Err(CliError::arguments(format!(
                 "--nodes: {} nodes are too many: the most is {NODES_MAX}",
                 names.len()
             )));
@@ -350,7 +350,7 @@ impl TestArgs {
     }
 
     /// Such programs keep everything in memory, and need not survive the death of a node.
-    fn manifest(&self, program: &Path) -> Result<Table, Refusal> {
+    fn manifest(&self, program: &Path) -> Result<Table, CliError> {
         let here = std::env::current_dir()?;
         let arguments = self.arguments.iter().map(|word| argument(word, &here));
         let run = ["exec".to_owned(), quote(&program.to_string_lossy())]
@@ -439,7 +439,7 @@ fn quote(word: &str) -> String {
 }
 
 /// What `--workload` is for one of Maelstrom's workloads. One that is a file is written to `folder`.
-fn workload(wanted: &str, folder: &Path) -> Result<String, Refusal> {
+fn workload(wanted: &str, folder: &Path) -> Result<String, CliError> {
     let (_, name) = WORKLOADS.into_iter().find(|(theirs, _)| *theirs == wanted).expect("it was parsed");
     let Some(shipped) = SHIPPED.iter().find(|shipped| shipped.name == name) else {
         return Ok(name.to_owned());
@@ -448,13 +448,13 @@ fn workload(wanted: &str, folder: &Path) -> Result<String, Refusal> {
 }
 
 /// Writes `files` to a directory in `folder` that is named after their names and texts. Returns the path of the first.
-fn write(folder: &Path, files: &[(&str, &str)]) -> Result<String, Refusal> {
+fn write(folder: &Path, files: &[(&str, &str)]) -> Result<String, CliError> {
     let mut hasher = DefaultHasher::new();
     files.hash(&mut hasher);
     let directory = folder.join(format!("{:016x}", hasher.finish()));
     fs_err::create_dir_all(&directory)?;
     for (name, text) in files {
-        record::files::write(&directory.join(name), text)?;
+        record::store::files::write(&directory.join(name), text)?;
     }
     Ok(directory.join(files[0].0).display().to_string())
 }

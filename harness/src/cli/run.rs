@@ -4,14 +4,14 @@ use std::path::PathBuf;
 
 use campaign::series::Series;
 use clap::Args;
-use record::quantity::Count;
 use record::store::Store;
-use report::gauge::{Gauge, ProgressMode};
-use trials::settings::NO_PACKETS;
+use record::text::quantity::Count;
+use report::progress_bar::{ProgressDisplay, ProgressMode};
+use trials::config::settings::NO_PACKETS;
 use trials::{Registry, RunOptions, Settings};
 
-use super::Refusal;
-use super::console::{Console, Form};
+use super::CliError;
+use super::output::console::{Console, Form};
 
 /// The most runs of one command.
 pub(super) const RUNS_MAX: u64 = 1_000_000_000;
@@ -43,13 +43,13 @@ impl RunArgs {
     ///
     /// # Errors
     /// When the arguments contradict each other, or the machine cannot run trials. No run has started then.
-    pub fn execute(self, registry: &Registry) -> Result<u8, Refusal> {
+    pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         let template = self.settings.template(registry)?;
         // A mistake in the settings is reported once, not by each run.
         template.case(template.test.seed, 0)?;
         let count = self.test_count.get();
         let options = RunOptions { progress: self.progress(), pcap: self.settings.pcap };
-        let mut console = Console::new(Gauge::new(options.progress), self.form());
+        let mut console = Console::new(ProgressDisplay::new(options.progress), self.form());
         let series =
             Series { template, settings: self.settings, count, store: Store::at(self.store), options };
         let totals = series.run(&mut console)?;
@@ -77,6 +77,6 @@ impl RunArgs {
 }
 
 /// Refuses `--pcap`, because simulated messages never become packets.
-pub(super) fn check_for_simulation(options: RunOptions) -> Result<(), Refusal> {
-    if options.pcap { Err(Refusal::arguments(NO_PACKETS)) } else { Ok(()) }
+pub(super) fn check_for_simulation(options: RunOptions) -> Result<(), CliError> {
+    if options.pcap { Err(CliError::arguments(NO_PACKETS)) } else { Ok(()) }
 }

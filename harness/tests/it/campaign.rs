@@ -6,9 +6,9 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 use campaign::CampaignFolder;
-use record::outcome::Outcome;
+use record::aggregate::outcome::Outcome;
+use record::aggregate::shard::{Counts, FailingRun, Finding, Shard};
 use record::results::Cause;
-use record::shard::{Counts, Finding, Found, Shard};
 
 use crate::home::{Ended, Home, contains, items, text};
 
@@ -29,7 +29,7 @@ runs = 24
 #[derive(Debug, PartialEq)]
 struct Runs {
     cells: Vec<Counts>,
-    seeds: Vec<(String, BTreeSet<Found>)>,
+    seeds: Vec<(String, BTreeSet<FailingRun>)>,
 }
 
 fn runs(home: &Home, folder: &str) -> Runs {
@@ -253,8 +253,8 @@ fn junit_has_an_error_exactly_if_the_campaign_fails() {
 
 #[test]
 fn known_bugs_that_are_found_for_the_same_reason_count_as_one() {
-    let canary = |flaw: &str| format!("[[canaries]]\nsystem = 'vr'\nflaw = '{flaw}'\n");
-    let canaries = ["vr-recovery-forgets-view", "vr-recovery-no-nonce"].map(canary).concat();
+    let expected = |flaw: &str| format!("[[canaries]]\nsystem = 'vr'\nflaw = '{flaw}'\n");
+    let canaries = ["vr-recovery-forgets-view", "vr-recovery-no-nonce"].map(expected).concat();
     let home = Home::with(&[(
         "ci.toml",
         &format!("cells = [{{ system = 'vr', workload = 'append', runs = 1 }}]\n{canaries}"),

@@ -136,7 +136,7 @@ fn only_its_adapter_and_its_oracle_know_a_system_of_ours() {
 /// So the framework builds without them, and the program decides which systems there are.
 #[test]
 fn the_systems_of_this_project_are_optional_for_the_framework() {
-    assert_eq!(files_with("adapters::own_systems"), ["builtin.rs"]);
+    assert_eq!(files_with("adapters::builtin_systems"), ["builtin.rs"]);
     for (path, text) in texts("harness/trials").into_iter().filter(|(path, _)| !path.ends_with("builtin.rs"))
     {
         assert_eq!(imports(&text, "adapters"), Vec::<String>::new(), "in {}", path.display());
@@ -203,6 +203,6 @@ fn a_workload_is_one_line_of_the_registry_and_an_anomaly_one_row() {
 }
 
 #[test]
-fn every_run_takes_the_same_course() {
-    assert_eq!(files_with("Interpreter::new("), ["course.rs"]);
+fn every_run_goes_through_the_runner() {
+    assert_eq!(files_with("Interpreter::new("), ["runner.rs"]);
 }

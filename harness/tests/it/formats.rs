@@ -3,9 +3,9 @@
 
 use campaign::format::Format;
 use campaign::{CampaignFolder, Summary, progress};
-use record::outcome::Outcome;
-use record::results::{Cause, Decision};
-use record::shard::Shard;
+use record::aggregate::outcome::Outcome;
+use record::aggregate::shard::Shard;
+use record::results::{Cause, VerdictKind};
 
 use crate::home::Home;
 
@@ -22,12 +22,14 @@ fn nasty() -> Summary {
     plan.commits.insert(NASTY.to_owned(), "8ab1".to_owned());
     folder.write_plan(&plan).expect("it can be written");
 
-    let mut run = Outcome { verdict: Decision::Invalid, ..Outcome::failed(NASTY, 7, NASTY.to_owned()) };
-    run.red.iter_mut().for_each(|red| (red.cause, red.record) = (Cause::Violation, Some(NASTY.into())));
+    let mut run = Outcome { verdict: VerdictKind::Invalid, ..Outcome::failed(NASTY, 7, NASTY.to_owned()) };
+    run.red
+        .iter_mut()
+        .for_each(|failure| (failure.cause, failure.record) = (Cause::Violation, Some(NASTY.into())));
     let mut shard = Shard { finished: true, seconds: 2.0, ..Shard::new(1) };
     shard.regressions.insert(NASTY.to_owned(), run.clone());
     shard.add(0, run);
-    home.write("shard-0/shard.json", &record::files::json(&shard).expect("it has a form in JSON"));
+    home.write("shard-0/shard.json", &record::store::files::json(&shard).expect("it has a form in JSON"));
     Summary::of(&folder).expect("it was written")
 }
 
@@ -38,7 +40,7 @@ fn text_stays_text_in_every_format() {
     let mut shown = formats.map(|format| format!("--- {format:?}\n{}\n", format.of(&summary))).concat();
     shown += &format!("--- Plain\n{}\n", progress::line(&summary.plan, &summary.total, 0.5));
     shown += &format!("--- Live\n{}", progress::table(&summary.plan, &summary.total, 0.5));
-    let shown = shown.replace(&report::terminal::banner(Decision::Invalid), "INVALID");
+    let shown = shown.replace(&report::terminal::banner(VerdictKind::Invalid), "INVALID");
     assert!(!shown.contains(['\u{1b}', '\r']), "{shown:?}");
 
     let expected = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/formats.txt");

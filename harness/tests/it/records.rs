@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use serde_json::{Value, json};
-use trials::test::SystemOnTrial;
+use trials::config::test::SystemUnderTest;
 use trials::workload::Workload;
 
 use crate::home::{Ended, Home, items};
@@ -44,7 +44,7 @@ fn pack(home: &Home, name: &str) {
 #[test]
 fn a_record_has_the_verdict_of_its_run_in_every_format() {
     let home = Home::new();
-    for system in SystemOnTrial::all() {
+    for system in SystemUnderTest::all() {
         for workload in Workload::offered_by(&*system) {
             let what = format!("--system {} --workload {}", system.name(), workload.name());
             let Expected { of_run, of_checkers, of_journal } =

@@ -8,10 +8,10 @@ use contract::Recording;
 use record::results::{Cause, OpCounts};
 use serde_json::Value;
 use trials::Test;
-use trials::faults::Faults;
-use trials::progress::{Phase, Progress};
-use trials::test::WorldKind;
-use trials::trial::{Trial, TrialOptions};
+use trials::config::test::WorldKind;
+use trials::interpreter::faults::Faults;
+use trials::runner::progress::{Phase, Progress};
+use trials::runner::sim::{SimRun, SimRunOptions};
 use trials::workload::Workload;
 
 use crate::home::{Ended, Home, contains, items, text};
@@ -38,8 +38,8 @@ fn a_named_line_of_the_journal_has_that_operation() {
     let lines: Vec<&str> = journal.lines().collect();
     let appends = timeline.lines().filter_map(|line| line.split_once("k1: append ")?.1.split_once(' '));
     let mut count = 0;
-    for (value, told) in appends {
-        let number = told.rsplit_once("journal line ").expect("it names the line").1.trim_end_matches(')');
+    for (value, text) in appends {
+        let number = text.rsplit_once("journal line ").expect("it names the line").1.trim_end_matches(')');
         let line = lines[number.parse::<usize>().expect("it is a number") - 1];
         let event: Value = serde_json::from_str(line).expect("it is JSON");
         assert_eq!((&event["type"], &event["value"]), (&"invoke".into(), &value.into()), "line {number}");
@@ -58,11 +58,14 @@ fn scripts_get_the_story_with_the_operations_that_prove_it() {
 
 fn check_story(line: &str) {
     let (_, home) = shown(line);
-    let told = home.run("inspect latest --json").json();
-    assert!(told["verdict"] == "invalid" && told["story"]["findings"].is_array(), "{told}");
+    let description = home.run("inspect latest --json").json();
+    assert!(
+        description["verdict"] == "invalid" && description["story"]["findings"].is_array(),
+        "{description}"
+    );
     let journal = home.read("store/latest/journal.jsonl");
-    assert_ne!(items(&told["operations"]).count(), 0, "{told}");
-    for operation in items(&told["operations"]) {
+    assert_ne!(items(&description["operations"]).count(), 0, "{description}");
+    for operation in items(&description["operations"]) {
         let number = format!("{{\"i\":{},", operation["operation"]);
         let line = journal.lines().find(|line| line.starts_with(&number)).expect("the journal has the event");
         let event: Value = serde_json::from_str(line).expect("it is JSON");
@@ -71,7 +74,7 @@ fn check_story(line: &str) {
             "{event}, {operation}"
         );
     }
-    let replay = text(&told["next"]["replay"]).trim_start_matches("tribunal ");
+    let replay = text(&description["next"]["replay"]).trim_start_matches("tribunal ");
     assert_eq!(home.run(replay).code, 1);
 }
 
@@ -141,11 +144,11 @@ impl Progress for Interruption {
 fn an_interrupted_run_took_as_long_as_it_ran() {
     let test = Test::new(system("pb"), Workload::Append, WorldKind::Sim);
     let template = template(Test { time_limit: Duration::from_secs(60), ..test }, "none");
-    let options = TrialOptions::recording(Recording::Events);
+    let options = SimRunOptions::recording(Recording::Events);
     let mut interruption =
         Interruption { at: Duration::from_secs(2), flag: Arc::clone(&options.interrupted) };
     let case = template.case(1, 0).expect("the template makes a case");
-    let results = Trial::run(&case, &options, &mut interruption).judgement.results;
+    let results = SimRun::run(&case, &options, &mut interruption).judgement.results;
     assert_eq!(results.cause, Some(Cause::Interrupted));
     let took = results.duration().as_secs_f64();
     assert!((1.9..2.2).contains(&took), "{took} s");

@@ -13,12 +13,12 @@ const SERIES: &str = "run --world sim --system pb --workload append --nemesis al
 fn a_series_names_every_run_that_is_not_valid_and_keeps_some_of_each_kind() {
     let home = Home::new();
     let summary = home.run(&format!("{SERIES} --json")).prints(1, &[]).json();
-    let red: Vec<_> = items(&summary["not_valid"]).collect();
-    assert!(summary["runs"] == 40 && summary["valid"] == 40 - red.len(), "{summary}");
+    let failure: Vec<_> = items(&summary["not_valid"]).collect();
+    assert!(summary["runs"] == 40 && summary["valid"] == 40 - failure.len(), "{summary}");
     assert!(items(&summary["results"]).any(|run| run["verdict"] == "invalid" && run["ops"]["invoked"] != 0));
-    let kinds: BTreeSet<&str> = red.iter().map(|run| text(&run["failure"])).collect();
+    let kinds: BTreeSet<&str> = failure.iter().map(|run| text(&run["failure"])).collect();
     for kind in kinds {
-        let of_kind = red.iter().filter(|run| run["failure"] == kind);
+        let of_kind = failure.iter().filter(|run| run["failure"] == kind);
         let records = of_kind.clone().filter_map(|run| run["record"].as_str());
         assert!(records.clone().count() >= of_kind.count().min(5), "{kind} crowded out");
         assert!(records.clone().count() <= 6, "too many runs with {kind} are kept");
@@ -29,7 +29,7 @@ fn a_series_names_every_run_that_is_not_valid_and_keeps_some_of_each_kind() {
 
     let Ended { out: text, .. } = home.run(SERIES);
     let last = text.rsplit("\n\n").find(|part| part.contains("not valid")).expect("there is a summary");
-    for run in red {
+    for run in failure {
         let seed = run["seed"].to_string();
         assert!(last.split_whitespace().any(|word| word == seed), "seed {seed} is not in {last}");
     }

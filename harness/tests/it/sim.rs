@@ -9,13 +9,13 @@ use contract::{FlawNote, Locks, Recording};
 use histories::Anomaly;
 use nemesis::{Schedule, Selection};
 use record::Moment;
-use record::quantity::{Count, Rate};
-use record::results::{Cause, Decision, Results};
-use trials::progress::NoProgress;
-use trials::swarm::Free;
-use trials::template::CaseTemplate;
-use trials::test::{RESERVE, SystemOnTrial, WorldKind, families};
-use trials::trial::{Trial, TrialOptions};
+use record::results::{Cause, Results, VerdictKind};
+use record::text::quantity::{Count, Rate};
+use trials::config::swarm::Randomized;
+use trials::config::template::CaseTemplate;
+use trials::config::test::{RESERVE, SystemUnderTest, WorldKind, families};
+use trials::runner::progress::NoProgress;
+use trials::runner::sim::{SimRun, SimRunOptions};
 use trials::workload::Workload;
 use trials::{Case, Test};
 
@@ -23,11 +23,11 @@ use crate::files::files_in;
 use crate::home::{Ended, Home};
 use crate::load::under_load;
 
-pub(crate) fn system(name: &str) -> SystemOnTrial {
+pub(crate) fn system(name: &str) -> SystemUnderTest {
     name.parse().expect("it is one of ours")
 }
 
-fn test(system: &SystemOnTrial, workload: Workload, seed: u64) -> Test {
+fn test(system: &SystemUnderTest, workload: Workload, seed: u64) -> Test {
     Test {
         concurrency: Count::new(5),
         rate: Rate::new(100.0),
@@ -47,8 +47,9 @@ pub(crate) fn template(test: Test, nemeses: &str) -> CaseTemplate {
 }
 
 /// The case that a swarm draws from `seed` for `system`.
-fn drawn_of(system: &SystemOnTrial, workload: Workload, seed: u64) -> Case {
-    let template = CaseTemplate { free: Some(Free::ALL), ..template(test(system, workload, seed), "all") };
+fn drawn_of(system: &SystemUnderTest, workload: Workload, seed: u64) -> Case {
+    let template =
+        CaseTemplate { free: Some(Randomized::ALL), ..template(test(system, workload, seed), "all") };
     template.case(seed, 0).expect("the template makes a case")
 }
 
@@ -64,12 +65,12 @@ fn judged(case: &Case) -> Results {
 }
 
 /// Whether any node has logged an `event` of this name.
-fn has_logged(trial: &Trial, event: &str) -> bool {
+fn has_logged(trial: &SimRun, event: &str) -> bool {
     trial.events.values().any(|log| String::from_utf8_lossy(log).contains(event))
 }
 
-fn hold(case: &Case, recording: Recording) -> Trial {
-    Trial::run(case, &TrialOptions::recording(recording), &mut NoProgress)
+fn hold(case: &Case, recording: Recording) -> SimRun {
+    SimRun::run(case, &SimRunOptions::recording(recording), &mut NoProgress)
 }
 
 #[test]
@@ -82,18 +83,18 @@ fn every_answer_names_the_node_that_gave_it() {
 
 #[test]
 fn a_fault_that_stops_all_replicas_is_judged_by_what_succeeds_after_it() {
-    let check = |name: &str, nodes: u64, nemesis: &str, expected: Decision| {
+    let check = |name: &str, nodes: u64, nemesis: &str, expected: VerdictKind| {
         let test = Test { nodes: Count::new(nodes), ..test(&system(name), Workload::Append, 1) };
         let results = judged(&template(test, nemesis).case(1, 0).unwrap());
         assert_eq!(results.verdict, expected, "{name}, {nemesis}: {:?}", results.reason);
         assert_eq!(results.under_fault["append"].ok, 0, "{name}, {nemesis}");
     };
-    check("paxos", 3, "kill-all", Decision::Valid);
-    check("paxos", 1, "pause", Decision::Valid);
+    check("paxos", 3, "kill-all", VerdictKind::Valid);
+    check("paxos", 1, "pause", VerdictKind::Valid);
     // Its data is gone, so nothing succeeds afterwards either.
-    check("pb", 3, "kill-all", Decision::Unknown);
+    check("pb", 3, "kill-all", VerdictKind::Unknown);
     // The replicas run, but no two of them hear each other.
-    check("vr", 3, "majorities-ring", Decision::Unknown);
+    check("vr", 3, "majorities-ring", VerdictKind::Unknown);
 }
 
 #[test]
@@ -105,7 +106,7 @@ fn the_same_seed_gives_the_same_bytes() {
         assert!(!one.events.is_empty());
         assert_eq!(one.judgement.record.journal, other.judgement.record.journal, "seed {seed}");
         assert_eq!(one.events, other.events, "seed {seed}");
-        let text = |trial: &Trial| serde_json::to_string(&trial.judgement.results).unwrap();
+        let text = |trial: &SimRun| serde_json::to_string(&trial.judgement.results).unwrap();
         assert_eq!(text(&one), text(&other), "seed {seed}");
     }
 }
@@ -141,7 +142,7 @@ fn different_seeds_give_different_runs() {
 
 #[test]
 fn every_drawn_cluster_can_lose_a_server() {
-    for system in SystemOnTrial::all() {
+    for system in SystemUnderTest::all() {
         let drawn = |seed| drawn_of(&system, Workload::Append, seed).test.nodes.size();
         let fewest = (0..100).map(drawn).min();
         assert!(fewest.is_some_and(|nodes| 0 < system.claims().spares.of(nodes)), "{}", system.name());
@@ -150,14 +151,14 @@ fn every_drawn_cluster_can_lose_a_server() {
 
 #[test]
 fn correct_systems_are_never_invalid() {
-    for system in SystemOnTrial::all() {
+    for system in SystemUnderTest::all() {
         for workload in Workload::WITH_READS.into_iter().chain([Workload::Lock]) {
             let mut valid = 0;
             for seed in 100..130 {
                 let Results { verdict, cause, reason, .. } = judged(&drawn_of(&system, workload, seed));
-                let is_wrong = verdict == Decision::Invalid || cause == Some(Cause::Harness);
+                let is_wrong = verdict == VerdictKind::Invalid || cause == Some(Cause::Harness);
                 assert!(!is_wrong, "{system} {workload} seed {seed}: {reason:?}");
-                valid += usize::from(verdict == Decision::Valid);
+                valid += usize::from(verdict == VerdictKind::Valid);
             }
             assert!(20 <= valid, "{system} {workload}: only {valid} of 30 runs are valid");
         }
@@ -175,10 +176,10 @@ fn keep_locks(seed: u64, flaw: Option<&str>) -> Results {
 fn clients_that_keep_their_locks_exclude_each_other() {
     for seed in 0..30 {
         let results = keep_locks(seed, None);
-        assert_ne!(results.verdict, Decision::Invalid, "seed {seed}: {:?}", results.reason);
+        assert_ne!(results.verdict, VerdictKind::Invalid, "seed {seed}: {:?}", results.reason);
         assert!(0 < results.ops.ok, "seed {seed}");
     }
-    let forgets = |seed| keep_locks(seed, Some("rsm-lock-forgotten-in-use")).verdict == Decision::Invalid;
+    let forgets = |seed| keep_locks(seed, Some("rsm-lock-forgotten-in-use")).verdict == VerdictKind::Invalid;
     assert!((0..30).any(forgets), "a client that forgets that it uses a lock is found");
 }
 
@@ -187,7 +188,7 @@ fn reads_locally(seed: u64, reads: Option<&str>) -> bool {
     let mut case = drawn_of(&system("vr"), Workload::Register, seed);
     case.test.reads = reads.map(str::to_owned);
     let trial = hold(&case, Recording::Events);
-    assert_eq!(trial.judgement.results.verdict, Decision::Valid, "{:?}", trial.judgement.results.reason);
+    assert_eq!(trial.judgement.results.verdict, VerdictKind::Valid, "{:?}", trial.judgement.results.reason);
     has_logged(&trial, "read-locally")
 }
 
@@ -213,7 +214,7 @@ fn a_group_whose_members_change_is_valid_and_its_changes_are_verified() {
     for (nodes, seed) in [3, 5].into_iter().flat_map(|nodes| (0..10).map(move |seed| (nodes, seed))) {
         let trial = hold(&changing("membership", nodes, seed), Recording::Events);
         let results = &trial.judgement.results;
-        assert_eq!(results.verdict, Decision::Valid, "seed {seed}: {:?}", results.reason);
+        assert_eq!(results.verdict, VerdictKind::Valid, "seed {seed}: {:?}", results.reason);
         let changes = results.faults.iter().filter(|fault| fault.family == "membership");
         let (seen, others): (Vec<_>, Vec<_>) = changes.partition(|fault| fault.verified);
         assert!(!seen.is_empty(), "nothing changed: {others:?}");
@@ -244,7 +245,7 @@ fn a_node_can_be_killed_at_every_kind_of_event() {
             let cut = "[[fault]]\nfrom = \"1s\"\nuntil = \"4s\"\nfault = \"primaries\"\n";
             let schedule = test.parse_schedule("faults", &format!("{cut}{kill}")).expect("it is a schedule");
             let results = judged(&Case { test, schedule });
-            assert_eq!(results.verdict, Decision::Valid, "{name}, {event}: {:?}", results.reason);
+            assert_eq!(results.verdict, VerdictKind::Valid, "{name}, {event}: {:?}", results.reason);
             let kill = results.faults.iter().find(|fault| fault.target == target);
             assert!(
                 kill.is_some_and(|kill| kill.verified && kill.nodes.len() == 1),
@@ -270,7 +271,7 @@ fn one_follower_after_another_is_killed_and_cut_off_and_a_recorded_schedule_repe
         };
         let (recorded, first) = run(&faults.concat());
         let results = &first.judgement.results;
-        assert_eq!(results.verdict, Decision::Valid, "{name}: {:?}", results.reason);
+        assert_eq!(results.verdict, VerdictKind::Valid, "{name}: {:?}", results.reason);
         let begun = results.faults.iter().filter(|fault| fault.target == "backups");
         assert!(begun.clone().all(|fault| fault.verified && fault.nodes.len() == 1), "{:?}", results.faults);
         assert_eq!(begun.count(), 6);
@@ -285,7 +286,7 @@ fn groups_change_members_under_all_other_faults_and_impossible_changes_are_skipp
     let mut seen = 0;
     for (nodes, seed) in [3, 5].into_iter().flat_map(|nodes| (0..10).map(move |seed| (nodes, seed))) {
         let results = judged(&changing(nemeses, nodes, seed));
-        assert_eq!(results.verdict, Decision::Valid, "{nodes} nodes, seed {seed}: {:?}", results.reason);
+        assert_eq!(results.verdict, VerdictKind::Valid, "{nodes} nodes, seed {seed}: {:?}", results.reason);
         let changes = results.faults.iter().filter(|fault| fault.family == "membership");
         seen += changes.filter(|fault| fault.verified).count();
     }
@@ -298,7 +299,7 @@ fn a_run_without_any_of_its_membership_changes_is_not_valid() {
     // Without nodes in reserve, no node can join.
     case.test.reserve = 0;
     let results = judged(&case);
-    assert_eq!(results.verdict, Decision::Unknown, "{:?}", results.reason);
+    assert_eq!(results.verdict, VerdictKind::Unknown, "{:?}", results.reason);
     let reason = results.reason.unwrap_or_default();
     assert!(reason.starts_with("no fault took place"), "{reason}");
 }
@@ -315,7 +316,7 @@ fn pressed(workload: Workload, flaw: Option<&str>) -> Results {
 fn all_five_nodes_catch_up_under_the_low_and_the_high_rate() {
     for (workload, instances_min) in [(Workload::LogLow, 400), (Workload::LogHigh, 2_520)] {
         let results = pressed(workload, None);
-        assert_ne!(results.verdict, Decision::Invalid, "{:?}", results.reason);
+        assert_ne!(results.verdict, VerdictKind::Invalid, "{:?}", results.reason);
         assert_eq!(results.applied.len(), 5);
         let counts: BTreeSet<u64> = results.applied.values().copied().collect();
         assert_eq!(counts.len(), 1, "{:?}", results.applied);
@@ -326,7 +327,7 @@ fn all_five_nodes_catch_up_under_the_low_and_the_high_rate() {
 #[test]
 fn nodes_that_never_catch_up_are_reported() {
     let results = pressed(Workload::LogLow, Some("px-broadcast-subset"));
-    assert_eq!(results.verdict, Decision::Invalid);
+    assert_eq!(results.verdict, VerdictKind::Invalid);
     let uneven = |anomaly: &Anomaly| anomaly.sentence.contains("same number of log positions");
     assert!(results.anomalies.iter().any(uneven), "{:?}", results.anomalies);
 }
@@ -398,7 +399,7 @@ const SEEDS_MAX: u64 = 2_000;
 /// The first case that shows the flaw.
 fn first_caught(flaw: FlawNote) -> Case {
     let system = system(flaw.system);
-    let wrong = |case: &Case| judged(case).verdict == Decision::Invalid;
+    let wrong = |case: &Case| judged(case).verdict == VerdictKind::Invalid;
     let flawed = |seed: u64| {
         let workloads = Workload::that_show(Some(&flaw));
         let workload = workloads[(seed as usize + 1) % workloads.len()];
@@ -446,13 +447,13 @@ fn a_failing_run_is_shrunk_to_at_most_three_faults_and_fails_in_the_same_way() {
 
 #[test]
 fn correct_systems_survive_what_seeds_draw_of_power_disks_clocks_and_resources() {
-    for system in SystemOnTrial::all() {
+    for system in SystemUnderTest::all() {
         let template = template(test(&system, Workload::Append, 0), "power,disk,clock,resource");
-        let template = CaseTemplate { free: Some(Free::ALL), ..template };
+        let template = CaseTemplate { free: Some(Randomized::ALL), ..template };
         for seed in 0..25 {
-            let run = template.run(seed, &TrialOptions::recording(Recording::Nothing), &mut NoProgress);
+            let run = template.run(seed, &SimRunOptions::recording(Recording::Nothing), &mut NoProgress);
             let Results { verdict, nemesis, reason, .. } = run.expect("it is a case").trial.judgement.results;
-            assert_eq!(verdict, Decision::Valid, "{system}, seed {seed}, {nemesis:?}: {reason:?}");
+            assert_eq!(verdict, VerdictKind::Valid, "{system}, seed {seed}, {nemesis:?}: {reason:?}");
         }
     }
 }

@@ -35,7 +35,7 @@ fn bank(balances: &str) -> String {
 #[test]
 fn a_write_skew_keeps_snapshots_and_is_explained() {
     check(WRITE_SKEW, "history.edn", "--consistency snapshot-isolation").prints(0, &[]);
-    let said = [
+    let message = [
         "keeps     strong-snapshot-isolation",
         "breaks    repeatable-read",
         "G2-item",
@@ -44,7 +44,7 @@ fn a_write_skew_keeps_snapshots_and_is_explained() {
         "T1 read 1 before T2 appended 8 to it",
         "T2 read 2 before T1 appended 7 to it",
     ];
-    check(WRITE_SKEW, "history.edn", "--consistency serializable").prints(1, &said);
+    check(WRITE_SKEW, "history.edn", "--consistency serializable").prints(1, &message);
     let judged = &check(WRITE_SKEW, "history.edn", "--json").json()[0];
     assert_eq!(judged["consistency"], "strict-serializable", "{judged}");
     assert_eq!(judged["anomalies"][0]["kind"], "write-skew", "{judged}");
@@ -156,12 +156,12 @@ fn a_history_has_its_verdict_in_a_folder_and_in_an_archive() {
         )
     };
     let bank = read("{0 5, 1 5}") + &read("{0 4, 1 6}");
-    for (text, said) in [(WRITE_SKEW, "G2-item"), (&bank, "10 together")] {
+    for (text, message) in [(WRITE_SKEW, "G2-item"), (&bank, "10 together")] {
         let home = Home::with(&[("run/history.edn", text)]);
         Ended::of(Command::new("tar").args(["-czf", "run.tgz", "run"]).current_dir(home.path()))
             .prints(0, &[]);
         for path in ["run", "run.tgz", "run.tgz/run/history.edn"] {
-            home.run(&format!("check {path} --consistency snapshot-isolation")).prints(0, &[said]);
+            home.run(&format!("check {path} --consistency snapshot-isolation")).prints(0, &[message]);
         }
         if text == WRITE_SKEW {
             home.run("verify run.tgz").prints(0, &["HOLDS"]);

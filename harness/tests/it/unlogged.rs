@@ -3,19 +3,19 @@
 use std::time::Duration;
 
 use contract::{Conditions, Recording};
-use record::quantity::{Count, Rate};
-use record::results::{Cause, Decision};
+use record::results::{Cause, VerdictKind};
+use record::text::quantity::{Count, Rate};
 use serde_json::Value;
-use trials::progress::NoProgress;
-use trials::test::WorldKind;
-use trials::trial::{Trial, TrialOptions};
+use trials::config::test::WorldKind;
+use trials::runner::progress::NoProgress;
+use trials::runner::sim::{SimRun, SimRunOptions};
 use trials::workload::Workload;
 use trials::{Case, Test};
 
 use crate::sim::system;
 
 /// A run in which `target` is killed at every view change, and one node every 370 ms.
-fn run(name: &str, nodes: u64, target: &str, seed: u64) -> Trial {
+fn run(name: &str, nodes: u64, target: &str, seed: u64) -> SimRun {
     let conditions =
         Conditions { unlogged_percent: 100, transfer_bytes_max: 1 << 10, ..Conditions::default() };
     let test = Test {
@@ -32,7 +32,7 @@ fn run(name: &str, nodes: u64, target: &str, seed: u64) -> Trial {
         "{kills}every = '370ms'\ntarget = 'primaries'\n{kills}every = '230ms'\non = 'view-change'\ntarget = '{target}'\n"
     );
     let schedule = test.parse_schedule("kills", &text).expect("it is a schedule");
-    Trial::run(&Case { test, schedule }, &TrialOptions::recording(Recording::Events), &mut NoProgress)
+    SimRun::run(&Case { test, schedule }, &SimRunOptions::recording(Recording::Events), &mut NoProgress)
 }
 
 #[test]
@@ -48,7 +48,7 @@ fn no_oracle_blames_a_correct_system_for_lines_that_a_kill_has_lost() {
     for (name, nodes, target) in clusters {
         for seed in 0..10 {
             let results = run(name, nodes, target, seed).judgement.results;
-            let is_wrong = results.verdict == Decision::Invalid || results.cause == Some(Cause::Harness);
+            let is_wrong = results.verdict == VerdictKind::Invalid || results.cause == Some(Cause::Harness);
             assert!(!is_wrong, "{name}, {nodes} nodes, seed {seed}: {:?}", results.reason);
         }
     }

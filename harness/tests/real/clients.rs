@@ -40,12 +40,12 @@ impl<S: Session<Op = Op>> Client<S> {
 
 impl Client {
     pub(crate) fn patient(id: ClientId, addresses: &Addresses, limit: Duration) -> Self {
-        let patience = ClientTimeouts {
+        let timeout = ClientTimeouts {
             resend_after: RESEND_AFTER,
             give_up_after: limit,
             persistence: RetryPolicy::Retry,
         };
-        Self::new(Retry::new(PrimaryFinder::new(Pb::service()), patience), id, addresses)
+        Self::new(Retry::new(PrimaryFinder::new(Pb::service()), timeout), id, addresses)
     }
 
     pub(crate) fn put(&mut self, key: &str, value: &str) {
@@ -93,7 +93,7 @@ impl Client<DirectSession> {
     /// The server's reply to a get of `key`.
     pub(crate) fn ask(&mut self, key: &str) -> Reply {
         match self.invoke(get(key)) {
-            Conclusion::Answered(said) => said,
+            Conclusion::Answered(message) => message,
             Conclusion::NeverSent | Conclusion::Unknown => Reply::Nothing,
         }
     }
@@ -118,7 +118,7 @@ impl Session for DirectSession {
     type Timer = ();
 
     fn step(&mut self, _now: Time, input: SessionInput<Self>, out: &mut SessionOutbox<Self>) {
-        let said = match input {
+        let message = match input {
             SessionInput::Invoke(op) => {
                 self.request = RequestNumber(self.request.0 + 1);
                 out.arm((), DIRECT_PATIENCE);
@@ -132,7 +132,7 @@ impl Session for DirectSession {
             SessionInput::Unreachable(_) | SessionInput::Timeout(()) => Reply::Nothing,
         };
         out.disarm(());
-        out.conclude(Conclusion::Answered(said));
+        out.conclude(Conclusion::Answered(message));
     }
 }
 

@@ -27,7 +27,7 @@ pub(crate) struct Installed {
 pub(crate) const TESTS: [Installed; 3] = [slurm::TEST, hyperqueue::TEST, s3::TEST];
 
 /// How long a daemon may take to start.
-const STARTS_WITHIN: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A bug that about one run in three shows.
 const FLAWED: &str = r#"
@@ -69,7 +69,7 @@ impl Site {
         let submitted = self.place.begin(&format!("campaign submit {scheduler} shared --processors 1"));
         let words = ["work".to_owned(), self.place.path("shared").display().to_string()];
         let works = |process: &Process| words.iter().all(|word| process.arguments.contains(word));
-        harm(await_some(STARTS_WITHIN, || processes().find(works)).expect("somebody works on the campaign"));
+        harm(await_some(START_TIMEOUT, || processes().find(works)).expect("somebody works on the campaign"));
         // The campaign has failures.
         submitted.end_of_many().exits(1);
         self.expect_the_same("shared");

@@ -188,7 +188,7 @@ fn stopped() {
         place.run("--system kv.toml --workload register --rate 20 --time-limit 5s --schedule stop.toml");
     assert_eq!(results(&place.latest())["faults"][0]["verified"], true, "{}", ended.said);
     let log = place.read("store/latest/n1/stdout.log");
-    assert_eq!(log.lines().filter(|said| *said == "goodbye").count(), 1, "{log}");
+    assert_eq!(log.lines().filter(|message| *message == "goodbye").count(), 1, "{log}");
     assert_eq!(place.read("store/latest/n1/setup.log"), "set-up\n");
     assert!(!place.latest().join("n2/setup.log").exists());
 }

@@ -4,9 +4,9 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use nemesis::Schedule;
-use record::results::Decision;
+use record::results::VerdictKind;
 use record::store::Store;
-use trials::test::WorldKind;
+use trials::config::test::WorldKind;
 use trials::workload::Workload;
 use trials::{Case, RunOptions, Test};
 
@@ -27,7 +27,7 @@ pub(crate) fn main() -> ExitCode {
         let test = Test { time_limit: Duration::from_secs(1), ..test };
         let case = Case { test, schedule: Schedule::default() };
         let run = trials::run(&case, &Store::at(store.path()), RunOptions::SILENT).expect("it is kept");
-        assert_eq!(run.results.verdict, Decision::Valid, "{:?}", run.results.reason);
+        assert_eq!(run.results.verdict, VerdictKind::Valid, "{:?}", run.results.reason);
         assert!(run.results.world == world.name() && run.folder.report().is_file());
     }
     ExitCode::SUCCESS

@@ -31,11 +31,11 @@ pub(crate) const TESTS: &[Test] = &[
     }),
 ];
 
-/// Tests a program that makes a `mistake`, or `none`.
-fn test(options: &str, mistake: &str) -> Ended {
+/// Tests a program that makes a `error`, or `none`.
+fn test(options: &str, error: &str) -> Ended {
     let place = Place::new();
     let program = place.write("bin/node.py", include_str!("maelstrom.py"));
     place.set_mode("bin/node.py", 0o755);
     let short = "--node-count 3 --time-limit 4 --rate 100 --nemesis-interval 2 --seed 1";
-    place.start("maelstrom test", &format!("{short} {options} --bin {program:?} -- {mistake}")).end()
+    place.start("maelstrom test", &format!("{short} {options} --bin {program:?} -- {error}")).end()
 }

@@ -29,8 +29,8 @@ fn answer(value: &str) -> Reply {
 }
 
 #[track_caller]
-fn expect_no_answer(said: &Reply) {
-    assert!(!matches!(said, Reply::Answer(_)), "a server that is not primary any more said {said:?}");
+fn expect_no_answer(message: &Reply) {
+    assert!(!matches!(message, Reply::Answer(_)), "a server that is not primary any more said {message:?}");
 }
 
 /// The primary `old` is cut off from the view service and paused. Then a get reaches it.
@@ -55,8 +55,8 @@ fn ask_paused_primary(flaw: Option<&'static str>) -> (Reply, Trial, NodeId) {
 }
 
 pub(crate) fn get_at_paused_primary() {
-    let (said, mut trial, old) = ask_paused_primary(None);
-    expect_no_answer(&said);
+    let (message, mut trial, old) = ask_paused_primary(None);
+    expect_no_answer(&message);
     trial.client().expect("a", "111");
     // It also gives no answer to a second request, nor after it is connected to the view service again.
     let mut direct = trial.direct(old);
@@ -69,8 +69,8 @@ pub(crate) fn get_at_paused_primary() {
 
 /// Proves that the scenario detects the bug: a primary with the flaw answers.
 pub(crate) fn get_answered_by_flawed_primary() {
-    let (said, ..) = ask_paused_primary(Some("pb-get-local-read"));
-    assert_eq!(said, answer("1"), "this primary reads locally");
+    let (message, ..) = ask_paused_primary(Some("pb-get-local-read"));
+    assert_eq!(message, answer("1"), "this primary reads locally");
 }
 
 pub(crate) fn get_long_under_way() {

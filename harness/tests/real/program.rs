@@ -179,9 +179,9 @@ impl Running {
         }
         let code = self.outer.wait().expect("it is our child").code();
         let [printed, errors] = self.outputs.map(|path| fs::read_to_string(path).unwrap_or_default());
-        let said = format!("{printed}{errors}");
-        assert!(is_over, "it was not over after {limit:?}:\n{said}");
-        Ended { code, printed, said }
+        let message = format!("{printed}{errors}");
+        assert!(is_over, "it was not over after {limit:?}:\n{message}");
+        Ended { code, printed, said: message }
     }
 
     /// Whether the process that was started has ended.

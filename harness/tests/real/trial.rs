@@ -6,9 +6,9 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use adapters::Own;
+use adapters::Builtin;
 use adapters::pb::Pb;
-use contract::{Addresses, NodeOptions, Place, System};
+use contract::{Addresses, NodeConfig, NodeOptions, System};
 use nemesis::Link;
 use nemesis::lab::{Files, Impairment, Lab, LabConfig, NodeCommand, NodeState};
 use systems::pb::{Event, Observer};
@@ -49,7 +49,7 @@ pub(crate) struct ClusterConfig {
 impl Trial {
     /// Makes the hosts, and starts the view service and the servers.
     pub(crate) fn open(config: &ClusterConfig) -> Self {
-        let roster = Own(Pb).roster(config.servers);
+        let roster = Builtin(Pb).roster(config.servers);
         let nodes = roster.members();
         let lab = LabConfig { nodes: nodes.clone(), clients: roster.clients, seed: 7, tcp_rto_max: None };
         let lab = Lab::open(&lab).expect("the doctor reported that a lab can be opened");
@@ -126,9 +126,9 @@ impl Trial {
         self.await_pair_that("there is one", |_| true)
     }
 
-    /// Waits for a pair for which `is` returns true. `told` describes it.
-    pub(crate) fn await_pair_that(&mut self, told: &str, is: impl Fn(Pair) -> bool) -> Pair {
-        self.await_logs(&format!("a pair: {told}"), |observer| {
+    /// Waits for a pair for which `is` returns true. `text` describes it.
+    pub(crate) fn await_pair_that(&mut self, text: &str, is: impl Fn(Pair) -> bool) -> Pair {
+        self.await_logs(&format!("a pair: {text}"), |observer| {
             let view = observer.newest().filter(|_| observer.formed())?;
             Some(Pair { primary: view.primary.node, backup: view.backup?.node }).filter(|pair| is(*pair))
         })
@@ -203,7 +203,7 @@ pub(crate) struct Pair {
 }
 
 fn clients() -> NodeId {
-    Own(Pb).roster(1).clients
+    Builtin(Pb).roster(1).clients
 }
 
 fn to_service(node: NodeId) -> [Link; 2] {
@@ -219,7 +219,7 @@ fn command(node: NodeId, addresses: &Addresses, config: &ClusterConfig) -> NodeC
     let data = home.join("data");
     fs::create_dir_all(&data).expect("a scenario may write where it was told to");
     let flaw = config.flaw.map(str::to_owned);
-    let place = Place {
+    let place = NodeConfig {
         addresses: addresses.clone(),
         reserve: Vec::new(),
         data,
@@ -229,7 +229,7 @@ fn command(node: NodeId, addresses: &Addresses, config: &ClusterConfig) -> NodeC
     };
     NodeCommand {
         program: env!("CARGO_BIN_EXE_tribunal").into(),
-        args: Own(Pb).node_program(node, &place).expect("this program knows its own path").args,
+        args: Builtin(Pb).node_program(node, &place).expect("this program knows its own path").args,
         env: Vec::new(),
         files: Files::Shared,
         stdout: home.join("stdout.log"),

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 /// Time between two checks.
-const LOOK_AGAIN: Duration = Duration::from_millis(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(1);
 
 /// Waits for `look` to return a value; `None` after the limit.
 pub(crate) fn await_some<T>(limit: Duration, mut look: impl FnMut() -> Option<T>) -> Option<T> {
@@ -12,7 +12,7 @@ pub(crate) fn await_some<T>(limit: Duration, mut look: impl FnMut() -> Option<T>
         match look() {
             Some(seen) => return Some(seen),
             None if end <= Instant::now() => return None,
-            None => std::thread::sleep(LOOK_AGAIN),
+            None => std::thread::sleep(POLL_INTERVAL),
         }
     }
 }

@@ -7,7 +7,7 @@ use std::str::FromStr;
 use record::store::RunFolder;
 use serde::{Deserialize, Deserializer, de};
 
-use crate::test::{SystemError, SystemOnTrial};
+use crate::config::test::{SystemError, SystemUnderTest};
 use crate::{Case, Registry, SystemName, entry_with};
 
 /// [`entry_with`] for the systems of this project: `if let Some(code) = trials::entry() { return code; }`.
@@ -20,7 +20,7 @@ impl Registry {
     /// The systems of this project: `pb`, `vr`, `paxos` and `rsm`.
     #[must_use]
     pub fn builtin() -> Self {
-        Self::new(adapters::own_systems())
+        Self::new(adapters::builtin_systems())
     }
 }
 
@@ -35,7 +35,7 @@ impl Case {
     }
 }
 
-impl SystemOnTrial {
+impl SystemUnderTest {
     /// Every system of this project.
     #[must_use]
     pub fn all() -> Vec<Self> {
@@ -44,7 +44,7 @@ impl SystemOnTrial {
 }
 
 /// A system of this project or a manifest, as [`Registry::installed`] finds it.
-impl FromStr for SystemOnTrial {
+impl FromStr for SystemUnderTest {
     type Err = SystemError;
 
     fn from_str(name: &str) -> Result<Self, SystemError> {
@@ -53,7 +53,7 @@ impl FromStr for SystemOnTrial {
 }
 
 /// A system of this project or a manifest, as [`Registry::look_up`] finds it.
-impl<'de> Deserialize<'de> for SystemOnTrial {
+impl<'de> Deserialize<'de> for SystemUnderTest {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         Registry::builtin().look_up(&SystemName::deserialize(deserializer)?).map_err(de::Error::custom)
     }

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use contract::testimony::Starvation;
+use contract::observations::Starvation;
 use histories::history::Time;
 use histories::{Function, History, Outcome};
 use replication::NodeId;
 use serde_json::Value;
 
-use crate::run_log::SystemFacts;
-use crate::test::{Test, WorldKind};
+use crate::config::test::{Test, WorldKind};
+use crate::judge::run_log::SystemFacts;
 use crate::workload::Workload;
 
 /// A millisecond in the unit of histories.

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use contract::chance::{Purpose, stream};
+use contract::rng::{Purpose, stream};
 use histories::{Completion, Function, Invocation, Key, Process};
 use serde_json::Value;
 

@@ -2,36 +2,46 @@
 //!
 //! Completions are recorded before new operations are drawn. Otherwise the harness itself would make intervals longer and hide anomalies.
 
+mod displaced_clients;
+pub mod faults;
+mod final_answers;
+mod final_reads;
+mod latest_primary;
+mod primary_watch;
+mod process_pool;
+
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use contract::copies::COPIES;
-use contract::testimony::{Aftermath, LastReads, LastWrite, Level, PrimaryKill, SilentNodes, Testimony};
-use contract::{Copies, MALFORMED_REPLY};
+use contract::observations::{
+    AppliedIndexes, FinalPhase, FinalReads, FinalWrite, Observations, PrimaryKill, SilentNodes,
+};
+use contract::replica_states::REPLICA_STATES_EVENT;
+use contract::{MALFORMED_REPLY, ReplicaStates};
 use foreign::client::REFUSED;
 use histories::history::PRECONDITION_FAILED;
 use histories::journal::STOPPED_EARLY;
 use histories::{Completion, Function, Invocation, Key, Outcome, Process};
-use record::duration::nanos;
 use record::results::OpCounts;
+use record::text::duration::nanos;
 use replication::NodeId;
 use serde_json::Value;
 
-use crate::anomaly_watch::AnomalyWatch;
-use crate::displaced::Displaced;
-use crate::faults::{Faults, Stage};
-use crate::final_answers::FinalAnswers;
+use crate::config::test::WorldKind;
 use crate::generator::{Generator, Load, Next, Op};
-use crate::last_reads::Reads;
-use crate::latest_primary::LatestPrimary;
-use crate::own::File;
-use crate::primary_watch::PrimaryWatch;
-use crate::process_pool::ProcessPool;
-use crate::progress::{Phase, Progress};
-use crate::test::WorldKind;
+use crate::interpreter::displaced_clients::DisplacedClients;
+use crate::interpreter::faults::{FaultContext, Faults};
+use crate::interpreter::final_answers::FinalAnswers;
+use crate::interpreter::final_reads::Reads;
+use crate::interpreter::latest_primary::LatestPrimary;
+use crate::interpreter::primary_watch::PrimaryWatch;
+use crate::interpreter::process_pool::ProcessPool;
+use crate::runner::anomaly_watch::AnomalyWatch;
+use crate::runner::progress::{Phase, Progress};
+use crate::workload::custom::File;
 use crate::workload::{Attempt, Recovered};
 use crate::{Case, Test};
 
@@ -39,14 +49,14 @@ use crate::{Case, Test};
 const TICK: Duration = Duration::from_millis(100);
 
 /// Interval at which a paused client checks whether it may continue.
-const GLANCE: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The longest time until a client must report the outcome of an operation: a minute for the operation, and as long to start a client's
 /// program on a busy machine. After that the harness has failed.
 const OPERATION_TIME_MAX: Duration = Duration::from_secs(120);
 
 /// A system that has lost its data for good is asked for this share of the time in which others must recover.
-const HOPELESS_SHARE: u32 = 3;
+const LOST_DATA_WAIT_DIVISOR: u32 = 3;
 
 /// The longest pause before a node that has not answered the last operations is asked again.
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(2);
@@ -63,7 +73,7 @@ const RECENT_KEYS: usize = 5;
 /// Runs a trial in a world.
 pub struct Interpreter<'run> {
     test: &'run Test,
-    stage: Stage<'run>,
+    stage: FaultContext<'run>,
     progress: &'run mut dyn Progress,
     processes: ProcessPool,
     faults: Faults,
@@ -73,12 +83,12 @@ pub struct Interpreter<'run> {
     /// `None` if the clients of this workload do not read.
     primaries: Option<PrimaryWatch>,
     /// `None` unless each client talks to one node.
-    displaced: Option<Displaced>,
+    displaced: Option<DisplacedClients>,
     /// The processes that may hold a lock, which a successor could not release.
     lock_holders: BTreeSet<Process>,
     /// The key of the last successful write. Only in real runs, because recorded simulations read other keys.
     last_written: Option<Key>,
-    testimony: Testimony,
+    observations: Observations,
     /// Outcomes that clients have not received, because they are paused.
     unnoticed: Vec<Completion>,
     /// `Some` while the last operations of a user's workload are under way.
@@ -91,13 +101,13 @@ impl<'run> Interpreter<'run> {
     /// An interpreter with the clients and the faults of a case.
     pub fn new(
         case @ Case { test, .. }: &'run Case,
-        stage: Stage<'run>,
+        context: FaultContext<'run>,
         progress: &'run mut dyn Progress,
     ) -> Self {
         let reads = test.workload.definition().recovered == Recovered::Answers(Function::Read);
         Self {
             test,
-            stage,
+            stage: context,
             progress,
             processes: ProcessPool::new(test.concurrency.get()),
             faults: Faults::new(case),
@@ -105,10 +115,10 @@ impl<'run> Interpreter<'run> {
             phase: Phase::Load,
             touched: UsedKeys::default(),
             primaries: reads.then(PrimaryWatch::default),
-            displaced: test.system.manifest().map(|_| Displaced::default()),
+            displaced: test.system.manifest().map(|_| DisplacedClients::default()),
             lock_holders: BTreeSet::new(),
             last_written: None,
-            testimony: Testimony::default(),
+            observations: Observations::default(),
             unnoticed: Vec::new(),
             final_answers: None,
             anomalies: None,
@@ -125,26 +135,26 @@ impl<'run> Interpreter<'run> {
     /// # Errors
     /// When an event cannot be recorded, a fault cannot be injected or healed, or a client never reports an outcome. What was recorded
     /// until then stays recorded.
-    pub fn run(mut self, load: &mut dyn Generator) -> io::Result<Testimony> {
+    pub fn run(mut self, load: &mut dyn Generator) -> io::Result<Observations> {
         self.load(load)?;
-        self.testimony.load = self.now();
-        let never_began = self.testimony.generator_failure.is_some() && self.tally.invoked == 0;
-        let was_stopped = self.testimony.was_cut_short() || self.testimony.has_malformed_reply;
+        self.observations.load = self.now();
+        let never_began = self.observations.generator_failure.is_some() && self.tally.invoked == 0;
+        let was_stopped = self.observations.was_cut_short() || self.observations.has_malformed_reply;
         if !was_stopped && !never_began && self.test.load != Load::Idle {
-            self.testimony.aftermath = self.aftermath()?;
+            self.observations.aftermath = self.aftermath()?;
             self.faults.heal_all(&mut self.stage)?;
         }
-        if self.testimony.stopped_early.is_some() {
+        if self.observations.stopped_early.is_some() {
             self.stage.recorder.note(nanos(self.stage.world.now()), STOPPED_EARLY, &Value::Null)?;
         }
-        self.testimony.recover = self.since(self.testimony.load);
-        self.testimony.departures.extend(self.stage.world.departures());
-        self.testimony.starvations = self.stage.world.starvations();
-        self.testimony.notes = self.stage.world.notes();
-        self.testimony.drawn = self.faults.take_drawn();
-        self.testimony.faults = self.faults.into_records();
+        self.observations.recover = self.since(self.observations.load);
+        self.observations.departures.extend(self.stage.world.departures());
+        self.observations.starvations = self.stage.world.starvations();
+        self.observations.notes = self.stage.world.notes();
+        self.observations.drawn = self.faults.take_drawn();
+        self.observations.faults = self.faults.into_records();
         self.stage.recorder.flush()?;
-        Ok(self.testimony)
+        Ok(self.observations)
     }
 
     fn now(&self) -> Duration {
@@ -173,7 +183,7 @@ impl<'run> Interpreter<'run> {
                 Draw::Done => self.wait(self.now() + TICK, learn)?,
             }
         }
-        self.testimony.generator_failure = load.failure();
+        self.observations.generator_failure = load.failure();
         self.faults.skip_remaining(self.now());
         self.faults.heal_all(&mut self.stage)
     }
@@ -194,18 +204,18 @@ impl<'run> Interpreter<'run> {
 
     /// Whether the run was interrupted at any time, by the user or by an anomaly.
     fn is_interrupted(&mut self) -> bool {
-        self.testimony.interrupted |= self.stage.world.interrupted();
+        self.observations.interrupted |= self.stage.world.interrupted();
         if let Some(anomalies) = &mut self.anomalies
-            && anomalies.says_stop(self.stage.world, &self.testimony.departures, self.faults.so_far())
+            && anomalies.says_stop(self.stage.world, &self.observations.departures, self.faults.so_far())
         {
-            (self.anomalies, self.testimony.stopped_early) = (None, Some(self.now()));
+            (self.anomalies, self.observations.stopped_early) = (None, Some(self.now()));
         }
-        self.testimony.was_cut_short()
+        self.observations.was_cut_short()
     }
 
     /// Whether to begin no further operation. After a malformed reply the verdict is certain, and the user wants to hear it at once.
     fn must_stop(&mut self) -> bool {
-        self.is_interrupted() || self.testimony.has_malformed_reply
+        self.is_interrupted() || self.observations.has_malformed_reply
     }
 
     /// Whether operations are in progress and will be waited for. Those of an interrupted run stay open.
@@ -220,7 +230,7 @@ impl<'run> Interpreter<'run> {
             return Ok(Draw::Later(rested.min(now + TICK)));
         };
         if self.faults.pause().includes(process) || self.awaits_failover(process) {
-            self.processes.rest(process, now + GLANCE);
+            self.processes.rest(process, now + POLL_INTERVAL);
         } else if self.returns_to_its_node(process) {
             self.stage.world.retire(process);
             self.processes.restart(process, self.test.nodes.get());
@@ -230,7 +240,7 @@ impl<'run> Interpreter<'run> {
             match load.next(now, process) {
                 Next::Op(op) => self.invoke(op.by(process))?,
                 Next::Rest(until) => {
-                    self.testimony.rested += until.saturating_sub(now);
+                    self.observations.rested += until.saturating_sub(now);
                     self.processes.rest(process, until);
                 }
                 Next::Pending(until) => return Ok(Draw::Later(until)),
@@ -289,7 +299,7 @@ impl<'run> Interpreter<'run> {
                 learn(&invocation, &completion);
             }
         }
-        self.testimony.departures.extend(self.stage.world.departures());
+        self.observations.departures.extend(self.stage.world.departures());
         Ok(())
     }
 
@@ -312,7 +322,7 @@ impl<'run> Interpreter<'run> {
                 self.faults.not_served();
                 self.note_move(completion.process);
                 self.lock_holders.remove(&completion.process);
-                self.testimony.has_malformed_reply |= error.starts_with(MALFORMED_REPLY);
+                self.observations.has_malformed_reply |= error.starts_with(MALFORMED_REPLY);
                 self.stage.world.retire(completion.process);
             }
         }
@@ -344,7 +354,7 @@ impl<'run> Interpreter<'run> {
         }
     }
 
-    fn aftermath(&mut self) -> io::Result<Aftermath> {
+    fn aftermath(&mut self) -> io::Result<FinalPhase> {
         self.phase = Phase::LastReads;
         let definition = self.test.workload.definition();
         // Simulated runs stay as they were recorded.
@@ -354,22 +364,22 @@ impl<'run> Interpreter<'run> {
         let reads = match definition.recovered {
             Recovered::Answers(f) => Reads::of(&keys, f),
             Recovered::Level => Reads::of(&keys, Function::Read),
-            Recovered::Settled => self.settled(crate::own::of(self.test).file()),
+            Recovered::Settled => self.settled(crate::workload::custom::of(self.test).file()),
         };
         let healed = self.read_all(reads.clone())?;
         let equal_nodes = self.equal_nodes();
         let silent_nodes =
             if healed.unread.is_empty() { self.reach_all(&equal_nodes, &reads)? } else { None };
         self.final_answers = None;
-        let level = (definition.recovered == Recovered::Level).then(|| self.await_level());
-        let copies = if reads.show_whole_objects() && self.testimony.stopped_early.is_none() {
+        let level = (definition.recovered == Recovered::Level).then(|| self.await_convergence());
+        let copies = if reads.show_whole_objects() && self.observations.stopped_early.is_none() {
             self.copies(&keys)?
         } else {
             None
         };
         let primary_killed = self.kill_primary(reads)?;
         let excuse = self.stage.world.excuse();
-        Ok(Aftermath { written, healed, equal_nodes, silent_nodes, primary_killed, level, copies, excuse })
+        Ok(FinalPhase { written, healed, equal_nodes, silent_nodes, primary_killed, level, copies, excuse })
     }
 
     /// The replicas of a system whose manifest does not say how to find a primary. The cluster takes each of them for one.
@@ -387,7 +397,7 @@ impl<'run> Interpreter<'run> {
     /// replicas that have not.
     fn reach_all(&mut self, equal_nodes: &[NodeId], reads: &Reads) -> io::Result<Option<SilentNodes>> {
         let can_reach_all = self.test.nodes.get() <= self.processes.size();
-        let converges = self.test.own.as_ref().is_some_and(|own| own.file().converges());
+        let converges = self.test.own.as_ref().is_some_and(|custom| custom.file().converges());
         let begin = self.now();
         let mut pause = Duration::ZERO;
         let mut were_asked = self.final_answers.as_mut().is_some_and(FinalAnswers::take_failure);
@@ -427,11 +437,15 @@ impl<'run> Interpreter<'run> {
     }
 
     /// Reads what each replica holds by itself, and records where they differ.
-    fn copies(&mut self, keys: &[Key]) -> io::Result<Option<Copies>> {
-        let Stage { world, recorder } = &mut self.stage;
+    fn copies(&mut self, keys: &[Key]) -> io::Result<Option<ReplicaStates>> {
+        let FaultContext { world, recorder } = &mut self.stage;
         let copies = world.excuse().is_none().then(|| world.copies(keys, self.test.recovery)).flatten();
         if let Some(copies) = &copies {
-            recorder.note(nanos(world.now()), COPIES, &serde_json::to_value(copies.only_differing())?)?;
+            recorder.note(
+                nanos(world.now()),
+                REPLICA_STATES_EVENT,
+                &serde_json::to_value(copies.only_differing())?,
+            )?;
         }
         Ok(copies)
     }
@@ -445,7 +459,7 @@ impl<'run> Interpreter<'run> {
     }
 
     /// Repeats a write until it succeeds, each time with another value. A system can answer reads and never accept a write again.
-    fn write_once(&mut self, Attempt { f, value }: Attempt) -> io::Result<LastWrite> {
+    fn write_once(&mut self, Attempt { f, value }: Attempt) -> io::Result<FinalWrite> {
         let (begin, mut tries, accepted) = (self.now(), 0, Cell::new(false));
         let learn =
             |_: &_, end: &Completion| accepted.set(accepted.get() || matches!(end.outcome, Outcome::Ok(_)));
@@ -462,15 +476,15 @@ impl<'run> Interpreter<'run> {
         while self.awaits_clients() {
             self.wait(Duration::MAX, learn)?;
         }
-        Ok(LastWrite { begin, took: self.since(begin), accepted: accepted.get() })
+        Ok(FinalWrite { begin, took: self.since(begin), accepted: accepted.get() })
     }
 
     /// Waits until all nodes have applied the same number of log positions, at most for the time of recovery.
-    fn await_level(&mut self) -> Level {
+    fn await_convergence(&mut self) -> AppliedIndexes {
         let begin = self.now();
         loop {
-            let level = Level { applied: self.stage.world.applied(), waited: self.since(begin) };
-            if level.is_even() || self.test.recovery <= level.waited || self.is_interrupted() {
+            let level = AppliedIndexes { applied: self.stage.world.applied(), waited: self.since(begin) };
+            if level.converged() || self.test.recovery <= level.waited || self.is_interrupted() {
                 return level;
             }
             self.idle(Duration::MAX);
@@ -498,12 +512,12 @@ impl<'run> Interpreter<'run> {
     fn keeps_asking(&mut self, begin: Duration) -> bool {
         let (silence, bound) = (self.since(begin), self.test.recovery);
         silence < bound
-            && (silence < bound / HOPELESS_SHARE || self.stage.world.excuse().is_none())
+            && (silence < bound / LOST_DATA_WAIT_DIVISOR || self.stage.world.excuse().is_none())
             && !self.must_stop()
     }
 
     /// Repeats `reads` until all are answered, at most for the time of recovery.
-    fn read_all(&mut self, mut reads: Reads) -> io::Result<LastReads> {
+    fn read_all(&mut self, mut reads: Reads) -> io::Result<FinalReads> {
         let begin = self.now();
         while !reads.are_answered() && self.keeps_asking(begin) {
             self.send_out(&mut reads)?;
@@ -513,7 +527,7 @@ impl<'run> Interpreter<'run> {
         while self.awaits_clients() {
             self.wait(Duration::MAX, |read, end| reads.learn(read, end))?;
         }
-        Ok(LastReads { begin, took, unread: reads.into_unread() })
+        Ok(FinalReads { begin, took, unread: reads.into_unread() })
     }
 
     fn send_out(&mut self, reads: &mut Reads) -> io::Result<()> {

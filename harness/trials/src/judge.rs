@@ -3,41 +3,46 @@
 //! The checkers of the workload judge what clients saw, the oracles what the nodes logged. In addition, a run must show something
 //! (operations succeeded under faults, and the faults took effect), and the system must answer as soon as its claims say.
 
-mod answers;
+pub mod analyzed_run;
 mod availability;
 mod budget;
 mod busy;
+mod checkers;
 mod clients;
 mod conflicts;
-mod copies;
+mod convergence;
 mod coverage;
-mod evidence;
-mod forgotten;
+pub mod malformed;
 mod nemeses;
+pub mod operation_json;
 mod own_writes;
 mod quorums;
+pub mod run_log;
 mod served;
+mod starved_clients;
+pub mod transactions;
+mod validity;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::AtomicBool;
 
-use contract::testimony::Testimony;
+use contract::observations::Observations;
 
 use histories::verify::VerifyError;
 use histories::{Anomaly, AnomalyKind, History, Limits, Verdict};
 use isolation::Level;
-use record::results::{Cause, Decision, Results};
+use record::results::{Cause, Results, VerdictKind};
 use report::wording::Inconclusive;
 
-pub(crate) use self::answers::quiet;
 pub(crate) use self::budget::Budget;
-pub use self::copies::of_recorded_copies;
-use crate::consistency::Consistency;
-use crate::criteria::Criteria;
-use crate::run_log::{RunLog, SystemFacts};
-use crate::test::WorldKind;
-use crate::{SystemName, Test, malformed};
+pub(crate) use self::checkers::quiet;
+pub use self::convergence::of_recorded_copies;
+use crate::config::consistency::Consistency;
+use crate::config::test::WorldKind;
+use crate::judge::run_log::{RunLog, SystemFacts};
+use crate::workload::criteria::Criteria;
+use crate::{SystemName, Test};
 
 /// What is known of a run besides its history.
 #[derive(Debug, Clone, Copy)]
@@ -106,7 +111,7 @@ impl Check {
 struct Facts<'a> {
     test: &'a Test<SystemFacts>,
     history: &'a History,
-    testimony: &'a Testimony,
+    observations: &'a Observations,
 }
 
 /// Judges the run that has `history`. This neither needs its system nor reads a file, except for the programs of a user's workload.
@@ -124,8 +129,8 @@ pub fn analyze(recorded: Recorded<'_>, history: &History, checking: &Checking<'_
 fn analyze_history(criteria: &Criteria, history: &History, checking: &Checking<'_>) -> Results {
     let mut results = Results::default();
     let mut checks =
-        answers::check(criteria, criteria.checkers(), history, WorldKind::Real, checking, &mut results);
-    checks.push(copies::check(of_recorded_copies(history)));
+        checkers::check(criteria, criteria.checkers(), history, WorldKind::Real, checking, &mut results);
+    checks.push(convergence::check(of_recorded_copies(history)));
     results.count(history);
     conclude(checks, &mut results);
     results
@@ -137,19 +142,19 @@ fn analyze_run(
     log: &RunLog,
     checking: &Checking<'_>,
 ) -> Results {
-    let testimony = &log.testimony;
-    let facts = Facts { test, history, testimony };
+    let observations = &log.observations;
+    let facts = Facts { test, history, observations };
     let budget = Budget::of(test.world, checking.interrupted);
-    let mut results = test.results(testimony);
+    let mut results = test.results(observations);
     // First, because an interruption also stops the checkers: the interruption is the reason, not their result.
-    let mut checks = Vec::from_iter(evidence::interruption(testimony));
-    checks.extend(evidence::early_stop(testimony));
-    checks.extend(evidence::no_load(test));
+    let mut checks = Vec::from_iter(validity::interruption(observations));
+    checks.extend(validity::early_stop(observations));
+    checks.extend(validity::no_load(test));
     // A run that stopped at a malformed reply has no final reads, and weaker promises are judged by those.
     let needs_final_reads = matches!(test.consistency, Consistency::Sequential | Consistency::Eventual);
-    if !(testimony.has_malformed_reply && needs_final_reads) {
+    if !(observations.has_malformed_reply && needs_final_reads) {
         let criteria = Criteria::of(test);
-        checks.extend(answers::check(
+        checks.extend(checkers::check(
             &criteria,
             criteria.workload_checkers(),
             history,
@@ -158,13 +163,13 @@ fn analyze_run(
             &mut results,
         ));
     }
-    checks.extend(answers::of_oracles(log, &mut results));
-    checks.push(evidence::progress(facts, &mut results));
-    checks.extend(evidence::no_fault(testimony));
-    checks.extend(evidence::faults_without_effect(testimony));
+    checks.extend(checkers::of_oracles(log, &mut results));
+    checks.push(validity::progress(facts, &mut results));
+    checks.extend(validity::no_fault(observations));
+    checks.extend(validity::faults_without_effect(observations));
     checks.extend(coverage::check(facts, &mut results));
     results.count(history);
-    if testimony.has_malformed_reply {
+    if observations.has_malformed_reply {
         // The operations that it left unanswered are no outage.
         checks.push(Check::found(Cause::Violation, malformed::replies(history)));
     } else {
@@ -173,11 +178,11 @@ fn analyze_run(
     if let Some(level) = test.level().filter(|level| !level.implies(Level::ReadAtomic)) {
         results.notes.extend(own_writes::warning(history, level.name()));
     }
-    checks.extend(testimony.generator_failure.iter().map(|why| Check::unknown(Cause::BrokenProgram, why)));
+    checks.extend(observations.generator_failure.iter().map(|why| Check::unknown(Cause::BrokenProgram, why)));
     if test.system.has_manifest {
         clients::suspect(history, &mut checks);
     }
-    availability::excuse_killed_nodes(testimony, &mut checks);
+    availability::excuse_killed_nodes(observations, &mut checks);
     conclude(checks, &mut results);
     results.durations_ms.check = log.oracles_ms + budget.ms();
     results
@@ -185,16 +190,16 @@ fn analyze_run(
 
 /// Whether the system answered as soon as it claims, and its replicas ended alike.
 fn service(facts: Facts<'_>, results: &mut Results) -> Vec<Check> {
-    let Facts { test, history, testimony } = facts;
+    let Facts { test, history, observations } = facts;
     let mut checks = availability::after_healing(facts, results);
     checks.extend(availability::level(facts));
-    checks.extend(copies::agree(testimony));
+    checks.extend(convergence::agree(observations));
     let outages = availability::Outages::of(history);
     availability::measure(facts, &outages, results);
     checks.extend(availability::under_faults(facts, outages, results));
     match test.system.availability {
-        Some(share) => checks.extend(served::share(share, history, testimony)),
-        None => checks.push(forgotten::clients(facts)),
+        Some(share) => checks.extend(served::share(share, history, observations)),
+        None => checks.push(starved_clients::clients(facts)),
     }
     checks
 }
@@ -208,9 +213,9 @@ pub fn doubtful(doubt: &VerifyError) -> String {
 /// The worst verdict decides. Among equal verdicts, the order of the causes decides, and what clients saw comes before what the oracles
 /// found.
 fn conclude(mut checks: Vec<Check>, results: &mut Results) {
-    checks.sort_by_key(|check| (Reverse(Decision::from(&check.verdict)), check.cause));
+    checks.sort_by_key(|check| (Reverse(VerdictKind::from(&check.verdict)), check.cause));
     let worst = checks.first().filter(|worst| worst.verdict != Verdict::Valid);
-    results.verdict = worst.map_or(Decision::Valid, |worst| Decision::from(&worst.verdict));
+    results.verdict = worst.map_or(VerdictKind::Valid, |worst| VerdictKind::from(&worst.verdict));
     results.cause = worst.map(|worst| worst.cause);
     results.reason = worst.and_then(|worst| reason(&worst.verdict));
     let anomalies = checks.into_iter().flat_map(|check| match check.verdict {

@@ -5,15 +5,15 @@
 //! The workloads come from the registries, and the store refuses an operation that it does not know, so a new workload joins this test.
 
 mod cluster;
-mod lie;
+mod misbehavior;
 mod store;
 mod subject;
 mod survivors;
 mod wire;
 
-use record::results::Decision;
+use record::results::VerdictKind;
 
-use self::lie::{Lie, Mutation, Scope};
+use self::misbehavior::{Misbehavior, Mutation, Scope};
 use self::subject::Subject;
 use self::survivors::Survivors;
 use self::wire::{Protocol, Spelling};
@@ -24,7 +24,7 @@ fn a_correct_store_is_valid_in_every_spelling_and_exercises_everything() {
         for spelling in Spelling::ALL {
             let results = subject.run(None, spelling);
             let reason = &results.reason;
-            assert_eq!(results.verdict, Decision::Valid, "{subject}, {spelling:?}: {reason:?}");
+            assert_eq!(results.verdict, VerdictKind::Valid, "{subject}, {spelling:?}: {reason:?}");
             let gaps: Vec<&str> = results.not_exercised.iter().map(|gap| gap.situation.as_str()).collect();
             let has_wide_fences = spelling == Spelling::Wide && subject.name() == "lock";
             let expected: &[&str] = if has_wide_fences { &["growing fences"] } else { &[] };
@@ -35,22 +35,22 @@ fn a_correct_store_is_valid_in_every_spelling_and_exercises_everything() {
 
 #[test]
 fn lies_to_client_programs_are_noticed_or_explained() {
-    check_lies(Protocol::Client);
+    check_misbehaviors(Protocol::Client);
 }
 
 #[test]
 fn lies_in_maelstroms_protocol_are_noticed_or_explained() {
-    check_lies(Protocol::Maelstrom);
+    check_misbehaviors(Protocol::Maelstrom);
 }
 
 #[test]
 fn a_node_that_refuses_one_kind_of_operation_is_named() {
     for subject in Subject::all().iter().filter(|subject| !subject.has_programs()).map(Subject::longer) {
         for operation in subject.operations() {
-            let mutation = Mutation { operation, lie: Lie::Refuses, scope: Scope::OneNode };
+            let mutation = Mutation { operation, lie: Misbehavior::Refuses, scope: Scope::OneNode };
             let results = subject.run(Some(&mutation), Spelling::Plain);
-            let liar = subject.liar().to_string();
-            let names_it = results.not_exercised.iter().any(|gap| gap.to_string().contains(&liar));
+            let faulty_node = subject.faulty_node().to_string();
+            let names_it = results.not_exercised.iter().any(|gap| gap.to_string().contains(&faulty_node));
             // Nobody reads a log before the end, and then any node may answer.
             let is_hardly_asked = subject.name().starts_with("log") && mutation.operation == "read";
             assert!(names_it || is_hardly_asked, "{subject}, {mutation}: {:?}", results.not_exercised);
@@ -59,15 +59,16 @@ fn a_node_that_refuses_one_kind_of_operation_is_named() {
 }
 
 /// The lies that leave a run valid are exactly those in the reference.
-fn check_lies(protocol: Protocol) {
+fn check_misbehaviors(protocol: Protocol) {
     let mut survivors = Survivors::in_reference(protocol);
     let mut unexplained = Vec::new();
     let mut runs = 0;
     for subject in Subject::all().into_iter().filter(|subject| subject.protocol == protocol) {
         for mutation in Mutation::all(&subject.operations(), protocol) {
             runs += 1;
-            let is_valid =
-                |subject: &Subject| subject.run(Some(&mutation), Spelling::Plain).verdict == Decision::Valid;
+            let is_valid = |subject: &Subject| {
+                subject.run(Some(&mutation), Spelling::Plain).verdict == VerdictKind::Valid
+            };
             // A lie may have no effect in a short run, as when the dropped additions add up to 0. So it gets a second, longer run.
             if is_valid(&subject)
                 && !survivors.explain(&subject.name(), &mutation)

@@ -4,28 +4,31 @@
 //! Each reduction proposes smaller cases, the largest steps first. The first case that still fails is kept. When no proposal fails any
 //! more, the case is a local minimum. (After Zeller and Hildebrandt, *Simplifying and isolating failure-inducing input*, 2002.)
 
+mod attempts;
 mod evidence;
 mod jobs;
 mod real;
 mod reduction;
-mod tries;
 
 use std::io;
 use std::time::Duration;
 
-use record::failure::Failure;
+use record::aggregate::failure::Failure;
 use record::results::Results;
 
 use self::evidence::Evidence;
 use self::real::Proposals;
 use self::reduction::{smaller_than, with_test};
-use crate::case::Case;
-use crate::fail_fast::FailFast;
-use crate::test::WorldKind;
+use crate::config::case::Case;
+use crate::config::fail_fast::FailFast;
+use crate::config::test::WorldKind;
 
+pub use attempts::{Attempts, Repeated};
 pub use jobs::Jobs;
 pub(crate) use jobs::run_folder;
-pub use tries::{Repeated, Tries};
+
+#[doc(hidden)]
+pub use crate::compat::in_shrink::*;
 
 /// Runs cases to see whether they fail.
 pub trait Reproducer {

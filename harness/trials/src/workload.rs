@@ -2,6 +2,9 @@
 
 mod append;
 mod counter;
+pub mod coverage;
+pub mod criteria;
+pub mod custom;
 mod definition;
 mod elements;
 mod keys;
@@ -52,7 +55,7 @@ workloads! {
     TxnShort: txn::TXN_SHORT,
     TxnRegister: txn::TXN_REGISTER,
     // The last one, because users choose it by a file and not by its name.
-    Own: crate::own::OWN,
+    Own: crate::workload::custom::CUSTOM,
 }
 
 impl Workload {
@@ -66,7 +69,7 @@ impl Workload {
     #[must_use]
     pub fn that_show(flaw: Option<&FlawNote>) -> &'static [Self] {
         let needs_locks =
-            flaw.and_then(|flaw| flaw.settings).is_some_and(|trial| trial.workload == Self::Lock.name());
+            flaw.and_then(|flaw| flaw.settings).is_some_and(|run| run.workload == Self::Lock.name());
         if needs_locks { &[Self::Lock] } else { &Self::WITH_READS }
     }
 

@@ -6,24 +6,25 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
-use contract::{Health, Witness};
+use contract::{ClusterObserver, Health};
 use nemesis::lab::NodeState;
 use nemesis::{
-    Action, Cluster, Disturbance, Failure, FaultId, Limit, Limits, Link, Loss, Shift, Standing, Verification,
+    Action, Cluster, ClusterState, Disturbance, Failure, FaultId, Limit, Limits, Link, Loss, Shift,
+    Verification,
 };
 use replication::NodeId;
 
 use crate::active_faults::{ActiveFaults, LinkState};
 use crate::member_changes::MemberChanges;
-use crate::watch::Watch;
+use crate::trigger_watch::TriggerWatch;
 
 /// What the active faults demand of the cluster.
 #[derive(Debug, Default)]
-pub(crate) struct Demands {
+pub(crate) struct DesiredState {
     pub(crate) faults: ActiveFaults,
     pub(crate) members: MemberChanges,
     /// The events for which faults wait.
-    pub(crate) watch: Watch,
+    pub(crate) watch: TriggerWatch,
 }
 
 /// The means to change nodes and links. A new kind of fault needs one method here, and so one place in each world. The error of a
@@ -32,13 +33,13 @@ pub(crate) trait Machine: Cluster {
     /// Names of the message kinds that faults can select.
     const KINDS: &'static [&'static str];
 
-    fn demands(&mut self) -> &mut Demands;
+    fn demands(&mut self) -> &mut DesiredState;
     /// The clock by which faults are timed.
     fn time(&self) -> Duration;
     /// Nodes that have not been killed.
     fn running(&self) -> BTreeSet<NodeId>;
     /// The witness, after it has read everything that the nodes reported.
-    fn witness(&mut self) -> &dyn Witness;
+    fn witness(&mut self) -> &dyn ClusterObserver;
     /// Whether an administrator can ask the group to change its members.
     fn has_administrator(&self) -> bool;
 
@@ -77,16 +78,16 @@ pub(crate) trait Machine: Cluster {
 }
 
 /// The current primaries, members and expendable nodes.
-pub(crate) fn standing<M: Machine>(machine: &mut M) -> Standing {
+pub(crate) fn standing<M: Machine>(machine: &mut M) -> ClusterState {
     let (running, now, roster) = (machine.running(), machine.time(), machine.roster().clone());
     let faults = &machine.demands().faults;
     let sound = running.iter().copied().filter(|node| faults.is_sound(*node, now, roster.clients)).collect();
     let health = Health { running, sound };
-    let standing = Standing { kinds: M::KINDS.to_vec(), ..machine.witness().standing(&health) };
+    let state = ClusterState { kinds: M::KINDS.to_vec(), ..machine.witness().standing(&health) };
     if !machine.has_administrator() {
-        return standing;
+        return state;
     }
-    machine.demands().members.apply_to(standing, &roster, &health.sound)
+    machine.demands().members.apply_to(state, &roster, &health.sound)
 }
 
 /// Applies `action` as fault `id`.

@@ -4,10 +4,14 @@
 //! Both offer the interpreter the same [`contract::World`], so that generators, schedules, faults and judges cannot tell them apart.
 
 mod active_faults;
+pub mod builtin;
 mod cluster;
+mod compat;
 mod member_changes;
 pub mod node_args;
-pub mod own;
 pub mod real;
 pub mod sim;
-mod watch;
+mod trigger_watch;
+
+#[doc(hidden)]
+pub use crate::compat::in_root::*;

@@ -4,16 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use contract::Group;
-use nemesis::{Action, Change, FaultId, Roster, Standing, Verification};
+use nemesis::{Action, Change, ClusterState, FaultId, Roster, Verification};
 use replication::{NodeId, quorum};
 
 /// Longest time that a change of members may take if no other fault is active: the time in which such a system claims to recover.
-const CHANGES_WITHIN: Duration = Duration::from_secs(5);
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The changes that active faults demand.
 #[derive(Debug, Default)]
 pub(crate) struct MemberChanges {
-    demanded: BTreeMap<FaultId, Demand>,
+    demanded: BTreeMap<FaultId, RequestedChange>,
     /// Other active faults.
     others: BTreeSet<FaultId>,
     /// When the last of the others ended.
@@ -21,7 +21,7 @@ pub(crate) struct MemberChanges {
 }
 
 #[derive(Debug)]
-struct Demand {
+struct RequestedChange {
     change: Change,
     since: Duration,
     /// Whether another fault was active at some time since, or shortly before.
@@ -36,9 +36,9 @@ impl MemberChanges {
             self.demanded.values_mut().for_each(|demand| demand.disturbed = true);
             return;
         };
-        let recently = self.healed.is_some_and(|healed| now < healed + CHANGES_WITHIN);
+        let recently = self.healed.is_some_and(|healed| now < healed + CHANGE_TIMEOUT);
         let disturbed = recently || !self.others.is_empty();
-        let demand = Demand { change: change.clone(), since: now, disturbed };
+        let demand = RequestedChange { change: change.clone(), since: now, disturbed };
         self.demanded.insert(id, demand);
     }
 
@@ -55,17 +55,22 @@ impl MemberChanges {
         Change::together(self.demanded.values().map(|demand| &demand.change), roster)
     }
 
-    /// Sets the members of `standing`, and removes from its expendable nodes those that the members cannot do without. Only `sound` members
+    /// Sets the members of `state`, and removes from its expendable nodes those that the members cannot do without. Only `sound` members
     /// can be expected to take over.
-    pub(crate) fn apply_to(&self, standing: Standing, roster: &Roster, sound: &BTreeSet<NodeId>) -> Standing {
+    pub(crate) fn apply_to(
+        &self,
+        state: ClusterState,
+        roster: &Roster,
+        sound: &BTreeSet<NodeId>,
+    ) -> ClusterState {
         let members = self.goal(roster);
         let enough = quorum::majority(members.len());
         let goes_on_without = |node: &NodeId| {
             let left = members.intersection(sound).filter(|&member| member != node);
             enough <= left.count()
         };
-        let expendable = standing.expendable.into_iter().filter(goes_on_without);
-        Standing { expendable: expendable.collect(), members, ..standing }
+        let expendable = state.expendable.into_iter().filter(goes_on_without);
+        ClusterState { expendable: expendable.collect(), members, ..state }
     }
 
     /// Whether `group` has made the change that fault `id` demands, and if not, whether it may take longer.
@@ -80,7 +85,7 @@ impl MemberChanges {
         let seen = format!("the group was {}", members.join(", "));
         if demand.disturbed {
             Verification::NotYet(format!("{seen} while other faults were active"))
-        } else if now < demand.since + CHANGES_WITHIN {
+        } else if now < demand.since + CHANGE_TIMEOUT {
             Verification::NotYet(format!("{seen}, and the time was too short for a change"))
         } else {
             Verification::DoesNot(format!("{seen}, although no other fault was active"))

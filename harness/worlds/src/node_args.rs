@@ -1,4 +1,4 @@
-//! The arguments of a node's process. [`Place::arguments`] writes them.
+//! The arguments of a node's process. [`NodeConfig::arguments`] writes them.
 
 use std::io;
 use std::net::SocketAddr;
@@ -6,10 +6,10 @@ use std::path::PathBuf;
 use std::str::FromStr;
 
 use clap::Args;
-use contract::{Addresses, NodeOptions, Place};
+use contract::{Addresses, NodeConfig, NodeOptions};
 use replication::NodeId;
 
-/// A node and its [`Place`].
+/// A node and its [`NodeConfig`].
 #[derive(Debug, Args)]
 pub struct PlaceArgs {
     /// Name of the node
@@ -61,12 +61,12 @@ impl PlaceArgs {
     ///
     /// # Errors
     /// If the node itself has no address.
-    pub fn checked(self) -> Result<Place, NodeError> {
+    pub fn checked(self) -> Result<NodeConfig, NodeError> {
         let Self { name, peers, data, events, seed, reserve, options } = self;
         let addresses = Addresses(peers.iter().map(|peer| (peer.name, peer.address)).collect());
         let has_address = addresses.0.contains_key(&name);
         has_address
-            .then_some(Place { addresses, reserve, data, events, seed, options })
+            .then_some(NodeConfig { addresses, reserve, data, events, seed, options })
             .ok_or(NodeError::Address(name))
     }
 }

@@ -11,9 +11,9 @@ mod log_limit;
 mod network_log;
 mod packets;
 mod pcap;
+mod readiness;
 mod runtime_thread;
 mod shortages;
-mod starts;
 mod starvation;
 
 use std::collections::BTreeMap;
@@ -23,9 +23,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use contract::examination::Shortage;
-use contract::testimony::{Departure, Starvation};
-use contract::{Addresses, Copies, Pause, Setting, System, World};
+use contract::log_checker::Shortage;
+use contract::observations::{Starvation, UnexpectedExit};
+use contract::{Addresses, Pause, ReplicaStates, Setting, System, World};
 use histories::{Completion, Invocation, Key, Process};
 use nemesis::{Cluster, Verification};
 use replication::NodeId;
@@ -34,7 +34,7 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 
 use self::clients::ClientThread;
 use self::cluster::RealCluster;
-use self::starvation::ProcessorWatch;
+use self::starvation::StarvationMonitor;
 use crate::cluster::Machine;
 
 pub use contract::event_log;
@@ -46,7 +46,7 @@ pub use self::network_log::NetworkLog;
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// Longest time until a client's program has stopped.
-const STOPS_WITHIN: Duration = Duration::from_secs(1);
+const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How to start a real cluster.
 #[derive(Debug, Clone)]
@@ -85,7 +85,7 @@ pub struct RealWorld {
     // Dropped before the cluster, because the clients are connected through its network.
     clients: ClientThread,
     cluster: RealCluster,
-    processors: ProcessorWatch,
+    processors: StarvationMonitor,
     /// What was noticed since [`World::notes`].
     notes: Vec<String>,
     interrupted: Arc<AtomicBool>,
@@ -106,7 +106,7 @@ impl RealWorld {
     /// When the lab fails, a node exits, the cluster does not serve in time, or a client fails its rehearsal;
     /// [`io::ErrorKind::Interrupted`] when the user ends the run.
     pub fn open(system: &dyn System, config: &RealConfig) -> io::Result<Self> {
-        let world = Self::open_unrehearsed(system, config)?;
+        let world = Self::open_without_warm_up(system, config)?;
         if let Err(reason) = world.clients.rehearse(|| world.check_running())? {
             // A client may fail because its node has just ended.
             world.check_running()?;
@@ -114,7 +114,7 @@ impl RealWorld {
         }
         // How the nodes are installed is not on trial.
         world.cluster.lab.sync_disks();
-        let processors = ProcessorWatch::start(&world.cluster);
+        let processors = StarvationMonitor::start(&world.cluster);
         let start = Instant::now();
         Ok(Self { start, processors, ..world })
     }
@@ -123,7 +123,7 @@ impl RealWorld {
     ///
     /// # Errors
     /// The same.
-    pub fn open_unrehearsed(system: &dyn System, config: &RealConfig) -> io::Result<Self> {
+    pub fn open_without_warm_up(system: &dyn System, config: &RealConfig) -> io::Result<Self> {
         let interrupted = Arc::new(AtomicBool::new(false));
         for signal in [SIGINT, SIGTERM, SIGHUP] {
             signal_hook::flag::register(signal, Arc::clone(&interrupted))?;
@@ -134,7 +134,7 @@ impl RealWorld {
         let clients = system.clients(cluster.roster(), &cluster.addresses, config.setting.clients);
         let clients = ClientThread::start(clients)?;
         cluster.start_administrator(system)?;
-        let processors = ProcessorWatch::start(&cluster);
+        let processors = StarvationMonitor::start(&cluster);
         let (start, notes) = (Instant::now(), cluster.replaced().into_iter().collect());
         Ok(Self { start, clients, cluster, processors, notes, interrupted })
     }
@@ -208,7 +208,7 @@ impl World for RealWorld {
             match self.clients.verify_pause(&self.interrupted) {
                 Ok(()) => return Verification::Holds,
                 // A process stops a moment after its signal.
-                Err(_) if begin.elapsed() < STOPS_WITHIN => std::thread::sleep(POLL_INTERVAL),
+                Err(_) if begin.elapsed() < STOP_TIMEOUT => std::thread::sleep(POLL_INTERVAL),
                 Err(seen) => return Verification::DoesNot(seen),
             }
         }
@@ -218,7 +218,7 @@ impl World for RealWorld {
         &mut self.cluster
     }
 
-    fn departures(&mut self) -> Vec<Departure> {
+    fn departures(&mut self) -> Vec<UnexpectedExit> {
         self.cluster.departures(self.now())
     }
 
@@ -243,7 +243,7 @@ impl World for RealWorld {
         self.cluster.witness().applied()
     }
 
-    fn copies(&mut self, keys: &[Key], within: Duration) -> Option<Copies> {
+    fn copies(&mut self, keys: &[Key], within: Duration) -> Option<ReplicaStates> {
         let begin = Instant::now();
         let replicas = self.cluster.roster().replicas.clone();
         loop {

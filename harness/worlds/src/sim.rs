@@ -8,19 +8,19 @@
 //! Not simulated: how long computing takes, and the bytes of files.
 
 mod admin;
-mod alarm;
+mod client_timers;
 mod clients;
 mod clock;
 mod disk;
 mod events;
 mod host;
+mod livelock;
 mod machine;
 mod network;
 mod nodes;
 mod packet;
 mod queue;
 mod shortage;
-mod storm;
 mod time_of_day;
 mod timers;
 
@@ -29,12 +29,14 @@ use std::io;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use contract::chance::{Purpose, stream};
-use contract::examination::{Examination, RunFacts};
+use contract::log_checker::{LogReport, RunFacts};
 use contract::message::{REQUEST, RESPONSE};
+use contract::observations::UnexpectedExit;
 use contract::oracle::Oracle;
-use contract::testimony::Departure;
-use contract::{ClientsConfig, Lifetime, Message, Recording, Setting, SimConfig, Simulation, Witness, World};
+use contract::rng::{Purpose, stream};
+use contract::{
+    ClientsConfig, ClusterObserver, Lifetime, Message, Recording, Setting, SimConfig, Simulation, World,
+};
 use histories::checker::progress::Window;
 use histories::{Completion, History, Invocation, Outcome, Process};
 use nemesis::{Cluster, Link, Roster};
@@ -53,14 +55,14 @@ pub use self::nodes::is_in_step;
 use self::packet::Packet;
 use self::queue::{Moment, Queue};
 use self::timers::Arming;
-use crate::cluster::{Demands, Machine};
-use crate::own::{OwnSystem, kv, patience};
+use crate::builtin::{BuiltinSystem, kv, timeouts};
+use crate::cluster::{DesiredState, Machine};
 
 /// Longest virtual time until the cluster serves requests.
-const FORMED_WITHIN: Duration = Duration::from_secs(20);
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A simulated cluster and its clients.
-pub struct SimWorld<P: OwnSystem> {
+pub struct SimWorld<P: BuiltinSystem> {
     roster: Roster,
     nodes_config: <P::Replica as Replica>::Config,
     clients_config: ClientsConfig,
@@ -75,7 +77,7 @@ pub struct SimWorld<P: OwnSystem> {
     admin: Option<SimAdmin<P::Admin>>,
     clients_clock: NodeClock,
     network: Network<Packet<P::Replica>>,
-    demands: Demands,
+    demands: DesiredState,
     /// The node that is stopped at an event until a fault has begun or ended.
     halted: Option<HostId>,
     witness: P::Witness,
@@ -85,7 +87,7 @@ pub struct SimWorld<P: OwnSystem> {
     /// With times since the start of the simulation.
     messages: Vec<Message>,
     completions: Vec<Completion>,
-    departures: Vec<Departure>,
+    departures: Vec<UnexpectedExit>,
     instances: u64,
     rng: ChaCha8Rng,
     outbox: Outbox<P::Replica>,
@@ -125,8 +127,8 @@ impl<R: Replica, A: Session> Queue<Due<R, A>> {
     }
 }
 
-impl<P: OwnSystem> SimWorld<P> {
-    /// Starts the nodes of `roster` and waits until they serve requests. If they do not within [`FORMED_WITHIN`], although there was no
+impl<P: BuiltinSystem> SimWorld<P> {
+    /// Starts the nodes of `roster` and waits until they serve requests. If they do not within [`STARTUP_TIMEOUT`], although there was no
     /// fault, the load begins anyway and shows whether the cluster answers.
     ///
     /// # Errors
@@ -136,7 +138,7 @@ impl<P: OwnSystem> SimWorld<P> {
         for host_id in 0..world.hosts.len() {
             world.start_node(HostId(host_id));
         }
-        let give_up = SimTime::default() + FORMED_WITHIN;
+        let give_up = SimTime::default() + STARTUP_TIMEOUT;
         while !world.witness.formed() && world.advance(give_up) {}
         world.start = world.now;
         Ok(world)
@@ -154,10 +156,10 @@ impl<P: OwnSystem> SimWorld<P> {
             queue: Queue::new(),
             hosts: roster.all_nodes().into_iter().map(Host::new).collect(),
             clients: BTreeMap::new(),
-            admin: P::admin(&roster, patience::of_admin(&config.conditions)).map(SimAdmin::new),
+            admin: P::admin(&roster, timeouts::of_admin(&config.conditions)).map(SimAdmin::new),
             clients_clock: NodeClock::draw(config.conditions.drift_ppm_max, &mut rng),
             network: Network::new(config.conditions, chance.next_u64()),
-            demands: Demands::default(),
+            demands: DesiredState::default(),
             halted: None,
             witness: P::witness(&roster),
             oracle: P::oracle(&nodes_config),
@@ -261,7 +263,7 @@ impl<P: OwnSystem> SimWorld<P> {
     }
 }
 
-impl<P: OwnSystem> World for SimWorld<P> {
+impl<P: BuiltinSystem> World for SimWorld<P> {
     fn now(&self) -> Duration {
         self.now.since(self.start)
     }
@@ -274,8 +276,8 @@ impl<P: OwnSystem> World for SimWorld<P> {
         };
         let name = self.clients_config.lifetime().client_of(process);
         let client = self.clients.entry(name).or_insert_with(|| {
-            let patience = patience::of_client(name, self.clients_config, &self.config.conditions);
-            Client::new(P::session(&self.roster, name, patience, self.clients_config))
+            let timeout = timeouts::of_client(name, self.clients_config, &self.config.conditions);
+            Client::new(P::session(&self.roster, name, timeout, self.clients_config))
         });
         client.invocation = Some(invocation.clone());
         self.step_client(name, SessionInput::Invoke(op));
@@ -301,7 +303,7 @@ impl<P: OwnSystem> World for SimWorld<P> {
         self
     }
 
-    fn departures(&mut self) -> Vec<Departure> {
+    fn departures(&mut self) -> Vec<UnexpectedExit> {
         std::mem::take(&mut self.departures)
     }
 
@@ -318,7 +320,7 @@ impl<P: OwnSystem> World for SimWorld<P> {
     }
 }
 
-impl<P: OwnSystem> Simulation for SimWorld<P> {
+impl<P: BuiltinSystem> Simulation for SimWorld<P> {
     fn began_ns(&self) -> u64 {
         self.start.0
     }
@@ -343,18 +345,18 @@ impl<P: OwnSystem> Simulation for SimWorld<P> {
         self.messages.iter().cloned().map(moved).collect()
     }
 
-    fn examine(&self, history: &History, quiet: Option<Window>) -> Examination {
-        let hindsight = RunFacts {
+    fn examine(&self, history: &History, quiet: Option<Window>) -> LogReport {
+        let run_facts = RunFacts {
             history,
             began_ns: self.start.0,
             clients: self.clients_config.lifetime(),
             quiet,
             traffic: Some(self.network.traffic(self.now)),
         };
-        Examination {
+        LogReport {
             events: self.observed,
-            anomalies: self.oracle.conclude(&hindsight),
-            involved_nodes: self.oracle.involved_nodes(&hindsight),
+            anomalies: self.oracle.conclude(&run_facts),
+            involved_nodes: self.oracle.involved_nodes(&run_facts),
             version: None,
         }
     }

@@ -26,8 +26,8 @@ fn main() -> ExitCode {
         println!("{name}");
         let clock = Clock::new().expect("there is memory for a page");
         clock.set(shift);
-        let keeper = clocks::spawn(&clock, &mut measure()).expect("this machine allows clocks");
-        waitpid(keeper, None).expect("it is our child");
+        let tracer = clocks::spawn(&clock, &mut measure()).expect("this machine allows clocks");
+        waitpid(tracer, None).expect("it is our child");
     }
     ExitCode::SUCCESS
 }

@@ -7,7 +7,8 @@
 #![cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "there is no code for this processor"))]
 
 mod clock;
-mod ending;
+mod compat;
+mod exit;
 mod shift;
 
 #[cfg(target_arch = "x86_64")]
@@ -15,15 +16,15 @@ mod code;
 #[cfg(target_arch = "x86_64")]
 mod filter;
 #[cfg(target_arch = "x86_64")]
-mod keeper;
-#[cfg(target_arch = "x86_64")]
-mod preparation;
+mod injection;
 #[cfg(target_arch = "x86_64")]
 mod program;
 #[cfg(target_arch = "x86_64")]
 mod reading;
 #[cfg(target_arch = "x86_64")]
 mod tracee;
+#[cfg(target_arch = "x86_64")]
+mod tracer;
 #[cfg(target_arch = "x86_64")]
 mod vdso;
 #[cfg(target_arch = "x86_64")]
@@ -52,6 +53,9 @@ mod program {
 }
 
 pub use clock::Clock;
-pub use ending::end_like;
+pub use exit::exit_like;
 pub use program::spawn;
 pub use shift::{AHEAD_MAX, Ahead, Drift, Shift};
+
+#[doc(hidden)]
+pub use crate::compat::in_root::*;

@@ -17,9 +17,9 @@ use nix::time::{ClockId, clock_gettime};
 use nix::unistd::{ForkResult, Pid, fork, write};
 
 use crate::clock::Clock;
-use crate::ending::end_like;
+use crate::exit::exit_like;
 use crate::filter;
-use crate::keeper::Keeper;
+use crate::tracer::Tracer;
 use crate::vdso::Vdso;
 
 /// The exit code of a keeper whose program could not be executed. Its parent has the reason.
@@ -47,7 +47,7 @@ pub fn spawn(clock: &Clock, program: &mut Command) -> io::Result<Pid> {
         ForkResult::Child => {
             drop(ours);
             let ended = run(clock, program, theirs);
-            leave(ended.map_or(NOT_EXECUTED, end_like))
+            leave(ended.map_or(NOT_EXECUTED, exit_like))
         }
     }
 }
@@ -76,17 +76,17 @@ fn run(clock: &Clock, program: &mut Command, parent: UnixStream) -> io::Result<E
     };
     // The parent waits until nobody has this end any more: the program loses it when it is executed.
     drop((parent, theirs));
-    Keeper::of(child, clock, vdso, image, receive_listener(&ours)?).watch(&children)
+    Tracer::of(child, clock, vdso, image, receive_listener(&ours)?).watch(&children)
 }
 
 /// Runs in the child: installs the filter and executes the program. Returns only if that fails.
-fn become_program(program: &mut Command, mask: &SigSet, keeper: &UnixStream) -> io::Error {
+fn become_program(program: &mut Command, mask: &SigSet, tracer: &UnixStream) -> io::Error {
     let install = || {
         mask.thread_set_mask()?;
         prctl::set_pdeathsig(Signal::SIGKILL)?;
         // A process that gave up rights could not be traced.
         prctl::set_dumpable(true)?;
-        send_listener(keeper, calls::filter::install(filter::filter())?)?;
+        send_listener(tracer, calls::filter::install(filter::filter())?)?;
         // The keeper hears of this only if the vDSO makes a system call.
         clock_gettime(ClockId::CLOCK_REALTIME)?;
         Ok(())
@@ -94,10 +94,10 @@ fn become_program(program: &mut Command, mask: &SigSet, keeper: &UnixStream) -> 
     install().map_or_else(|error| error, |()| program.exec())
 }
 
-fn send_listener(keeper: &UnixStream, listener: OwnedFd) -> io::Result<()> {
+fn send_listener(tracer: &UnixStream, listener: OwnedFd) -> io::Result<()> {
     let (text, file) = ([IoSlice::new(&[0])], [listener.as_raw_fd()]);
     let message = [ControlMessage::ScmRights(&file)];
-    sendmsg::<()>(keeper.as_raw_fd(), &text, &message, MsgFlags::empty(), None)?;
+    sendmsg::<()>(tracer.as_raw_fd(), &text, &message, MsgFlags::empty(), None)?;
     Ok(())
 }
 
@@ -122,9 +122,9 @@ fn send_failure(mut parent: &UnixStream, error: &io::Error) {
 }
 
 /// Waits until the program is executed.
-fn receive_failure(mut keeper: UnixStream) -> io::Result<()> {
+fn receive_failure(mut tracer: UnixStream) -> io::Result<()> {
     let mut message = Vec::new();
-    keeper.read_to_end(&mut message)?;
+    tracer.read_to_end(&mut message)?;
     match message.split_first_chunk() {
         None => Ok(()),
         Some(([0, 0, 0, 0], text)) => Err(io::Error::other(String::from_utf8_lossy(text))),

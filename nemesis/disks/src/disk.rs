@@ -17,15 +17,15 @@ use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
 
-use crate::adapter::Adapter;
 use crate::attributes::{Attributes, Owner};
 use crate::contents::PAGE_BYTES;
 use crate::failure::Failure;
-use crate::folder::{load, save};
+use crate::file_event::{FileEvent, Filter};
+use crate::fuse::FuseAdapter;
+use crate::import_export::{load, save};
 use crate::mount::{Cache, bind, detach, serve};
-use crate::notice::{Filter, Notice};
 use crate::state::Shared;
-use crate::volume::{FileId, Place, ROOT, Volume};
+use crate::volume::{DirEntry, FileId, ROOT, Volume};
 
 /// A file that no program sees, with which the disk is tested.
 const TEST_FILE: &str = "test";
@@ -37,7 +37,7 @@ const UNSYNCED_FILE: &str = "unsynced";
 const PROMISED_FILE: &str = "promised";
 
 /// How long it may take until a sync reaches the disk.
-const TEST_LIMIT: Duration = Duration::from_secs(1);
+const TEST_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What the power loss of a disk leaves of the bytes that were not synced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -85,7 +85,7 @@ impl Disk {
         let attributes = Attributes::new(0o755, Owner::of_this_process(), SystemTime::UNIX_EPOCH);
         let mut volume = Volume::new(attributes, bytes_max);
         let cover = |(number, path): (usize, &PathBuf)| {
-            let folder = load(&mut volume, Place { folder: ROOT, name: &inner_name(number) }, path)?;
+            let folder = load(&mut volume, DirEntry { folder: ROOT, name: &inner_name(number) }, path)?;
             Ok(Covered { path: path.clone(), folder })
         };
         let folders = folders.iter().enumerate().map(cover).collect::<io::Result<_>>()?;
@@ -136,7 +136,7 @@ impl Disk {
 
     /// The notices since the last call.
     #[must_use]
-    pub fn notices(&self) -> Vec<Notice> {
+    pub fn notices(&self) -> Vec<FileEvent> {
         self.shared.lock().notices.take()
     }
 
@@ -165,7 +165,7 @@ impl Disk {
             Failure::SlowSync { .. } => {
                 // Answered later; only the beginning matters.
                 thread::spawn(move || fs::write(&path, "test").and_then(|()| File::open(path)?.sync_all()));
-                self.shared.has_waiting(TEST_LIMIT)
+                self.shared.has_waiting(TEST_TIMEOUT)
             }
             Failure::FailedSync => sync(&path) == Some(libc::EIO),
             Failure::LyingSync => {
@@ -226,7 +226,7 @@ impl Disk {
     /// Mounts the disk over the first folder, and shows its parts where they belong. The first comes last, because it covers the others.
     fn attach(&mut self) -> io::Result<()> {
         let Some(first) = self.folders.first().map(|covered| covered.path.clone()) else { return Ok(()) };
-        self.cache = Some(serve(Adapter::new(&self.shared), &first)?);
+        self.cache = Some(serve(FuseAdapter::new(&self.shared), &first)?);
         self.root = Some(File::open(&first)?);
         for (number, covered) in self.folders.iter().enumerate().rev() {
             bind(&first.join(inner_name(number)), &covered.path)?;
@@ -278,7 +278,7 @@ pub fn can_mount() -> io::Result<()> {
     // Only what is covered is used, and nothing is copied.
     let attributes = Attributes::new(0o755, Owner::of_this_process(), SystemTime::UNIX_EPOCH);
     let shared = Shared::new(Volume::new(attributes, 1 << 20));
-    serve(Adapter::new(&shared), &folder)?;
+    serve(FuseAdapter::new(&shared), &folder)?;
     let written = fs::write(folder.join(TEST_FILE), "works");
     detach(&folder);
     written

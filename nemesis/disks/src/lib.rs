@@ -6,14 +6,15 @@
 //! [`Volume`] is the pure part: files, folders, and what of them would survive. It knows neither FUSE nor a clock. All contents are in
 //! memory while the disk is mounted, so nothing waits for the real disk.
 
-mod adapter;
 mod attributes;
+mod compat;
 mod contents;
 mod disk;
 mod failure;
-mod folder;
+mod file_event;
+mod fuse;
+mod import_export;
 mod mount;
-mod notice;
 mod state;
 mod volume;
 
@@ -21,5 +22,8 @@ pub use attributes::{Attributes, Owner, Times};
 pub use contents::{PAGE_BYTES, SECTOR_BYTES};
 pub use disk::{Disk, Evidence, Loss, can_mount};
 pub use failure::Failure;
-pub use notice::{Deed, Filter, Notice};
-pub use volume::{FileId, New, Place, ROOT, Sync, Taken, Volume};
+pub use file_event::{FileEvent, FileOp, Filter};
+pub use volume::{DirEntry, FileId, NewFile, ROOT, RenameMode, Sync, Volume};
+
+#[doc(hidden)]
+pub use crate::compat::in_root::*;

@@ -10,8 +10,8 @@ use nix::errno::Errno;
 
 use crate::attributes::{Attributes, Owner};
 use crate::failure::Failure;
-use crate::notice::{Deed, Notices};
-use crate::volume::{FileId, New, Place, Volume};
+use crate::file_event::{FileEvents, FileOp};
+use crate::volume::{DirEntry, FileId, NewFile, Volume};
 
 /// Set-user-id and set-group-id.
 const IDENTITY_BITS: u16 = 0o6000;
@@ -44,7 +44,7 @@ pub(crate) struct State {
     releases: u64,
     /// Number of syncs that wait.
     waiting: u32,
-    pub(crate) notices: Notices,
+    pub(crate) notices: FileEvents,
     /// The entries of the folders that programs are reading.
     listings: BTreeMap<u64, Vec<(OsString, FileId)>>,
     last_listing: u64,
@@ -65,7 +65,7 @@ impl Shared {
             boot: 0,
             releases: 0,
             waiting: 0,
-            notices: Notices::default(),
+            notices: FileEvents::default(),
             listings: BTreeMap::new(),
             last_listing: 0,
         };
@@ -135,9 +135,9 @@ impl Shared {
 
 impl State {
     /// The number of the notice that a program is about to do this to a file, if the owner waits for it.
-    pub(crate) fn notice(&mut self, deed: Deed, file: FileId) -> Option<u64> {
+    pub(crate) fn notice(&mut self, op: FileOp, file: FileId) -> Option<u64> {
         let name = &self.volume.file(file).ok()?.name;
-        self.notices.add(deed, &name.to_string_lossy())
+        self.notices.add(op, &name.to_string_lossy())
     }
 
     /// How much longer a sync takes now.
@@ -158,21 +158,21 @@ impl State {
         if self.failures.contains(&Failure::LyingSync) { Ok(()) } else { write_down(&mut self.volume) }
     }
 
-    pub(crate) fn find(&mut self, place: Place<'_>) -> Result<FileId, Errno> {
+    pub(crate) fn find(&mut self, place: DirEntry<'_>) -> Result<FileId, Errno> {
         self.volume.find(place).inspect(|file| self.volume.hold(*file))
     }
 
     /// Makes a file that the kernel knows from now on.
     pub(crate) fn make(
         &mut self,
-        place: Place<'_>,
-        new: New,
+        place: DirEntry<'_>,
+        new: NewFile,
         mode: u32,
         owner: Owner,
     ) -> Result<FileId, Errno> {
         self.check_room()?;
         let folder = self.volume.attributes(place.folder)?;
-        let inherited = if new == New::Folder { folder.permissions & GROUP_BIT } else { 0 };
+        let inherited = if new == NewFile::Folder { folder.permissions & GROUP_BIT } else { 0 };
         let attributes =
             Attributes::new(permissions(mode) | inherited, owner.in_folder(folder), SystemTime::now());
         let file = self.volume.make(place, new, attributes)?;
@@ -184,7 +184,7 @@ impl State {
     /// Lets `act` change the entries at these places.
     pub(crate) fn change_entries(
         &mut self,
-        places: &[Place<'_>],
+        places: &[DirEntry<'_>],
         act: impl FnOnce(&mut Volume) -> Result<(), Errno>,
     ) -> Result<(), Errno> {
         let files: Vec<FileId> = places.iter().flat_map(|place| self.volume.find(*place)).collect();

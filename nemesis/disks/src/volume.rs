@@ -64,7 +64,7 @@ pub(crate) struct File {
 #[derive(Debug, Clone)]
 pub(crate) enum Body {
     File(Contents),
-    Folder(Folder),
+    Folder(Directory),
     Link(OsString),
     /// A pipe, a socket or a device: the kind as in `st_mode`, and the device.
     Special {
@@ -75,7 +75,7 @@ pub(crate) enum Body {
 
 /// The entries of a folder.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Folder {
+pub(crate) struct Directory {
     pub(crate) entries: BTreeMap<OsString, FileId>,
     synced: BTreeMap<OsString, FileId>,
     pub(crate) parent: Option<FileId>,
@@ -83,7 +83,7 @@ pub(crate) struct Folder {
 
 /// What is to be made.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum New {
+pub enum NewFile {
     File,
     Folder,
     /// A symbolic link with this target.
@@ -97,14 +97,14 @@ pub enum New {
 
 /// An entry of a folder, which may not exist.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Place<'a> {
+pub struct DirEntry<'a> {
     pub folder: FileId,
     pub name: &'a OsStr,
 }
 
 /// What a rename does if the new name is taken.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Taken {
+pub enum RenameMode {
     /// It replaces the other file.
     Replace,
     /// It fails.
@@ -127,7 +127,7 @@ impl Volume {
     #[must_use]
     pub fn new(root: Attributes, bytes_max: u64) -> Self {
         let root = File {
-            body: Body::Folder(Folder::default()),
+            body: Body::Folder(Directory::default()),
             attributes: root,
             attributes_synced: None,
             names: 1,
@@ -148,7 +148,7 @@ impl Volume {
     ///
     /// # Errors
     /// `ENOENT`, `ENOTDIR`, `ENAMETOOLONG`.
-    pub fn find(&self, place: Place<'_>) -> Result<FileId, Errno> {
+    pub fn find(&self, place: DirEntry<'_>) -> Result<FileId, Errno> {
         if NAME_BYTES_MAX < place.name.len() {
             return Err(Errno::ENAMETOOLONG);
         }
@@ -168,7 +168,12 @@ impl Volume {
     ///
     /// # Errors
     /// `EEXIST`, and those of [`Volume::find`].
-    pub fn make(&mut self, place: Place<'_>, new: New, attributes: Attributes) -> Result<FileId, Errno> {
+    pub fn make(
+        &mut self,
+        place: DirEntry<'_>,
+        new: NewFile,
+        attributes: Attributes,
+    ) -> Result<FileId, Errno> {
         self.check_free(place)?;
         let id = self.add(new, attributes, place.folder);
         let slots = vec![slot(place, Some(id))];
@@ -179,14 +184,14 @@ impl Volume {
 
     /// Makes a file without a name. The caller holds it.
     pub fn make_nameless(&mut self, attributes: Attributes) -> FileId {
-        self.add(New::File, attributes, ROOT)
+        self.add(NewFile::File, attributes, ROOT)
     }
 
     /// Gives a file a further name.
     ///
     /// # Errors
     /// `EPERM` for a folder, `EEXIST`, and those of [`Volume::find`].
-    pub fn link(&mut self, file: FileId, place: Place<'_>) -> Result<(), Errno> {
+    pub fn link(&mut self, file: FileId, place: DirEntry<'_>) -> Result<(), Errno> {
         if matches!(self.file(file)?.body, Body::Folder(_)) {
             return Err(Errno::EPERM);
         }
@@ -201,7 +206,7 @@ impl Volume {
     ///
     /// # Errors
     /// `EISDIR`, and those of [`Volume::find`].
-    pub fn unlink(&mut self, place: Place<'_>) -> Result<(), Errno> {
+    pub fn unlink(&mut self, place: DirEntry<'_>) -> Result<(), Errno> {
         let file = self.find(place)?;
         if matches!(self.file(file)?.body, Body::Folder(_)) {
             return Err(Errno::EISDIR);
@@ -214,7 +219,7 @@ impl Volume {
     ///
     /// # Errors
     /// `ENOTEMPTY`, and those of [`Volume::find`].
-    pub fn remove_folder(&mut self, place: Place<'_>) -> Result<(), Errno> {
+    pub fn remove_folder(&mut self, place: DirEntry<'_>) -> Result<(), Errno> {
         let folder = self.find(place)?;
         if !self.folder(folder)?.entries.is_empty() {
             return Err(Errno::ENOTEMPTY);
@@ -227,7 +232,7 @@ impl Volume {
     ///
     /// # Errors
     /// `EEXIST`, `ENOTEMPTY`, `EISDIR`, `EINVAL` for a folder that would lie in itself, and those of [`Volume::find`].
-    pub fn rename(&mut self, from: Place<'_>, to: Place<'_>, taken: Taken) -> Result<(), Errno> {
+    pub fn rename(&mut self, from: DirEntry<'_>, to: DirEntry<'_>, taken: RenameMode) -> Result<(), Errno> {
         let file = self.find(from)?;
         let other = match self.find(to) {
             Ok(other) => Some(other),
@@ -238,15 +243,17 @@ impl Volume {
             return Err(Errno::EINVAL);
         }
         match (taken, other) {
-            (Taken::Refuse, Some(_)) => return Err(Errno::EEXIST),
-            (Taken::Exchange, None) => return Err(Errno::ENOENT),
+            (RenameMode::Refuse, Some(_)) => return Err(Errno::EEXIST),
+            (RenameMode::Exchange, None) => return Err(Errno::ENOENT),
             // Two names of one file: POSIX demands that nothing happens.
             (_, Some(other)) if other == file => return Ok(()),
-            (Taken::Exchange, Some(other)) if self.is_above(other, from.folder) => return Err(Errno::EINVAL),
-            (Taken::Replace, Some(other)) => self.check_replaceable(file, other)?,
-            (Taken::Exchange, Some(_)) | (Taken::Replace | Taken::Refuse, None) => {}
+            (RenameMode::Exchange, Some(other)) if self.is_above(other, from.folder) => {
+                return Err(Errno::EINVAL);
+            }
+            (RenameMode::Replace, Some(other)) => self.check_replaceable(file, other)?,
+            (RenameMode::Exchange, Some(_)) | (RenameMode::Replace | RenameMode::Refuse, None) => {}
         }
-        let exchanged = other.filter(|_| taken == Taken::Exchange);
+        let exchanged = other.filter(|_| taken == RenameMode::Exchange);
         let slots = vec![slot(from, exchanged), slot(to, Some(file))];
         self.change(Change {
             cause: Cause::Other,
@@ -471,10 +478,10 @@ impl Volume {
 
     /// Whether the topmost folder has an entry with this name.
     pub(crate) fn has(&self, name: &str) -> bool {
-        self.find(Place { folder: ROOT, name: OsStr::new(name) }).is_ok()
+        self.find(DirEntry { folder: ROOT, name: OsStr::new(name) }).is_ok()
     }
 
-    fn folder(&self, folder: FileId) -> Result<&Folder, Errno> {
+    fn folder(&self, folder: FileId) -> Result<&Directory, Errno> {
         match &self.file(folder)?.body {
             Body::Folder(folder) => Ok(folder),
             Body::File(_) | Body::Link(_) | Body::Special { .. } => Err(Errno::ENOTDIR),
@@ -509,7 +516,7 @@ impl Volume {
         Ok(())
     }
 
-    fn check_free(&self, place: Place<'_>) -> Result<(), Errno> {
+    fn check_free(&self, place: DirEntry<'_>) -> Result<(), Errno> {
         match self.find(place) {
             Ok(_) => Err(Errno::EEXIST),
             // Nothing can be made in a folder that was removed.
@@ -536,14 +543,14 @@ impl Volume {
     }
 
     /// A new file, which the caller holds.
-    fn add(&mut self, new: New, attributes: Attributes, parent: FileId) -> FileId {
+    fn add(&mut self, new: NewFile, attributes: Attributes, parent: FileId) -> FileId {
         self.last_id += 1;
         let id = FileId(self.last_id);
         let body = match new {
-            New::File => Body::File(Contents::default()),
-            New::Folder => Body::Folder(Folder { parent: Some(parent), ..Folder::default() }),
-            New::Link(target) => Body::Link(target),
-            New::Special { kind, device } => Body::Special { kind, device },
+            NewFile::File => Body::File(Contents::default()),
+            NewFile::Folder => Body::Folder(Directory { parent: Some(parent), ..Directory::default() }),
+            NewFile::Link(target) => Body::Link(target),
+            NewFile::Special { kind, device } => Body::Special { kind, device },
         };
         self.files.insert(
             id,
@@ -552,13 +559,13 @@ impl Volume {
         id
     }
 
-    fn remove(&mut self, place: Place<'_>, file: FileId) {
+    fn remove(&mut self, place: DirEntry<'_>, file: FileId) {
         if !self.undo_making(place, file) {
             self.change(Change { cause: Cause::Other, files: vec![file], slots: vec![slot(place, None)] });
         }
     }
 
-    fn folder_mut(&mut self, folder: FileId) -> Result<&mut Folder, Errno> {
+    fn folder_mut(&mut self, folder: FileId) -> Result<&mut Directory, Errno> {
         match &mut self.files.get_mut(&folder).ok_or(Errno::ENOENT)?.body {
             Body::Folder(folder) => Ok(folder),
             Body::File(_) | Body::Link(_) | Body::Special { .. } => Err(Errno::ENOTDIR),

@@ -12,7 +12,7 @@ use strum::{EnumMessage, IntoStaticStr, VariantArray};
 use super::spec::Spec;
 use crate::action::{Action, Plan};
 use crate::effect::{Effect, Impact};
-use crate::target::{Choice, Pool, Situation, Target};
+use crate::target::{Choice, ChoiceContext, Pool, Target};
 
 /// What the clock of a node does wrong until the end of the fault, when it is set right.
 #[derive(
@@ -56,7 +56,7 @@ impl ClockFault {
         ..Spec::UNBOUND
     };
 
-    pub(super) fn plan(self, target: &Target, now: &mut Situation<'_>) -> Result<Plan, String> {
+    pub(super) fn plan(self, target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
         let Choice { nodes, words } = target.choose(Pool::Replicas, now)?;
         let nodes: BTreeSet<_> = nodes.into_iter().collect();
         let shift = self.shift(now.rng);

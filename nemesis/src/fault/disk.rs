@@ -12,8 +12,8 @@ use strum::{EnumMessage, IntoStaticStr, VariantArray};
 
 use super::spec::Spec;
 use crate::action::{Action, Plan};
-use crate::target::{Choice, Pool, Situation, Target};
-use crate::trigger::Sight;
+use crate::target::{Choice, ChoiceContext, Pool, Target};
+use crate::trigger::Visibility;
 
 /// What the disk of a node does wrong.
 #[derive(
@@ -61,13 +61,13 @@ impl DiskFault {
         }
     }
 
-    /// Whether the random schedules of its family draw it in a world with this `sight`. In simulated runs the later faults happen only if
+    /// Whether the random schedules of its family draw it in a world with this `visibility`. In simulated runs the later faults happen only if
     /// they are named, so that old seeds draw the same faults.
-    pub(super) fn is_usual_at(self, sight: Sight) -> bool {
-        sight == Sight::Outside || self == Self::SlowSync
+    pub(super) fn is_usual_at(self, visibility: Visibility) -> bool {
+        visibility == Visibility::Outside || self == Self::SlowSync
     }
 
-    pub(super) fn plan(self, target: &Target, now: &mut Situation<'_>) -> Result<Plan, String> {
+    pub(super) fn plan(self, target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
         let Choice { nodes, words } = target.choose(Pool::Replicas, now)?;
         let nodes: std::collections::BTreeSet<_> = nodes.into_iter().collect();
         let failure = match self {

@@ -8,7 +8,7 @@ use strum::{EnumMessage, IntoStaticStr, VariantArray};
 use super::spec::Spec;
 use crate::action::{Action, Plan};
 use crate::change::{Change, MEMBERS_MIN};
-use crate::target::{Choice, Pool, Situation, Target, list, sample};
+use crate::target::{Choice, ChoiceContext, Pool, Target, list, sample};
 
 /// How the members change.
 #[derive(
@@ -39,7 +39,7 @@ impl Reconfiguration {
         }
     }
 
-    pub(super) fn plan(self, target: &Target, now: &mut Situation<'_>) -> Result<Plan, String> {
+    pub(super) fn plan(self, target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
         let (change, words) = match self {
             Self::Grow => grow(target, now)?,
             Self::Shrink => shrink(target, now)?,
@@ -49,7 +49,7 @@ impl Reconfiguration {
     }
 }
 
-fn grow(target: &Target, now: &mut Situation<'_>) -> Result<(Change, String), String> {
+fn grow(target: &Target, now: &mut ChoiceContext<'_>) -> Result<(Change, String), String> {
     let idle = idle(now)?;
     let joins = match target {
         Target::Named(nodes) | Target::Relative { nodes, .. } => {
@@ -65,7 +65,7 @@ fn grow(target: &Target, now: &mut Situation<'_>) -> Result<(Change, String), St
     Ok((change_of(joins, Vec::new()), words))
 }
 
-fn shrink(target: &Target, now: &mut Situation<'_>) -> Result<(Change, String), String> {
+fn shrink(target: &Target, now: &mut ChoiceContext<'_>) -> Result<(Change, String), String> {
     let members = now.replicas();
     let leaves = leaving(target, members.len().saturating_sub(MEMBERS_MIN), now)?;
     if leaves.is_empty() {
@@ -75,7 +75,7 @@ fn shrink(target: &Target, now: &mut Situation<'_>) -> Result<(Change, String), 
     Ok((change_of(Vec::new(), leaves), words))
 }
 
-fn replace(target: &Target, now: &mut Situation<'_>) -> Result<(Change, String), String> {
+fn replace(target: &Target, now: &mut ChoiceContext<'_>) -> Result<(Change, String), String> {
     let idle = idle(now)?;
     let leaves = leaving(target, idle.len(), now)?;
     let joins = sample(&idle, leaves.len(), now.rng);
@@ -84,7 +84,7 @@ fn replace(target: &Target, now: &mut Situation<'_>) -> Result<(Change, String),
 }
 
 /// At most `most` of the members that the target means.
-fn leaving(target: &Target, most: usize, now: &mut Situation<'_>) -> Result<Vec<NodeId>, String> {
+fn leaving(target: &Target, most: usize, now: &mut ChoiceContext<'_>) -> Result<Vec<NodeId>, String> {
     let Choice { nodes, .. } = target.choose(Pool::Replicas, now)?;
     let members = now.replicas();
     let here: Vec<NodeId> = nodes.into_iter().filter(|node| members.contains(node)).collect();
@@ -95,7 +95,7 @@ fn leaving(target: &Target, most: usize, now: &mut Situation<'_>) -> Result<Vec<
 }
 
 /// The nodes in reserve that are not members now.
-fn idle(now: &Situation<'_>) -> Result<Vec<NodeId>, String> {
+fn idle(now: &ChoiceContext<'_>) -> Result<Vec<NodeId>, String> {
     let members = now.replicas();
     let reserve = now.roster.reserve.iter().copied();
     let idle: Vec<NodeId> = reserve.filter(|node| !members.contains(node)).collect();

@@ -15,8 +15,8 @@ use super::spec::Spec;
 use crate::action::{Action, Plan};
 use crate::disturbance::{Disturbance, Fate, Release};
 use crate::link::Link;
-use crate::target::{Choice, Pool, Situation, Target, one_of};
-use crate::trigger::Sight;
+use crate::target::{Choice, ChoiceContext, Pool, Target, one_of};
+use crate::trigger::Visibility;
 
 /// What is done to messages from and to the target.
 #[derive(
@@ -72,13 +72,13 @@ impl PacketFault {
         if self == Self::HoldLink { Spec { named_max: 2, members_min: 2, ..spec } } else { spec }
     }
 
-    /// Whether the random schedules of its family draw it in a world with this `sight`. In simulated runs the later faults happen only if
+    /// Whether the random schedules of its family draw it in a world with this `visibility`. In simulated runs the later faults happen only if
     /// they are named, so that old seeds draw the same faults.
-    pub(super) fn is_usual_at(self, sight: Sight) -> bool {
-        sight == Sight::Outside || !matches!(self, Self::Corrupt | Self::Jitter | Self::Flapping)
+    pub(super) fn is_usual_at(self, visibility: Visibility) -> bool {
+        visibility == Visibility::Outside || !matches!(self, Self::Corrupt | Self::Jitter | Self::Flapping)
     }
 
-    pub(super) fn plan(self, target: &Target, now: &mut Situation<'_>) -> Result<Plan, String> {
+    pub(super) fn plan(self, target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
         let Choice { nodes, words } = target.choose(Pool::Members, now)?;
         let Reach { links, kinds, words: reach } = reach(self, target, &nodes, now);
         if links.is_empty() {
@@ -116,7 +116,7 @@ struct Reach {
     words: String,
 }
 
-fn reach(fault: PacketFault, aim: &Target, nodes: &[NodeId], now: &mut Situation<'_>) -> Reach {
+fn reach(fault: PacketFault, aim: &Target, nodes: &[NodeId], now: &mut ChoiceContext<'_>) -> Reach {
     let (clients, members) = (now.roster.clients, now.members());
     let target = if nodes.len() == 1 { "it" } else { "them" };
     match (fault, aim.nodes()) {
@@ -166,7 +166,7 @@ fn cable(nodes: &[NodeId], all: &[NodeId], rng: &mut ChaCha8Rng) -> Reach {
     whole(both_ways(&[node], &[peer]), format!("messages between {node} and {peer}"))
 }
 
-fn one_kind(fault: PacketFault, now: &mut Situation<'_>) -> Option<&'static str> {
+fn one_kind(fault: PacketFault, now: &mut ChoiceContext<'_>) -> Option<&'static str> {
     if fault == PacketFault::Corrupt {
         // A wire knows no messages.
         return None;

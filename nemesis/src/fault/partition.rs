@@ -8,7 +8,7 @@ use super::spec::Spec;
 use crate::action::{Action, Plan};
 use crate::effect::{Effect, Impact};
 use crate::grudge::{Grudge, sides};
-use crate::target::{Choice, Pool, Situation, Target, one_of};
+use crate::target::{Choice, ChoiceContext, Pool, Target, one_of};
 
 /// Which links a partition cuts. The names are Jepsen's where it has one. *Members* are the replicas and the services.
 #[derive(
@@ -78,7 +78,7 @@ impl Shape {
         }
     }
 
-    pub(super) fn plan(self, target: &Target, now: &mut Situation<'_>) -> Result<Plan, String> {
+    pub(super) fn plan(self, target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
         let (members, members_min) = (now.members().len(), self.spec().members_min);
         if members < members_min {
             let name: &str = self.into();
@@ -106,7 +106,7 @@ impl Shape {
         })
     }
 
-    fn cut(self, nodes: Vec<NodeId>, target: &Target, now: &mut Situation<'_>) -> Cut {
+    fn cut(self, nodes: Vec<NodeId>, target: &Target, now: &mut ChoiceContext<'_>) -> Cut {
         let members = now.members();
         let others: Vec<NodeId> = members.iter().copied().filter(|node| !nodes.contains(node)).collect();
         let (grudge, effect) = match self {
@@ -144,7 +144,7 @@ struct Cut {
     effect: Effect,
 }
 
-fn ring(mut circle: Vec<NodeId>, now: &mut Situation<'_>) -> Cut {
+fn ring(mut circle: Vec<NodeId>, now: &mut ChoiceContext<'_>) -> Cut {
     circle.shuffle(now.rng);
     let grudge = Grudge::ring(&circle);
     let effect = Effect::Ring(circle.clone());
@@ -152,7 +152,7 @@ fn ring(mut circle: Vec<NodeId>, now: &mut Situation<'_>) -> Cut {
 }
 
 /// Cuts the members without the bridge into two sides. `members` still holds the bridge.
-fn bridge(nodes: &[NodeId], mut members: Vec<NodeId>, now: &mut Situation<'_>) -> Cut {
+fn bridge(nodes: &[NodeId], mut members: Vec<NodeId>, now: &mut ChoiceContext<'_>) -> Cut {
     let bridge = one_of(nodes, now.rng);
     members.shuffle(now.rng);
     let [left, right] = sides(bridge, &members);
@@ -161,7 +161,7 @@ fn bridge(nodes: &[NodeId], mut members: Vec<NodeId>, now: &mut Situation<'_>) -
 }
 
 /// If the target names two nodes, they are sender and receiver. Otherwise one node of the target, its peer and the direction are drawn.
-fn single_link(nodes: &[NodeId], target: &Target, members: &[NodeId], now: &mut Situation<'_>) -> Cut {
+fn single_link(nodes: &[NodeId], target: &Target, members: &[NodeId], now: &mut ChoiceContext<'_>) -> Cut {
     let [from, to] = match target.nodes() {
         Some(&[from, to]) => [from, to],
         _ => {

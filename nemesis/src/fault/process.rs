@@ -12,7 +12,7 @@ use crate::link::Link;
 use crate::target::Target::{
     All, Backups, Clients, Majority, Minority, MinorityThird, One, Primaries, Services,
 };
-use crate::target::{Choice, Pool, Situation, Target, list, one_of, sample};
+use crate::target::{Choice, ChoiceContext, Pool, Target, list, one_of, sample};
 
 const ANY: &[Target] = &[One, Minority, Majority, MinorityThird, Primaries, Backups, All, Services];
 const ANY_OR_CLIENTS: &[Target] =
@@ -55,18 +55,18 @@ pub(super) const POWER: Spec = Spec {
 /// No random schedule of the family draws it, because most systems handle it like a kill.
 pub(super) const STOP: Spec = Spec { targets: ANY, drawn: &[], ..Spec::UNBOUND };
 
-pub(super) fn pause(target: &Target, now: &mut Situation<'_>) -> Result<Plan, String> {
+pub(super) fn pause(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
     let Choice { nodes, words } = target.choose(Pool::Replicas, now)?;
     Ok(plan(Action::Pause, nodes, words))
 }
 
-pub(super) fn pause_one(target: &Target, now: &mut Situation<'_>) -> Result<Plan, String> {
+pub(super) fn pause_one(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
     let Choice { nodes, words } = target.choose(Pool::Replicas, now)?.one(now.rng);
     Ok(plan(Action::Pause, nodes, words))
 }
 
 /// A host that stands still receives nothing and answers nothing, while the kernel of a paused node still does.
-pub(super) fn freeze(target: &Target, now: &mut Situation<'_>) -> Result<Plan, String> {
+pub(super) fn freeze(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
     let Choice { nodes, words } = target.choose(Pool::Replicas, now)?;
     let hosts: Vec<NodeId> = now.roster.all_nodes().into_iter().chain([now.roster.clients]).collect();
     let touches =
@@ -77,24 +77,24 @@ pub(super) fn freeze(target: &Target, now: &mut Situation<'_>) -> Result<Plan, S
 }
 
 /// A kill may take more nodes than the system survives: it may then be silent, but its answers must still be right.
-pub(super) fn kill(target: &Target, now: &mut Situation<'_>) -> Result<Plan, String> {
+pub(super) fn kill(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
     let choice = target.choose(Pool::Replicas, now)?;
     end(Action::Kill, choice, target, now)
 }
 
-pub(super) fn kill_one(target: &Target, now: &mut Situation<'_>) -> Result<Plan, String> {
+pub(super) fn kill_one(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
     let choice = target.choose(Pool::Replicas, now)?.one(now.rng);
     end(Action::Kill, choice, target, now)
 }
 
-pub(super) fn lose_power(target: &Target, now: &mut Situation<'_>) -> Result<Plan, String> {
+pub(super) fn lose_power(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
     let choice = target.choose(Pool::Replicas, now)?;
     // Half of the times, some of what was being written has reached the disk.
     let loss = [Loss::Whole, Loss::Torn { seed: now.rng.random() }][now.rng.random_range(0..2)];
     end(|nodes| Action::LosePower { nodes, loss }, choice, target, now)
 }
 
-pub(super) fn stop(target: &Target, now: &mut Situation<'_>) -> Result<Plan, String> {
+pub(super) fn stop(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
     let choice = target.choose(Pool::Replicas, now)?;
     end(Action::Stop, choice, target, now)
 }
@@ -103,7 +103,7 @@ fn end(
     action: impl FnOnce(BTreeSet<NodeId>) -> Action,
     Choice { mut nodes, mut words }: Choice,
     target: &Target,
-    now: &mut Situation<'_>,
+    now: &mut ChoiceContext<'_>,
 ) -> Result<Plan, String> {
     if let Some(spared) = last_copy(target, &nodes, now) {
         nodes.retain(|node| *node != spared);
@@ -115,12 +115,12 @@ fn end(
     Ok(plan(action, nodes, words))
 }
 
-pub(super) fn kill_without_sparing(target: &Target, now: &mut Situation<'_>) -> Result<Plan, String> {
+pub(super) fn kill_without_sparing(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
     let Choice { nodes, words } = target.choose(Pool::Replicas, now)?;
     Ok(plan(Action::Kill, nodes, words))
 }
 
-pub(super) fn kill_expendable(target: &Target, now: &mut Situation<'_>) -> Result<Plan, String> {
+pub(super) fn kill_expendable(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
     let all = match target {
         Target::Named(_) | Target::Relative { .. } => return kill_without_sparing(target, now),
         One | Minority | Majority | MinorityThird | All => now.replicas(),
@@ -140,7 +140,7 @@ pub(super) fn kill_expendable(target: &Target, now: &mut Situation<'_>) -> Resul
 
 /// The node to spare because `nodes` hold all copies of the data: killing them all would lose it for good, and the rest of the run would
 /// show nothing. Nodes that the schedule names regardless of their roles are never spared.
-fn last_copy(target: &Target, nodes: &[NodeId], now: &mut Situation<'_>) -> Option<NodeId> {
+fn last_copy(target: &Target, nodes: &[NodeId], now: &mut ChoiceContext<'_>) -> Option<NodeId> {
     let copies: Vec<NodeId> = now.standing.copies.iter().copied().collect();
     let is_lost = !copies.is_empty() && copies.iter().all(|copy| nodes.contains(copy));
     (is_lost && !matches!(target, Target::Named(_))).then(|| one_of(&copies, now.rng))

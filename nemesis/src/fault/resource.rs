@@ -12,7 +12,7 @@ use strum::{EnumMessage, IntoStaticStr, VariantArray};
 use super::spec::Spec;
 use crate::action::{Action, Plan};
 use crate::limit::Limit;
-use crate::target::{Choice, Pool, Situation, Target};
+use crate::target::{Choice, ChoiceContext, Pool, Target};
 
 /// What a node has too little of.
 #[derive(
@@ -48,7 +48,7 @@ impl ResourceFault {
         }
     }
 
-    pub(super) fn plan(self, target: &Target, now: &mut Situation<'_>) -> Result<Plan, String> {
+    pub(super) fn plan(self, target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
         let Choice { nodes, words } = target.choose(Pool::Replicas, now)?;
         let nodes: BTreeSet<_> = nodes.into_iter().collect();
         let limit = self.limit(now.rng);

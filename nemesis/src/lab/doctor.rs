@@ -1,5 +1,9 @@
 //! The doctor: tries in a child process what this machine can do, and says what to type where something is missing.
 
+pub(super) mod feature;
+pub(super) mod missing;
+mod remedy;
+
 use std::ffi::OsString;
 use std::fs::OpenOptions;
 use std::io;
@@ -8,30 +12,30 @@ use std::time::Duration;
 use clocks::Clock;
 use nix::sched::{CloneFlags, unshare};
 
-use super::card::Card;
-use super::clock;
-use super::confine::{EngineCommand, confine_to_namespaces, share};
+use self::feature::Feature;
+use self::missing::MissingFeature;
 use super::error::LabError;
-use super::host::limit_tcp_waits;
-use super::missing::Missing;
-use super::part::Part;
-use super::relay;
-use super::role::Role;
-use super::tun::{TUN_DEVICE, Tun};
+use super::network::host::limit_tcp_waits;
+use super::network::nic::Nic;
+use super::network::relay;
+use super::network::tun::{TUN_DEVICE, Tun};
+use super::node::clock;
+use super::sandbox::role::Role;
+use super::sandbox::{EngineCommand, confine_to_namespaces, share};
 
 /// The result of trying a part.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Outcome {
     Works,
-    Missing(Missing),
+    Missing(MissingFeature),
     /// It could not be tried, because it needs this other part, which is missing.
-    Untried(Part),
+    Untried(Feature),
 }
 
 /// One part of the machine, and how trying it went.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Probe {
-    pub part: Part,
+    pub part: Feature,
     pub outcome: Outcome,
 }
 
@@ -41,21 +45,23 @@ pub struct Probe {
 /// When no child can be started to try anything.
 pub fn examine() -> Result<Vec<Probe>, LabError> {
     let entered = run_child(Attempt::Enter)?;
-    let probe = |part: Part| {
+    let probe = |part: Feature| {
         let outcome = match part {
-            Part::Users | Part::Namespaces | Part::Mounts => entering_outcome(part, entered.as_ref()),
-            Part::Tun => inside_outcome(part, Attempt::EnterWithTun)?,
-            Part::Disks => inside_outcome(part, Attempt::EnterWithDisks)?,
-            Part::TcpWaits => inside_outcome(part, Attempt::EnterWithTcpWaits)?,
-            Part::Calls => run_child(Attempt::Share)?.map_or(Outcome::Works, Outcome::Missing),
-            Part::Clocks => match separation(entered.as_ref()) {
+            Feature::Users | Feature::Namespaces | Feature::Mounts => {
+                entering_outcome(part, entered.as_ref())
+            }
+            Feature::Tun => inside_outcome(part, Attempt::EnterWithTun)?,
+            Feature::Disks => inside_outcome(part, Attempt::EnterWithDisks)?,
+            Feature::TcpWaits => inside_outcome(part, Attempt::EnterWithTcpWaits)?,
+            Feature::Calls => run_child(Attempt::Share)?.map_or(Outcome::Works, Outcome::Missing),
+            Feature::Clocks => match separation(entered.as_ref()) {
                 Some(missing) => Outcome::Untried(missing),
                 None => clock::check_machine().map_or_else(Outcome::Missing, |()| Outcome::Works),
             },
         };
         Ok(Probe { part, outcome })
     };
-    Part::ALL.into_iter().map(probe).collect()
+    Feature::ALL.into_iter().map(probe).collect()
 }
 
 /// Whether a lab can be opened here, with namespaces or without. Enters one completely and leaves it again.
@@ -106,12 +112,12 @@ pub fn check_tcp_waits() -> Result<(), LabError> {
 }
 
 /// The part that nodes lack to be separate from the machine.
-fn separation(missing: Option<&Missing>) -> Option<Part> {
+fn separation(missing: Option<&MissingFeature>) -> Option<Feature> {
     missing.map(|missing| missing.part).filter(|part| part.is_for_separation())
 }
 
 /// The outcome for `part`, derived from one attempt to enter a lab. The attempt stopped at a missing part, or succeeded.
-fn entering_outcome(part: Part, stopped_at: Option<&Missing>) -> Outcome {
+fn entering_outcome(part: Feature, stopped_at: Option<&MissingFeature>) -> Outcome {
     match stopped_at {
         Some(missing) if missing.part == part => Outcome::Missing(missing.clone()),
         Some(missing) if needs(part, missing.part) => Outcome::Untried(missing.part),
@@ -120,20 +126,20 @@ fn entering_outcome(part: Part, stopped_at: Option<&Missing>) -> Outcome {
 }
 
 /// The outcome for a `part` that is tried inside of a lab.
-fn inside_outcome(part: Part, attempt: Attempt) -> Result<Outcome, LabError> {
+fn inside_outcome(part: Feature, attempt: Attempt) -> Result<Outcome, LabError> {
     Ok(match run_child(attempt)? {
         None => Outcome::Works,
         Some(missing) if missing.part == part => Outcome::Missing(missing),
         Some(missing) => match (part, open_device(TUN_DEVICE)) {
             // Tried separately, so that the user sees both remedies at once.
-            (Part::Tun, Err(error)) => Outcome::Missing(Missing::of(Part::Tun, &error)),
+            (Feature::Tun, Err(error)) => Outcome::Missing(MissingFeature::of(Feature::Tun, &error)),
             _ => Outcome::Untried(missing.part),
         },
     })
 }
 
-fn needs(part: Part, other: Part) -> bool {
-    let place = |wanted: Part| Part::ALL.iter().position(|part| *part == wanted);
+fn needs(part: Feature, other: Feature) -> bool {
+    let place = |wanted: Feature| Feature::ALL.iter().position(|part| *part == wanted);
     place(part) > place(other)
 }
 
@@ -193,13 +199,13 @@ impl Attempt {
 }
 
 /// Lets a child process try something, and returns what it found missing.
-fn run_child(attempt: Attempt) -> Result<Option<Missing>, LabError> {
+fn run_child(attempt: Attempt) -> Result<Option<MissingFeature>, LabError> {
     let doing = "look at the machine";
     let output = Role::Probe.command().arg(attempt.name()).output().map_err(LabError::os(doing))?;
-    let missing = Missing::parse(&String::from_utf8_lossy(&output.stdout));
+    let missing = MissingFeature::parse(&String::from_utf8_lossy(&output.stdout));
     if missing.is_none() && !output.status.success() {
-        let said = String::from_utf8_lossy(&output.stderr).trim().to_owned();
-        return Err(LabError::Os(doing, io::Error::other(said)));
+        let message = String::from_utf8_lossy(&output.stderr).trim().to_owned();
+        return Err(LabError::Os(doing, io::Error::other(message)));
     }
     Ok(missing)
 }
@@ -211,7 +217,7 @@ pub(super) fn run_probe(args: &[OsString]) -> Option<u8> {
     let attempt = Attempt::ALL.into_iter().find(|attempt| name == attempt.name())?;
     let result = match attempt {
         Attempt::Enter => try_entering(Attempt::Card),
-        Attempt::Card => try_in_new_network(|| Card::create().map(drop)),
+        Attempt::Card => try_in_new_network(|| Nic::create().map(drop)),
         Attempt::EnterWithTun => try_entering(Attempt::Tun),
         Attempt::Tun => try_in_new_network(|| Tun::create().map(drop)),
         Attempt::Clock => try_clock(number()?),
@@ -221,8 +227,10 @@ pub(super) fn run_probe(args: &[OsString]) -> Option<u8> {
         // The first process inside has a network of its own.
         Attempt::TcpWaits => limit_tcp_waits(Duration::from_secs(1)),
         Attempt::Share => try_sharing(),
-        Attempt::Relay => relay::try_out().map_err(|error| Missing::of(Part::Calls, &error).into()),
-        Attempt::Disks => disks::can_mount().map_err(|error| Missing::of(Part::Disks, &error).into()),
+        Attempt::Relay => relay::try_out().map_err(|error| MissingFeature::of(Feature::Calls, &error).into()),
+        Attempt::Disks => {
+            disks::can_mount().map_err(|error| MissingFeature::of(Feature::Disks, &error).into())
+        }
     };
     match &result {
         Ok(()) => {}
@@ -241,12 +249,13 @@ fn try_entering(inside: Attempt) -> Result<(), LabError> {
 /// Enters a lab without namespaces.
 fn try_sharing() -> Result<(), LabError> {
     let args = [Role::Probe.name(), Attempt::Relay.name()].map(OsString::from).to_vec();
-    let missing = Missing { part: Part::Namespaces, why: "-".to_owned(), remedy: "-".to_owned() };
+    let missing = MissingFeature { part: Feature::Namespaces, why: "-".to_owned(), remedy: "-".to_owned() };
     share(&EngineCommand { args, env: Vec::new() }, &missing).map(drop)
 }
 
 fn try_in_new_network(make: impl FnOnce() -> Result<(), LabError>) -> Result<(), LabError> {
-    unshare(CloneFlags::CLONE_NEWNET).map_err(|error| Missing::of(Part::Namespaces, &error.into()))?;
+    unshare(CloneFlags::CLONE_NEWNET)
+        .map_err(|error| MissingFeature::of(Feature::Namespaces, &error.into()))?;
     make()
 }
 

@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use replication::NodeId;
 
-use super::missing::Missing;
-use super::state::NodeState;
+use super::doctor::missing::MissingFeature;
+use super::node::state::NodeState;
 use crate::limit::Limit;
 
 /// Why the lab could not do what was asked.
 #[derive(Debug)]
 pub enum LabError {
-    Missing(Missing),
+    Missing(MissingFeature),
     /// [`confine`](super::confine) was called by a process with this many threads; only a single thread can enter a user namespace.
     Threads(usize),
     /// A lab was opened outside of [`confine`](super::confine), where it would change the machine's own network.
@@ -108,8 +108,8 @@ impl std::error::Error for LabError {
     }
 }
 
-impl From<Missing> for LabError {
-    fn from(missing: Missing) -> Self {
+impl From<MissingFeature> for LabError {
+    fn from(missing: MissingFeature) -> Self {
         Self::Missing(missing)
     }
 }

@@ -1,5 +1,20 @@
 //! The network of a lab: between hosts with cards of their own, or between addresses of the machine.
 
+pub(super) mod address;
+pub(super) mod capture;
+mod headers;
+pub(super) mod host;
+pub(super) mod links;
+mod netdevice;
+pub(super) mod nic;
+pub(super) mod probe;
+mod random;
+pub(super) mod relay;
+pub(super) mod switch;
+mod time;
+pub(super) mod tun;
+mod veth;
+
 use std::fs::File;
 use std::io;
 use std::net::Ipv4Addr;
@@ -10,27 +25,27 @@ use std::time::Instant;
 use nix::mount::{MsFlags, mount};
 use replication::NodeId;
 
+use self::address::HostIndex;
+use self::capture::Recorder;
+use self::host::{Host, make_hosts};
+use self::links::Links;
+use self::nic::Nic;
+use self::probe::ProbeResult;
+use self::relay::Relay;
+use self::switch::Switch;
+use self::tun::Offload;
 use super::LabConfig;
-use super::address::HostIndex;
-use super::capture::Recorder;
-use super::card::Card;
+use super::doctor::feature::Feature;
+use super::doctor::missing::MissingFeature;
 use super::error::LabError;
-use super::host::{Host, make_hosts};
-use super::level::Level;
-use super::links::Links;
-use super::missing::Missing;
-use super::part::Part;
-use super::probe::{self, ProbeResult};
-use super::relay::{self, Relay};
-use super::switch::Switch;
-use super::tun::Offload;
+use super::sandbox::isolation::Isolation;
 
 /// Makes the names in `file`, which has the form of `/etc/hosts`, known to all programs of the lab. The machine's own file stays as it is.
 ///
 /// # Errors
 /// When the file cannot take its place.
 pub fn name_hosts(file: &Path) -> io::Result<()> {
-    if let Some(Level::Shared(_)) = Level::of_engine() {
+    if let Some(Isolation::Shared(_)) = Isolation::of_engine() {
         return relay::name_hosts(file.to_owned());
     }
     // The engine has its own mount namespace.
@@ -44,28 +59,28 @@ pub(super) enum Network {
     /// Between hosts with network cards. First the switch is dropped, then the cards.
     Switched(Switch, Vec<Host>),
     /// Between addresses of the machine, because this is missing.
-    Relayed(Relay, Missing),
+    Relayed(Relay, MissingFeature),
 }
 
 impl Network {
     /// Connects the hosts of a lab. Its record begins at `started`.
     pub(super) fn open(config: &LabConfig, links: &Arc<Links>, started: Instant) -> Result<Self, LabError> {
         let LabConfig { nodes, clients, seed, tcp_rto_max } = config;
-        match Level::of_engine() {
+        match Isolation::of_engine() {
             None => Err(LabError::Outside),
-            Some(Level::Separate) => {
+            Some(Isolation::Separate) => {
                 let hosts = make_hosts(nodes.len(), *tcp_rto_max)?;
-                let cards = hosts.iter().map(|host| Arc::clone(&host.card)).collect();
-                let switch = Switch::start(cards, Arc::clone(links), *seed, started);
+                let nics = hosts.iter().map(|host| Arc::clone(&host.nic)).collect();
+                let switch = Switch::start(nics, Arc::clone(links), *seed, started);
                 Ok(Self::Switched(switch.map_err(LabError::os("start the switch"))?, hosts))
             }
-            Some(Level::Shared(missing)) => {
+            Some(Isolation::Shared(missing)) => {
                 if tcp_rto_max.is_some() {
                     return Err(missing.clone().into());
                 }
                 let names: Vec<NodeId> = nodes.iter().copied().chain([*clients]).collect();
                 let relay = Relay::open(names, Arc::clone(links), *seed);
-                let relay = relay.map_err(|error| Missing::of(Part::Calls, &error))?;
+                let relay = relay.map_err(|error| MissingFeature::of(Feature::Calls, &error))?;
                 Ok(Self::Relayed(relay, missing.clone()))
             }
         }
@@ -95,11 +110,11 @@ impl Network {
     }
 
     /// What the machine lacks; something else has taken its place.
-    pub(super) fn replaced(&self) -> Option<&Missing> {
+    pub(super) fn replaced(&self) -> Option<&MissingFeature> {
         match self {
-            Self::Switched(_, hosts) => hosts.iter().find_map(|host| match &*host.card {
-                Card::Tun(_) => None,
-                Card::Pair { missing, .. } => Some(missing),
+            Self::Switched(_, hosts) => hosts.iter().find_map(|host| match &*host.nic {
+                Nic::Tun(_) => None,
+                Nic::Pair { missing, .. } => Some(missing),
             }),
             Self::Relayed(_, missing) => Some(missing),
         }
@@ -114,7 +129,7 @@ impl Network {
 
     pub(super) fn set_offload(&self, host: HostIndex, offload: Offload) -> io::Result<()> {
         match self {
-            Self::Switched(_, hosts) => hosts[host.0].card.set_offload(offload),
+            Self::Switched(_, hosts) => hosts[host.0].nic.set_offload(offload),
             Self::Relayed(..) => Ok(()),
         }
     }

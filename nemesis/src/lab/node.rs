@@ -1,5 +1,18 @@
 //! A node, as the engine sees it: starts its supervisor, sends it requests and waits for it.
 
+pub(super) mod clock;
+mod cpu_throttle;
+pub(super) mod cpu_waits;
+pub(super) mod disk;
+pub(super) mod logs;
+mod messages;
+pub(super) mod mounts;
+pub(super) mod private_mount;
+pub(super) mod processes;
+mod rlimits;
+pub(super) mod state;
+pub(super) mod supervisor;
+
 use std::ffi::OsString;
 use std::fs::File;
 use std::io;
@@ -17,31 +30,31 @@ use clocks::Clock;
 use nix::sched::{CloneFlags, setns, unshare};
 use replication::NodeId;
 
-use super::allowance::{Resource, is_lowered};
+use self::cpu_waits::CpuWaits;
+use self::messages::{Report, Request, UNLIMITED};
+use self::mounts::Files;
+use self::rlimits::{Resource, is_lowered};
+use self::state::{NodeState, node_state};
 use super::error::{LabError, named};
-use super::files::Files;
-use super::messages::{Report, Request, UNLIMITED};
-use super::role::Role;
-use super::state::{NodeState, node_state};
-use super::waits::ProcessorWaits;
+use super::sandbox::role::Role;
 use crate::limit::{Limit, Limits};
 
 /// How long it may take until a program is executed.
-const START_LIMIT: Duration = Duration::from_secs(10);
+const START_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long it may take until all processes have stopped or continue.
-const PAUSE_LIMIT: Duration = Duration::from_secs(2);
+const PAUSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How long a node that was seen stopped may take until it is seen stopped again. A thread that waits for the disk with a pending stop
 /// counts as stopped. When the disk has answered, the thread needs a processor once more before it stops, and on a busy machine it waits
 /// for one.
-const SETTLE_LIMIT: Duration = Duration::from_secs(1);
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How long it may take until all processes are gone.
-pub(super) const KILL_LIMIT: Duration = Duration::from_secs(5);
+pub(super) const KILL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How often the states of processes are read while waiting.
-const LOOK_INTERVAL: Duration = Duration::from_micros(100);
+const CHECK_INTERVAL: Duration = Duration::from_micros(100);
 
 /// Stands for the number of the clock of a node that has the machine's.
 const SHARED_CLOCK: &str = "shared";
@@ -127,14 +140,14 @@ impl Node {
     }
 
     fn await_ready(&self) -> Result<(), LabError> {
-        match self.reports.recv_timeout(START_LIMIT) {
+        match self.reports.recv_timeout(START_TIMEOUT) {
             Ok(Report::Ready) => Ok(()),
             Ok(Report::Failed(why)) => Err(LabError::Start(self.name, why)),
             Ok(Report::Done | Report::Exited(_)) | Err(RecvTimeoutError::Disconnected) => {
                 Err(LabError::Start(self.name, "it was killed before its program was executed".to_owned()))
             }
             Err(RecvTimeoutError::Timeout) => {
-                Err(LabError::Unsettled(self.name, NodeState::Running, START_LIMIT))
+                Err(LabError::Unsettled(self.name, NodeState::Running, START_TIMEOUT))
             }
         }
     }
@@ -157,8 +170,8 @@ impl Node {
     }
 
     /// How long its threads have waited for a processor.
-    pub(super) fn processor_waits(&self) -> ProcessorWaits {
-        if self.is_gone() { ProcessorWaits::default() } else { ProcessorWaits::of_node(self.supervisor) }
+    pub(super) fn processor_waits(&self) -> CpuWaits {
+        if self.is_gone() { CpuWaits::default() } else { CpuWaits::of_node(self.supervisor) }
     }
 
     pub(super) fn pause(&self) -> Result<(), LabError> {
@@ -192,7 +205,7 @@ impl Node {
         let (resource, more) = match limit {
             Limit::Processor { .. } => {
                 let stops = || node_state(self.supervisor);
-                return state_within(stops, NodeState::Paused, SETTLE_LIMIT) != NodeState::Running;
+                return state_within(stops, NodeState::Paused, SETTLE_TIMEOUT) != NodeState::Running;
             }
             Limit::Memory { .. } => (Resource::Memory, self.limits.memory_more_bytes),
             Limit::Descriptors { .. } => (Resource::Descriptors, self.limits.descriptors_more),
@@ -213,25 +226,25 @@ impl Node {
         // A late answer to the last request is not the answer to this one.
         while self.reports.try_recv().is_ok() {}
         request.send(&self.requests).map_err(|_| LabError::Down(self.name))?;
-        match self.reports.recv_timeout(PAUSE_LIMIT) {
+        match self.reports.recv_timeout(PAUSE_TIMEOUT) {
             Ok(Report::Done) => Ok(()),
-            Err(RecvTimeoutError::Timeout) => Err(LabError::Silent(self.name, PAUSE_LIMIT)),
+            Err(RecvTimeoutError::Timeout) => Err(LabError::Silent(self.name, PAUSE_TIMEOUT)),
             Ok(Report::Ready | Report::Failed(_) | Report::Exited(_))
             | Err(RecvTimeoutError::Disconnected) => Err(LabError::Down(self.name)),
         }
     }
 
-    /// Its state, read until it is `wanted`, or the node is gone, or [`SETTLE_LIMIT`] has passed.
+    /// Its state, read until it is `wanted`, or the node is gone, or [`SETTLE_TIMEOUT`] has passed.
     pub(super) fn settled(&self, wanted: NodeState) -> NodeState {
-        state_within(|| self.state(), wanted, SETTLE_LIMIT)
+        state_within(|| self.state(), wanted, SETTLE_TIMEOUT)
     }
 
     fn await_state(&self, wanted: NodeState) -> Result<(), LabError> {
-        match state_within(|| self.state(), wanted, PAUSE_LIMIT) {
+        match state_within(|| self.state(), wanted, PAUSE_TIMEOUT) {
             state if state == wanted => Ok(()),
             NodeState::Down => Err(LabError::Down(self.name)),
             NodeState::Running | NodeState::Paused => {
-                Err(LabError::Unsettled(self.name, wanted, PAUSE_LIMIT))
+                Err(LabError::Unsettled(self.name, wanted, PAUSE_TIMEOUT))
             }
         }
     }
@@ -257,7 +270,7 @@ impl Node {
                 Ok(_) => {}
                 Err(RecvTimeoutError::Disconnected) => break,
                 Err(RecvTimeoutError::Timeout) => {
-                    return Err(LabError::Unsettled(self.name, NodeState::Down, KILL_LIMIT));
+                    return Err(LabError::Unsettled(self.name, NodeState::Down, KILL_TIMEOUT));
                 }
             }
         }
@@ -275,7 +288,7 @@ fn state_within(mut look: impl FnMut() -> NodeState, wanted: NodeState, limit: D
         if state == wanted || state == NodeState::Down || give_up < Instant::now() {
             return state;
         }
-        thread::sleep(LOOK_INTERVAL);
+        thread::sleep(CHECK_INTERVAL);
     }
 }
 

@@ -7,7 +7,7 @@ use strum::EnumMessage;
 use crate::fault::{DiskFault, Family, Fault, PacketFault, Shape};
 use crate::roster::Roster;
 use crate::target::Target;
-use crate::trigger::Sight;
+use crate::trigger::Visibility;
 
 /// A fault, and the targets from which one is drawn.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,12 +26,12 @@ pub struct Nemesis {
     pub about: &'static str,
     /// The faults and targets to draw from; each once before any comes again.
     pub attacks: Vec<Attack>,
-    pub rhythm: Rhythm,
+    pub rhythm: Cadence,
 }
 
 /// How the faults of a nemesis follow each other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Rhythm {
+pub enum Cadence {
     /// With pauses in between, in which the system may recover.
     Apart,
     /// Each fault begins a moment before the last one ends.
@@ -105,7 +105,7 @@ impl Nemesis {
             family,
             about: family.get_documentation().expect("every family has a sentence"),
             attacks: faults.flat_map(attacks).collect(),
-            rhythm: Rhythm::Apart,
+            rhythm: Cadence::Apart,
         }
     }
 
@@ -116,7 +116,7 @@ impl Nemesis {
             family: fault.family(),
             about: fault.about(),
             attacks,
-            rhythm: Rhythm::Apart,
+            rhythm: Cadence::Apart,
         }
     }
 
@@ -141,13 +141,13 @@ impl Nemesis {
     /// Whether a simulated run may have its faults although the user named only their family.
     #[must_use]
     pub fn is_usual(&self) -> bool {
-        self.is_survivable() && self.attacks.iter().all(|attack| attack.fault.is_usual_at(Sight::Inside))
+        self.is_survivable() && self.attacks.iter().all(|attack| attack.fault.is_usual_at(Visibility::Inside))
     }
 
     /// Whether any of its faults can be done to a simulated system of these nodes.
     #[must_use]
     pub fn can_strike(&self, roster: &Roster) -> bool {
-        self.attacks_on(roster, Sight::Inside).is_ok()
+        self.attacks_on(roster, Visibility::Inside).is_ok()
     }
 
     /// Its faults that a world with this sight can do to a system of these nodes, each with the targets that exist there.
@@ -157,16 +157,16 @@ impl Nemesis {
     pub(crate) fn attacks_on(
         &self,
         roster: &Roster,
-        sight: Sight,
+        visibility: Visibility,
     ) -> Result<Vec<(Fault, Vec<Target>)>, String> {
         let mut reason = String::new();
         let mut attacks = Vec::new();
         for Attack { fault, targets } in &self.attacks {
-            if let Err(other_world) = fault.exists_at(sight) {
+            if let Err(other_world) = fault.exists_at(visibility) {
                 reason = other_world;
                 continue;
             }
-            if self.is_family() && !fault.is_usual_at(sight) {
+            if self.is_family() && !fault.is_usual_at(visibility) {
                 continue;
             }
             let fits = |target: &&Target| fault.fits(target, roster).map_err(|unfit| reason = unfit).is_ok();
@@ -186,7 +186,7 @@ fn attacks(fault: Fault) -> impl Iterator<Item = Attack> {
 /// A nemesis with one fault.
 fn single(name: &'static str, about: &'static str, fault: Fault, targets: &'static [Target]) -> Nemesis {
     let attacks = vec![Attack { fault, targets }];
-    Nemesis { name, family: fault.family(), about, attacks, rhythm: Rhythm::Apart }
+    Nemesis { name, family: fault.family(), about, attacks, rhythm: Cadence::Apart }
 }
 
 fn splits() -> Nemesis {
@@ -196,7 +196,7 @@ fn splits() -> Nemesis {
         family: Family::Partition,
         about: "The members are split as in Jepsen and Maelstrom: one, majority, minority-third or majorities-ring.",
         attacks: shapes.into_iter().map(Fault::Partition).flat_map(attacks).collect(),
-        rhythm: Rhythm::Apart,
+        rhythm: Cadence::Apart,
     }
 }
 
@@ -204,7 +204,7 @@ fn splits() -> Nemesis {
 fn ordered() -> [Nemesis; 4] {
     [
         Nemesis {
-            rhythm: Rhythm::Unbroken,
+            rhythm: Cadence::Unbroken,
             ..single(
                 TURNS,
                 "One node after another is cut off from all others, the next before the last one has caught up.",
@@ -213,7 +213,7 @@ fn ordered() -> [Nemesis; 4] {
             )
         },
         Nemesis {
-            rhythm: Rhythm::Round,
+            rhythm: Cadence::Round,
             ..single(
                 ROUND,
                 "One kind of a node's messages is held while the primary's role goes round, until that node is primary again.",
@@ -222,7 +222,7 @@ fn ordered() -> [Nemesis; 4] {
             )
         },
         Nemesis {
-            rhythm: Rhythm::LateVotes,
+            rhythm: Cadence::LateVotes,
             ..single(
                 LATE_VOTES,
                 "One kind of a node's messages is held while the primary's role goes round, until that node begins its second view change.",
@@ -231,7 +231,7 @@ fn ordered() -> [Nemesis; 4] {
             )
         },
         Nemesis {
-            rhythm: Rhythm::CommonNode,
+            rhythm: Cadence::CommonNode,
             ..single(
                 COMMON_NODE,
                 "Two majorities have one node in common, which is killed between two steps.",

@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use super::catalogue::{Nemesis, catalogue};
 use crate::fault::Family;
-use crate::unknown::UnknownName;
+use crate::unknown_name::UnknownName;
 
 /// The nemeses of a run, each once, in the order in which they were named.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -26,7 +26,7 @@ pub(super) struct Mark {
 
 /// An event for which a scenario has waited.
 #[derive(Debug, Clone)]
-pub(super) struct Cue {
+pub(super) struct StartCondition {
     pub(super) trigger: Trigger,
     /// When the wait began.
     pub(super) since: Duration,
@@ -63,11 +63,11 @@ impl Recording {
         target: Target,
         seed: u64,
         now: Mark,
-        cue: Option<&Cue>,
+        cue: Option<&StartCondition>,
     ) -> Episode {
         let (from, on) = match cue {
             None => (now.time, None),
-            Some(Cue { trigger, since, .. }) => match counted(trigger, self.scenario, now) {
+            Some(StartCondition { trigger, since, .. }) => match counted(trigger, self.scenario, now) {
                 Some(trigger) => (self.scenario.time, Some(trigger)),
                 None => (*since, Some(trigger.clone())),
             },
@@ -83,7 +83,7 @@ impl Recording {
     }
 
     /// Ends a fault `now`, at `cue` if there is one. In a replay, its events may come up to `slack` later.
-    pub(super) fn end(&mut self, id: FaultId, now: Mark, cue: Option<&Cue>, slack: Duration) {
+    pub(super) fn end(&mut self, id: FaultId, now: Mark, cue: Option<&StartCondition>, slack: Duration) {
         let Some(begun) = self.active.remove(&id) else { return };
         let off = cue.and_then(|cue| counted(&cue.trigger, begun, now));
         let episode = self.episodes.iter_mut().rfind(|episode| episode.id == id);
@@ -134,8 +134,11 @@ mod tests {
             time: Duration::from_secs(seconds),
             counts: Counts { new_primaries, ..Counts::default() },
         };
-        let cue =
-            Cue { trigger: Trigger::next(Event::NewPrimary), since: Duration::from_secs(11), node: None };
+        let cue = StartCondition {
+            trigger: Trigger::next(Event::NewPrimary),
+            since: Duration::from_secs(11),
+            node: None,
+        };
         let mut recording = Recording::default();
         recording.begin_scenario(mark(10, 5));
         recording

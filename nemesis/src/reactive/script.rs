@@ -13,7 +13,7 @@ use replication::NodeId;
 
 use super::failover::FailoverTime;
 use super::observed::Observed;
-use super::recording::{Cue, Mark, Recording};
+use super::recording::{Mark, Recording, StartCondition};
 use super::{Command, ReactiveConfig, Snapshot};
 use crate::action::{Action, Plan};
 use crate::episode::FaultId;
@@ -64,7 +64,7 @@ enum Wait {
         since: Duration,
     },
     /// The event has happened, and the scenario has not waited again. What it does now happens at this event.
-    Over(Cue),
+    Over(StartCondition),
 }
 
 /// A fault that has begun.
@@ -174,7 +174,7 @@ impl Script {
     }
 
     /// Waits for the event of `trigger`. Returns `None` after `timeout`.
-    pub(super) async fn event(&self, trigger: Trigger, timeout: Duration) -> Option<Cue> {
+    pub(super) async fn event(&self, trigger: Trigger, timeout: Duration) -> Option<StartCondition> {
         self.0.control.borrow_mut().wait = Wait::For { left: trigger.count, trigger, since: self.now() };
         self.suspend(timeout, Duration::MAX, || self.0.control.borrow().cue().is_some()).await;
         let mut control = self.0.control.borrow_mut();
@@ -258,8 +258,11 @@ impl Script {
         {
             *left -= 1;
             if *left == 0 {
-                control.wait =
-                    Wait::Over(Cue { trigger: trigger.clone(), since: *since, node: occurrence.node });
+                control.wait = Wait::Over(StartCondition {
+                    trigger: trigger.clone(),
+                    since: *since,
+                    node: occurrence.node,
+                });
                 control.wakes_at = Duration::ZERO;
             }
         }
@@ -300,7 +303,7 @@ impl Script {
 }
 
 impl Control {
-    fn cue(&self) -> Option<&Cue> {
+    fn cue(&self) -> Option<&StartCondition> {
         match &self.wait {
             Wait::Over(cue) => Some(cue),
             Wait::Nothing | Wait::For { .. } => None,

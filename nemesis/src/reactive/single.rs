@@ -6,12 +6,12 @@ use std::time::Duration;
 use replication::NodeId;
 
 use super::script::{Injected, Script};
-use crate::deck::Deck;
 use crate::fault::{Family, Fault, Shape};
 use crate::profile::Nemesis;
 use crate::schedule::DrawError;
+use crate::shuffle_bag::ShuffleBag;
 use crate::target::Target;
-use crate::trigger::{Event, Sight, Trigger};
+use crate::trigger::{Event, Trigger, Visibility};
 
 /// The longest brief fault.
 const BRIEF_MAX: Duration = Duration::from_secs(1);
@@ -32,21 +32,21 @@ pub(super) enum Length {
 #[derive(Debug)]
 pub(super) struct Attacks {
     family: Family,
-    deck: RefCell<Deck<(Fault, Vec<Target>)>>,
+    deck: RefCell<ShuffleBag<(Fault, Vec<Target>)>>,
     /// The events of files, without those that were awaited in vain.
     file_events: RefCell<Vec<Event>>,
 }
 
 impl Attacks {
     pub(super) fn new(nemesis: &'static Nemesis, script: &Script) -> Result<Self, DrawError> {
-        let attacks = nemesis.attacks_on(&script.config().roster, Sight::Outside);
+        let attacks = nemesis.attacks_on(&script.config().roster, Visibility::Outside);
         let attacks = attacks.map_err(|reason| DrawError::new(nemesis, reason))?;
         // Only disks that can lose power report what programs do to files.
         let file_events = match nemesis.family {
             Family::Power => vec![Event::FileWrite, Event::FileSync, Event::FileSync, Event::FileRename],
             _ => Vec::new(),
         };
-        let (deck, file_events) = (RefCell::new(Deck::new(attacks)), RefCell::new(file_events));
+        let (deck, file_events) = (RefCell::new(ShuffleBag::new(attacks)), RefCell::new(file_events));
         Ok(Self { family: nemesis.family, deck, file_events })
     }
 

@@ -7,12 +7,12 @@ use replication::NodeId;
 
 use super::{Command, LastCopy, Reactive, ReactiveConfig, Snapshot};
 use crate::action::Action;
+use crate::cluster_state::ClusterState;
 use crate::episode::{Episode, FaultId};
 use crate::fault::{Family, Fault};
 use crate::resolution::resolve;
 use crate::roster::Roster;
 use crate::schedule::Schedule;
-use crate::standing::Standing;
 use crate::target::Target;
 use crate::trigger::{Event, Occurrence, WRITE};
 
@@ -146,11 +146,11 @@ impl Model {
         running.contains(&node) && self.config.roster.replicas.len() < 2 * peers.count()
     }
 
-    fn standing(&self) -> Standing {
+    fn standing(&self) -> ClusterState {
         let running = self.running();
         let primary = running.contains(&self.primary).then(|| (self.primary, "primary".to_owned()));
         let copies = if self.is_durable { BTreeSet::new() } else { running };
-        Standing { primaries: primary.into_iter().collect(), copies, ..Standing::default() }
+        ClusterState { primaries: primary.into_iter().collect(), copies, ..ClusterState::default() }
     }
 
     fn success_rate(&self) -> f64 {

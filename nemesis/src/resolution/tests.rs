@@ -5,10 +5,10 @@ use replication::NodeId;
 
 use super::resolve as resolve_at;
 use crate::action::Plan;
+use crate::cluster_state::ClusterState;
 use crate::episode::{Episode, FaultId, Triggers};
 use crate::fault::{Fault, Shape};
 use crate::roster::Roster;
-use crate::standing::Standing;
 use crate::target::Target;
 
 mod membership;
@@ -38,12 +38,12 @@ fn roster(members: usize) -> Roster {
     }
 }
 
-fn standing(primaries: &[&str], expendable: &[&str]) -> Standing {
+fn standing(primaries: &[&str], expendable: &[&str]) -> ClusterState {
     let primary = |(view, name): (u64, &&str)| (node(name), format!("primary of view {view}"));
-    Standing {
+    ClusterState {
         primaries: (3..).zip(primaries).map(primary).collect::<BTreeMap<_, _>>(),
         expendable: nodes(expendable),
-        ..Standing::default()
+        ..ClusterState::default()
     }
 }
 
@@ -53,13 +53,12 @@ fn episode(fault: Fault, target: Target, seed: u64) -> Episode {
 }
 
 /// Resolves an episode that no event has started.
-fn resolve(episode: &Episode, roster: &Roster, standing: &Standing) -> Result<Plan, String> {
-    resolve_at(episode, roster, standing, None)
+fn resolve(episode: &Episode, roster: &Roster, state: &ClusterState) -> Result<Plan, String> {
+    resolve_at(episode, roster, state, None)
 }
 
-fn plan(fault: Fault, target: Target, seed: u64, roster: &Roster, standing: &Standing) -> Plan {
-    resolve(&episode(fault, target, seed), roster, standing)
-        .unwrap_or_else(|reason| panic!("{fault}: {reason}"))
+fn plan(fault: Fault, target: Target, seed: u64, roster: &Roster, state: &ClusterState) -> Plan {
+    resolve(&episode(fault, target, seed), roster, state).unwrap_or_else(|reason| panic!("{fault}: {reason}"))
 }
 
 #[test]
@@ -99,10 +98,10 @@ fn an_impossible_fault_is_skipped_with_the_reason() {
         clients: node("clients"),
         spares: 0,
     };
-    let check = |fault: Fault, target: Target, roster: &Roster, standing: &Standing, expected: &str| {
-        assert_eq!(resolve(&episode(fault, target, 1), roster, standing), Err(expected.to_owned()));
+    let check = |fault: Fault, target: Target, roster: &Roster, state: &ClusterState, expected: &str| {
+        assert_eq!(resolve(&episode(fault, target, 1), roster, state), Err(expected.to_owned()));
     };
-    let empty = Standing::default();
+    let empty = ClusterState::default();
     check(Fault::Pause, Target::Primaries, &roster(4), &empty, "no node considered itself primary");
     check(Fault::Pause, Target::Services, &alone, &empty, "pause needs 1 service; this system has 0");
     check(Fault::Pause, Target::Minority, &alone, &empty, "a minority of n1 has no nodes");
@@ -138,7 +137,7 @@ fn the_same_episode_and_standing_give_the_same_plan() {
 #[test]
 fn a_fault_can_hit_the_node_of_its_event() {
     let episode = episode(Fault::Pause, Target::ThatNode, 1);
-    let at = |node| resolve_at(&episode, &roster(4), &Standing::default(), node);
+    let at = |node| resolve_at(&episode, &roster(4), &ClusterState::default(), node);
     assert_eq!(at(Some(node("n2"))).unwrap().nodes, nodes(&["n2"]));
     assert_eq!(at(None), Err("no node belongs to the event".to_owned()));
 }

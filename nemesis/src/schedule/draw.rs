@@ -12,13 +12,13 @@ use rand::{Rng as _, RngExt as _, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 use super::Schedule;
-use crate::deck::Deck;
 use crate::episode::{Episode, FaultId, Triggers};
 use crate::fault::{Family, Fault};
-use crate::profile::{Nemesis, Profile, Rhythm};
+use crate::profile::{Cadence, Nemesis, Profile};
 use crate::roster::Roster;
+use crate::shuffle_bag::ShuffleBag;
 use crate::target::Target;
-use crate::trigger::{Event, RANDOM, Sight, Trigger};
+use crate::trigger::{Event, RANDOM, Trigger, Visibility};
 
 mod common_node;
 mod outages;
@@ -77,7 +77,7 @@ impl Schedule {
         if nemeses.iter().any(|nemesis| nemesis.name == Family::Kill.name()) {
             risk_the_last_copy(&mut draws, &pace, &mut stream(seed, "kill-all-at-last"));
             // Simulated runs are so many that chance combines these faults.
-            if pace.sight == Sight::Outside {
+            if pace.sight == Visibility::Outside {
                 draws.extend(restarts(nemeses, &pace, &mut stream(seed, "restarts")));
             }
         }
@@ -107,10 +107,10 @@ fn overlapping(
     for faults in streams {
         let mut rng = stream(seed, faults.name);
         draws.extend(match faults.rhythm {
-            Rhythm::Apart | Rhythm::Unbroken => faults.all(pace, &mut rng),
-            Rhythm::Round => round(Event::NewPrimary, 1..=2, pace, roster, &mut rng),
-            Rhythm::LateVotes => round(Event::ViewChange, 2..=2, pace, roster, &mut rng),
-            Rhythm::CommonNode => common_node(pace, roster, &mut rng),
+            Cadence::Apart | Cadence::Unbroken => faults.all(pace, &mut rng),
+            Cadence::Round => round(Event::NewPrimary, 1..=2, pace, roster, &mut rng),
+            Cadence::LateVotes => round(Event::ViewChange, 2..=2, pace, roster, &mut rng),
+            Cadence::CommonNode => common_node(pace, roster, &mut rng),
         });
     }
     draws
@@ -130,7 +130,7 @@ struct Pace {
     end_ms: u64,
     interval_ms: u64,
     detector_ms: u64,
-    sight: Sight,
+    sight: Visibility,
 }
 
 impl Pace {
@@ -207,11 +207,11 @@ struct Draw {
 }
 
 /// A random event that happens often enough to wait for.
-fn event(sight: Sight, rng: &mut ChaCha8Rng) -> Trigger {
+fn event(visibility: Visibility, rng: &mut ChaCha8Rng) -> Trigger {
     let inside = [Event::BeforeSend, Event::AfterSend, Event::BeforeWrite, Event::AfterWrite];
-    let event = match sight {
-        Sight::Inside => *inside.choose(rng).expect("there are events"),
-        Sight::Outside => Event::Acknowledgement,
+    let event = match visibility {
+        Visibility::Inside => *inside.choose(rng).expect("there are events"),
+        Visibility::Outside => Event::Acknowledgement,
     };
     let has_random_kind =
         matches!(event, Event::BeforeSend | Event::AfterSend) && rng.random_range(0..2) == 0;
@@ -267,20 +267,21 @@ impl Draw {
 struct FaultStream {
     name: &'static str,
     family: Family,
-    rhythm: Rhythm,
-    attacks: Deck<(Fault, Vec<Target>)>,
-    bands: Deck<Band>,
+    rhythm: Cadence,
+    attacks: ShuffleBag<(Fault, Vec<Target>)>,
+    bands: ShuffleBag<Band>,
 }
 
 impl FaultStream {
-    fn new(nemesis: &'static Nemesis, roster: &Roster, sight: Sight) -> Result<Self, DrawError> {
-        let attacks = nemesis.attacks_on(roster, sight).map_err(|reason| DrawError::new(nemesis, reason))?;
+    fn new(nemesis: &'static Nemesis, roster: &Roster, visibility: Visibility) -> Result<Self, DrawError> {
+        let attacks =
+            nemesis.attacks_on(roster, visibility).map_err(|reason| DrawError::new(nemesis, reason))?;
         Ok(Self {
             name: nemesis.name,
             family: nemesis.family,
             rhythm: nemesis.rhythm,
-            attacks: Deck::new(attacks),
-            bands: Deck::new(vec![Band::Below, Band::Above]),
+            attacks: ShuffleBag::new(attacks),
+            bands: ShuffleBag::new(vec![Band::Below, Band::Above]),
         })
     }
 
@@ -290,11 +291,11 @@ impl FaultStream {
         let mut from_ms = pace.begin_ms + rng.random_range(0..=pace.tenths(4));
         while let Some(draw) = self.one(from_ms, pace, rng) {
             from_ms = match self.rhythm {
-                Rhythm::Apart => {
+                Cadence::Apart => {
                     let gap_ms = rng.random_range(pace.tenths(4)..=pace.tenths(14));
                     from_ms + gap_ms.max(draw.length_ms() * 5 / 4)
                 }
-                Rhythm::Unbroken | Rhythm::Round | Rhythm::LateVotes | Rhythm::CommonNode => {
+                Cadence::Unbroken | Cadence::Round | Cadence::LateVotes | Cadence::CommonNode => {
                     draw.until_ms.saturating_sub(OVERLAP_MS).max(from_ms + 1)
                 }
             };
@@ -368,7 +369,7 @@ fn compositions(mut streams: Vec<FaultStream>, pace: &Pace, rng: &mut ChaCha8Rng
     }
     let window_ms = pace.room_ms(pace.begin_ms);
     let count = composition_count(pace);
-    let mut patterns = Deck::new(vec![Pattern::Within, Pattern::Behind, Pattern::Takeover]);
+    let mut patterns = ShuffleBag::new(vec![Pattern::Within, Pattern::Behind, Pattern::Takeover]);
     let mut draws = Vec::new();
     for number in 0..count {
         let stretch_ms = window_ms / count;

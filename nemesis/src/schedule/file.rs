@@ -10,11 +10,11 @@ use super::repetition::Repetition;
 use super::{EpisodeError, Problem, Schedule};
 use crate::episode::{Episode, FaultId, Triggers};
 use crate::fault::Fault;
-use crate::mistake::Mistake;
 use crate::profile::{Selection, SelectionError};
 use crate::roster::Roster;
 use crate::span::Span;
 use crate::target::Target;
+use crate::toml_error::TomlError;
 use crate::trigger::Trigger;
 
 /// The version of the file format. In the first version, `kill` hits only nodes that the system claims to go on without. The third has
@@ -98,7 +98,7 @@ impl Schedule {
     /// # Errors
     /// The first mistake, with file, line and fault.
     pub fn parse(file: &str, text: &str, roster: &Roster) -> Result<Self, ScheduleError> {
-        let at = Place { file, text };
+        let at = SourcePosition { file, text };
         if BYTES_MAX < text.len() {
             return Err(at.error(
                 None,
@@ -186,7 +186,7 @@ pub fn kills_expendable(text: &str) -> bool {
     version == Some(1) && !text.starts_with(KILLS_ANY)
 }
 
-fn check_format(format: Option<&Spanned<i64>>, at: &Place<'_>) -> Result<(), ScheduleError> {
+fn check_format(format: Option<&Spanned<i64>>, at: &SourcePosition<'_>) -> Result<(), ScheduleError> {
     match format {
         Some(format) if !(1..=FORMAT).contains(format.get_ref()) => {
             let problem = format!(
@@ -211,7 +211,7 @@ struct Entry {
 fn episodes(
     entries: Vec<Entry>,
     roster: &Roster,
-    at: &Place<'_>,
+    at: &SourcePosition<'_>,
 ) -> Result<(Vec<usize>, Vec<Episode>), ScheduleError> {
     let taken: BTreeSet<FaultId> = entries.iter().map(|entry| entry.episode.id).collect();
     let mut free = (1..).map(FaultId).filter(|id| !taken.contains(id));
@@ -238,7 +238,7 @@ fn entry(
     raw: Spanned<RawEpisode>,
     kill: Fault,
     roster: &Roster,
-    at: &Place<'_>,
+    at: &SourcePosition<'_>,
 ) -> Result<Entry, ScheduleError> {
     let start = raw.span().start;
     let RawEpisode { id, from, until, fault, target, primary, seed, every, on, lasts, off } =
@@ -312,12 +312,12 @@ fn reactive(names: &str, faults: usize, roster: &Roster) -> Result<Schedule, Str
 }
 
 /// The file being read, for error messages.
-struct Place<'a> {
+struct SourcePosition<'a> {
     file: &'a str,
     text: &'a str,
 }
 
-impl Place<'_> {
+impl SourcePosition<'_> {
     fn error(&self, offset: Option<usize>, fault: Option<FaultId>, problem: String) -> ScheduleError {
         let line =
             offset.map(|offset| 1 + self.text.bytes().take(offset).filter(|byte| *byte == b'\n').count());
@@ -325,7 +325,7 @@ impl Place<'_> {
     }
 
     fn syntax(&self, error: &toml::de::Error) -> ScheduleError {
-        let Mistake { line, message } = Mistake::of(self.text, error);
+        let TomlError { line, message } = TomlError::of(self.text, error);
         ScheduleError { line, ..self.error(None, None, message) }
     }
 }

@@ -5,7 +5,7 @@ use replication::NodeId;
 use super::Schedule;
 use crate::profile::Profile;
 use crate::roster::Roster;
-use crate::trigger::Sight;
+use crate::trigger::Visibility;
 
 mod draw;
 mod file;
@@ -23,8 +23,14 @@ fn roster() -> Roster {
 
 fn profile(nemeses: &str, interval_s: u64, time_limit_s: u64) -> Profile {
     let (interval, time_limit) = (Duration::from_secs(interval_s), Duration::from_secs(time_limit_s));
-    Profile::new(nemeses.parse().unwrap(), interval, time_limit, Duration::from_millis(500), Sight::Inside)
-        .unwrap()
+    Profile::new(
+        nemeses.parse().unwrap(),
+        interval,
+        time_limit,
+        Duration::from_millis(500),
+        Visibility::Inside,
+    )
+    .unwrap()
 }
 
 fn draw(nemeses: &str, time_limit_s: u64, seed: u64) -> Schedule {

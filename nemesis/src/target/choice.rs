@@ -5,8 +5,8 @@ use rand_chacha::ChaCha8Rng;
 use replication::NodeId;
 
 use super::{Target, list, majority, minority, minority_third};
+use crate::cluster_state::ClusterState;
 use crate::roster::Roster;
-use crate::standing::Standing;
 
 /// The nodes from which a target is drawn and counted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -26,9 +26,9 @@ pub(crate) struct Choice {
 }
 
 /// Everything that decides which nodes a target means now.
-pub(crate) struct Situation<'a> {
+pub(crate) struct ChoiceContext<'a> {
     pub(crate) roster: &'a Roster,
-    pub(crate) standing: &'a Standing,
+    pub(crate) standing: &'a ClusterState,
     /// The node of the event at which the fault begins.
     pub(crate) that_node: Option<NodeId>,
     pub(crate) rng: &'a mut ChaCha8Rng,
@@ -39,7 +39,7 @@ impl Target {
     ///
     /// # Errors
     /// The reason why it means none.
-    pub(crate) fn choose(&self, pool: Pool, now: &mut Situation<'_>) -> Result<Choice, String> {
+    pub(crate) fn choose(&self, pool: Pool, now: &mut ChoiceContext<'_>) -> Result<Choice, String> {
         let all = match pool {
             Pool::Replicas => now.replicas(),
             Pool::Members => now.members(),
@@ -78,7 +78,7 @@ impl Choice {
     }
 }
 
-impl Situation<'_> {
+impl ChoiceContext<'_> {
     /// The replicas that are members now.
     pub(crate) fn replicas(&self) -> Vec<NodeId> {
         if self.standing.members.is_empty() {
@@ -102,7 +102,7 @@ impl Situation<'_> {
     }
 }
 
-fn draw(count: usize, what: &str, all: &[NodeId], now: &mut Situation<'_>) -> Result<Choice, String> {
+fn draw(count: usize, what: &str, all: &[NodeId], now: &mut ChoiceContext<'_>) -> Result<Choice, String> {
     if count == 0 {
         return Err(format!("{what} of {} has no nodes", list(all)));
     }
@@ -115,7 +115,7 @@ fn draw(count: usize, what: &str, all: &[NodeId], now: &mut Situation<'_>) -> Re
     Ok(Choice { nodes, words })
 }
 
-fn services(now: &Situation<'_>) -> Result<Choice, String> {
+fn services(now: &ChoiceContext<'_>) -> Result<Choice, String> {
     let services = now.roster.services.clone();
     let words = match services.as_slice() {
         [] => return Err("there is no service".to_owned()),
@@ -125,7 +125,7 @@ fn services(now: &Situation<'_>) -> Result<Choice, String> {
     Ok(Choice { nodes: services, words })
 }
 
-fn primaries(now: &Situation<'_>) -> Result<Choice, String> {
+fn primaries(now: &ChoiceContext<'_>) -> Result<Choice, String> {
     let is_primary = |node: &NodeId| now.standing.primaries.contains_key(node);
     let primaries: Vec<NodeId> = now.members().into_iter().filter(is_primary).collect();
     if primaries.is_empty() {
@@ -135,7 +135,7 @@ fn primaries(now: &Situation<'_>) -> Result<Choice, String> {
     Ok(Choice { nodes: primaries, words })
 }
 
-fn backups(now: &Situation<'_>) -> Result<Choice, String> {
+fn backups(now: &ChoiceContext<'_>) -> Result<Choice, String> {
     let primaries = primaries(now)?;
     let is_backup = |node: &NodeId| !primaries.nodes.contains(node);
     let backups: Vec<NodeId> = now.replicas().into_iter().filter(is_backup).collect();
@@ -145,7 +145,7 @@ fn backups(now: &Situation<'_>) -> Result<Choice, String> {
     Ok(Choice { nodes: backups, words: format!("{}; all others", primaries.words) })
 }
 
-fn that_node(now: &Situation<'_>) -> Result<Choice, String> {
+fn that_node(now: &ChoiceContext<'_>) -> Result<Choice, String> {
     let node = now.that_node.ok_or("no node belongs to the event")?;
     Ok(Choice { nodes: vec![node], words: format!("it happened at {node}") })
 }
@@ -175,19 +175,19 @@ pub(crate) fn one_of(nodes: &[NodeId], rng: &mut ChaCha8Rng) -> NodeId {
         .expect("a choice holds at least one node, and a shape that draws has peers to draw from")
 }
 
-fn as_primaries(nodes: &[NodeId], standing: &Standing) -> String {
-    let words = |node: &NodeId| standing.primaries.get(node).map_or("a primary", String::as_str);
+fn as_primaries(nodes: &[NodeId], state: &ClusterState) -> String {
+    let words = |node: &NodeId| state.primaries.get(node).map_or("a primary", String::as_str);
     nodes.iter().map(|node| format!("{node} was {}", words(node))).collect::<Vec<_>>().join(", ")
 }
 
 /// `n1 was primary and n2, n3 were not`.
-fn roles(nodes: &[NodeId], standing: &Standing) -> String {
+fn roles(nodes: &[NodeId], state: &ClusterState) -> String {
     let (primaries, others): (Vec<NodeId>, Vec<NodeId>) =
-        nodes.iter().partition(|node| standing.primaries.contains_key(node));
+        nodes.iter().partition(|node| state.primaries.contains_key(node));
     match (primaries.is_empty(), others.is_empty()) {
         (true, _) => were(&others, "not primary"),
-        (false, true) => as_primaries(&primaries, standing),
-        (false, false) => format!("{} and {}", as_primaries(&primaries, standing), were(&others, "not")),
+        (false, true) => as_primaries(&primaries, state),
+        (false, false) => format!("{} and {}", as_primaries(&primaries, state), were(&others, "not")),
     }
 }
 

@@ -5,7 +5,7 @@ use std::os::unix::process::CommandExt;
 use std::process::Command;
 use std::time::Duration;
 
-use nemesis::lab::{self, Lab, LabConfig, LabError, Missing, Outcome, Part};
+use nemesis::lab::{self, Feature, Lab, LabConfig, LabError, MissingFeature, Outcome};
 use nix::mount::{MsFlags, mount};
 
 use crate::engine::clients;
@@ -15,28 +15,30 @@ use crate::servers::{descriptors, descriptors_of_outer};
 /// Takes features away from the namespaces in which the scenario runs, not from the machine.
 pub(crate) fn missing_parts() {
     lab::check().expect("a lab can be opened inside of a lab");
-    let is_well = |part: Part| outcome(part) == Outcome::Works;
-    assert!([Part::Users, Part::Namespaces, Part::Mounts, Part::Calls].into_iter().all(is_well));
+    let is_well = |part: Feature| outcome(part) == Outcome::Works;
+    assert!([Feature::Users, Feature::Namespaces, Feature::Mounts, Feature::Calls].into_iter().all(is_well));
 
     let nothing = None::<&str>;
     mount(Some("nothing"), "/dev/net", Some("tmpfs"), MsFlags::empty(), nothing).unwrap();
     lab::check().expect("pairs of cards take the place of TUN devices");
-    let tun = outcome(Part::Tun);
-    let Outcome::Missing(Missing { remedy, .. }) = tun else { panic!("it should be missing: {tun:?}") };
+    let tun = outcome(Feature::Tun);
+    let Outcome::Missing(MissingFeature { remedy, .. }) = tun else {
+        panic!("it should be missing: {tun:?}")
+    };
     assert!(remedy.contains("modprobe tun") || remedy.contains("--device /dev/net/tun"), "{remedy}");
 
     fs::write("/proc/sys/user/max_net_namespaces", "0").unwrap();
-    let remedy = remedy_of_missing(Part::Namespaces);
+    let remedy = remedy_of_missing(Feature::Namespaces);
     assert!(remedy.contains("user.max_net_namespaces=15000"), "{remedy}");
 
     fs::write("/proc/sys/user/max_user_namespaces", "0").unwrap();
-    let remedy = remedy_of_missing(Part::Users);
+    let remedy = remedy_of_missing(Feature::Users);
     assert_eq!(remedy, "type: sudo sysctl -w user.max_user_namespaces=15000");
-    assert_eq!(outcome(Part::Mounts), Outcome::Untried(Part::Users));
-    assert!(matches!(outcome(Part::Tun), Outcome::Missing(_)), "both remedies are shown at once");
+    assert_eq!(outcome(Feature::Mounts), Outcome::Untried(Feature::Users));
+    assert!(matches!(outcome(Feature::Tun), Outcome::Missing(_)), "both remedies are shown at once");
 }
 
-fn outcome(part: Part) -> Outcome {
+fn outcome(part: Feature) -> Outcome {
     lab::examine().unwrap().into_iter().find(|probe| probe.part == part).unwrap().outcome
 }
 
@@ -92,7 +94,7 @@ pub(crate) fn inheritance() {
     assert_eq!(descriptors(), descriptors_of_outer());
 }
 
-fn remedy_of_missing(part: Part) -> String {
+fn remedy_of_missing(part: Feature) -> String {
     match lab::check_namespaces() {
         Err(LabError::Missing(missing)) if missing.part == part => missing.remedy,
         other => panic!("{part:?} should be missing: {other:?}"),

@@ -182,8 +182,8 @@ pub(crate) fn own_environment() {
     lab.start(n1(), &server("environment")).unwrap();
     let privileges = || fs::read_to_string(scratch().join("stderr")).ok().filter(|text| text.ends_with('\n'));
     let privileges = await_some(LIMIT, privileges).expect("it writes its capabilities");
-    let said = fs::read_to_string(scratch().join("stdout")).unwrap();
-    assert_eq!(said, "host n1\npid 2\nblocked 0\nprocesses 2\ndescriptors true\ngreeting hello\n");
+    let message = fs::read_to_string(scratch().join("stdout")).unwrap();
+    assert_eq!(message, "host n1\npid 2\nblocked 0\nprocesses 2\ndescriptors true\ngreeting hello\n");
     assert_eq!(privileges == "privileges 0000000000000000\n", !geteuid().is_root(), "{privileges}");
 }
 

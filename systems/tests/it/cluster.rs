@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use contract::Lifetime;
-use contract::examination::RunFacts;
+use contract::log_checker::RunFacts;
 use histories::history::{Builder, Clock};
 use oracles::Oracle;
 use systems::service::kv::{Answer, Op};

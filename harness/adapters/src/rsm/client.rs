@@ -13,12 +13,12 @@ use systems::{Conclusion, Session, SessionEffect, SessionInput, SessionOutbox, T
 #[derive(Debug, Clone)]
 pub enum RsmClient {
     Usual(Client<KeyValue>),
-    Keeper(Keeper),
+    Keeper(LockCachingClient),
 }
 
 /// A client that keeps its locks.
 #[derive(Debug, Clone)]
-pub struct Keeper {
+pub struct LockCachingClient {
     client: LockClient<Node<KeyValue>>,
     flaw: Option<Flaw>,
     /// The lock that the last call was about.
@@ -27,7 +27,7 @@ pub struct Keeper {
     fences: BTreeMap<String, Token>,
 }
 
-impl Keeper {
+impl LockCachingClient {
     pub(super) const fn new(client: LockClient<Node<KeyValue>>, flaw: Option<Flaw>) -> Self {
         Self { client, flaw, lock: String::new(), fences: BTreeMap::new() }
     }
@@ -94,7 +94,7 @@ impl Session for RsmClient {
     fn step(&mut self, now: Time, input: SessionInput<Self>, out: &mut SessionOutbox<Self>) {
         let client = match self {
             Self::Usual(client) => client,
-            Self::Keeper(keeper) => return keeper.step(now, input, out),
+            Self::Keeper(tracer) => return tracer.step(now, input, out),
         };
         let input = match input {
             SessionInput::Invoke(op) => SessionInput::Invoke(op),

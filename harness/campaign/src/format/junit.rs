@@ -4,9 +4,9 @@
 use std::time::Duration;
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
+use record::aggregate::shard::Counts;
 use record::exit_code::{INVALID, VALID};
-use record::quoting::xml;
-use record::shard::Counts;
+use record::text::quoting::xml;
 
 use crate::summary::{Check, Failure, Status, Summary};
 

@@ -3,17 +3,17 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
 
-use record::outcome::{Outcome, Red};
-use record::results::Decision;
-use trials::fail_fast::FailFast;
-use trials::interrupt;
+use record::aggregate::outcome::{FailureInfo, Outcome};
+use record::results::VerdictKind;
+use trials::config::fail_fast::FailFast;
+use trials::runner::interrupt;
 
 use super::{Series, Totals};
 use crate::event::{Event, Reporter};
-use crate::in_order::InOrder;
 use crate::job::{Answer, Job, Setup};
 use crate::plan::Candidates;
 use crate::pool::{self, End, Scheduler, processors};
+use crate::reorder_buffer::ReorderBuffer;
 
 /// The most runs of one kind of failure that are kept in folders.
 const KEPT_PER_FAILURE: usize = 5;
@@ -24,10 +24,10 @@ struct Sweep<'a> {
     reporter: &'a mut dyn Reporter,
     /// Number of runs that were begun.
     begun: u64,
-    finished: InOrder<Result<Outcome, String>>,
+    finished: ReorderBuffer<Result<Outcome, String>>,
     to_keep: VecDeque<Job>,
     /// The failing runs that are kept, by seed.
-    red: BTreeMap<u64, (Decision, Red)>,
+    red: BTreeMap<u64, (VerdictKind, FailureInfo)>,
 }
 
 pub(super) fn run(series: &Series, totals: &mut Totals, reporter: &mut dyn Reporter) -> io::Result<()> {
@@ -36,7 +36,7 @@ pub(super) fn run(series: &Series, totals: &mut Totals, reporter: &mut dyn Repor
         known: Vec::new(),
         store: series.store.root().to_owned(),
     };
-    let (finished, to_keep, red) = (InOrder::starting_at(0), VecDeque::new(), BTreeMap::new());
+    let (finished, to_keep, failure) = (ReorderBuffer::starting_at(0), VecDeque::new(), BTreeMap::new());
     let mut sweep = Sweep {
         fail_fast: &series.template.test.fail_fast,
         totals,
@@ -44,7 +44,7 @@ pub(super) fn run(series: &Series, totals: &mut Totals, reporter: &mut dyn Repor
         begun: 0,
         finished,
         to_keep,
-        red,
+        red: failure,
     };
     if pool::run(processors(), &setup, &*interrupt::flag()?, &mut sweep)? == End::Interrupted {
         totals.interrupt();
@@ -69,13 +69,15 @@ impl Sweep<'_> {
     /// Has the run kept if it is the last one, or one of the first that fail in this way.
     fn add(&mut self, outcome: Outcome) {
         self.totals.add(&outcome);
-        let Outcome { seed, verdict, red, .. } = outcome;
-        let alike = |red: &Red| self.red.values().filter(|(_, kept)| kept.failure == red.failure).count();
+        let Outcome { seed, verdict, red: failure, .. } = outcome;
+        let alike = |failure: &FailureInfo| {
+            self.red.values().filter(|(_, kept)| kept.failure == failure.failure).count()
+        };
         let is_last = seed == self.totals.seed(self.totals.asked - 1);
-        if is_last || red.as_ref().is_some_and(|red| alike(red) < KEPT_PER_FAILURE) {
-            let digest = red.as_ref().and_then(|red| red.digest);
+        if is_last || failure.as_ref().is_some_and(|failure| alike(failure) < KEPT_PER_FAILURE) {
+            let digest = failure.as_ref().and_then(|failure| failure.digest);
             self.to_keep.push_back(Job::Keep { cell: 0, seed, digest });
-            self.red.extend(red.map(|red| (seed, (verdict, red))));
+            self.red.extend(failure.map(|failure| (seed, (verdict, failure))));
         }
     }
 
@@ -86,8 +88,8 @@ impl Sweep<'_> {
             answer => unreachable!("a worker kept a run, and answered {answer:?}"),
         }
         let record = self.totals.kept.get(&seed).map(AsRef::as_ref);
-        let Some((verdict, red)) = self.red.get(&seed) else { return Ok(()) };
-        self.reporter.report(Event::Failed { seed, verdict: *verdict, red, record })
+        let Some((verdict, failure)) = self.red.get(&seed) else { return Ok(()) };
+        self.reporter.report(Event::Failed { seed, verdict: *verdict, red: failure, record })
     }
 }
 

@@ -7,14 +7,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
 use std::time::Duration;
 
-use record::duration::nanos;
+use record::text::duration::nanos;
 use worlds::real::machine_time;
 
 /// How long the thread sleeps at a time.
-const NAP: Duration = Duration::from_millis(5);
+const SLEEP_TIME: Duration = Duration::from_millis(5);
 
 /// Time between two decisions.
-const DECIDE_EVERY: Duration = Duration::from_secs(2);
+const ADJUST_INTERVAL: Duration = Duration::from_secs(2);
 
 /// If no wake-up was later than this, there is room for another run. Time-outs of the systems here are ten times as long.
 const IN_TIME: Duration = Duration::from_millis(15);
@@ -49,7 +49,7 @@ impl Capacity {
     /// Decides anew every two seconds. `runs` take place now: a machine that has room for them may have room for one more.
     pub(super) fn decide(&mut self, runs: usize) {
         let now = machine_time();
-        if now < self.decided + DECIDE_EVERY {
+        if now < self.decided + ADJUST_INTERVAL {
             return;
         }
         self.decided = now;
@@ -70,8 +70,8 @@ fn after(latest: Duration, runs: usize, allowed: usize, runs_max: usize) -> usiz
 fn measure(latest_ns: &Arc<AtomicU64>) {
     while 1 < Arc::strong_count(latest_ns) {
         let asleep = machine_time();
-        thread::sleep(NAP);
-        let late = machine_time().saturating_sub(asleep + NAP);
+        thread::sleep(SLEEP_TIME);
+        let late = machine_time().saturating_sub(asleep + SLEEP_TIME);
         latest_ns.fetch_max(nanos(late), Ordering::Relaxed);
     }
 }

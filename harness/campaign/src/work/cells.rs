@@ -4,17 +4,17 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
-use record::outcome::Outcome;
-use record::shard::Counts;
-use trials::test::WorldKind;
+use record::aggregate::outcome::Outcome;
+use record::aggregate::shard::Counts;
+use trials::config::test::WorldKind;
 use worlds::real::machine_time;
 
 use super::Work;
 use super::capacity::Capacity;
-use crate::in_order::InOrder;
 use crate::job::{Answer, Job};
 use crate::plan::Cell;
 use crate::pool::Scheduler;
+use crate::reorder_buffer::ReorderBuffer;
 
 /// The assumed cost of a run before the first one has ended.
 const COST_S: f64 = 0.01;
@@ -40,7 +40,7 @@ struct Queue {
     /// Number of runs that were begun, and its limit.
     begun: u64,
     begun_max: u64,
-    finished: InOrder<Outcome>,
+    finished: ReorderBuffer<Outcome>,
     /// How long the runs took that failed without a measurement.
     lost: Duration,
 }
@@ -58,7 +58,10 @@ impl<'a, 'b> Cells<'a, 'b> {
         let queue = |(place, cell): (usize, &Cell)| {
             let begun = work.shard.cells[place].runs;
             let begun_max = work.plan.runs(cell, work.number).unwrap_or(u64::MAX);
-            (place, Queue { begun, begun_max, finished: InOrder::starting_at(begun), lost: Duration::ZERO })
+            (
+                place,
+                Queue { begun, begun_max, finished: ReorderBuffer::starting_at(begun), lost: Duration::ZERO },
+            )
         };
         let cells = &work.plan.goals.cells;
         let queues: BTreeMap<_, _> =

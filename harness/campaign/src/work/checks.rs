@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 use std::io;
 
-use record::outcome::Outcome;
-use record::shard::{Finding, Shard};
+use record::aggregate::outcome::Outcome;
+use record::aggregate::shard::{Finding, Shard};
 
 use super::Work;
 use crate::job::{Answer, Job};
@@ -29,7 +29,7 @@ impl<'a, 'b> Checks<'a, 'b> {
             (Check::Regression(name.clone()), Job::Replay { case })
         });
         let canaries = plan.goals.canaries.iter().enumerate();
-        let canaries = canaries.map(|(place, canary)| (Check::Canary(place), Job::Find(canary.clone())));
+        let canaries = canaries.map(|(place, expected)| (Check::Canary(place), Job::Find(expected.clone())));
         // Each shard does its part of them. The part must not depend on what is done already.
         let mine = regressions.chain(canaries).skip(work.number as usize).step_by(plan.shards as usize);
         let to_do = mine.filter(|(check, _)| match check {

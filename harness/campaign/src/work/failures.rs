@@ -4,12 +4,12 @@ use std::collections::VecDeque;
 use std::io;
 use std::time::Duration;
 
-use record::outcome::Outcome;
+use record::aggregate::outcome::Outcome;
+use record::aggregate::shard::{FailingRun, Group};
+use record::aggregate::signature::Signature;
 use record::results::Results;
-use record::shard::{Found, Group};
-use record::signature::Signature;
 use record::store::RunFolder;
-use trials::test::WorldKind;
+use trials::config::test::WorldKind;
 
 use super::Work;
 use crate::job::{Answer, Job};
@@ -40,7 +40,7 @@ impl<'a, 'b> Failures<'a, 'b> {
 
     /// What is to be done next about a `group`. `None` if nothing was recorded, or everything is done.
     fn job(&self, group: &Group) -> Option<Job> {
-        let (goals, Found { cell, seed }) = (&self.work.plan.goals, group.first());
+        let (goals, FailingRun { cell, seed }) = (&self.work.plan.goals, group.first());
         let within = goals.shrink.unwrap_or(match goals.cells[cell].settings.world {
             WorldKind::Sim => SHRINK_SIMULATED,
             WorldKind::Real => SHRINK_REAL,
@@ -70,8 +70,10 @@ impl Scheduler for Failures<'_, '_> {
             Answer::Kept(record) => {
                 // The cause is known now that the nodes' event logs were recorded.
                 let results = Results::read(&RunFolder::open(&record).results())?;
-                if let Some(red) = Outcome::of(&results, None).red.filter(|red| red.signature == signature) {
-                    group.red.reason = red.reason;
+                if let Some(failure) =
+                    Outcome::of(&results, None).red.filter(|failure| failure.signature == signature)
+                {
+                    group.red.reason = failure.reason;
                 }
                 group.red.record = Some(record);
                 self.to_do.push_back(signature);

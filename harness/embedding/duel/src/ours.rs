@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use contract::{Conditions, Recording};
 use nemesis::Schedule;
-use record::quantity::{Count, Rate};
-use record::results::Decision;
-use trials::progress::NoProgress;
-use trials::test::{SystemOnTrial, WorldKind};
-use trials::trial::{Trial, TrialOptions};
+use record::text::quantity::{Count, Rate};
+use record::results::VerdictKind;
+use trials::runner::progress::NoProgress;
+use trials::config::test::{SystemUnderTest, WorldKind};
+use trials::runner::sim::{SimRun, SimRunOptions};
 use trials::workload::Workload;
 use trials::{Case, Test};
 use tribunal_test::{Io, NodeId, Protocol, Request, Store};
@@ -73,7 +73,7 @@ impl Protocol for Copies {
 
 /// Returns how many operations were answered. The history is recorded and judged.
 pub(crate) fn run(seed: u64) -> u64 {
-    let system = SystemOnTrial::of(tribunal_test::system::<Copies>());
+    let system = SystemUnderTest::of(tribunal_test::system::<Copies>());
     let test = Test {
         seed,
         nodes: Count::new(NODES as u64),
@@ -84,9 +84,9 @@ pub(crate) fn run(seed: u64) -> u64 {
         ..Test::new(system, Workload::Register, WorldKind::Sim)
     };
     let schedule = Schedule::new(Vec::new(), &test.roster()).expect("there is no fault");
-    let options = TrialOptions::recording(Recording::Nothing);
-    let results = Trial::run(&Case { test, schedule }, &options, &mut NoProgress).judgement.results;
-    assert_eq!(results.verdict, Decision::Valid, "{:?}", results.reason);
+    let options = SimRunOptions::recording(Recording::Nothing);
+    let results = SimRun::run(&Case { test, schedule }, &options, &mut NoProgress).judgement.results;
+    assert_eq!(results.verdict, VerdictKind::Valid, "{:?}", results.reason);
     // A compare-and-set that finds another value is answered, too.
     results.ops.ok + results.ops.fail
 }

@@ -77,9 +77,9 @@ fn a_mistake_is_told_with_its_story_and_the_command_that_repeats_it() {
     let trial = Trial { workload: "append", runs: 1_000, ..Trial::DEFAULT };
     let panicked =
         catch_unwind(|| trial.check::<OneLeader<LATE>>()).expect_err("it loses what it has answered");
-    let said = panicked.downcast::<String>().expect("it panics with a text");
+    let message = panicked.downcast::<String>().expect("it panics with a text");
     for expected in ["one-leader broke a promise", "was killed", "n1   primary", "TRIBUNAL_SEED="] {
-        assert!(said.contains(expected), "{said}");
+        assert!(message.contains(expected), "{message}");
     }
 }
 
@@ -87,12 +87,12 @@ fn a_mistake_is_told_with_its_story_and_the_command_that_repeats_it() {
 fn a_node_that_trusts_the_time_of_day_contradicts_itself_only_when_clocks_move() {
     let check = |nemesis| Trial { nemesis, runs: 20, ..Trial::DEFAULT }.check::<OneLeader<TRUSTS_CLOCK>>();
     check("pause");
-    let said = catch_unwind(|| check("clock"))
+    let message = catch_unwind(|| check("clock"))
         .expect_err("it goes back")
         .downcast::<String>()
         .expect("it is a text");
     for expected in ["the order of stamps is false although n1 had decided on true", "the clock"] {
-        assert!(said.contains(expected), "{said}");
+        assert!(message.contains(expected), "{message}");
     }
 }
 
@@ -100,8 +100,8 @@ fn a_node_that_trusts_the_time_of_day_contradicts_itself_only_when_clocks_move()
 fn a_node_that_lets_no_time_pass_is_ended_with_the_reason() {
     let trial = Trial { nemesis: "none", nodes: Some(1), runs: 1, ..Trial::DEFAULT };
     let panicked = catch_unwind(|| trial.check::<OneLeader<RESTLESS>>()).expect_err("it never rests");
-    let said = panicked.downcast::<String>().expect("it panics with a text");
-    assert!(said.contains("a timer runs out at once again and again"), "{said}");
+    let message = panicked.downcast::<String>().expect("it panics with a text");
+    assert!(message.contains("a timer runs out at once again and again"), "{message}");
 }
 
 /// Panics when the simulator reads it from the disk, which is outside of a node's step.

@@ -1,6 +1,6 @@
 //! No order of events leads a correct protocol to a wrong state.
 
-use explorer::{Bounds, End, Explored, Past, Plan, Question};
+use explorer::{Bounds, End, Explored, Plan, SearchGoal, StartingPoint};
 use systems::service::kv::KeyValue;
 use systems::{paxos, pb, rsm, vr};
 
@@ -9,9 +9,9 @@ const CALM: Plan<'static> = Plan {
     nodes: 3,
     operations: 1,
     flaw: None,
-    past: Past::Started,
+    past: StartingPoint::Started,
     late: None,
-    question: Question::Safety,
+    question: SearchGoal::Safety,
     bounds: Bounds { timeouts: 0, crashes: 0, resends: 0, copies: 0, states: 1_000_000 },
 };
 
@@ -60,13 +60,13 @@ fn rsm_is_right_in_every_order() {
 #[ignore = "it examines three million states, so it runs at night"]
 fn a_late_start_of_a_view_shortens_no_log() {
     let bounds = Bounds { timeouts: 1, states: 10_000_000, ..CALM.bounds };
-    let (past, late) = (Past::Succeeded, Some("start-view"));
+    let (past, late) = (StartingPoint::Succeeded, Some("start-view"));
     check::<vr::Node<KeyValue>>(Plan { operations: 2, past, late, bounds, ..CALM });
 }
 
 #[test]
 fn a_node_that_hears_nothing_ends_no_healthy_primary() {
-    let plan = Plan { question: Question::DeafNode, bounds: Bounds { timeouts: 4, ..CALM.bounds }, ..CALM };
+    let plan = Plan { question: SearchGoal::DeafNode, bounds: Bounds { timeouts: 4, ..CALM.bounds }, ..CALM };
     check::<paxos::Node>(plan);
     check::<vr::Node<KeyValue>>(plan);
     check::<pb::Node>(plan);

@@ -167,8 +167,8 @@ mod tests {
             Invocation { process: Process(0), f: Function::Write, key: "k".into(), value: json!(7) };
         let read = |line: &[u8]| read(line, 3, &invocation, Object::Register);
         for line in ["", "done", "{}", r#"{"ok": 1, "fail": "x"}"#, "[1]", r#"{"fail": 3}"#] {
-            let said = format!("the client answered {line:?} instead of ok, fail or info");
-            assert_eq!(read(line.as_bytes()), Err(said));
+            let message = format!("the client answered {line:?} instead of ok, fail or info");
+            assert_eq!(read(line.as_bytes()), Err(message));
         }
         assert!(read(b"{\"ok\": \"\xff\"}").is_err(), "another text than the client meant");
         let late = "the client answered the question 2 instead of 3";

@@ -50,7 +50,7 @@ impl Pool {
     pub(super) fn take(&self, node: NodeId) -> io::Result<Program> {
         let Idle { programs, started } = &mut *lock(&self.idle);
         let waiting = programs.entry(node).or_default();
-        waiting.retain(|program| !program.has_said_more());
+        waiting.retain(|program| !program.has_extra_output());
         let program = waiting.pop().map_or_else(|| self.start(node, started), Ok)?;
         if waiting.is_empty() {
             waiting.push(self.start(node, started)?);

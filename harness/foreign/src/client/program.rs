@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
-use nemesis::lab::plain;
+use nemesis::lab::safe_open;
 use replication::NodeId;
 use rustix::io::ioctl_fionread;
 use rustix::process::{Pid, Signal};
@@ -20,7 +20,7 @@ use crate::shell::{shell, signal};
 const START_TIME_MAX: Duration = Duration::from_secs(30);
 
 /// Time between two checks whether it has read the line.
-const LOOK_AGAIN: Duration = Duration::from_millis(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(1);
 
 /// How long a program that has closed its output may take to end.
 const END_TIME_MAX: Duration = Duration::from_secs(1);
@@ -29,7 +29,7 @@ const END_TIME_MAX: Duration = Duration::from_secs(1);
 const ANSWER_BYTES_MAX: usize = 16 << 20;
 
 /// How much of what a program wrote to standard error is searched for its last line.
-const LAST_BYTES: u64 = 64 << 10;
+const STDERR_TAIL_BYTES: u64 = 64 << 10;
 
 /// A running client program.
 #[derive(Debug)]
@@ -60,13 +60,13 @@ impl Program {
             shell.kill_on_drop(true).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(log).spawn()?;
         let group =
             child.id().and_then(|id| Pid::from_raw(id.cast_signed())).expect("nobody has waited for it");
-        let questions = child.stdin.take().expect("its standard input is a pipe");
+        let requests = child.stdin.take().expect("its standard input is a pipe");
         let answers = BufReader::new(child.stdout.take().expect("its standard output is a pipe"));
         Ok(Self {
             node,
             group,
             child,
-            questions,
+            questions: requests,
             answers,
             line: Vec::new(),
             has_read: false,
@@ -93,26 +93,26 @@ impl Program {
     pub(super) async fn ask(&mut self, line: &[u8]) -> Result<(), String> {
         let rest = &line[std::mem::take(&mut self.sent_ahead)..];
         if self.questions.write_all(rest).await.is_err() {
-            return Err(self.last_words().await);
+            return Err(self.stderr_tail().await);
         }
         let give_up = Instant::now() + START_TIME_MAX;
         while !self.has_read && ioctl_fionread(&self.questions).is_ok_and(|waiting| 0 < waiting) {
             if self.has_ended() {
-                return Err(self.last_words().await);
+                return Err(self.stderr_tail().await);
             }
             if give_up < Instant::now() {
                 return Err(format!(
                     "the client did not read a line within {START_TIME_MAX:?} after its start"
                 ));
             }
-            sleep(LOOK_AGAIN).await;
+            sleep(POLL_INTERVAL).await;
         }
         self.has_read = true;
         Ok(())
     }
 
     /// Whether it has printed something that nobody asked for. Its next answer would belong to another question.
-    pub(super) fn has_said_more(&self) -> bool {
+    pub(super) fn has_extra_output(&self) -> bool {
         !self.line.is_empty()
             || !self.answers.buffer().is_empty()
             || ioctl_fionread(self.answers.get_ref()).is_ok_and(|waiting| 0 < waiting)
@@ -128,23 +128,23 @@ impl Program {
         } else if ANSWER_BYTES_MAX < self.line.len() {
             Err(format!("the client's answer is longer than {ANSWER_BYTES_MAX} bytes"))
         } else {
-            Err(self.last_words().await)
+            Err(self.stderr_tail().await)
         }
     }
 
     /// Why a program has ended: the last line it wrote to standard error.
-    async fn last_words(&mut self) -> String {
+    async fn stderr_tail(&mut self) -> String {
         let status = match tokio::time::timeout(END_TIME_MAX, self.child.wait()).await {
             Ok(Ok(status)) => status.to_string(),
             Ok(Err(_)) | Err(_) => "output closed".to_owned(),
         };
         let written =
             fs::metadata(&self.errors).map_or(0, |file| file.len().saturating_sub(self.errors_begin));
-        let said = plain::read_end(&self.errors, written.min(LAST_BYTES)).unwrap_or_default();
-        let said = String::from_utf8_lossy(&said);
+        let message = safe_open::read_end(&self.errors, written.min(STDERR_TAIL_BYTES)).unwrap_or_default();
+        let message = String::from_utf8_lossy(&message);
         format!(
             "the client died: {}",
-            said.lines().map(str::trim).rfind(|line| !line.is_empty()).unwrap_or(&status)
+            message.lines().map(str::trim).rfind(|line| !line.is_empty()).unwrap_or(&status)
         )
     }
 }

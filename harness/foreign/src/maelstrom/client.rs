@@ -10,9 +10,9 @@ use replication::NodeId;
 use tokio::time::Instant;
 
 use super::connection::LOST_AFTER;
-use super::hub::Hub;
 use super::message::body;
-use super::vocabulary::{outcome, request};
+use super::router::Router;
+use super::translation::{outcome, request};
 use crate::client::{REFUSED, node_of};
 use crate::json;
 
@@ -22,7 +22,7 @@ const BROADCAST: &str = "broadcast";
 /// Opens clients, each of which talks to one node.
 #[derive(Debug, Clone)]
 pub(crate) struct MaelstromClients {
-    pub(crate) hub: Arc<Hub>,
+    pub(crate) router: Arc<Router>,
     pub(crate) nodes: Vec<NodeId>,
     pub(crate) config: ClientsConfig,
     /// How long an operation may take.
@@ -57,12 +57,12 @@ impl Client for MaelstromClient {
 
 impl MaelstromClient {
     async fn ask(&self, invocation: &Invocation) -> Outcome {
-        let MaelstromClients { ref hub, config: ClientsConfig { object, .. }, timeout, .. } = self.all;
+        let MaelstromClients { ref router, config: ClientsConfig { object, .. }, timeout, .. } = self.all;
         if object == Object::Own && &*invocation.key.0 == BROADCAST {
-            hub.survey(timeout).await;
+            router.send_topology(timeout).await;
         }
         let (request, connected_by) = (request(object, invocation), Instant::now() + LOST_AFTER * 2);
-        let Some(question) = hub.ask(&self.name, self.node, request, connected_by).await else {
+        let Some(question) = router.ask(&self.name, self.node, request, connected_by).await else {
             return Outcome::Fail { error: REFUSED.to_owned(), saw: None };
         };
         match question.answer(Instant::now() + timeout).await {

@@ -10,7 +10,7 @@ use rustix::net::sockopt;
 pub(super) const LOST_AFTER: Duration = Duration::from_secs(1);
 
 /// Time between two attempts to reach a node.
-pub(super) const TRY_AGAIN: Duration = Duration::from_millis(20);
+pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Opens a connection to `address`.
 pub(super) fn open(address: SocketAddr) -> io::Result<TcpStream> {

@@ -16,7 +16,7 @@ const IDLE: Duration = Duration::from_secs(60);
 
 /// What the thread of the inbox gets.
 #[derive(Debug)]
-pub(super) enum Inward {
+pub(super) enum Incoming {
     /// A message that the program needs during its initialisation: `init` itself, or one that it has sent itself.
     Own(Message),
     /// A message from the network.
@@ -45,7 +45,7 @@ impl Inbox {
     }
 
     /// Passes each message to `deliver` as a line, when it is due.
-    pub(super) fn run(mut self, arrivals: &Receiver<Inward>, mut deliver: impl FnMut(&str)) {
+    pub(super) fn run(mut self, arrivals: &Receiver<Incoming>, mut deliver: impl FnMut(&str)) {
         loop {
             match arrivals.recv_timeout(self.until_due()) {
                 Ok(inward) => self.add(Instant::now(), inward),
@@ -64,19 +64,19 @@ impl Inbox {
         due.map_or(IDLE, |due| due.saturating_duration_since(Instant::now()))
     }
 
-    fn add(&mut self, now: Instant, inward: Inward) {
+    fn add(&mut self, now: Instant, inward: Incoming) {
         match inward {
-            Inward::Own(message) => {
+            Incoming::Own(message) => {
                 let key = self.key(now, &message);
                 self.waiting.insert(key, message);
             }
-            Inward::Arrived(message) => {
+            Incoming::Arrived(message) => {
                 let key = self.key(now, &message);
                 let is_reply = message.in_reply_to.is_some() || SERVICES.contains(&message.src.as_str());
                 let queue = if is_reply || self.is_open(now) { &mut self.waiting } else { &mut self.held };
                 queue.insert(key, message);
             }
-            Inward::OpenAt(time) => self.opens = Some(self.opens.map_or(time, |opens| opens.min(time))),
+            Incoming::OpenAt(time) => self.opens = Some(self.opens.map_or(time, |opens| opens.min(time))),
         }
     }
 
@@ -125,9 +125,9 @@ mod tests {
         let now = Instant::now();
         let latency = Duration::from_millis(100);
         let mut inbox = Inbox::new(Settings { latency: Some(Time(latency)), ..Settings::default() }, 1);
-        inbox.add(now, Inward::OpenAt(now));
+        inbox.add(now, Incoming::OpenAt(now));
         for src in ["lin-kv", "carol", "c1"] {
-            inbox.add(now, Inward::Arrived(Message::new(src, "n0", &json!({}))));
+            inbox.add(now, Incoming::Arrived(Message::new(src, "n0", &json!({}))));
         }
         assert_eq!(senders(&mut inbox, now), ["c1"]);
         assert_eq!(senders(&mut inbox, now + latency), ["carol"]);
@@ -138,17 +138,17 @@ mod tests {
     fn requests_wait_for_the_initialisation_in_their_order_but_replies_do_not() {
         let now = Instant::now();
         let mut inbox = Inbox::new(Settings::default(), 1);
-        inbox.add(now, Inward::Own(Message::new("c0", "n0", &json!({"type": "init"}))));
+        inbox.add(now, Incoming::Own(Message::new("c0", "n0", &json!({"type": "init"}))));
         for (src, body) in
             [("n1", json!({})), ("c1", json!({})), ("n2", json!({"in_reply_to": 1})), ("seq-kv", json!({}))]
         {
-            inbox.add(now, Inward::Arrived(Message::new(src, "n0", &body)));
+            inbox.add(now, Incoming::Arrived(Message::new(src, "n0", &body)));
         }
         assert_eq!(senders(&mut inbox, now), ["c0", "n2", "seq-kv"]);
-        inbox.add(now, Inward::OpenAt(now + IDLE));
+        inbox.add(now, Incoming::OpenAt(now + IDLE));
         assert_eq!(inbox.take(now), None);
-        inbox.add(now, Inward::OpenAt(now));
-        inbox.add(now, Inward::Arrived(Message::new("n3", "n0", &json!({}))));
+        inbox.add(now, Incoming::OpenAt(now));
+        inbox.add(now, Incoming::Arrived(Message::new("n3", "n0", &json!({}))));
         assert_eq!(senders(&mut inbox, now), ["n1", "c1", "n3"]);
     }
 }

@@ -6,14 +6,14 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
 use std::time::Instant;
 
-use super::connection::{self, LOST_AFTER, TRY_AGAIN};
+use super::connection::{self, LOST_AFTER, RETRY_INTERVAL};
 use super::message::{Message, send};
 
 /// So many messages wait for a connection from the clients' host.
 const WAITING_MAX: usize = 10_000;
 
 /// What the sender to the clients' host gets.
-pub(super) enum Outward {
+pub(super) enum Outgoing {
     Message(Message),
     /// The latest connection from there.
     Connection(TcpStream),
@@ -24,9 +24,9 @@ pub(super) fn to_node(address: SocketAddr) -> Sender<(Instant, Message)> {
     let (sender, outbox) = channel::<(Instant, Message)>();
     thread::spawn(move || {
         let mut open = None;
-        while let Ok((said, message)) = outbox.recv() {
+        while let Ok((output, message)) = outbox.recv() {
             let sent = |mut stream: TcpStream| send(&mut stream, &message).ok().map(|()| stream);
-            open = open.and_then(sent).or_else(|| connect(address, said + LOST_AFTER).and_then(sent));
+            open = open.and_then(sent).or_else(|| connect(address, output + LOST_AFTER).and_then(sent));
         }
     });
     sender
@@ -37,25 +37,25 @@ fn connect(address: SocketAddr, by: Instant) -> Option<TcpStream> {
     while Instant::now() < by {
         match connection::open(address) {
             Ok(stream) => return Some(stream),
-            Err(_) => thread::sleep(TRY_AGAIN),
+            Err(_) => thread::sleep(RETRY_INTERVAL),
         }
     }
     None
 }
 
 /// Sends messages to the clients' host, which opens the connection.
-pub(super) fn to_clients() -> Sender<Outward> {
+pub(super) fn to_clients() -> Sender<Outgoing> {
     let (sender, outbox) = channel();
     thread::spawn(move || forward(&outbox));
     sender
 }
 
-fn forward(outbox: &Receiver<Outward>) {
+fn forward(outbox: &Receiver<Outgoing>) {
     let (mut open, mut waiting) = (None::<TcpStream>, VecDeque::new());
     while let Ok(next) = outbox.recv() {
         match next {
-            Outward::Connection(stream) => open = Some(stream),
-            Outward::Message(message) => waiting.push_back(message),
+            Outgoing::Connection(stream) => open = Some(stream),
+            Outgoing::Message(message) => waiting.push_back(message),
         }
         if WAITING_MAX < waiting.len() {
             waiting.pop_front();

@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 
 use super::message::Message;
-use super::store::{Reply, Store, carry_out, key};
+use super::store::{Reply, Store, execute, key};
 
 /// How many states of `seq-kv` can still be read.
 const STATES_MAX: usize = 100;
@@ -55,7 +55,7 @@ impl Services {
 }
 
 fn apply(store: &mut Store, key: String, request: &Message) -> Reply {
-    let (change, answer) = carry_out(&request.fields(), store.get(&key).map(Box::as_ref));
+    let (change, answer) = execute(&request.fields(), store.get(&key).map(Box::as_ref));
     if let Some(value) = change {
         store.insert(key, value);
     }
@@ -86,7 +86,7 @@ impl Sequential {
         let seen = self.seen.get(&message.src).copied().unwrap_or(0).max(oldest);
         let is_read = message.kind == "read";
         let state = if is_read { seen + chance(message) % (self.newest + 1 - seen) } else { self.newest };
-        let (change, answer) = carry_out(&message.fields(), self.value(&key, state));
+        let (change, answer) = execute(&message.fields(), self.value(&key, state));
         let state = change.map_or(state, |value| self.add(key, value));
         self.seen.insert(message.src.clone(), state);
         answer
@@ -122,7 +122,7 @@ impl LastWriteWins {
         let (copy, other) = (chance % COPIES, chance / COPIES % COPIES);
         self.time += 1;
         let (change, answer) =
-            carry_out(&message.fields(), self.copies[copy].get(&key).map(|(_, value)| &**value));
+            execute(&message.fields(), self.copies[copy].get(&key).map(|(_, value)| &**value));
         if let Some(value) = change {
             self.copies[copy].insert(key.clone(), (self.time, value));
         }

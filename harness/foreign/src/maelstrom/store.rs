@@ -29,7 +29,7 @@ pub(super) enum Reply {
 }
 
 /// The new value that a `request` gives a key with the value `now`, unless it reads or fails; and the reply.
-pub(super) fn carry_out(request: &Fields<'_>, now: Option<&RawValue>) -> (Option<Box<RawValue>>, Reply) {
+pub(super) fn execute(request: &Fields<'_>, now: Option<&RawValue>) -> (Option<Box<RawValue>>, Reply) {
     let field = |name: &str| request.get(name).unwrap_or(RawValue::NULL);
     let kind = request.string("type").unwrap_or_default();
     match (kind.as_str(), now) {
@@ -91,7 +91,7 @@ mod tests {
 
     fn check(request: &str, now: Option<&str>, change: Option<&str>, reply: &str) {
         let now: Option<&RawValue> = now.map(|now| serde_json::from_str(now).unwrap());
-        let (changed, replied) = carry_out(&serde_json::from_str(request).unwrap(), now);
+        let (changed, replied) = execute(&serde_json::from_str(request).unwrap(), now);
         assert_eq!(changed.as_deref().map(RawValue::get), change, "{request}");
         assert!(serde_json::to_string(&replied).unwrap().contains(reply), "{replied:?}");
     }

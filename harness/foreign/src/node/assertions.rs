@@ -8,7 +8,7 @@ use std::fs::OpenOptions;
 use std::path::{Path, PathBuf};
 
 use contract::event_log::EventLog as Tail;
-use nemesis::lab::plain;
+use nemesis::lab::safe_open;
 use replication::replica::Incarnation;
 
 use crate::antithesis::{self, Assertion, Outcome};
@@ -59,7 +59,8 @@ impl Assertions {
         if self.is_too_long {
             // This fails only if the server has replaced the file.
             drop(
-                plain::open_with(&self.path, OpenOptions::new().write(true)).and_then(|file| file.set_len(0)),
+                safe_open::open_with(&self.path, OpenOptions::new().write(true))
+                    .and_then(|file| file.set_len(0)),
             );
             return Vec::new();
         }

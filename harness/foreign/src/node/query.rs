@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{fs, io};
 
-use nemesis::lab::plain;
+use nemesis::lab::safe_open;
 
 use super::PROBE_TIME_MAX;
 use super::probe::{Pace, Probe};
@@ -59,7 +59,7 @@ impl<'a> Query<'a> {
         if !has_succeeded {
             return Ok(Vec::new());
         }
-        let output = plain::read_begin(&kept, OUTPUT_BYTES_MAX + 1)?;
+        let output = safe_open::read_begin(&kept, OUTPUT_BYTES_MAX + 1)?;
         if OUTPUT_BYTES_MAX < output.len() as u64 {
             let (number, mib) = (self.number, OUTPUT_BYTES_MAX >> 20);
             return Ok(vec![Event::Warning(format!(

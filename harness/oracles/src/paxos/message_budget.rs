@@ -1,6 +1,6 @@
 //! Agreement does not take far more messages than necessary (I18).
 
-use contract::examination::RunFacts;
+use contract::log_checker::RunFacts;
 use histories::{Anomaly, AnomalyKind};
 
 use super::PaxosOracle;
@@ -34,8 +34,8 @@ const AT_START_MAX: u64 = 100;
 
 impl PaxosOracle {
     /// Whether the nodes sent too many messages for what they did.
-    pub(super) fn chatter(&self, hindsight: &RunFacts<'_>) -> Option<Anomaly> {
-        let traffic = hindsight.traffic.as_ref()?;
+    pub(super) fn chatter(&self, run_facts: &RunFacts<'_>) -> Option<Anomaly> {
+        let traffic = run_facts.traffic.as_ref()?;
         let sent: u64 = COUNTED.iter().filter_map(|kind| traffic.sent.get(kind)).sum();
         let (nodes, applied, reads) = (self.voters.count() as u64, self.log.highest, self.reads.answered);
         let heartbeats = (traffic.within.as_nanos() / self.beat_interval.as_nanos().max(1)) as u64 + 1;

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use contract::Lifetime;
-use contract::examination::{RunFacts, Traffic};
+use contract::log_checker::{RunFacts, Traffic};
 use histories::checker::progress::Window;
 use histories::history::{Builder, Time};
 use histories::{Anomaly, AnomalyKind, Function, History, Outcome};

@@ -61,8 +61,8 @@ fn an_unlogged_acknowledgement_still_needs_a_backup_with_the_state() {
 #[test]
 fn a_logged_view_that_nobody_was_told_of_may_have_been_replaced() {
     recovered(second(), view(2, 1, Some(3))).holds();
-    let told = second().log(1, entered(view(2, 1, Some(2))));
-    let kinds: Vec<_> = recovered(told, view(2, 1, Some(3))).conclude().iter().map(|it| it.kind).collect();
+    let text = second().log(1, entered(view(2, 1, Some(2))));
+    let kinds: Vec<_> = recovered(text, view(2, 1, Some(3))).conclude().iter().map(|it| it.kind).collect();
     assert!(kinds.contains(&ViewRegressed), "{kinds:?}");
 }
 

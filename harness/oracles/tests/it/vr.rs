@@ -288,8 +288,8 @@ fn a_view_starts_after_a_quorum_has_reported() {
 
 #[test]
 fn a_view_starts_with_the_newest_reported_log() {
-    let chooses = |from: usize, told: Report| {
-        let reports = vec![(n(2), report(0)), (n(3), told)];
+    let chooses = |from: usize, text: Report| {
+        let reports = vec![(n(2), report(0)), (n(3), text)];
         left().log(2, Event::LogChosen { view: V1, reports, from: n(from) })
     };
     chooses(2, report(1)).breaks(

@@ -9,7 +9,7 @@ use histories::{Function, History, Outcome};
 use serde::{Deserialize, Serialize};
 
 use super::Results;
-use crate::duration::nanos;
+use crate::text::duration::nanos;
 
 /// Counts of operations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]

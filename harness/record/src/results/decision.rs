@@ -23,7 +23,7 @@ use crate::exit_code::{HARNESS_FAILURE, INVALID, UNKNOWN, VALID};
 )]
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "lowercase")]
-pub enum Decision {
+pub enum VerdictKind {
     Valid,
     #[default]
     Unknown,
@@ -59,7 +59,7 @@ pub enum Cause {
     Workload,
 }
 
-impl Decision {
+impl VerdictKind {
     /// Its name in files.
     #[must_use]
     pub fn name(self) -> &'static str {
@@ -92,7 +92,7 @@ impl Decision {
     }
 }
 
-impl From<&Verdict> for Decision {
+impl From<&Verdict> for VerdictKind {
     fn from(verdict: &Verdict) -> Self {
         match verdict {
             Verdict::Valid => Self::Valid,

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::{FINDINGS_PER_KIND_MAX, Finding, Seen, Story};
+use super::{EvidenceSource, FINDINGS_PER_KIND_MAX, Finding, Story};
 
 impl fmt::Display for Story {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -53,9 +53,9 @@ impl Story {
     pub fn further_findings(&self) -> [(&'static str, impl Iterator<Item = &Finding>); 3] {
         let of = |seen| self.own_findings().skip(1).filter(move |finding| finding.seen == seen);
         [
-            ("Also inside the system", of(Seen::Inside)),
-            ("What clients saw", of(Seen::ByClients)),
-            ("Without an answer", of(Seen::Silence)),
+            ("Also inside the system", of(EvidenceSource::Inside)),
+            ("What clients saw", of(EvidenceSource::ByClients)),
+            ("Without an answer", of(EvidenceSource::Silence)),
         ]
     }
 

@@ -1,6 +1,6 @@
 //! Cycles of transactions as HTML: a box for each transaction, and between them why one comes before the next. Style sheets draw the arrows.
 
-use record::cycle::{Cycle, Told, Transaction};
+use record::results::cycle::{Cycle, MicroOp, Transaction};
 
 use super::escaped;
 
@@ -24,7 +24,7 @@ fn figure(Cycle { headline, given, transactions }: &Cycle) -> String {
 }
 
 fn transaction(Transaction { name, place, operations, hidden, reason }: &Transaction) -> String {
-    let operation = |Told { text, proof }: &Told| {
+    let operation = |MicroOp { text, proof }: &MicroOp| {
         let class = if *proof { " class=\"proof\"" } else { "" };
         format!("<li{class}>{}</li>", escaped(text))
     };
@@ -43,7 +43,7 @@ mod tests {
     #[test]
     fn what_users_wrote_stays_text() {
         let text = || "<script>alert(1)</script>\"&".to_owned();
-        let operations = vec![Told { text: text(), proof: true }];
+        let operations = vec![MicroOp { text: text(), proof: true }];
         let transaction = Transaction { name: text(), place: text(), operations, hidden: 2, reason: text() };
         let html = html(&[Cycle { headline: text(), given: Some(text()), transactions: vec![transaction] }]);
         assert!(!html.contains("<script"), "{html}");

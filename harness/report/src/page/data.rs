@@ -108,7 +108,7 @@ struct Node {
     events: Vec<(i64, String)>,
     /// When it stopped by itself, and how.
     stops: Vec<(i64, &'static str)>,
-    positions: Vec<Place>,
+    positions: Vec<PositionRow>,
     /// For each value that it reported, the time and the text of its changes.
     values: BTreeMap<String, Vec<(i64, String)>>,
     stderr: Option<String>,
@@ -116,7 +116,7 @@ struct Node {
 
 /// Time, role, view and log position of a node.
 #[derive(Debug, Serialize)]
-struct Place(i64, Option<String>, Option<String>, Option<u64>);
+struct PositionRow(i64, Option<String>, Option<String>, Option<u64>);
 
 /// Places of operations in the columns.
 #[derive(Debug, Serialize)]
@@ -217,7 +217,8 @@ impl Node {
         positions.dedup_by(|(_, next), (_, last)| (&next.role, &next.term) == (&last.role, &last.term));
         positions.extend(log.samples(POSITIONS_MAX).filter_map(position));
         positions.sort_by_key(|(at, _)| *at);
-        let positions = positions.into_iter().map(|(at, is)| Place(micros(at), is.role, is.term, is.op));
+        let positions =
+            positions.into_iter().map(|(at, is)| PositionRow(micros(at), is.role, is.term, is.op));
         let events = log.notable_around(moment, EVENTS_MAX / run.logs.len().max(1));
         let events = events.map(|event| (micros(event.at), event.words()));
         let exits = run.exits(&log.name).map(|(at, status)| {
@@ -270,9 +271,9 @@ fn explanations<'a>(run: &'a Run, story: &Story, shown: &[OperationId]) -> BTree
     let Some(model) = ModelName::of(&run.history) else { return BTreeMap::new() };
     let place = |id: &OperationId| shown.binary_search(id).ok();
     let mut explanations = BTreeMap::new();
-    let told = story.findings.iter().filter_map(|finding| run.operation(*finding.ops.last()?)?.key);
+    let text = story.findings.iter().filter_map(|finding| run.operation(*finding.ops.last()?)?.key);
     let others = run.results.anomalies.iter().filter_map(|anomaly| anomaly.key.as_deref());
-    for key in told.map(|key| &*key.0).chain(others) {
+    for key in text.map(|key| &*key.0).chain(others) {
         if explanations.len() < EXPLAINED_MAX
             && !explanations.contains_key(key)
             && let Some(Explanation { order, stuck }) = Explanation::of(&run.history, model, key)

@@ -3,7 +3,7 @@
 use histories::AnomalyKind;
 use record::Moment;
 use record::fault::{CLIENTS, FaultRecord};
-use record::story::{Finding, Seen};
+use record::story::{EvidenceSource, Finding};
 
 use super::loss::is_permanent;
 use super::nodes;
@@ -12,8 +12,9 @@ use crate::run::Run;
 
 /// What this run suggests about `finding` and the faults that are its `suspects`, or else what its kind does.
 pub(super) fn on(run: &Run, finding: &Finding, suspects: &[&FaultRecord]) -> String {
-    let special =
-        sleeper(run, finding).or_else(|| rivals(run, finding)).or_else(|| idle_primary(run, finding));
+    let special = paused_holder(run, finding)
+        .or_else(|| split_brain(run, finding))
+        .or_else(|| idle_primary(run, finding));
     // The history of another program does not tell its nodes and faults.
     let is_known = !run.results.system.is_empty();
     let fitting = || missing_write(run, finding, suspects).or_else(|| without_failover(run, finding));
@@ -82,7 +83,7 @@ fn may_have_failed_over(run: &Run, finding: &Finding) -> bool {
 }
 
 /// Why a client lost its lock while it was paused.
-fn sleeper(run: &Run, finding: &Finding) -> Option<String> {
+fn paused_holder(run: &Run, finding: &Finding) -> Option<String> {
     let is_of_locks = matches!(finding.kind, AnomalyKind::MutualExclusion | AnomalyKind::LostLock);
     let (from, to) = (run.calls(&finding.ops).min()?, run.calls(&finding.ops).max()?);
     let is_pause = |fault: &&FaultRecord| fault.hits(CLIENTS) && from <= fault.end() && fault.begin() <= to;
@@ -94,8 +95,8 @@ fn sleeper(run: &Run, finding: &Finding) -> Option<String> {
 }
 
 /// Where to look when clients got contradicting answers while several nodes took themselves for primary.
-fn rivals(run: &Run, finding: &Finding) -> Option<String> {
-    let answered = run.completions(&finding.ops).filter(|_| finding.seen == Seen::ByClients);
+fn split_brain(run: &Run, finding: &Finding) -> Option<String> {
+    let answered = run.completions(&finding.ops).filter(|_| finding.seen == EvidenceSource::ByClients);
     // A sharded system has several from the start.
     let usual = nodes::primaries(run, Moment(0)).len().max(1);
     let (at, primaries) =
@@ -109,7 +110,10 @@ fn rivals(run: &Run, finding: &Finding) -> Option<String> {
 /// Where to look when nobody answered: at the node that took itself for primary, or at those that should have taken over.
 fn idle_primary(run: &Run, finding: &Finding) -> Option<String> {
     // A system without a primary, or whose manifest does not say how to find it, never logs one.
-    if finding.seen != Seen::Silence || is_single_node(run) || !run.logs.iter().any(NodeLog::has_led) {
+    if finding.seen != EvidenceSource::Silence
+        || is_single_node(run)
+        || !run.logs.iter().any(NodeLog::has_led)
+    {
         return None;
     }
     let at = finding.at?;

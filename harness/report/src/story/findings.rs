@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use histories::{Anomaly, AnomalyKind, plain};
 use record::Moment;
 use record::crash::error_line;
-use record::story::{Finding, Seen};
+use record::story::{EvidenceSource, Finding};
 
 use super::loss::{Loss, Reads};
 use crate::node_log::NodeLog;
@@ -50,7 +50,7 @@ struct Symptom {
 
 /// What was found in `run`.
 pub(super) fn of(run: &Run) -> Vec<Found> {
-    let mut groups: BTreeMap<(Seen, AnomalyKind), Vec<Symptom>> = BTreeMap::new();
+    let mut groups: BTreeMap<(EvidenceSource, AnomalyKind), Vec<Symptom>> = BTreeMap::new();
     let judged = run.results.anomalies.iter().map(|anomaly| Symptom::judged(run, anomaly));
     let halted = run.logs.iter().flat_map(|log| {
         log.notable().filter(|event| event.name == "halted").map(|event| Symptom::halted(&log.name, event.at))
@@ -66,7 +66,7 @@ pub(super) fn of(run: &Run) -> Vec<Found> {
     groups.into_iter().filter_map(|(_, ((seen, _), symptoms))| folded(run, &reads, seen, &symptoms)).collect()
 }
 
-fn folded(run: &Run, reads: &Reads<'_>, seen: Seen, symptoms: &[Symptom]) -> Option<Found> {
+fn folded(run: &Run, reads: &Reads<'_>, seen: EvidenceSource, symptoms: &[Symptom]) -> Option<Found> {
     let keys: BTreeSet<&str> = symptoms.iter().filter_map(|symptom| symptom.anomaly.key.as_deref()).collect();
     let never = Moment(i64::MAX);
     let mut earliest: Vec<&Symptom> = symptoms.iter().collect();
@@ -78,7 +78,7 @@ fn folded(run: &Run, reads: &Reads<'_>, seen: Seen, symptoms: &[Symptom]) -> Opt
     let finding = Finding {
         seen,
         kind: anomaly.kind,
-        sentence: format!("{}{}", anomaly.sentence, last_words(run, first)),
+        sentence: format!("{}{}", anomaly.sentence, exit_details(run, first)),
         count: symptoms.len(),
         keys: keys.len(),
         at: *at,
@@ -110,7 +110,7 @@ impl Symptom {
 }
 
 /// What a node that stopped by itself said last: why, if it logged that, and what came before.
-fn last_words(run: &Run, Symptom { at, stopped, .. }: &Symptom) -> String {
+fn exit_details(run: &Run, Symptom { at, stopped, .. }: &Symptom) -> String {
     let log = run.logs.iter().find(|log| stopped.as_ref() == Some(&log.name));
     let Some((log, at)) = log.zip(*at) else { return String::new() };
     let mut events = log.notable_before(at, 2).peekable();
@@ -140,11 +140,11 @@ fn error_of_crash(run: &Run, log: &NodeLog, at: Moment) -> Option<String> {
     if crashed_again { in_events().or_else(in_stderr) } else { in_stderr().or_else(in_events) }
 }
 
-const fn seen(kind: AnomalyKind) -> Seen {
+const fn seen(kind: AnomalyKind) -> EvidenceSource {
     match kind {
-        AnomalyKind::Departed => Seen::Inside,
-        AnomalyKind::Unavailable => Seen::Silence,
-        inside if inside.is_inside() => Seen::Inside,
-        _ => Seen::ByClients,
+        AnomalyKind::Departed => EvidenceSource::Inside,
+        AnomalyKind::Unavailable => EvidenceSource::Silence,
+        inside if inside.is_inside() => EvidenceSource::Inside,
+        _ => EvidenceSource::ByClients,
     }
 }

@@ -1,6 +1,6 @@
 //! Groups the findings of a run: one that is a symptom of another is told with it, and every other one by itself.
 
-use record::story::Seen;
+use record::story::EvidenceSource;
 
 use super::findings::Found;
 use super::suspects;
@@ -44,11 +44,14 @@ fn explains(run: &Run, cause: &Found, other: &Found) -> bool {
     let is_later = times.is_none_or(|(cause, other)| cause <= other);
     match (cause.finding.seen, other.finding.seen) {
         // Copies that differ at the end of the run have no time.
-        (_, Seen::Inside) if other.finding.at.is_none() => true,
-        (Seen::Inside, Seen::Silence) => is_later,
-        (Seen::Inside, Seen::Inside | Seen::ByClients) => !cause.is_unspecific(),
-        (Seen::ByClients, Seen::ByClients) => is_same_event(run, cause, other),
-        (Seen::ByClients, Seen::Inside | Seen::Silence) | (Seen::Silence, _) => false,
+        (_, EvidenceSource::Inside) if other.finding.at.is_none() => true,
+        (EvidenceSource::Inside, EvidenceSource::Silence) => is_later,
+        (EvidenceSource::Inside, EvidenceSource::Inside | EvidenceSource::ByClients) => {
+            !cause.is_unspecific()
+        }
+        (EvidenceSource::ByClients, EvidenceSource::ByClients) => is_same_event(run, cause, other),
+        (EvidenceSource::ByClients, EvidenceSource::Inside | EvidenceSource::Silence)
+        | (EvidenceSource::Silence, _) => false,
     }
 }
 

@@ -43,10 +43,10 @@ fn last_events(log: &NodeLog, at: Moment) -> Vec<String> {
         ((at, words), 1) => format!("{at}  {words}"),
         ((at, words), count) => format!("{at}  {words} ({count} times)"),
     };
-    let mut told: Vec<String> =
+    let mut describe: Vec<String> =
         events.chunk_by(|one, other| one.1 == other.1).take(EVENTS_MAX).map(tell).collect();
-    told.reverse();
-    told
+    describe.reverse();
+    describe
 }
 
 /// The nodes that took themselves for primary or leader at `at`, and could answer.
@@ -81,7 +81,7 @@ fn state(run: &Run, log: &NodeLog, at: Moment) -> String {
     if let Some(exit) = exit.filter(|exit| !has_restarted(*exit)) {
         return format!("exited at {exit}");
     }
-    let position = log.position(at).map(told);
+    let position = log.position(at).map(describe);
     match (on("pause"), position) {
         (Some(since), Some(position)) => format!("paused since {since}: {position}"),
         (Some(since), None) => format!("paused since {since}"),
@@ -106,7 +106,7 @@ pub(super) fn since(run: &Run, node: &str, family: &str, at: Moment) -> Option<M
     Some(since)
 }
 
-fn told(position: Position) -> String {
+fn describe(position: Position) -> String {
     let op = position.op.map_or_else(String::new, |op| format!(", log position {op}"));
     match (position.role, position.term) {
         (Some(role), Some(term)) => format!("{role} in {term}{op}"),

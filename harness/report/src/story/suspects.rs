@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use record::Moment;
 use record::fault::FaultRecord;
-use record::story::Seen;
+use record::story::EvidenceSource;
 
 use super::findings::Found;
 use super::loss::{Loss, is_permanent};
@@ -25,10 +25,10 @@ pub(super) fn of<'a>(run: &'a Run, found: &Found) -> Vec<&'a FaultRecord> {
     let mut ranked = match (found.loss, found.finding.seen) {
         (Some(loss), _) if is_permanent(found.finding.kind) => of_loss(&earlier, loss),
         (Some(loss), _) => nearest(&earlier, loss.from),
-        (None, Seen::ByClients) => of_proof(run, &earlier, found, at),
-        (None, Seen::Inside) => nearest(&at_its_nodes(run, &earlier, found, at), at),
+        (None, EvidenceSource::ByClients) => of_proof(run, &earlier, found, at),
+        (None, EvidenceSource::Inside) => nearest(&at_its_nodes(run, &earlier, found, at), at),
         // A silence is noticed only after a while, so what led to it came before its beginning.
-        (None, Seen::Silence) => {
+        (None, EvidenceSource::Silence) => {
             nearest(&earlier, at.minus(Moment::after_begin(run.results.longest_unavailable_ns).0))
         }
     };

@@ -9,7 +9,7 @@ use histories::checker::progress::Window;
 use histories::history::Time;
 use histories::{Anomaly, AnomalyKind, Key, Operation, plain};
 use record::NodeId;
-use record::duration::nanos;
+use record::text::duration::nanos;
 
 use super::divergence::{self, ReplicaValue};
 use super::{names, seconds};

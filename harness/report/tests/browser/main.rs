@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use browser::{Browser, Visit};
 use libtest_mimic::{Arguments, Failed, Trial};
-use record::Traces;
+use record::NodeOutput;
 use report::Run;
 use serde_json::{Value, json};
 
@@ -158,7 +158,7 @@ fn has(seen: &Value, field: &str, part: &str) -> Result<(), Failed> {
 /// A run that goes on, before its first operation.
 fn begun() -> io::Result<Run> {
     let journal = r#"{"format":1,"seed":7,"test":{"system":"vr"}}"#;
-    Run::parse(None, format!("{journal}\n").as_bytes(), Traces::default()).map(Run::going_on)
+    Run::parse(None, format!("{journal}\n").as_bytes(), NodeOutput::default()).map(Run::going_on)
 }
 
 /// Two transactions that missed each other's writes. The name of a key looks like HTML.
@@ -171,7 +171,7 @@ fn write_skew() -> io::Result<Run> {
     let reason = "T1 read <i>k</i> before T2 appended 8 to it";
     let cycle = json!({"headline": "G2-item", "transactions": [party("T1", reason), party("T2", reason)]});
     let results = json!({"verdict": "invalid", "cycles": [cycle]}).to_string();
-    Run::parse(Some(results.as_bytes()), b"", Traces::default())
+    Run::parse(Some(results.as_bytes()), b"", NodeOutput::default())
 }
 
 /// A run in which everything is in order.
@@ -179,7 +179,7 @@ fn valid() -> io::Result<Run> {
     let journal = r#"{"i":0,"t":1000,"type":"invoke","process":0,"f":"write","key":"k","value":1}
 {"i":1,"t":9000,"type":"ok","process":0,"f":"write","key":"k","value":1}
 "#;
-    Run::parse(Some(br#"{"verdict":"valid"}"#), journal.as_bytes(), Traces::default())
+    Run::parse(Some(br#"{"verdict":"valid"}"#), journal.as_bytes(), NodeOutput::default())
 }
 
 /// A node that reports a number and a text that change, and a constant. The texts look like HTML.
@@ -195,5 +195,5 @@ fn with_values() -> io::Result<Run> {
     let logs = [("n1".to_owned(), (1..5).map(report).collect::<String>().into_bytes())].into();
     let property = json!({"kind": "assertion", "name": "<img src=x>", "status": "not-exercised", "detail": "never true"});
     let results = json!({"verdict": "valid", "properties": [property]}).to_string();
-    Run::parse(Some(results.as_bytes()), journal.as_bytes(), Traces { logs, ..Traces::default() })
+    Run::parse(Some(results.as_bytes()), journal.as_bytes(), NodeOutput { logs, ..NodeOutput::default() })
 }

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use record::{Message, Traces};
+use record::{Message, NodeOutput};
 use report::Run;
 use serde_json::{Value, json};
 
@@ -40,7 +40,7 @@ pub(crate) fn stale_read(operations: usize, nodes: usize) -> io::Result<Run> {
 }
 
 /// Two messages just before `at`, the second of which was lost, and the logs.
-fn traces(at: i64, nodes: usize) -> Traces {
+fn traces(at: i64, nodes: usize) -> NodeOutput {
     let message = |t: i64, kind: &str, arrives: Option<i64>| Message {
         t,
         from: "n1".parse().expect("it is a name"),
@@ -50,10 +50,10 @@ fn traces(at: i64, nodes: usize) -> Traces {
         body: Some(format!(r#"{{"type": "{kind}", "note": "</script><img src=x>"}}"#)),
         arrives,
     };
-    Traces {
+    NodeOutput {
         logs: (1..=nodes).map(|node| (format!("n{node}"), log(at))).collect(),
         messages: vec![message(at - 9_000, "prepare", Some(at - 5_000)), message(at - 4_000, "commit", None)],
-        ..Traces::default()
+        ..NodeOutput::default()
     }
 }
 

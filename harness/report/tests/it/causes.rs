@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use record::{Moment, Story, Traces};
+use record::{Moment, NodeOutput, Story};
 use report::Run;
 use serde_json::{Value, json};
 
@@ -28,8 +28,12 @@ fn run(
         }
     }
     let results = json!({"system": "shop", "verdict": "invalid", "began_ns": 500, "faults": faults, "anomalies": anomalies});
-    Run::parse(Some(results.to_string().as_bytes()), journal.as_bytes(), Traces { logs, ..Traces::default() })
-        .expect("the files are well formed")
+    Run::parse(
+        Some(results.to_string().as_bytes()),
+        journal.as_bytes(),
+        NodeOutput { logs, ..NodeOutput::default() },
+    )
+    .expect("the files are well formed")
 }
 
 /// A fault of n2 that begins half a second after `second`, which is also its number, and lasts for 0.2 s.
@@ -97,10 +101,11 @@ fn each_of_two_anomalies_has_its_own_headline_faults_and_drawing() {
     let crash = logged("departed", 70_800_000_000, "n1 exited by itself");
     let run = lost_at_30(&[lost(4), crash]);
     let story = run.story();
-    let told = |story: &Story| (story.headline.clone(), story.fault_ids.clone(), story.drawing.is_empty());
+    let description =
+        |story: &Story| (story.headline.clone(), story.fault_ids.clone(), story.drawing.is_empty());
     let (crash, loss) = ("A node stopped unexpectedly", "An acknowledged append was lost");
     let expected = [(crash.to_owned(), vec![69, 70], true), (loss.to_owned(), vec![30], false)];
-    assert_eq!(story.with_others().map(told).collect::<Vec<_>>(), expected);
+    assert_eq!(story.with_others().map(description).collect::<Vec<_>>(), expected);
     let text = report::terminal::story(run.results.verdict, &story);
     assert_eq!((text.matches("INVALID").count(), text.matches("a is gone").count()), (2, 1), "{text}");
     let page = report::page(&run, &story, "");
@@ -124,10 +129,10 @@ fn advice_speaks_of_primaries_only_where_one_can_have_changed() {
 fn a_crash_is_told_with_its_error_from_either_output() {
     let output = "Error: BUG: not locked\n    at commit (log.js:2:11)\n\nNode.js v20.19.2";
     let crash = [logged("departed", 2 * SECOND, "n1 exited by itself")];
-    let said: Vec<_> = output.lines().map(|line| (SECOND, json!({"said": line}))).collect();
+    let message: Vec<_> = output.lines().map(|line| (SECOND, json!({"said": line}))).collect();
     let mut on_stderr = run(&[], &[], &crash, n1());
     on_stderr.stderr.insert("n1".to_owned(), output.to_owned());
-    for run in [on_stderr, run(&[], &[], &crash, log("n1", &said))] {
+    for run in [on_stderr, run(&[], &[], &crash, log("n1", &message))] {
         let text = run.story().to_string();
         assert!(text.contains("its error was \"Error: BUG: not locked\"") && !text.contains("v20"), "{text}");
     }

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::time::SystemTime;
 
-use record::shard::{Counts, Shard};
+use record::aggregate::shard::{Counts, Shard};
 use report::Index;
 use serde_json::{Value, json};
 

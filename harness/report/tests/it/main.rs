@@ -6,9 +6,9 @@ mod index;
 use std::collections::BTreeMap;
 
 use histories::AnomalyKind;
-use record::signature::Signature;
-use record::story::{Seen, Story};
-use record::{Moment, Traces};
+use record::aggregate::signature::Signature;
+use record::story::{EvidenceSource, Story};
+use record::{Moment, NodeOutput};
 use report::{Run, Selection, Timeline};
 use serde_json::{Value, json};
 
@@ -72,7 +72,7 @@ fn story(results: &Value) -> Story {
 
 fn run(results: Option<&Value>, logs: BTreeMap<String, Vec<u8>>) -> Run {
     let results = results.map(Value::to_string);
-    let traces = Traces { logs, ..Traces::default() };
+    let traces = NodeOutput { logs, ..NodeOutput::default() };
     Run::parse(results.as_ref().map(String::as_bytes), JOURNAL.as_bytes(), traces)
         .expect("the files are well formed")
 }
@@ -82,8 +82,10 @@ fn the_cause_comes_before_what_clients_saw_of_it() {
     let story = story(&results());
     let kinds: Vec<_> =
         story.findings.iter().map(|finding| (finding.seen, finding.kind, finding.count)).collect();
-    let expected =
-        [(Seen::Inside, AnomalyKind::BrokenSuccession, 1), (Seen::ByClients, AnomalyKind::LostAppend, 2)];
+    let expected = [
+        (EvidenceSource::Inside, AnomalyKind::BrokenSuccession, 1),
+        (EvidenceSource::ByClients, AnomalyKind::LostAppend, 2),
+    ];
     assert_eq!(kinds, expected);
     assert_eq!(story.findings[1].sentence, "an append to k1 is gone", "the earliest stands for all");
     let headline = "A view began without everything that had been acknowledged";
@@ -135,8 +137,8 @@ fn a_node_is_down_from_its_first_kill_to_the_end_of_the_last() {
 
 #[test]
 fn what_a_server_says_by_itself_stands_among_its_events() {
-    let said: Vec<_> = (0..900).map(|t| (t * 10_000_000, json!({"said": format!("line {t}")}))).collect();
-    let story = run(Some(&results()), log("n1", &said)).story();
+    let message: Vec<_> = (0..900).map(|t| (t * 10_000_000, json!({"said": format!("line {t}")}))).collect();
+    let story = run(Some(&results()), log("n1", &message)).story();
     assert_eq!(story.nodes[0].events.last().map(String::as_str), Some("5.000 s  said: line 500"));
 }
 

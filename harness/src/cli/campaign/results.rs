@@ -10,17 +10,17 @@ use campaign::summary::Compared;
 use campaign::{CampaignFolder, Summary};
 use clap::Args;
 use fs_err::OpenOptions;
+use record::aggregate::shard::Group;
+use record::aggregate::signature::Signature;
 use record::counted;
-use record::quoting::path;
 use record::results::Results;
-use record::shard::Group;
-use record::signature::Signature;
 use record::store::RunFolder;
+use record::text::quoting::path;
 use report::terminal;
 use trials::Registry;
-use trials::test::{SystemOnTrial, WorldKind};
+use trials::config::test::{SystemUnderTest, WorldKind};
 
-use super::super::Refusal;
+use super::super::CliError;
 
 /// GitHub refuses longer summaries.
 const STEP_SUMMARY_BYTES_MAX: usize = 1 << 20;
@@ -42,7 +42,7 @@ enum Base {
     /// Another build of this program, for systems that are part of it.
     Program(PathBuf),
     /// Another build of a system.
-    System(SystemOnTrial),
+    System(SystemUnderTest),
 }
 
 /// How often a run of real processes is repeated with another build of its system: it may fail only sometimes.
@@ -50,8 +50,8 @@ const REPLAYS: u64 = 3;
 
 impl ResultArgs {
     /// Merges the shards of a campaign, writes the results, and prints them.
-    pub(super) fn conclude(&self, folder: &CampaignFolder, registry: &Registry) -> Result<Summary, Refusal> {
-        let mut summary = Summary::of(folder).map_err(Refusal::arguments)?;
+    pub(super) fn conclude(&self, folder: &CampaignFolder, registry: &Registry) -> Result<Summary, CliError> {
+        let mut summary = Summary::of(folder).map_err(CliError::arguments)?;
         if let Some(base) = &self.base {
             let base = Base::at(base, registry)?;
             base.announce(&summary)?;
@@ -62,7 +62,7 @@ impl ResultArgs {
         folder.write("summary.md", &markdown)?;
         folder.write("junit.xml", &xml)?;
         if let Some(path) = &self.junit {
-            record::files::write(path, &xml)?;
+            record::store::files::write(path, &xml)?;
         }
         if let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY") {
             add(Path::new(&path), &markdown)?;
@@ -81,8 +81,8 @@ impl ResultArgs {
 
 impl Base {
     /// Refuses what cannot be started, before it is taken for a base under which nothing fails.
-    fn at(path: &Path, registry: &Registry) -> Result<Self, Refusal> {
-        let refused = |reason: String| Refusal::arguments(format!("--base {}: {reason}", path.display()));
+    fn at(path: &Path, registry: &Registry) -> Result<Self, CliError> {
+        let refused = |reason: String| CliError::arguments(format!("--base {}: {reason}", path.display()));
         if foreign::is_manifest(path) {
             let system = registry.installed(&path.into());
             return system.map(Self::System).map_err(|error| refused(format!("{error}")));
@@ -148,7 +148,7 @@ fn run(program: &Path, cell: &Cell, seed: u64, store: &Path) -> Option<Results> 
 }
 
 /// The results of the run in the folder `record` when it is repeated with `system`.
-fn replay(record: &Path, system: &SystemOnTrial, store: &Path) -> Option<Results> {
+fn replay(record: &Path, system: &SystemUnderTest, store: &Path) -> Option<Results> {
     let latest = || std::fs::read_link(store.join("latest")).ok();
     let before = latest();
     let mut command = Command::new("/proc/self/exe");

@@ -2,7 +2,7 @@
 
 use clap::ValueEnum;
 use nemesis::UnknownName;
-use trials::consistency::Consistency::{
+use trials::config::consistency::Consistency::{
     self, Linearizable, ReadAtomic, ReadCommitted, ReadUncommitted, RepeatableRead, Sequential, Serializable,
     SnapshotIsolation, StrictSerializable, StrongSessionSnapshotIsolation, StrongSnapshotIsolation,
 };

@@ -62,8 +62,8 @@ fn campaign() {
     let mut python = site.place.command("python3");
     python.args(["-c", CLUSTER]).stdin(Stdio::piped()).stdout(Stdio::piped());
     let cluster = site.daemons.push_mut(python.spawn().expect("it is installed"));
-    let said = BufReader::new(cluster.stdout.take().expect("it is piped")).lines();
-    assert!(said.map_while(Result::ok).any(|line| line == "ready"), "HyperQueue does not start");
+    let message = BufReader::new(cluster.stdout.take().expect("it is piped")).lines();
+    assert!(message.map_while(Result::ok).any(|line| line == "ready"), "HyperQueue does not start");
 
     site.place.write("hq", HQ);
     site.place.set_mode("hq", 0o755);

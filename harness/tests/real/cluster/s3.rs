@@ -3,7 +3,7 @@
 use std::fs;
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
 
-use super::{Installed, STARTS_WITHIN, Site, has};
+use super::{Installed, START_TIMEOUT, Site, has};
 use crate::wait::await_that;
 
 pub(super) const TEST: Installed = Installed {
@@ -21,7 +21,7 @@ fn campaign() {
     let port = free_port();
     site.daemon("moto_server", &format!("-H 127.0.0.1 -p {port}"));
     let is_up = || TcpStream::connect((Ipv4Addr::LOCALHOST, port)).is_ok();
-    assert!(await_that(STARTS_WITHIN, is_up), "the store does not start");
+    assert!(await_that(START_TIMEOUT, is_up), "the store does not start");
     let settings = [
         ("RCLONE_CONFIG", "/dev/null".to_owned()),
         ("RCLONE_CONFIG_STORE_TYPE", "s3".to_owned()),

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use super::{Installed, STARTS_WITHIN, Site, kill};
+use super::{Installed, START_TIMEOUT, Site, kill};
 use crate::runner::is_root;
 use crate::wait::await_that;
 
@@ -48,14 +48,14 @@ fn start(site: &mut Site) -> [i32; 4] {
     );
     site.daemon("/usr/sbin/munged", &munge);
     let socket = site.place.path("m.sock");
-    assert!(await_that(STARTS_WITHIN, || socket.exists()), "munge does not start");
+    assert!(await_that(START_TIMEOUT, || socket.exists()), "munge does not start");
     site.daemon("/usr/sbin/slurmctld", "-D");
     let nodes = NODES.map(|node| site.daemon("/usr/sbin/slurmd", &format!("-D -N {node}")));
     let is_up = || {
         let idle = site.place.command("sinfo").args(["-h", "-t", "idle", "-o", "%D"]).output();
         idle.is_ok_and(|output| output.stdout.starts_with(b"4"))
     };
-    assert!(await_that(STARTS_WITHIN, is_up), "Slurm does not start");
+    assert!(await_that(START_TIMEOUT, is_up), "Slurm does not start");
     nodes
 }
 
@@ -68,7 +68,7 @@ fn campaign() {
         kill(worker.pid);
         // Slurm would find out by itself, after a while.
         let down = ["update", &format!("NodeName={node}"), "State=DOWN", "Reason=dead"];
-        let told = site.place.command("scontrol").args(down).status();
-        assert!(told.is_ok_and(|status| status.success()), "Slurm does not take the node down");
+        let text = site.place.command("scontrol").args(down).status();
+        assert!(text.is_ok_and(|status| status.success()), "Slurm does not take the node down");
     });
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use histories::{Completion, Invocation, Process};
 use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
-use record::quantity::Rate;
+use record::text::quantity::Rate;
 
 use super::{Generator, Next, Phases};
 

@@ -3,21 +3,21 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use contract::testimony::{Departure, Exit, LastReads, LastWrite, PrimaryKill, Testimony};
+use contract::observations::{ExitReason, FinalReads, FinalWrite, Observations, PrimaryKill, UnexpectedExit};
 use histories::checker::availability::{self, Outage, Recovery};
 use histories::checker::progress::Window;
 use histories::history::Time;
 use histories::{Anomaly, Function, History, Operation, Verdict};
-use record::duration::nanos;
-use record::results::{Cause, NodeExit, OutageAlone, Results};
+use record::results::{Cause, NodeExit, PartialOutage, Results};
+use record::text::duration::nanos;
 use report::wording::{Excuse, Inconclusive, Phase, Violation};
 
-use super::forgotten::Kind;
 use super::quorums::{self, QuorumOutage};
+use super::starved_clients::Kind;
 use super::{Check, Facts, busy};
+use crate::config::test::{Test, WorldKind};
 use crate::interpreter::LAST_KEY;
-use crate::run_log::SystemFacts;
-use crate::test::{Test, WorldKind};
+use crate::judge::run_log::SystemFacts;
 
 /// Something that was expected after everything had been healed, and how long the harness waited for it.
 struct Missing {
@@ -48,23 +48,23 @@ impl Outages {
 /// After the last fault has ended, every key can be read, also after the final kill; and no node exited by itself.
 pub(super) fn after_healing(facts: Facts<'_>, results: &mut Results) -> Vec<Check> {
     let mut killed = None;
-    for departure @ Departure { node, status, at } in &facts.testimony.departures {
+    for exit @ UnexpectedExit { node, status, at } in &facts.observations.departures {
         match status {
-            Exit::OutOfMemory => killed = killed.or(Some(departure)),
-            Exit::ByItself(status) => {
+            ExitReason::OutOfMemory => killed = killed.or(Some(exit)),
+            ExitReason::ByItself(status) => {
                 results.exits.push(NodeExit { node: *node, at_ns: nanos(*at), status: status.clone() })
             }
         }
     }
     let killed = killed
-        .map(|&Departure { node, at, .. }| Check::inconclusive(&Inconclusive::OutOfMemory { node, at }));
+        .map(|&UnexpectedExit { node, at, .. }| Check::inconclusive(&Inconclusive::OutOfMemory { node, at }));
     let exits = Check::found(Cause::Unavailable, results.exits.iter().map(NodeExit::anomaly));
     killed.into_iter().chain([exits, unless_busy(unanswered(facts), facts, Cause::Unavailable)]).collect()
 }
 
 /// A node that the kernel has killed for lack of memory is missing from then on. Silence says nothing about the system in such a run.
-pub(super) fn excuse_killed_nodes(testimony: &Testimony, checks: &mut [Check]) {
-    let Some(killed) = testimony.departures.iter().find(|departure| departure.status == Exit::OutOfMemory)
+pub(super) fn excuse_killed_nodes(observations: &Observations, checks: &mut [Check]) {
+    let Some(killed) = observations.departures.iter().find(|exit| exit.status == ExitReason::OutOfMemory)
     else {
         return;
     };
@@ -80,15 +80,15 @@ pub(super) fn excuse_killed_nodes(testimony: &Testimony, checks: &mut [Check]) {
     }
 }
 
-fn unanswered(Facts { test, testimony, .. }: Facts<'_>) -> Vec<Missing> {
-    let aftermath = &testimony.aftermath;
-    if aftermath.excuse.is_some() || testimony.was_cut_short() {
+fn unanswered(Facts { test, observations, .. }: Facts<'_>) -> Vec<Missing> {
+    let final_phase = &observations.aftermath;
+    if final_phase.excuse.is_some() || observations.was_cut_short() {
         return Vec::new();
     }
-    let after_kill = match &aftermath.primary_killed {
+    let after_kill = match &final_phase.primary_killed {
         PrimaryKill::NotReached | PrimaryKill::Spared => None,
         PrimaryKill::NoneExpendable => {
-            let end = testimony.load + testimony.recover;
+            let end = observations.load + observations.recover;
             Some(Missing::answer(
                 end.saturating_sub(test.recovery),
                 test.recovery.min(end),
@@ -97,14 +97,15 @@ fn unanswered(Facts { test, testimony, .. }: Facts<'_>) -> Vec<Missing> {
         }
         PrimaryKill::Killed(reads) => unread(reads, Phase::PrimaryKill),
     };
-    let healed = unread(&aftermath.healed, Phase::Healing);
-    [aftermath.written.and_then(unwritten), healed, after_kill].into_iter().flatten().collect()
+    let healed = unread(&final_phase.healed, Phase::Healing);
+    [final_phase.written.and_then(unwritten), healed, after_kill].into_iter().flatten().collect()
 }
 
 /// The verdict on what is missing after everything was healed: unknown if the machine was too busy meanwhile.
-fn unless_busy(missing: Vec<Missing>, Facts { test, testimony, .. }: Facts<'_>, cause: Cause) -> Check {
-    let excuse =
-        |missing: &Missing| busy::excuse(&testimony.starvations, &missing.waited, test.system.answers_within);
+fn unless_busy(missing: Vec<Missing>, Facts { test, observations, .. }: Facts<'_>, cause: Cause) -> Check {
+    let excuse = |missing: &Missing| {
+        busy::excuse(&observations.starvations, &missing.waited, test.system.answers_within)
+    };
     let excuses: Option<Vec<Excuse>> = missing.iter().map(excuse).collect();
     match (missing.first(), excuses.as_deref()) {
         (Some(first), Some([excuse, ..])) => {
@@ -116,13 +117,13 @@ fn unless_busy(missing: Vec<Missing>, Facts { test, testimony, .. }: Facts<'_>, 
 
 /// All nodes have applied the same number of log positions, if the workload waits for that.
 pub(super) fn level(facts: Facts<'_>) -> Option<Check> {
-    let testimony = facts.testimony;
-    let level = testimony.aftermath.level.as_ref()?;
-    if level.is_even() || testimony.was_cut_short() {
+    let observations = facts.observations;
+    let level = observations.aftermath.level.as_ref()?;
+    if level.converged() || observations.was_cut_short() {
         return None;
     }
     let violation = Violation::Lagging { applied: &level.applied, waited: level.waited };
-    let from = testimony.aftermath.healed.begin + testimony.aftermath.healed.took;
+    let from = observations.aftermath.healed.begin + observations.aftermath.healed.took;
     let uneven = Missing { anomaly: violation.anomaly(None), waited: from..from + level.waited };
     Some(unless_busy(vec![uneven], facts, Cause::Violation))
 }
@@ -133,14 +134,14 @@ pub(super) fn under_faults(
     Outages(outages): Outages,
     results: &mut Results,
 ) -> Option<Check> {
-    let Facts { test, testimony, .. } = facts;
+    let Facts { test, observations, .. } = facts;
     let quorum = test.system.quorum?;
-    let end = Time(nanos(testimony.load + testimony.recover));
-    let connected = quorums::connected(&testimony.faults, &test.system.roster, quorum, end);
+    let end = Time(nanos(observations.load + observations.recover));
+    let connected = quorums::connected(&observations.faults, &test.system.roster, quorum, end);
     let [(_, of_all), ..] = &outages;
     results.longest_silence_in_touch_ns = quorums::longest_outage(of_all, &connected, Outage::length_ns)
         .map(|longest| longest.outage.length_ns());
-    if testimony.was_cut_short() {
+    if observations.was_cut_short() {
         return None;
     }
     let bound = test.system.answers_within;
@@ -156,7 +157,7 @@ pub(super) fn under_faults(
             .find(|(_, longest)| is_too_long(length_ns(longest.outage)))
     };
     let left_ns =
-        |Outage { from, to }| nanos(busy::time_left(&testimony.starvations, &busy::period(from, to)));
+        |Outage { from, to }| nanos(busy::time_left(&observations.starvations, &busy::period(from, to)));
     // A silence without an excuse decides, even if another one was longer.
     let (kind, QuorumOutage { outage, quorum }) =
         too_long(&left_ns).or_else(|| too_long(&Outage::length_ns))?;
@@ -174,11 +175,11 @@ pub(super) fn under_faults(
 
 /// Measures how long the system took to recover from each fault, and its longest outage.
 pub(super) fn measure(
-    Facts { test, history, testimony }: Facts<'_>,
+    Facts { test, history, observations }: Facts<'_>,
     outages: &Outages,
     results: &mut Results,
 ) {
-    let faults = testimony.faults.iter();
+    let faults = observations.faults.iter();
     let windows: Vec<Window> =
         faults.map(|fault| Window { from: Time(fault.begin_ns), to: Time(fault.end_ns) }).collect();
     let recoveries = availability::recoveries(history, &windows).into_iter();
@@ -191,7 +192,8 @@ pub(super) fn measure(
     let longest = |outages: &[Outage]| outages.iter().map(|outage| outage.length_ns()).max().unwrap_or(0);
     let Outages([(_, any), (_, reads), (_, writes)]) = outages;
     let all_writes = || availability::outages(history, |operation| Kind::Write.includes(operation.f));
-    let writes = if testimony.aftermath.written.is_some() { longest(&all_writes()) } else { longest(writes) };
+    let writes =
+        if observations.aftermath.written.is_some() { longest(&all_writes()) } else { longest(writes) };
     (results.longest_unavailable_ns, results.longest_unavailable_of) = (longest(any), None);
     // A system that answers only reads seems to be available.
     for (kind, ns) in [(Kind::Read, longest(reads)), (Kind::Write, writes)] {
@@ -221,7 +223,7 @@ fn measure_groups(test: &Test<SystemFacts>, history: &History, results: &mut Res
     for (name, outage) in client.into_iter().chain(key) {
         let known = results.longest_alone.as_ref().map_or(results.longest_unavailable_ns, |alone| alone.ns);
         if known.saturating_add(NOTABLE_NS) < outage.length_ns() {
-            results.longest_alone = Some(OutageAlone { of: name, ns: outage.length_ns() });
+            results.longest_alone = Some(PartialOutage { of: name, ns: outage.length_ns() });
         }
     }
 }
@@ -234,11 +236,11 @@ fn is_last_write(operation: &Operation<'_>) -> bool {
 /// An outage of one kind of operation is reported if it was longer by this than that of all.
 const NOTABLE_NS: u64 = 500_000_000;
 
-fn unwritten(LastWrite { begin, took, accepted }: LastWrite) -> Option<Missing> {
+fn unwritten(FinalWrite { begin, took, accepted }: FinalWrite) -> Option<Missing> {
     (!accepted).then(|| Missing::answer(begin, took, &Violation::FinalWrite { waited: took }))
 }
 
-fn unread(LastReads { begin, took, unread }: &LastReads, after: Phase) -> Option<Missing> {
+fn unread(FinalReads { begin, took, unread }: &FinalReads, after: Phase) -> Option<Missing> {
     let violation =
         Violation::FinalReads { first: unread.first()?, count: unread.len(), waited: *took, after };
     Some(Missing::answer(*begin, *took, &violation))
@@ -263,8 +265,9 @@ mod tests {
         }));
         let check = |waited_ms| {
             let starvations = (0..20).map(|second| starvation(second, waited_ms)).collect();
-            let testimony = &Testimony { load: Duration::from_secs(20), starvations, ..Testimony::default() };
-            let facts = Facts { test: &fixtures::judged("vr"), history, testimony };
+            let observations =
+                &Observations { load: Duration::from_secs(20), starvations, ..Observations::default() };
+            let facts = Facts { test: &fixtures::judged("vr"), history, observations };
             under_faults(facts, Outages::of(history), &mut Results::default()).expect("it is noticed")
         };
         let Verdict::Invalid(anomalies) = check(0).verdict else { panic!("{:?}", check(0)) };
@@ -277,15 +280,15 @@ mod tests {
         let (node, at) = (NodeId::replica(1), Duration::from_secs(3));
         let found = |kind, cause| Check::found(cause, [anomaly(kind, "it".to_owned())]);
         for (status, is_excused) in
-            [(Exit::OutOfMemory, true), (Exit::ByItself("signal: 6".to_owned()), false)]
+            [(ExitReason::OutOfMemory, true), (ExitReason::ByItself("signal: 6".to_owned()), false)]
         {
-            let departures = vec![Departure { node, status, at }];
-            let testimony = Testimony { departures, ..Testimony::default() };
+            let departures = vec![UnexpectedExit { node, status, at }];
+            let observations = Observations { departures, ..Observations::default() };
             let mut checks = [
                 found(AnomalyKind::Unavailable, Cause::Unavailable),
                 found(AnomalyKind::StaleRead, Cause::Violation),
             ];
-            excuse_killed_nodes(&testimony, &mut checks);
+            excuse_killed_nodes(&observations, &mut checks);
             assert_eq!(matches!(checks[0].verdict, Verdict::Unknown(_)), is_excused, "{checks:?}");
             assert!(matches!(checks[1].verdict, Verdict::Invalid(_)), "{checks:?}");
         }

@@ -9,10 +9,10 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use record::duration::milliseconds;
 use record::results::Cause;
+use record::text::duration::milliseconds;
 
-use crate::test::WorldKind;
+use crate::config::test::WorldKind;
 
 /// Time limit of a checker after a real run.
 const TIME_MAX: Duration = Duration::from_secs(60);

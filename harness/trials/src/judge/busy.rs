@@ -6,7 +6,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use contract::testimony::Starvation;
+use contract::observations::Starvation;
 use histories::history::Time;
 use report::wording::{CpuContention, Excuse};
 

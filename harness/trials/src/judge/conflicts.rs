@@ -3,7 +3,7 @@
 //! A quorum is an independent set in the graph of cut links. The search leaves out either the replica with the most conflicts or all
 //! replicas that it conflicts with. Partitions give dense graphs, on which this ends after a few steps.
 
-use crate::test::NODES_MAX;
+use crate::config::test::NODES_MAX;
 
 const _: () = assert!(NODES_MAX < u64::BITS as u64, "a set of replicas fits into one word");
 

@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use histories::Operation;
 use histories::history::{Ending, PRECONDITION_FAILED};
-use record::Naming;
+use record::OperationNaming;
 use record::results::{Cause, Gap, Results};
 use replication::NodeId;
 use report::wording::CoverageGap;
 
 use super::{Check, Facts};
-use crate::criteria::Criteria;
 use crate::generator::Load;
+use crate::workload::criteria::Criteria;
 
 /// A run is too small if it has less than a `share` of the planned operations, and also fewer than `enough`.
 struct Minimum {
@@ -45,23 +45,24 @@ pub(super) fn check(facts: Facts<'_>, results: &mut Results) -> Option<Check> {
     reason.map(|reason| Check::unknown(Cause::Vacuous, reason))
 }
 
-fn too_few_operations(Facts { test, history, testimony }: Facts<'_>) -> Option<Gap> {
+fn too_few_operations(Facts { test, history, observations }: Facts<'_>) -> Option<Gap> {
     // Time in which the workload itself let clients rest is not planned for operations.
-    let rest_s = testimony.rested.as_secs_f64() / test.concurrency.get() as f64;
-    let planned = test.rate.get() * (testimony.load.min(test.time_limit).as_secs_f64() - rest_s).max(0.0);
-    let load = history.operations().iter().take_while(|it| Duration::from_nanos(it.call.0) < testimony.load);
+    let rest_s = observations.rested.as_secs_f64() / test.concurrency.get() as f64;
+    let planned = test.rate.get() * (observations.load.min(test.time_limit).as_secs_f64() - rest_s).max(0.0);
+    let load =
+        history.operations().iter().take_while(|it| Duration::from_nanos(it.call.0) < observations.load);
     let answered = load.filter(is_answered).count();
     let is_below = |Minimum { share, enough }: &Minimum| (answered as f64) < (share * planned).min(*enough);
     MINIMUMS.iter().any(is_below).then(|| CoverageGap::TooFewOperations { answered, planned }.essential())
 }
 
 /// The nodes that never carried out an operation of some kind, although they were asked and other nodes did.
-fn refusing_nodes(Facts { test, history, testimony }: Facts<'_>) -> Vec<Gap> {
-    let equal_nodes = &testimony.aftermath.equal_nodes;
+fn refusing_nodes(Facts { test, history, observations }: Facts<'_>) -> Vec<Gap> {
+    let equal_nodes = &observations.aftermath.equal_nodes;
     if equal_nodes.len() < 2 {
         return Vec::new();
     }
-    let naming = if test.own.is_some() { Naming::Key } else { Naming::Function };
+    let naming = if test.own.is_some() { OperationNaming::Key } else { OperationNaming::Function };
     let mut served: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     let mut refusals: BTreeMap<(&str, &str), u64> = BTreeMap::new();
     for operation in history.operations() {
@@ -93,16 +94,16 @@ fn refusing_nodes(Facts { test, history, testimony }: Facts<'_>) -> Vec<Gap> {
 }
 
 /// The nodes that did not answer the last operations of a user's workload.
-fn silent_nodes(Facts { test, testimony, .. }: Facts<'_>) -> Option<Gap> {
-    let aftermath = &testimony.aftermath;
-    let silent = aftermath.silent_nodes.as_ref()?;
+fn silent_nodes(Facts { test, observations, .. }: Facts<'_>) -> Option<Gap> {
+    let final_phase = &observations.aftermath;
+    let silent = final_phase.silent_nodes.as_ref()?;
     let has_too_few_clients = test.concurrency.get() < test.nodes.get();
     let too_few_clients = has_too_few_clients.then_some(test.concurrency.get());
     let gap = CoverageGap::MissingFinalReads { nodes: &silent.nodes, too_few_clients };
     // Otherwise the clients of these nodes were answered by other nodes, which is how a system with a leader works.
     let is_untested = has_too_few_clients || silent.were_asked;
-    let must_converge =
-        !aftermath.equal_nodes.is_empty() && test.own.as_ref().is_some_and(|own| own.file().converges());
+    let must_converge = !final_phase.equal_nodes.is_empty()
+        && test.own.as_ref().is_some_and(|custom| custom.file().converges());
     Some(if must_converge && is_untested { gap.essential() } else { gap.minor() })
 }
 

@@ -6,14 +6,14 @@ use record::results::Gap;
 use report::wording::CoverageGap;
 
 use super::Facts;
-use crate::test::WorldKind;
+use crate::config::test::WorldKind;
 
 /// A gap for each. Simulated runs have none, because each of them draws only some of the names on purpose.
-pub(super) fn without_faults(Facts { test, testimony, .. }: Facts<'_>) -> Vec<Gap> {
+pub(super) fn without_faults(Facts { test, observations, .. }: Facts<'_>) -> Vec<Gap> {
     if test.world == WorldKind::Sim || test.shrunk {
         return Vec::new();
     }
-    let happened = || testimony.faults.iter().filter(|fault| fault.skipped.is_none() && !fault.is_final());
+    let happened = || observations.faults.iter().filter(|fault| fault.skipped.is_none() && !fault.is_final());
     let requested = catalogue().iter().filter(|nemesis| test.nemesis.iter().any(|name| name == nemesis.name));
     let missing = requested.filter(|nemesis| !happened().any(|fault| belongs_to(fault, nemesis)));
     missing.map(|nemesis| CoverageGap::UnusedNemesis(nemesis.name).minor()).collect()
@@ -29,7 +29,7 @@ fn belongs_to(fault: &FaultRecord, nemesis: &Nemesis) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use contract::testimony::Testimony;
+    use contract::observations::Observations;
     use histories::History;
 
     use super::*;
@@ -50,9 +50,9 @@ mod tests {
         ];
         let nemesis = ["partition", "pause", "kill", "one", "bridge"].map(str::to_owned).into();
         let test = &Test { nemesis, world: WorldKind::Real, ..crate::fixtures::judged("pb") };
-        let (history, testimony) =
-            (&History::builder().finish(), &Testimony { faults, ..Testimony::default() });
-        let gaps = without_faults(Facts { test, history, testimony });
+        let (history, observations) =
+            (&History::builder().finish(), &Observations { faults, ..Observations::default() });
+        let gaps = without_faults(Facts { test, history, observations });
         assert_eq!(
             Gap::list(&gaps).unwrap(),
             "the nemesis `pause`; the nemesis `kill`; the nemesis `bridge`"

@@ -11,14 +11,14 @@ use histories::checker::availability::Outage;
 use histories::checker::progress::Window;
 use histories::history::Time;
 use nemesis::{Action, Link, Roster};
-use record::duration::nanos;
 use record::fault::FaultRecord;
+use record::text::duration::nanos;
 use replication::NodeId;
 
 use super::conflicts::{Conflicts, Members};
 
 /// How long messages on a disturbed link may still arrive after the fault: the longest queue of a slow link.
-const STRAGGLERS: Duration = Duration::from_secs(2);
+const QUEUE_DRAIN_TIME: Duration = Duration::from_secs(2);
 
 /// A quorum that was connected.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,7 +37,7 @@ pub(super) struct QuorumOutage {
 
 /// What a fault affects, and when, in nanoseconds.
 #[derive(Debug)]
-struct Trouble {
+struct Disruption {
     conflicts: Conflicts,
     from: u64,
     to: u64,
@@ -63,14 +63,17 @@ pub(super) fn connected(
     size: usize,
     end: Time,
 ) -> Vec<ConnectedQuorum> {
-    let mut troubles: Vec<Trouble> = faults.iter().filter_map(|fault| trouble(fault, roster)).collect();
-    troubles.sort_by_key(|trouble| trouble.from);
+    let mut disruptions: Vec<Disruption> =
+        faults.iter().filter_map(|fault| disruption(fault, roster)).collect();
+    disruptions.sort_by_key(|disruption| disruption.from);
     // A longest time begins with the run, or when a fault ends.
-    let starts: BTreeSet<u64> = troubles.iter().map(|trouble| trouble.to).chain([0]).collect();
+    let starts: BTreeSet<u64> = disruptions.iter().map(|disruption| disruption.to).chain([0]).collect();
     let mut quorums: Vec<ConnectedQuorum> = Vec::new();
     for &from in starts.range(..end.0) {
-        troubles.retain(|trouble| from < trouble.to);
-        let Some((members, to)) = longest_lasting(&troubles, roster.replicas.len(), size) else { continue };
+        disruptions.retain(|disruption| from < disruption.to);
+        let Some((members, to)) = longest_lasting(&disruptions, roster.replicas.len(), size) else {
+            continue;
+        };
         let window = Window { from: Time(from), to: to.min(end) };
         if window.from < window.to && quorums.last().is_none_or(|last| last.window.to < window.to) {
             let nodes = members.indexes().map(|index| roster.replicas[index]).collect();
@@ -80,31 +83,31 @@ pub(super) fn connected(
     quorums
 }
 
-/// The `size` of `replicas` that stay clear of `troubles` for the longest time, and when the first one affects them.
-fn longest_lasting(troubles: &[Trouble], replicas: usize, size: usize) -> Option<(Members, Time)> {
+/// The `size` of `replicas` that stay clear of `disruptions` for the longest time, and when the first one affects them.
+fn longest_lasting(disruptions: &[Disruption], replicas: usize, size: usize) -> Option<(Members, Time)> {
     let mut conflicts = Conflicts::none(replicas);
     let mut members = conflicts.quorum(size)?;
-    for trouble in troubles {
-        conflicts.add(&trouble.conflicts);
+    for disruption in disruptions {
+        conflicts.add(&disruption.conflicts);
         if conflicts.allow(members) {
             continue;
         }
         match conflicts.quorum(size) {
             Some(others) => members = others,
-            None => return Some((members, Time(trouble.from))),
+            None => return Some((members, Time(disruption.from))),
         }
     }
     Some((members, Time(u64::MAX)))
 }
 
-fn trouble(fault: &FaultRecord, roster: &Roster) -> Option<Trouble> {
+fn disruption(fault: &FaultRecord, roster: &Roster) -> Option<Disruption> {
     let mut conflicts = Conflicts::none(roster.replicas.len());
     let mut to = fault.end_ns;
     match fault.action.as_ref()? {
         Action::Cut(links) => cut(&mut conflicts, links, roster),
         Action::Disturb(disturbance) => {
             cut(&mut conflicts, &disturbance.links, roster);
-            to += nanos(STRAGGLERS);
+            to += nanos(QUEUE_DRAIN_TIME);
         }
         Action::Pause(nodes)
         | Action::Kill(nodes)
@@ -122,7 +125,7 @@ fn trouble(fault: &FaultRecord, roster: &Roster) -> Option<Trouble> {
             to = u64::MAX;
         }
     }
-    Some(Trouble { conflicts, from: fault.begin_ns, to })
+    Some(Disruption { conflicts, from: fault.begin_ns, to })
 }
 
 fn cut(conflicts: &mut Conflicts, links: &BTreeSet<Link>, roster: &Roster) {
@@ -163,11 +166,11 @@ mod tests {
 
     /// Each set of nodes with its window, in seconds.
     fn windows(faults: &[FaultRecord], replicas: usize, enough: usize) -> Vec<String> {
-        let told = |ConnectedQuorum { nodes, window: Window { from, to } }| {
+        let text = |ConnectedQuorum { nodes, window: Window { from, to } }| {
             let nodes: String = nodes.iter().map(NodeId::as_str).collect();
             format!("{nodes} {}-{}", from.0 / S, to.0 / S)
         };
-        connected(faults, &roster(replicas), enough, Time(20 * S)).into_iter().map(told).collect()
+        connected(faults, &roster(replicas), enough, Time(20 * S)).into_iter().map(text).collect()
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use contract::testimony::Testimony;
+use contract::observations::Observations;
 use histories::history::{Ending, PRECONDITION_FAILED};
 use histories::{History, Operation};
 use record::results::Cause;
@@ -12,20 +12,21 @@ use report::wording::{Excuse, Inconclusive, Violation};
 use super::{Check, busy};
 
 /// Judges the operations of the load, of which the system claims to serve this `share`.
-pub(super) fn share(share: f64, history: &History, testimony: &Testimony) -> Option<Check> {
-    let is_load = |operation: &Operation<'_>| Duration::from_nanos(operation.call.0) <= testimony.load;
+pub(super) fn share(share: f64, history: &History, observations: &Observations) -> Option<Check> {
+    let is_load = |operation: &Operation<'_>| Duration::from_nanos(operation.call.0) <= observations.load;
     let load = || history.operations().iter().filter(is_load);
     let all = load().count();
     let are_too_many = |unserved: usize| ((all - unserved) as f64) < share * all as f64;
     let unserved: Vec<Operation<'_>> = load().filter(|operation| error(operation).is_some()).collect();
-    if !are_too_many(unserved.len()) || testimony.was_cut_short() {
+    if !are_too_many(unserved.len()) || observations.was_cut_short() {
         return None;
     }
     let first = *unserved.first()?;
     let violation =
         Violation::TooFewServed { first, error: error(&first)?, unserved: unserved.len(), all, share };
     let anomaly = violation.anomaly(None);
-    let excuses: Vec<Excuse> = unserved.iter().filter_map(|operation| excuse(operation, testimony)).collect();
+    let excuses: Vec<Excuse> =
+        unserved.iter().filter_map(|operation| excuse(operation, observations)).collect();
     if !are_too_many(unserved.len() - excuses.len()) {
         return Some(Check::inconclusive(&Inconclusive::Excused {
             anomaly: &anomaly,
@@ -47,10 +48,10 @@ fn error<'a>(operation: &Operation<'a>) -> Option<&'a str> {
 }
 
 /// A time-out says nothing if processes waited for a processor during half of it.
-fn excuse(operation: &Operation<'_>, testimony: &Testimony) -> Option<Excuse> {
+fn excuse(operation: &Operation<'_>, observations: &Observations) -> Option<Excuse> {
     let Ending::Info { .. } = operation.ending else { return None };
     let waited = busy::period(operation.call, operation.completed?);
-    busy::excuse(&testimony.starvations, &waited, waited.end.saturating_sub(waited.start) / 2)
+    busy::excuse(&observations.starvations, &waited, waited.end.saturating_sub(waited.start) / 2)
 }
 
 #[cfg(test)]
@@ -68,8 +69,8 @@ mod tests {
         let row =
             |(at, outcome)| ([at * 1_000, at * 1_000 + 1_000], at, Function::Txn, "k", Value::Null, outcome);
         let (load, starvations) = (Duration::from_secs(4), vec![starvation(3, waited_ms)]);
-        let testimony = Testimony { load, starvations, ..Testimony::default() };
-        share(claimed, &history((0..).zip(outcomes).map(row)), &testimony).map(|check| check.cause)
+        let observations = Observations { load, starvations, ..Observations::default() };
+        share(claimed, &history((0..).zip(outcomes).map(row)), &observations).map(|check| check.cause)
     }
 
     #[test]

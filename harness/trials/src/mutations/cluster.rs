@@ -4,16 +4,16 @@ use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::time::Duration;
 
-use contract::testimony::Departure;
+use contract::observations::UnexpectedExit;
 use contract::{ClientsConfig, Object, World};
 use foreign::client::answer;
-use foreign::maelstrom::vocabulary;
+use foreign::maelstrom::translation;
 use histories::{Completion, Invocation, Outcome, Process};
-use nemesis::{Action, Cluster, FaultId, Roster, Standing, Verification};
+use nemesis::{Action, Cluster, ClusterState, FaultId, Roster, Verification};
 use replication::NodeId;
 use serde_json::Value;
 
-use super::lie::{self, Lie, Mutation, Scope};
+use super::misbehavior::{self, Misbehavior, Mutation, Scope};
 use super::store::{Precondition, Request, Response, Store};
 use super::subject::Subject;
 use super::wire::{Protocol, Spelling};
@@ -24,7 +24,7 @@ const STALE_AFTER: u64 = 30;
 /// An operation is applied again after so many further requests.
 const REPEAT_AFTER: u64 = 5;
 
-pub(super) struct LyingCluster<'a> {
+pub(super) struct FaultyCluster<'a> {
     subject: &'a Subject,
     mutation: Option<&'a Mutation>,
     spelling: Spelling,
@@ -39,7 +39,7 @@ pub(super) struct LyingCluster<'a> {
     due: BTreeMap<(Duration, u64), Completion>,
 }
 
-impl<'a> LyingCluster<'a> {
+impl<'a> FaultyCluster<'a> {
     pub(super) fn new(subject: &'a Subject, mutation: Option<&'a Mutation>, spelling: Spelling) -> Self {
         Self {
             subject,
@@ -69,14 +69,14 @@ impl<'a> LyingCluster<'a> {
         };
         let value = match (self.subject.protocol, self.config.object) {
             (Protocol::Maelstrom, Object::Database) => {
-                vocabulary::request(Object::Database, invocation)["txn"].take()
+                translation::request(Object::Database, invocation)["txn"].take()
             }
             _ => value.clone(),
         };
         Request { service, operation, key, value }
     }
 
-    fn respond(&mut self, request: &Request, lie: Option<Lie>) -> Response {
+    fn respond(&mut self, request: &Request, misbehavior: Option<Misbehavior>) -> Response {
         self.requests += 1;
         while let Some((_, repeated)) = self.repeats.pop_front_if(|(number, _)| *number <= self.requests) {
             self.store.apply(&repeated, Precondition::Checked);
@@ -84,11 +84,11 @@ impl<'a> LyingCluster<'a> {
         if self.requests <= STALE_AFTER {
             self.stale = self.store.clone();
         }
-        let response = match lie {
-            Some(Lie::Refuses) => Response::Refused,
-            Some(Lie::IgnoresPrecondition) => self.store.apply(request, Precondition::Ignored),
-            Some(Lie::Drops) => self.store.clone().apply(request, Precondition::Checked),
-            Some(Lie::Stale) => {
+        let response = match misbehavior {
+            Some(Misbehavior::Refuses) => Response::Refused,
+            Some(Misbehavior::IgnoresPrecondition) => self.store.apply(request, Precondition::Ignored),
+            Some(Misbehavior::Drops) => self.store.clone().apply(request, Precondition::Checked),
+            Some(Misbehavior::Stale) => {
                 let response = self.stale.clone().apply(request, Precondition::Checked);
                 if matches!(response, Response::Done(_)) {
                     self.store.apply(request, Precondition::Ignored);
@@ -98,14 +98,14 @@ impl<'a> LyingCluster<'a> {
             _ => self.store.apply(request, Precondition::Checked),
         };
         let Response::Done(result) = response else { return response };
-        Response::Done(match lie {
-            Some(Lie::AppliesTwice) => {
+        Response::Done(match misbehavior {
+            Some(Misbehavior::AppliesTwice) => {
                 self.repeats.push_back((self.requests + REPEAT_AFTER, request.clone()));
                 result
             }
-            Some(Lie::Invents) => lie::invented(&request.operation, result),
-            Some(Lie::Null) => Value::Null,
-            Some(Lie::WrongType) => lie::of_wrong_type(&result),
+            Some(Misbehavior::Invents) => misbehavior::invented(&request.operation, result),
+            Some(Misbehavior::Null) => Value::Null,
+            Some(Misbehavior::WrongType) => misbehavior::of_wrong_type(&result),
             _ => result,
         })
     }
@@ -116,11 +116,11 @@ impl<'a> LyingCluster<'a> {
             return Ok(answer::read(reply.as_bytes(), 1, invocation, self.config.object)?.outcome);
         }
         let body = foreign::json::parse(reply.as_bytes()).expect("the store writes JSON");
-        Ok(vocabulary::outcome(self.config, invocation, body.as_object().expect("it is a body")))
+        Ok(translation::outcome(self.config, invocation, body.as_object().expect("it is a body")))
     }
 }
 
-impl World for LyingCluster<'_> {
+impl World for FaultyCluster<'_> {
     fn now(&self) -> Duration {
         self.now
     }
@@ -131,11 +131,11 @@ impl World for LyingCluster<'_> {
         let request = self.request(invocation);
         let is_affected = |mutation: &&Mutation| {
             mutation.operation == request.operation
-                && (mutation.scope == Scope::AllNodes || node == self.subject.liar())
+                && (mutation.scope == Scope::AllNodes || node == self.subject.faulty_node())
         };
-        let lie = self.mutation.filter(is_affected).map(|mutation| mutation.lie);
-        let response = self.respond(&request, lie);
-        let reply = self.subject.protocol.reply(&request, &response, lie, self.spelling);
+        let misbehavior = self.mutation.filter(is_affected).map(|mutation| mutation.lie);
+        let response = self.respond(&request, misbehavior);
+        let reply = self.subject.protocol.reply(&request, &response, misbehavior, self.spelling);
         let completion = match self.parse(invocation, &reply) {
             Ok(outcome) => Completion { process, outcome, node: Some(node.as_str().into()) },
             Err(error) => Completion { process, outcome: Outcome::Info { error }, node: None },
@@ -157,7 +157,7 @@ impl World for LyingCluster<'_> {
         self
     }
 
-    fn departures(&mut self) -> Vec<Departure> {
+    fn departures(&mut self) -> Vec<UnexpectedExit> {
         Vec::new()
     }
 
@@ -170,14 +170,14 @@ impl World for LyingCluster<'_> {
     }
 }
 
-impl Cluster for LyingCluster<'_> {
+impl Cluster for FaultyCluster<'_> {
     fn roster(&self) -> &Roster {
         &self.roster
     }
 
-    fn standing(&mut self) -> Standing {
+    fn standing(&mut self) -> ClusterState {
         let primaries = self.roster.replicas.iter().map(|node| (*node, String::new())).collect();
-        Standing { primaries, ..Standing::default() }
+        ClusterState { primaries, ..ClusterState::default() }
     }
 
     fn inject(&mut self, _: FaultId, _: &Action) -> io::Result<()> {

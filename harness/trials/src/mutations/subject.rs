@@ -8,29 +8,29 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use contract::Object;
-use contract::examination::Examination;
-use contract::testimony::Testimony;
+use contract::log_checker::LogReport;
+use contract::observations::Observations;
 use histories::History;
 use histories::checker::progress::Window;
 use nemesis::Schedule;
-use record::quantity::{Count, Rate};
 use record::results::Results;
-use record::{Message, Naming, Traces};
+use record::text::quantity::{Count, Rate};
+use record::{Message, NodeOutput, OperationNaming};
 use replication::NodeId;
 use tempfile::TempDir;
 
-use super::cluster::LyingCluster;
-use super::lie::Mutation;
+use super::cluster::FaultyCluster;
+use super::misbehavior::Mutation;
 use super::wire::{Protocol, Spelling};
-use crate::course::play;
-use crate::faults::Stage;
+use crate::config::test::{SystemUnderTest, WorldKind};
+use crate::interpreter::faults::FaultContext;
+use crate::judge::run_log::RunLog;
 use crate::judge::{Checking, Recorded, analyze};
-use crate::own::{OwnWorkload, SHIPPED};
-use crate::progress::NoProgress;
-use crate::remains::Remains;
-use crate::run_log::RunLog;
-use crate::test::{SystemOnTrial, WorldKind};
+use crate::runner::artifacts::NodeArtifacts;
+use crate::runner::execute;
+use crate::runner::progress::NoProgress;
 use crate::workload::Workload;
+use crate::workload::custom::{CustomWorkload, SHIPPED};
 use crate::{Case, Test, generator};
 
 const CLIENT: &str = "client = 'none'\noffers = ['read', 'write', 'cas', 'append', 'add', 'enqueue', 'dequeue', 'inc', \
@@ -58,18 +58,20 @@ impl Subject {
         };
         let shipped = SHIPPED.map(|shipped| {
             let paths: Vec<_> = shipped.files.iter().map(|(name, text)| write(name, text)).collect();
-            OwnWorkload::load(&paths[0]).expect("shipped workloads can be read")
+            CustomWorkload::load(&paths[0]).expect("shipped workloads can be read")
         });
         let mut subjects = Vec::new();
         for (protocol, keys) in [(Protocol::Client, CLIENT), (Protocol::Maelstrom, MAELSTROM)] {
             let manifest = write("store.toml", &format!("run = 'none'\nnodes = 3\nspares = 0\n{keys}"));
-            let system = SystemOnTrial::of_manifest(&manifest).expect("it is a manifest");
+            let system = SystemUnderTest::of_manifest(&manifest).expect("it is a manifest");
             let built_in = Workload::offered_by(&*system).map(|workload| (workload, None));
             let files = shipped
                 .iter()
-                .filter(|own| protocol == Protocol::Client || own.file().maelstrom_schema().is_some());
-            for (workload, own) in built_in.chain(files.map(|own| (Workload::Own, Some(own.clone())))) {
-                let test = Test { own, ..small_test(system.clone(), workload) };
+                .filter(|custom| protocol == Protocol::Client || custom.file().maelstrom_schema().is_some());
+            for (workload, custom) in
+                built_in.chain(files.map(|custom| (Workload::Own, Some(custom.clone()))))
+            {
+                let test = Test { own: custom, ..small_test(system.clone(), workload) };
                 subjects.push(Self { test, protocol, directory: Rc::clone(&directory) });
             }
         }
@@ -92,42 +94,42 @@ impl Subject {
 
     /// Whether it starts programs, which takes longer than the rest of a run.
     pub(super) fn has_programs(&self) -> bool {
-        self.test.own.as_ref().is_some_and(|own| own.file().commands().next().is_some())
+        self.test.own.as_ref().is_some_and(|custom| custom.file().commands().next().is_some())
     }
 
     /// The node that lies if only one does.
-    pub(super) fn liar(&self) -> NodeId {
+    pub(super) fn faulty_node(&self) -> NodeId {
         self.test.roster().replicas[1]
     }
 
     /// The operations that it sends to a correct store.
     pub(super) fn operations(&self) -> Vec<String> {
         let is_file = self.test.workload.definition().object == Object::Own;
-        let naming = if is_file { Naming::Key } else { Naming::Function };
+        let naming = if is_file { OperationNaming::Key } else { OperationNaming::Function };
         let (history, _) = self.record(None, Spelling::Plain);
         let names: BTreeSet<&str> = history.operations().iter().map(|it| naming.of(&it).0).collect();
         names.into_iter().map(str::to_owned).collect()
     }
 
     pub(super) fn run(&self, mutation: Option<&Mutation>, spelling: Spelling) -> Results {
-        let (history, testimony) = self.record(mutation, spelling);
-        let log = RunLog::of(&self.test, &history, testimony, &NoLogs);
+        let (history, observations) = self.record(mutation, spelling);
+        let log = RunLog::of(&self.test, &history, observations, &NoLogs);
         let recorded = Recorded::Run { test: &self.test.named(), log: &log };
         analyze(recorded, &history, &Checking::after_run(&AtomicBool::new(false)))
     }
 
-    fn record(&self, mutation: Option<&Mutation>, spelling: Spelling) -> (History, Testimony) {
+    fn record(&self, mutation: Option<&Mutation>, spelling: Spelling) -> (History, Observations) {
         let case = Case { test: self.test.clone(), schedule: Schedule::default() };
-        let mut cluster = LyingCluster::new(self, mutation, spelling);
+        let mut cluster = FaultyCluster::new(self, mutation, spelling);
         let mut history = History::builder();
-        let stage = Stage { world: &mut cluster, recorder: &mut &mut history };
-        let testimony = play(&case, &mut generator::of(&self.test), stage, &mut NoProgress, None);
-        (history.finish(), testimony.expect("the harness works"))
+        let context = FaultContext { world: &mut cluster, recorder: &mut &mut history };
+        let observations = execute(&case, &mut generator::of(&self.test), context, &mut NoProgress, None);
+        (history.finish(), observations.expect("the harness works"))
     }
 }
 
 /// 150 operations.
-fn small_test(system: SystemOnTrial, workload: Workload) -> Test {
+fn small_test(system: SystemUnderTest, workload: Workload) -> Test {
     Test {
         nodes: Count::new(3),
         concurrency: Count::new(6),
@@ -140,12 +142,12 @@ fn small_test(system: SystemOnTrial, workload: Workload) -> Test {
     }
 }
 
-impl Remains for NoLogs {
-    fn examine(&self, _: &History, _: Option<Window>) -> Option<Examination> {
+impl NodeArtifacts for NoLogs {
+    fn examine(&self, _: &History, _: Option<Window>) -> Option<LogReport> {
         None
     }
 
-    fn traces(&mut self) -> Option<Traces> {
+    fn traces(&mut self) -> Option<NodeOutput> {
         None
     }
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::lie::{Mutation, Scope};
+use super::misbehavior::{Mutation, Scope};
 use super::wire::Protocol;
 
 const REFERENCE: &str = "../../docs/reference/coverage.md";
@@ -44,10 +44,10 @@ impl Survivors {
             if only_for.is_some_and(|only| only != protocol) {
                 continue;
             }
-            entries.extend(names(lies).into_iter().map(|lie| Entry {
+            entries.extend(names(lies).into_iter().map(|misbehavior| Entry {
                 workloads: names(workloads),
                 operations: names(operations),
-                lie,
+                lie: misbehavior,
                 is_on_one_node: lies.contains("on one node"),
                 must_be_used: protocol == Protocol::Client || only_for.is_some(),
             }));

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::lie::Lie;
+use super::misbehavior::Misbehavior;
 use super::store::{Kind, Request, Response};
 
 /// Added to the numbers that a system chooses itself, in [`Spelling::Wide`].
@@ -72,12 +72,12 @@ impl Protocol {
         self,
         request: &Request,
         response: &Response,
-        lie: Option<Lie>,
+        misbehavior: Option<Misbehavior>,
         spelling: Spelling,
     ) -> String {
         let spelling = spelling.of_result(request);
         let quoted = |text: &str| format!("\"{text}\"");
-        let field = |name| if lie == Some(Lie::WrongField) { "banana" } else { name };
+        let field = |name| if misbehavior == Some(Misbehavior::WrongField) { "banana" } else { name };
         let error =
             |code: u64| vec![("type", quoted("error")), ("code", code.to_string()), ("text", quoted("no"))];
         spelling.object(match (self, response) {
@@ -89,12 +89,16 @@ impl Protocol {
             (Self::Maelstrom, Response::Mismatch) => error(22),
             (Self::Maelstrom, Response::Refused) => error(11),
             (Self::Maelstrom, Response::Done(Value::Null))
-                if request.operation == "read" && lie.is_none() =>
+                if request.operation == "read" && misbehavior.is_none() =>
             {
                 error(20)
             }
             (Self::Maelstrom, Response::Done(result)) => {
-                let kind = if lie == Some(Lie::WrongMessage) { "banana" } else { &request.operation };
+                let kind = if misbehavior == Some(Misbehavior::WrongMessage) {
+                    "banana"
+                } else {
+                    &request.operation
+                };
                 let mut fields =
                     vec![("type", quoted(&format!("{kind}_ok"))), ("in_reply_to", "1".to_owned())];
                 if Kind::of(&request.operation).has_result {

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use nemesis::{Episode, FaultId};
 use record::Moment;
-use record::failure::Failure;
+use record::aggregate::failure::Failure;
 use record::results::Results;
 use replication::NodeId;
 
 use super::reduction::{AFTER_SHOWN, load_until, with_faults};
 use crate::Case;
-use crate::test::WorldKind;
+use crate::config::test::WorldKind;
 
 /// How long a real load goes on after the time at which the anomaly showed. Real processes may show it later the next time.
 const AFTER_SHOWN_REAL: Duration = Duration::from_secs(2);

@@ -7,14 +7,15 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use record::layout;
 use record::results::Results;
+use record::store::layout;
+use record::store::tidy::remove_run;
 use record::store::{RunFolder, Store};
-use record::tidy::remove_run;
 use rustix::process::{Pid, Signal, kill_process, set_parent_process_death_signal};
 use worlds::real::machine_time;
 
-use crate::{Case, Kept, Registry, RunOptions, lab};
+use crate::runner::real;
+use crate::{Case, Registry, RunOptions, StoredRun};
 
 /// The program itself, even if its file was replaced meanwhile.
 const THIS_PROGRAM: &str = "/proc/self/exe";
@@ -65,7 +66,7 @@ impl Jobs {
     }
 
     /// Waits for a moment. Returns a run that has ended, if there is one.
-    pub(super) fn poll(&mut self) -> io::Result<Option<(Case, Kept)>> {
+    pub(super) fn poll(&mut self) -> io::Result<Option<(Case, StoredRun)>> {
         std::thread::sleep(POLL_INTERVAL);
         self.cancelled.extract_if(.., Job::has_ended).for_each(Job::remove);
         let Some(Job { case, folder, .. }) = self.running.extract_if(.., Job::has_ended).next() else {
@@ -73,7 +74,7 @@ impl Jobs {
         };
         let results = Results::read(&folder.results())
             .map_err(|error| io::Error::other(format!("a run has left no results: {error}")))?;
-        Ok(Some((case, Kept { folder, results })))
+        Ok(Some((case, StoredRun { folder, results })))
     }
 
     /// Ends the runs whose case is `obsolete`, without waiting for them.
@@ -115,7 +116,8 @@ impl Job {
 pub(crate) fn run_folder(folder: &Path, registry: &Registry) -> io::Result<u8> {
     set_parent_process_death_signal(Some(Signal::KILL))?;
     let folder = RunFolder::open(folder);
-    Ok(lab::run_in(&Case::load(&folder, registry)?, &folder, machine_time(), RunOptions::SILENT)?.exit_code())
+    Ok(real::run_in(&Case::load(&folder, registry)?, &folder, machine_time(), RunOptions::SILENT)?
+        .exit_code())
 }
 
 #[cfg(test)]

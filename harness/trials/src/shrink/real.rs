@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use nemesis::{Episode, Family, FaultId, Target};
-use record::quantity::{Count, Rate};
+use record::text::quantity::{Count, Rate};
 use replication::NodeId;
 
 use super::evidence::Evidence;

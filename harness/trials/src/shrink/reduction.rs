@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use contract::Conditions;
 use nemesis::{Episode, Schedule};
-use record::duration::nanos;
-use record::quantity::{Count, Rate};
+use record::text::duration::nanos;
+use record::text::quantity::{Count, Rate};
 
-use crate::case::Case;
+use crate::config::case::Case;
+use crate::config::test::Test;
 use crate::generator::Load;
-use crate::test::Test;
 
 /// All reductions, those that remove most first. After a shorter load, all other tries take less time.
 const REDUCTIONS: [fn(&Case) -> Vec<Case>; 10] = [

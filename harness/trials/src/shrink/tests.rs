@@ -2,10 +2,10 @@ use std::collections::BTreeSet;
 
 use histories::{Anomaly, AnomalyKind};
 use nemesis::{Episode, Fault, FaultId, Schedule, Target, Triggers};
-use record::duration::nanos;
 use record::fault::FaultRecord;
-use record::quantity::{Count, Rate};
 use record::results::Cause;
+use record::text::duration::nanos;
+use record::text::quantity::{Count, Rate};
 use replication::NodeId;
 
 use super::*;

@@ -5,9 +5,9 @@ use histories::{ExactlyOnce, Function, ModelName};
 use serde_json::json;
 
 use super::definition::{Attempt, Definition, of_model};
-use super::elements::{Elements, Look};
+use super::elements::{Elements, ReadOp};
 use super::register::REGISTER;
-use crate::coverage::Situation;
+use crate::workload::coverage::Situation;
 
 pub(super) const APPEND: Definition = Definition {
     description: "unique tokens appended to lists that are read whole; judged for linearizability and exactly-once",
@@ -23,6 +23,6 @@ pub(super) const APPEND: Definition = Definition {
 
 const OPERATIONS: Elements = Elements {
     add: Function::Append,
-    look: Some(Look { f: Function::Read, percent: 10 }),
+    look: Some(ReadOp { f: Function::Read, percent: 10 }),
     element: |number| json!(format!("t{number}")),
 };

@@ -5,10 +5,10 @@ use histories::{Function, ModelName};
 use serde_json::json;
 
 use super::definition::{Attempt, Definition};
-use super::elements::{Elements, Look};
+use super::elements::{Elements, ReadOp};
 use super::register::REGISTER;
-use crate::consistency::Consistency;
-use crate::coverage::Situation;
+use crate::config::consistency::Consistency;
+use crate::workload::coverage::Situation;
 
 pub(super) const COUNTER: Definition = Definition {
     description: "increments and reads of counters; judged for linearizability",
@@ -24,6 +24,6 @@ pub(super) const COUNTER: Definition = Definition {
 
 const OPERATIONS: Elements = Elements {
     add: Function::Inc,
-    look: Some(Look { f: Function::Read, percent: 20 }),
+    look: Some(ReadOp { f: Function::Read, percent: 20 }),
     element: |_| json!(1),
 };

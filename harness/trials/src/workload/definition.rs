@@ -7,11 +7,11 @@ use histories::{Checker, Function, ModelName};
 use rand_chacha::ChaCha12Rng;
 use serde_json::{Value, json};
 
-use crate::consistency::Consistency;
-use crate::coverage::Situation;
-use crate::criteria::Criteria;
+use crate::config::consistency::Consistency;
+use crate::config::test::Test;
 use crate::generator::Generator;
-use crate::test::Test;
+use crate::workload::coverage::Situation;
+use crate::workload::criteria::Criteria;
 
 /// What the clients of a workload do, and how its history is judged.
 #[derive(Debug, Clone, Copy)]

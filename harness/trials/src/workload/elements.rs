@@ -14,13 +14,13 @@ use crate::generator::{Generator, Op};
 pub(super) struct Elements {
     /// Adds an element.
     pub(super) add: Function,
-    pub(super) look: Option<Look>,
+    pub(super) look: Option<ReadOp>,
     /// What `add` adds, given a number that was never used before.
     pub(super) element: fn(u64) -> Value,
 }
 
 /// Reads the object, or takes an element out.
-pub(super) struct Look {
+pub(super) struct ReadOp {
     pub(super) f: Function,
     /// Its share among the operations of a process that does not only read.
     pub(super) percent: u32,
@@ -34,7 +34,7 @@ impl Elements {
         Box::new(move |process| {
             let key = keys.draw(&mut rng);
             // A process that only takes elements from a queue would empty it.
-            if let Some(Look { f, percent }) = self.look
+            if let Some(ReadOp { f, percent }) = self.look
                 && (f == Function::Read && readers.includes(process) || rng.random_range(0..100) < percent)
             {
                 return Op { f, key, value: Value::Null };

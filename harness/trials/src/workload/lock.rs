@@ -23,8 +23,8 @@ use super::definition::{Definition, Recovered, of_model};
 use super::protected::Counter;
 use super::register::REGISTER;
 use crate::Test;
-use crate::coverage::Situation;
 use crate::generator::{Generator, Next, Op};
+use crate::workload::coverage::Situation;
 
 pub(super) const LOCK: Definition = Definition {
     description: "critical sections of clients that take and release locks; judged for mutual exclusion, growing fences, lost updates, and free locks that no client gets",
@@ -34,7 +34,7 @@ pub(super) const LOCK: Definition = Definition {
     situations: &[Situation::ContendedLock, Situation::Fences],
     can_show: |consistency| consistency.is_usual(),
     checkers: |criteria| of_model(criteria, Some(Box::new(ProtectedCounter))),
-    generator: |test, rng| Box::new(LockLoad::new(test, rng)),
+    generator: |test, rng| Box::new(LockGenerator::new(test, rng)),
     // Locks are taken and given back then.
     last_write: None,
     recovered: Recovered::Answers(Function::Acquire),
@@ -57,10 +57,10 @@ const LONG_MS: std::ops::Range<u64> = 400..1_500;
 const ASKS_AGAIN_PERCENT: u32 = 75;
 
 /// Time between two checks of the clients that still have a lock after the time limit.
-const GLANCE: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Draws critical sections.
-struct LockLoad {
+struct LockGenerator {
     keys: Keys,
     rng: ChaCha12Rng,
     /// The clients that have a lock.
@@ -99,7 +99,7 @@ struct Section {
     ends: Option<Duration>,
 }
 
-impl LockLoad {
+impl LockGenerator {
     fn new(test: &Test, rng: ChaCha12Rng) -> Self {
         let (sections, breaks, waiting, counters) = Default::default();
         let Test { lease, hold, .. } = *test;
@@ -159,7 +159,7 @@ impl LockLoad {
     }
 }
 
-impl Generator for LockLoad {
+impl Generator for LockGenerator {
     fn next(&mut self, now: Duration, process: Process) -> Next {
         if let Some(section) = self.sections.get_mut(&process) {
             let ends = *section.ends.get_or_insert(now + section.lasts);
@@ -209,7 +209,7 @@ impl Generator for LockLoad {
         match self.release(process) {
             Some(release) => release,
             None if self.sections.is_empty() => Next::Done,
-            None => Next::Rest(now + GLANCE),
+            None => Next::Rest(now + POLL_INTERVAL),
         }
     }
 }
@@ -233,7 +233,7 @@ fn holder(process: Process) -> String {
 #[cfg(test)]
 mod tests {
     use rand::SeedableRng;
-    use record::quantity::Count;
+    use record::text::quantity::Count;
 
     use super::*;
     use crate::fixtures;
@@ -241,15 +241,15 @@ mod tests {
     const ONE: Process = Process(1);
     const SECOND: Duration = Duration::from_secs(1);
 
-    fn load(lease: Option<Duration>, hold: Option<Duration>) -> LockLoad {
+    fn load(lease: Option<Duration>, hold: Option<Duration>) -> LockGenerator {
         let test = Test { keys: Count::new(1), lease, hold, ..fixtures::test("rsm") };
-        LockLoad::new(&test, ChaCha12Rng::seed_from_u64(1))
+        LockGenerator::new(&test, ChaCha12Rng::seed_from_u64(1))
     }
 
     /// The function and the argument of the `next` operation, which ends with `outcome`.
     fn answer(
-        load: &mut LockLoad,
-        next: impl Fn(&mut LockLoad) -> Next,
+        load: &mut LockGenerator,
+        next: impl Fn(&mut LockGenerator) -> Next,
         outcome: Outcome,
     ) -> (Function, Value) {
         let Next::Op(op) = next(load) else { panic!("an operation is due") };
@@ -258,7 +258,7 @@ mod tests {
     }
 
     /// The client gets a lock after a second. Returns the end of its critical section.
-    fn enter(load: &mut LockLoad) -> Duration {
+    fn enter(load: &mut LockGenerator) -> Duration {
         let asked = answer(load, |load| load.next(SECOND, ONE), Outcome::Ok(json!(7)));
         assert_eq!(asked, (Function::Acquire, json!("p1")));
         let Next::Rest(ends) = load.next(SECOND, ONE) else { panic!("it uses the lock") };
@@ -299,8 +299,8 @@ mod tests {
     fn when_the_time_is_up_the_load_ends_after_the_last_release() {
         let mut load = load(None, None);
         enter(&mut load);
-        assert_eq!(load.end(SECOND, Process(2)), Next::Rest(SECOND + GLANCE));
-        let (end, lost) = (|load: &mut LockLoad| load.end(SECOND, ONE), fixtures::failure("never-sent"));
+        assert_eq!(load.end(SECOND, Process(2)), Next::Rest(SECOND + POLL_INTERVAL));
+        let (end, lost) = (|load: &mut LockGenerator| load.end(SECOND, ONE), fixtures::failure("never-sent"));
         assert_eq!(answer(&mut load, end, lost).0, Function::Release);
         let again = answer(&mut load, end, Outcome::Ok(Value::Null)).1;
         assert_eq!(again, json!({"client": "p1", "fence": 7}), "it still has the lock, and has written");

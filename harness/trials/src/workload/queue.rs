@@ -5,10 +5,10 @@ use histories::{Function, ModelName};
 use serde_json::Value;
 
 use super::definition::{Attempt, Definition, Recovered};
-use super::elements::{Elements, Look};
+use super::elements::{Elements, ReadOp};
 use super::register::REGISTER;
-use crate::consistency::queue_checker;
-use crate::coverage::Situation;
+use crate::config::consistency::queue_checker;
+use crate::workload::coverage::Situation;
 
 pub(super) const QUEUE: Definition = Definition {
     description: "unique numbers put into queues and taken out; judged for linearizability",
@@ -26,6 +26,6 @@ pub(super) const QUEUE: Definition = Definition {
 
 const OPERATIONS: Elements = Elements {
     add: Function::Enqueue,
-    look: Some(Look { f: Function::Dequeue, percent: 50 }),
+    look: Some(ReadOp { f: Function::Dequeue, percent: 50 }),
     element: Value::from,
 };

@@ -4,7 +4,7 @@
 use histories::Process;
 
 use crate::Test;
-use crate::test::WorldKind;
+use crate::config::test::WorldKind;
 
 /// One process in N only reads.
 const READER_ONE_IN: u64 = 3;

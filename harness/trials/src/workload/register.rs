@@ -13,8 +13,8 @@ use super::Keys;
 use super::definition::{Attempt, Defaults, Definition, Recovered, of_model};
 use super::readers::Readers;
 use crate::Test;
-use crate::coverage::Situation;
 use crate::generator::{Generator, Next, Op};
+use crate::workload::coverage::Situation;
 
 pub(crate) const REGISTER: Definition = Definition {
     description: "unique writes, reads, and cas that returns what it saw, on registers; judged for linearizability",
@@ -24,7 +24,7 @@ pub(crate) const REGISTER: Definition = Definition {
     situations: &[Situation::SuccessIfOffered(Function::Cas), Situation::RefusedCas, Situation::ReadBack],
     can_show: |consistency| consistency.level().is_none(),
     checkers: |criteria| of_model(criteria, None),
-    generator: |test, rng| Box::new(RegisterLoad::new(test, rng)),
+    generator: |test, rng| Box::new(RegisterGenerator::new(test, rng)),
     last_write: Attempt::number(Function::Write),
     recovered: Recovered::Answers(Function::Read),
     operation_bytes: 64,
@@ -39,7 +39,7 @@ const WRITES_PERCENT: u32 = 45;
 const MISMATCH_ONE_IN: u64 = 4;
 
 /// Draws reads, unique writes, and compare-and-sets. Most of these expect the last seen value.
-struct RegisterLoad {
+struct RegisterGenerator {
     keys: Keys,
     readers: Readers,
     offers_cas: bool,
@@ -52,7 +52,7 @@ struct RegisterLoad {
     compared: Option<u64>,
 }
 
-impl RegisterLoad {
+impl RegisterGenerator {
     fn new(test: &Test, rng: ChaCha12Rng) -> Self {
         let offers_cas = test.system.offers(Function::Cas);
         Self {
@@ -107,7 +107,7 @@ impl RegisterLoad {
     }
 }
 
-impl Generator for RegisterLoad {
+impl Generator for RegisterGenerator {
     fn next(&mut self, _now: Duration, process: Process) -> Next {
         Next::Op(self.draw(process))
     }
@@ -139,7 +139,7 @@ mod tests {
 
     #[test]
     fn no_value_is_written_twice_and_all_three_operations_occur() {
-        let mut load = RegisterLoad::new(&fixtures::test("vr"), ChaCha12Rng::seed_from_u64(3));
+        let mut load = RegisterGenerator::new(&fixtures::test("vr"), ChaCha12Rng::seed_from_u64(3));
         let (mut values, mut kinds) = (BTreeSet::new(), BTreeSet::new());
         for _ in 0..1_000 {
             let op = load.draw(Process(0));

@@ -5,9 +5,9 @@ use histories::{Function, ModelName};
 use serde_json::Value;
 
 use super::definition::{Attempt, Definition};
-use super::elements::{Elements, Look};
+use super::elements::{Elements, ReadOp};
 use super::register::REGISTER;
-use crate::coverage::Situation;
+use crate::workload::coverage::Situation;
 
 pub(super) const SET: Definition = Definition {
     description: "unique numbers added to sets that are read whole; judged for linearizability",
@@ -22,6 +22,6 @@ pub(super) const SET: Definition = Definition {
 
 const OPERATIONS: Elements = Elements {
     add: Function::Add,
-    look: Some(Look { f: Function::Read, percent: 10 }),
+    look: Some(ReadOp { f: Function::Read, percent: 10 }),
     element: Value::from,
 };

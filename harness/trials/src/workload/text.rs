@@ -11,8 +11,8 @@ use super::definition::{Attempt, Definition, Recovered};
 use super::readers::Readers;
 use super::register::REGISTER;
 use crate::Test;
-use crate::coverage::Situation;
 use crate::generator::{Generator, Op};
+use crate::workload::coverage::Situation;
 
 pub(super) const KV: Definition = Definition {
     description: "unique texts put into strings, appended to them, and got; judged for linearizability",

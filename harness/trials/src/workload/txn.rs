@@ -12,7 +12,7 @@ use histories::{Completion, Function, Invocation, Key, ModelName, Outcome, Proce
 use isolation::{Start, WAIT};
 use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
-use record::quantity::Count;
+use record::text::quantity::Count;
 use serde_json::{Value, json};
 
 use super::Keys;
@@ -20,9 +20,9 @@ use super::definition::{Attempt, Defaults, Definition, Recovered};
 use super::readers::Readers;
 use super::register::REGISTER;
 use crate::Test;
-use crate::coverage::Situation;
 use crate::generator::{Generator, Next, Op};
-use crate::transactions::Transactions;
+use crate::judge::transactions::Transactions;
+use crate::workload::coverage::Situation;
 
 pub(super) const TXN: Definition = Definition {
     description: "transactions on append-only lists, some of which stay open for seconds; judged for the isolation level of --consistency",
@@ -69,7 +69,7 @@ const OPEN_MS: std::ops::RangeInclusive<u64> = 500..=5_000;
 const OWN: &str = "own";
 
 /// When the other transaction follows.
-const RIVAL_AFTER: Duration = Duration::from_millis(50);
+const CONFLICT_AFTER: Duration = Duration::from_millis(50);
 
 /// How long transactions take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -80,7 +80,7 @@ enum Length {
 }
 
 /// Draws transactions.
-struct TxnLoad {
+struct TxnGenerator {
     keys: Keys,
     readers: Readers,
     length: Length,
@@ -89,13 +89,13 @@ struct TxnLoad {
     change: &'static str,
     rng: ChaCha12Rng,
     last: u64,
-    rival: Option<Rival>,
+    rival: Option<ConflictingTxn>,
     /// The lists that only patient processes change, once they exist. What nobody has written yet may be remembered in another way.
     own: BTreeSet<Key>,
 }
 
 /// A transaction that contradicts an open one.
-struct Rival {
+struct ConflictingTxn {
     /// The list that the open transaction is going to change.
     reads: Key,
     /// The list that it has read.
@@ -104,7 +104,7 @@ struct Rival {
 }
 
 fn load(test: &Test, length: Length, change: &'static str, rng: ChaCha12Rng) -> Box<dyn Generator> {
-    Box::new(TxnLoad {
+    Box::new(TxnGenerator {
         keys: Keys::of(test),
         readers: Readers::of(test),
         length,
@@ -117,7 +117,7 @@ fn load(test: &Test, length: Length, change: &'static str, rng: ChaCha12Rng) -> 
     })
 }
 
-impl TxnLoad {
+impl TxnGenerator {
     fn read(key: &Key) -> Value {
         json!(["r", key.0, null])
     }
@@ -128,14 +128,15 @@ impl TxnLoad {
     }
 
     fn patient(&mut self, now: Duration, process: Process) -> Vec<Value> {
-        let own = Key::from(format!("{OWN}{}", process.0).as_str());
-        if !self.own.contains(&own) {
-            return vec![self.change(&own)];
+        let custom = Key::from(format!("{OWN}{}", process.0).as_str());
+        if !self.own.contains(&custom) {
+            return vec![self.change(&custom)];
         }
         let read = self.keys.draw_skewed(&mut self.rng);
         let wait = json!([WAIT, self.rng.random_range(OPEN_MS), null]);
-        self.rival = Some(Rival { reads: own.clone(), changes: read.clone(), due: now + RIVAL_AFTER });
-        vec![Self::read(&read), wait, self.change(&own)]
+        self.rival =
+            Some(ConflictingTxn { reads: custom.clone(), changes: read.clone(), due: now + CONFLICT_AFTER });
+        vec![Self::read(&read), wait, self.change(&custom)]
     }
 
     fn usual(&mut self, process: Process) -> Vec<Value> {
@@ -149,12 +150,14 @@ impl TxnLoad {
     }
 }
 
-impl Generator for TxnLoad {
+impl Generator for TxnGenerator {
     fn next(&mut self, now: Duration, process: Process) -> Next {
         let is_patient = self.length == Length::Mixed && process.0 % PATIENT_ONE_IN == PATIENT_ONE_IN - 1;
         let accesses = if is_patient {
             self.patient(now, process)
-        } else if let Some(Rival { reads, changes, .. }) = self.rival.take_if(|rival| rival.due <= now) {
+        } else if let Some(ConflictingTxn { reads, changes, .. }) =
+            self.rival.take_if(|rival| rival.due <= now)
+        {
             vec![Self::read(&reads), self.change(&changes)]
         } else {
             self.usual(process)

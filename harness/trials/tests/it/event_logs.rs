@@ -2,22 +2,22 @@
 
 use std::time::Duration;
 
-use contract::examination::RunFacts;
+use contract::log_checker::RunFacts;
 use contract::{Lifetime, Recording};
 use histories::History;
 use nemesis::Selection;
-use record::quantity::Count;
-use record::results::Decision;
-use trials::progress::NoProgress;
-use trials::swarm::{Choice, Free};
-use trials::template::CaseTemplate;
-use trials::test::{SystemOnTrial, WorldKind};
-use trials::trial::{Trial, TrialOptions};
+use record::results::VerdictKind;
+use record::text::quantity::Count;
+use trials::config::swarm::{Choice, Randomized};
+use trials::config::template::CaseTemplate;
+use trials::config::test::{SystemUnderTest, WorldKind};
+use trials::runner::progress::NoProgress;
+use trials::runner::sim::{SimRun, SimRunOptions};
 use trials::workload::Workload;
 use trials::{Case, Test};
 
 /// A case with random settings.
-fn case(system: &SystemOnTrial, flaw: Option<&str>, seed: u64) -> Case {
+fn case(system: &SystemUnderTest, flaw: Option<&str>, seed: u64) -> Case {
     let test = Test {
         flaw: flaw.map(str::to_owned),
         nodes: Count::new(3),
@@ -27,8 +27,9 @@ fn case(system: &SystemOnTrial, flaw: Option<&str>, seed: u64) -> Case {
     };
     let template = CaseTemplate {
         test,
-        nemeses: Selection::within("all", &trials::test::families(&**system)).expect("all is a selection"),
-        free: Some(Free { nodes: Choice::Given, ..Free::ALL }),
+        nemeses: Selection::within("all", &trials::config::test::families(&**system))
+            .expect("all is a selection"),
+        free: Some(Randomized { nodes: Choice::Given, ..Randomized::ALL }),
         schedule: None,
     };
     template.case(seed, 0).expect("the template makes a case")
@@ -37,24 +38,24 @@ fn case(system: &SystemOnTrial, flaw: Option<&str>, seed: u64) -> Case {
 /// The anomalies in the event logs of a run. Checks that the oracles of the simulation found some, too, or none.
 fn examine(system: &str, flaw: Option<&str>, seed: u64) -> Vec<String> {
     let case = case(&system.parse().expect("it is one of ours"), flaw, seed);
-    let trial = Trial::run(&case, &TrialOptions::recording(Recording::Events), &mut NoProgress);
-    let mut examiner = case.test.system.examiner(&case.test.roster()).expect("a system of ours has one");
-    for (node, log) in &trial.events {
+    let run = SimRun::run(&case, &SimRunOptions::recording(Recording::Events), &mut NoProgress);
+    let mut log_checker = case.test.system.examiner(&case.test.roster()).expect("a system of ours has one");
+    for (node, log) in &run.events {
         let lines = std::str::from_utf8(log).expect("event logs are text").lines();
-        lines.for_each(|line| examiner.read(*node, line));
+        lines.for_each(|line| log_checker.read(*node, line));
     }
-    let examination = examiner.examine(&RunFacts {
+    let log_report = log_checker.examine(&RunFacts {
         history: &History::builder().finish(),
         began_ns: 0,
         clients: Lifetime::Process,
         quiet: None,
         traffic: None,
     });
-    let judges = &trial.judgement.results.checkers;
-    let told = judges.iter().find(|judge| judge.name == "oracles").expect("the oracles judge every run");
-    assert_eq!(examination.events, told.checked_keys);
-    let found: Vec<String> = examination.anomalies.iter().map(ToString::to_string).collect();
-    assert_eq!(found.is_empty(), told.verdict == Decision::Valid, "{flaw:?}: {found:#?}");
+    let judges = &run.judgement.results.checkers;
+    let text = judges.iter().find(|judge| judge.name == "oracles").expect("the oracles judge every run");
+    assert_eq!(log_report.events, text.checked_keys);
+    let found: Vec<String> = log_report.anomalies.iter().map(ToString::to_string).collect();
+    assert_eq!(found.is_empty(), text.verdict == VerdictKind::Valid, "{flaw:?}: {found:#?}");
     found
 }
 
@@ -77,8 +78,8 @@ fn the_logs_of_flawed_systems_have_anomalies() {
         ("vr", "vr-recovery-forgets-view", "forgotten"),
     ] {
         let found: Vec<String> = (1..=5).flat_map(|seed| examine(system, Some(flaw), seed)).collect();
-        let told = found.iter().any(|anomaly| anomaly.starts_with(kind));
-        assert!(told, "{flaw}: {found:#?}");
+        let text = found.iter().any(|anomaly| anomaly.starts_with(kind));
+        assert!(text, "{flaw}: {found:#?}");
     }
 }
 

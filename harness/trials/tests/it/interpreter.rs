@@ -5,21 +5,22 @@ use std::io;
 use std::ops::Range;
 use std::time::Duration;
 
-use contract::testimony::{Aftermath, Departure, Exit, PrimaryKill, Testimony};
+use contract::observations::{ExitReason, FinalPhase, Observations, PrimaryKill, UnexpectedExit};
 use histories::history::{Operation, Time};
 use histories::journal::{Header, Journal};
 use histories::{Function, History, Outcome, Process};
-use nemesis::{Episode, Fault, FaultId, Schedule, Shape, Standing, Target, Triggers};
+use nemesis::{ClusterState, Episode, Fault, FaultId, Schedule, Shape, Target, Triggers};
 use record::fault::FaultRecord;
-use record::quantity::Count;
+use record::text::quantity::Count;
 use replication::NodeId;
 use serde_json::{Value, json};
+use trials::config::test::WorldKind;
 use trials::generator::Op;
 use trials::interpreter::Interpreter;
-use trials::progress::NoProgress;
-use trials::test::WorldKind;
+use trials::interpreter::faults;
+use trials::runner::progress::NoProgress;
 use trials::workload::Workload;
-use trials::{Case, Test, faults};
+use trials::{Case, Test};
 
 use crate::script::Script;
 use crate::stage::Scene::{Completed, Healed, Injected, Invoked, Retired, Verified};
@@ -36,20 +37,20 @@ struct Ran {
     script: Script,
     lines: Vec<Value>,
     history: History,
-    testimony: io::Result<Testimony>,
+    observations: io::Result<Observations>,
 }
 
 impl Ran {
-    fn testimony(&self) -> &Testimony {
-        self.testimony.as_ref().expect("the run came to its end")
+    fn observations(&self) -> &Observations {
+        self.observations.as_ref().expect("the run came to its end")
     }
 
-    fn aftermath(&self) -> &Aftermath {
-        &self.testimony().aftermath
+    fn aftermath(&self) -> &FinalPhase {
+        &self.observations().aftermath
     }
 
     fn faults(&self) -> &[FaultRecord] {
-        &self.testimony().faults
+        &self.observations().faults
     }
 
     fn appends(&self) -> impl Iterator<Item = Operation<'_>> {
@@ -63,34 +64,34 @@ impl Ran {
     }
 }
 
-fn run(mut stage: Stage, mut script: Script, clients: u64, faults: Vec<Episode>) -> Ran {
+fn run(mut context: Stage, mut script: Script, clients: u64, faults: Vec<Episode>) -> Ran {
     let test = Test::new("pb".parse().expect("pb is a system"), Workload::Append, WorldKind::Sim);
     let test = Test { concurrency: Count::new(clients), recovery: RECOVERY, ..test };
     let case = Case { test, schedule: Schedule::new(faults, &roster(3)).expect("it is well formed") };
     let mut out = Vec::new();
-    let testimony = {
+    let observations = {
         let recorder = &mut Journal::create(&mut out, &Header::default()).expect("there is memory");
-        Interpreter::new(&case, faults::Stage { world: &mut stage, recorder }, &mut NoProgress)
+        Interpreter::new(&case, faults::FaultContext { world: &mut context, recorder }, &mut NoProgress)
             .run(&mut script)
     };
     let lines = serde_json::Deserializer::from_slice(&out).into_iter().skip(1).flatten().collect();
     let history = History::parse(&out[..], "journal").expect("what was recorded is a history").history;
-    Ran { stage, script, lines, history, testimony }
+    Ran { stage: context, script, lines, history, observations }
 }
 
 /// Two clients append every 5 ms for 100 ms. They are answered after 1 ms, unless `change` says otherwise.
 fn usual(faults: Vec<Episode>, change: impl FnOnce(&mut Stage)) -> Ran {
-    let mut stage = Stage::answering_after(1);
-    change(&mut stage);
-    run(stage, Script::steady(5, 100), 2, faults)
+    let mut context = Stage::answering_after(1);
+    change(&mut context);
+    run(context, Script::steady(5, 100), 2, faults)
 }
 
 fn under(faults: Vec<Episode>) -> Ran {
     usual(faults, |_| ())
 }
 
-fn among(standings: impl Fn(Duration) -> Standing + 'static, faults: Vec<Episode>) -> Ran {
-    usual(faults, |stage| stage.standings = Box::new(standings))
+fn among(states: impl Fn(Duration) -> ClusterState + 'static, faults: Vec<Episode>) -> Ran {
+    usual(faults, |context| context.standings = Box::new(states))
 }
 
 /// A fault of one node, with its times in milliseconds.
@@ -132,8 +133,8 @@ fn each_client_has_one_operation_at_a_time() {
 
 #[test]
 fn an_unknown_outcome_retires_the_process_and_a_new_one_replaces_it() {
-    let stage = Stage::new(|_, asked| Some((5, if asked.value == "t0" { unknown() } else { ok(asked) })));
-    let ran = run(stage, Script::steady(20, 60), 1, Vec::new());
+    let context = Stage::new(|_, asked| Some((5, if asked.value == "t0" { unknown() } else { ok(asked) })));
+    let ran = run(context, Script::steady(20, 60), 1, Vec::new());
     let processes: Vec<u64> = ran.appends().map(|append| append.process.0).collect();
     assert_eq!(processes, [0, 1, 1], "0 is replaced by 0 + 1 clients, and only once");
     assert_eq!(ran.stage.scenes(|scene| matches!(scene, Retired(_))), [(ms(5), Retired(Process(0)))]);
@@ -141,9 +142,10 @@ fn an_unknown_outcome_retires_the_process_and_a_new_one_replaces_it() {
 
 #[test]
 fn a_sure_failure_keeps_the_process() {
-    let mut stage = Stage::new(|_, _| Some((5, Outcome::Fail { error: "never-sent".to_owned(), saw: None })));
-    stage.roster = roster(1);
-    let ran = run(stage, Script::steady(10, 30), 1, Vec::new());
+    let mut context =
+        Stage::new(|_, _| Some((5, Outcome::Fail { error: "never-sent".to_owned(), saw: None })));
+    context.roster = roster(1);
+    let ran = run(context, Script::steady(10, 30), 1, Vec::new());
     assert!(ran.history.operations().iter().all(|operation| operation.process == Process(0)));
     assert_eq!(ran.stage.scenes(|scene| matches!(scene, Retired(_))), []);
 }
@@ -196,7 +198,7 @@ fn the_record_of_a_fault_has_its_times_its_nodes_and_its_verification() {
 #[test]
 fn a_fault_counts_as_verified_only_if_both_checks_succeed() {
     let faults = vec![fault(1, CUT, 20..40), fault(2, CUT, 50..60), fault(3, CUT, 70..80)];
-    let ran = usual(faults, |stage| stage.unseen.extend([(1, 1), (2, 2)]));
+    let ran = usual(faults, |context| context.unseen.extend([(1, 1), (2, 2)]));
     let found: Vec<_> =
         ran.faults().iter().map(|fault| (fault.verified, fault.seen_instead.as_deref())).collect();
     let unseen = (false, Some("it had no effect"));
@@ -232,7 +234,7 @@ fn faults_due_after_the_load_are_recorded_as_skipped_without_busy_waiting() {
         Some((20, if now < ms(3_000) && asked.f == Function::Read { unknown() } else { ok(asked) }))
     });
     let ran =
-        usual(vec![fault(1, CUT, 50..500), fault(2, Fault::Pause, 1_000..1_500)], |stage| *stage = slow);
+        usual(vec![fault(1, CUT, 50..500), fault(2, Fault::Pause, 1_000..1_500)], |context| *context = slow);
     assert_eq!(ran.stage.time_of(&Injected(2)), None, "the load was over before it was due");
     let left_out = ran.faults().iter().find(|fault| fault.id == 2).expect("every fault has a record");
     assert!(left_out.skipped.as_deref().is_some_and(|reason| reason.contains("load")), "{left_out:?}");
@@ -243,22 +245,22 @@ fn every_used_key_is_read_at_the_end_and_again_after_the_primary_was_killed() {
     let mut script = Script::of([(0, "k1"), (5, "k2"), (15, "k1")]);
     script.due.insert(2, (10, Op { f: Function::Read, key: "k3".into(), value: Value::Null }));
     let ran = run(Stage::answering_after(1), script, 2, Vec::new());
-    let told = ran.stage.scenes.iter().filter_map(|(_, scene)| match scene {
+    let text = ran.stage.scenes.iter().filter_map(|(_, scene)| match scene {
         Invoked(Function::Read, key, _) => Some(key.as_str()),
         _ => matches!(scene, Injected(_)).then_some("kill"),
     });
-    assert_eq!(told.collect::<Vec<_>>(), ["k3", "k1", "k2", "k3", "kill", "k1", "k2", "k3"]);
+    assert_eq!(text.collect::<Vec<_>>(), ["k3", "k1", "k2", "k3", "kill", "k1", "k2", "k3"]);
     assert_eq!(ran.aftermath().healed.unread, []);
     assert!(matches!(&ran.aftermath().primary_killed, PrimaryKill::Killed(reads) if reads.unread.is_empty()));
 }
 
 /// What follows appends to two keys, if the reads of `k2` end with `outcome`, given the time.
-fn reads_of_k2(mut outcome: impl FnMut(Duration) -> Outcome + 'static, excuse: Option<&str>) -> Aftermath {
-    let mut stage = Stage::new(move |now, asked| {
+fn reads_of_k2(mut outcome: impl FnMut(Duration) -> Outcome + 'static, excuse: Option<&str>) -> FinalPhase {
+    let mut context = Stage::new(move |now, asked| {
         Some((100, if asked.f == Function::Read && *asked.key.0 == *"k2" { outcome(now) } else { ok(asked) }))
     });
-    stage.excuse = excuse.map(str::to_owned);
-    run(stage, Script::of([(0, "k1"), (5, "k2")]), 2, Vec::new()).aftermath().clone()
+    context.excuse = excuse.map(str::to_owned);
+    run(context, Script::of([(0, "k1"), (5, "k2")]), 2, Vec::new()).aftermath().clone()
 }
 
 #[test]
@@ -274,7 +276,7 @@ fn a_final_read_is_repeated_until_it_is_answered() {
 
 #[test]
 fn a_key_that_cannot_be_read_within_the_limit_is_reported() {
-    let Aftermath { healed, primary_killed, .. } = reads_of_k2(|_| unknown(), None);
+    let FinalPhase { healed, primary_killed, .. } = reads_of_k2(|_| unknown(), None);
     assert_eq!(healed.unread, ["k2".into()]);
     assert!((RECOVERY..RECOVERY + ms(300)).contains(&healed.took), "it took {:?}", healed.took);
     assert!(matches!(primary_killed, PrimaryKill::Killed(reads) if reads.unread == ["k2".into()]));
@@ -282,7 +284,7 @@ fn a_key_that_cannot_be_read_within_the_limit_is_reported() {
 
 #[test]
 fn a_system_without_data_is_asked_for_a_shorter_time_and_its_excuse_is_recorded() {
-    let Aftermath { healed, excuse, .. } = reads_of_k2(|_| unknown(), Some("all copies are lost"));
+    let FinalPhase { healed, excuse, .. } = reads_of_k2(|_| unknown(), Some("all copies are lost"));
     assert!(healed.took < RECOVERY / 2);
     assert_eq!(excuse.as_deref(), Some("all copies are lost"));
 }
@@ -303,12 +305,12 @@ fn a_primary_that_the_system_cannot_lose_is_never_killed() {
     let ran = among(|_| standing(&[2], &[1, 3]), Vec::new());
     assert_eq!(ran.aftermath().primary_killed, PrimaryKill::NoneExpendable);
     assert_eq!(ran.stage.scenes(|scene| matches!(scene, Injected(_))), []);
-    assert!(RECOVERY <= ran.testimony().recover, "the interpreter waited for the whole limit");
+    assert!(RECOVERY <= ran.observations().recover, "the interpreter waited for the whole limit");
 }
 
 #[test]
 fn a_single_replica_is_spared() {
-    let ran = usual(Vec::new(), |stage| stage.roster = roster(1));
+    let ran = usual(Vec::new(), |context| context.roster = roster(1));
     assert_eq!(ran.aftermath().primary_killed, PrimaryKill::Spared);
 }
 
@@ -321,10 +323,10 @@ fn the_final_kill_has_its_own_number() {
 #[test]
 fn an_interrupted_run_stops_at_once_heals_and_keeps_its_record() {
     // From 450 ms on nobody is answered, so a run that waits for its clients would not end.
-    let mut stage = Stage::new(|now, asked| (now < ms(450)).then(|| (30, ok(asked))));
-    stage.interrupted_from = Some(ms(500));
-    let ran = run(stage, Script::steady(10, 10_000), 8, vec![fault(1, CUT, 100..9_000)]);
-    assert!(ran.testimony().interrupted);
+    let mut context = Stage::new(|now, asked| (now < ms(450)).then(|| (30, ok(asked))));
+    context.interrupted_from = Some(ms(500));
+    let ran = run(context, Script::steady(10, 10_000), 8, vec![fault(1, CUT, 100..9_000)]);
+    assert!(ran.observations().interrupted);
     assert_eq!(ran.aftermath().primary_killed, PrimaryKill::NotReached);
     assert!(ran.appends().all(|append| append.call.0 <= 600_000_000), "none starts after the interruption");
     let answered = ran.appends().filter(|append| append.answer().is_some()).count();
@@ -334,9 +336,9 @@ fn an_interrupted_run_stops_at_once_heals_and_keeps_its_record() {
 
 #[test]
 fn after_a_change_of_primary_new_clients_read_from_every_node() {
-    let mut stage = Stage::answering_after(5);
-    stage.standings = Box::new(|now| standing(&[if now < ms(500) { 1 } else { 2 }], &[1, 2, 3]));
-    let ran = run(stage, Script::steady(10, 1_000), 6, Vec::new());
+    let mut context = Stage::answering_after(5);
+    context.standings = Box::new(|now| standing(&[if now < ms(500) { 1 } else { 2 }], &[1, 2, 3]));
+    let ran = run(context, Script::steady(10, 1_000), 6, Vec::new());
     let reads = ran.stage.scenes.iter().filter_map(|(time, scene)| match scene {
         Invoked(Function::Read, _, process) if *time < ms(900) => Some((*time, process.0)),
         _ => None,
@@ -348,9 +350,9 @@ fn after_a_change_of_primary_new_clients_read_from_every_node() {
 
 #[test]
 fn an_operation_without_an_outcome_is_a_failure_of_the_harness() {
-    let stage = Stage::new(|_, asked| (asked.value != "t5").then(|| (1, ok(asked))));
-    let ran = run(stage, Script::steady(10, 100), 2, Vec::new());
-    let sentence = ran.testimony.expect_err("the harness failed").to_string();
+    let context = Stage::new(|_, asked| (asked.value != "t5").then(|| (1, ok(asked))));
+    let ran = run(context, Script::steady(10, 100), 2, Vec::new());
+    let sentence = ran.observations.expect_err("the harness failed").to_string();
     assert!(sentence.contains("has not reported the outcome of its append of k1"), "{sentence}");
     assert_eq!(ran.history.operations().len(), 10, "the record until then is kept");
 }
@@ -363,14 +365,14 @@ fn the_run_waits_for_a_slow_operation() {
 
 #[test]
 fn nodes_that_exit_by_themselves_are_recorded_at_any_time() {
-    let left = |(number, at)| Departure {
+    let left = |(number, at)| UnexpectedExit {
         node: NodeId::replica(number),
-        status: Exit::ByItself("3".to_owned()),
+        status: ExitReason::ByItself("3".to_owned()),
         at: ms(at),
     };
     let leaving = [(1, 50), (2, 4_000), (3, 9_500)].map(left);
-    let ran = usual(Vec::new(), |stage| {
-        (stage.standings, stage.leaving) = (Box::new(|_| standing(&[1], &[])), leaving.to_vec());
+    let ran = usual(Vec::new(), |context| {
+        (context.standings, context.leaving) = (Box::new(|_| standing(&[1], &[])), leaving.to_vec());
     });
-    assert_eq!(ran.testimony().departures, leaving);
+    assert_eq!(ran.observations().departures, leaving);
 }

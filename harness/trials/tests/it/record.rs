@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use nemesis::Schedule;
-use record::quantity::{Count, Rate};
 use record::store::{RunFolder, Store};
+use record::text::quantity::{Count, Rate};
 use trials::Registry;
-use trials::test::WorldKind;
+use trials::config::test::WorldKind;
 use trials::workload::Workload;
 use trials::{Case, Test};
 
@@ -81,8 +81,8 @@ fn a_mistake_in_a_test_is_refused_with_its_file_and_line() {
         ("keys = 5", "keys = 5\nmood = \"bad\""),
     ] {
         let sentence = refused(line, by);
-        let mistake = by.lines().last().expect("there is a line");
-        assert!(sentence.contains(&format!(": {mistake}: ")), "{mistake:?} is not in {sentence:?}");
+        let error = by.lines().last().expect("there is a line");
+        assert!(sentence.contains(&format!(": {error}: ")), "{error:?} is not in {sentence:?}");
     }
     assert!(refused("flaw = \"vs-volatile\"", "flaw = \"vs-volatil\"").contains("did you mean"));
     assert!(refused("flaw = \"vs-volatile\"", "reads = \"lease\"").contains("one way only"));
@@ -129,9 +129,9 @@ fn a_run_is_found_by_its_folder_its_name_and_as_the_latest() {
     let whole = run.path().to_str().expect("a temporary folder has a plain name").to_owned();
     let last = run.path().file_name().and_then(|name| name.to_str()).expect("a plain name");
     let name = format!("{}/{last}", case().test.name());
-    for said in [whole.as_str(), name.as_str(), "latest"] {
-        let found = store.find(said).unwrap_or_else(|| panic!("{said} was not found"));
-        assert_eq!(found.path().canonicalize().expect("it exists"), run.path(), "{said}");
+    for message in [whole.as_str(), name.as_str(), "latest"] {
+        let found = store.find(message).unwrap_or_else(|| panic!("{message} was not found"));
+        assert_eq!(found.path().canonicalize().expect("it exists"), run.path(), "{message}");
     }
     assert!(store.find("earliest").is_none());
 }

@@ -4,18 +4,18 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use contract::Recording;
-use record::quantity::Rate;
 use record::results::Results;
+use record::text::quantity::Rate;
 use serde_json::{Value, json};
+use trials::config::settings::Swarm;
+use trials::config::test::WorldKind;
+use trials::judge::run_log::RunLog;
 use trials::judge::{Checking, Recorded, analyze};
-use trials::progress::NoProgress;
-use trials::run_log::RunLog;
-use trials::settings::Swarm;
-use trials::test::WorldKind;
-use trials::trial::{Trial, TrialOptions};
-use trials::{Judgement, Registry, Settings};
+use trials::runner::progress::NoProgress;
+use trials::runner::sim::{SimRun, SimRunOptions};
+use trials::{AnalyzedRun, Registry, Settings};
 
-fn run(seed: u64) -> Judgement {
+fn run(seed: u64) -> AnalyzedRun {
     let settings = Settings {
         system: "vr".into(),
         workload: "register".to_owned(),
@@ -29,11 +29,11 @@ fn run(seed: u64) -> Judgement {
     };
     let template = settings.template(&Registry::builtin()).expect("they go together");
     let case = template.case(seed, 0).expect("it can be drawn");
-    Trial::run(&case, &TrialOptions::recording(Recording::Nothing), &mut NoProgress).judgement
+    SimRun::run(&case, &SimRunOptions::recording(Recording::Nothing), &mut NoProgress).judgement
 }
 
 /// The results of `run` with the `stored` log, unless that is refused.
-fn judged_again(run: &Judgement, stored: &Value) -> Option<Results> {
+fn judged_again(run: &AnalyzedRun, stored: &Value) -> Option<Results> {
     let log = RunLog::parse(&stored.to_string()).ok()?;
     let recorded = Recorded::Run { test: &run.case.test.named(), log: &log };
     Some(analyze(recorded, &run.record.history, &Checking::after_run(&AtomicBool::new(false))))

@@ -6,9 +6,9 @@ use std::io;
 use std::time::Duration;
 
 use contract::World;
-use contract::testimony::Departure;
+use contract::observations::UnexpectedExit;
 use histories::{Completion, Function, Invocation, Outcome, Process};
-use nemesis::{Action, Cluster, FaultId, Roster, Standing, Verification};
+use nemesis::{Action, Cluster, ClusterState, FaultId, Roster, Verification};
 use replication::NodeId;
 use serde_json::json;
 
@@ -36,14 +36,14 @@ pub(crate) struct Stage {
     due: BTreeMap<(Duration, usize), Completion>,
     answers: Answers,
     /// The roles of the nodes at a given time.
-    pub(crate) standings: Box<dyn Fn(Duration) -> Standing>,
+    pub(crate) standings: Box<dyn Fn(Duration) -> ClusterState>,
     pub(crate) roster: Roster,
     /// The time from which on the run is interrupted.
     pub(crate) interrupted_from: Option<Duration>,
     /// The faults whose verification fails, and at which check, counted from 1.
     pub(crate) unseen: BTreeSet<(u64, usize)>,
     /// Nodes that will exit by themselves.
-    pub(crate) leaving: Vec<Departure>,
+    pub(crate) leaving: Vec<UnexpectedExit>,
     /// The excuse of the system at the end.
     pub(crate) excuse: Option<String>,
     /// What happened, with the time.
@@ -128,8 +128,8 @@ impl World for Stage {
         self
     }
 
-    fn departures(&mut self) -> Vec<Departure> {
-        self.leaving.extract_if(.., |departure| departure.at <= self.now).collect()
+    fn departures(&mut self) -> Vec<UnexpectedExit> {
+        self.leaving.extract_if(.., |exit| exit.at <= self.now).collect()
     }
 
     fn interrupted(&self) -> bool {
@@ -146,7 +146,7 @@ impl Cluster for Stage {
         &self.roster
     }
 
-    fn standing(&mut self) -> Standing {
+    fn standing(&mut self) -> ClusterState {
         (self.standings)(self.now)
     }
 
@@ -183,12 +183,12 @@ pub(crate) fn roster(replicas: usize) -> Roster {
 }
 
 /// These replicas consider themselves primaries, and the `expendable` ones may be killed.
-pub(crate) fn standing(primaries: &[usize], expendable: &[usize]) -> Standing {
+pub(crate) fn standing(primaries: &[usize], expendable: &[usize]) -> ClusterState {
     let words = |number: &usize| (NodeId::replica(*number), "primary of view 7".to_owned());
-    Standing {
+    ClusterState {
         primaries: primaries.iter().map(words).collect(),
         expendable: expendable.iter().copied().map(NodeId::replica).collect(),
-        ..Standing::default()
+        ..ClusterState::default()
     }
 }
 

@@ -8,7 +8,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::mpsc;
 use std::time::Duration;
 
-use contract::{Clients, Copies, Lifetime, Pause};
+use contract::{Clients, Lifetime, Pause, ReplicaStates};
 use histories::{Completion, Invocation, Key, Outcome, Process};
 use replication::NodeId;
 use serde_json::Value;
@@ -22,19 +22,19 @@ use super::{POLL_INTERVAL, go_on_unless};
 /// A handle of the clients' thread. Dropping it ends the thread.
 #[derive(Debug)]
 pub struct ClientThread {
-    orders: UnboundedSender<Order>,
+    orders: UnboundedSender<ClientCommand>,
     _thread: RuntimeThread,
     completions: mpsc::Receiver<Completion>,
 }
 
 #[derive(Debug)]
-enum Order {
+enum ClientCommand {
     Invoke(Invocation),
     Retire(Process),
     Pause(Pause),
     VerifyPause(oneshot::Sender<Result<(), String>>),
     Rehearse(oneshot::Sender<Result<(), String>>),
-    ReadCopies { nodes: Vec<NodeId>, keys: Vec<Key>, done: oneshot::Sender<Option<Copies>> },
+    ReadCopies { nodes: Vec<NodeId>, keys: Vec<Key>, done: oneshot::Sender<Option<ReplicaStates>> },
 }
 
 impl ClientThread {
@@ -51,12 +51,12 @@ impl ClientThread {
 
     /// Hands `invocation` to the client of its process.
     pub fn invoke(&self, invocation: Invocation) {
-        self.order(Order::Invoke(invocation));
+        self.order(ClientCommand::Invoke(invocation));
     }
 
     /// Closes the client of `process`.
     pub fn retire(&self, process: Process) {
-        self.order(Order::Retire(process));
+        self.order(ClientCommand::Retire(process));
     }
 
     /// Waits at most `limit` for a completion, and returns all completions so far.
@@ -67,7 +67,7 @@ impl ClientThread {
 
     /// Lets the clients try their operations, as long as `may_go_on` has no error. The inner error says how a client failed.
     pub(super) fn rehearse(&self, may_go_on: impl Fn() -> io::Result<()>) -> io::Result<Result<(), String>> {
-        self.ask(Order::Rehearse, may_go_on)
+        self.ask(ClientCommand::Rehearse, may_go_on)
     }
 
     /// Reads `keys` from each of `nodes` separately. `None` if the system does not allow that, or the user ends the run.
@@ -76,29 +76,30 @@ impl ClientThread {
         nodes: &[NodeId],
         keys: &[Key],
         interrupted: &AtomicBool,
-    ) -> Option<Copies> {
-        let order = |done| Order::ReadCopies { nodes: nodes.to_vec(), keys: keys.to_vec(), done };
+    ) -> Option<ReplicaStates> {
+        let order = |done| ClientCommand::ReadCopies { nodes: nodes.to_vec(), keys: keys.to_vec(), done };
         self.ask(order, || go_on_unless(interrupted)).ok()?
     }
 
     /// Stops the clients that `pause` includes, and lets all others go on.
     pub(super) fn pause(&self, pause: Pause) {
-        self.order(Order::Pause(pause));
+        self.order(ClientCommand::Pause(pause));
     }
 
     /// Whether these clients are stopped. The error says what runs.
     pub(super) fn verify_pause(&self, interrupted: &AtomicBool) -> Result<(), String> {
-        self.ask(Order::VerifyPause, || go_on_unless(interrupted)).map_err(|_| "the run was interrupted")?
+        self.ask(ClientCommand::VerifyPause, || go_on_unless(interrupted))
+            .map_err(|_| "the run was interrupted")?
     }
 
-    fn order(&self, order: Order) {
+    fn order(&self, order: ClientCommand) {
         self.orders.send(order).expect("the clients' thread lives as long as its handle");
     }
 
     /// Gives an order, and waits for its result as long as `may_go_on` has no error.
     fn ask<T>(
         &self,
-        order: impl FnOnce(oneshot::Sender<T>) -> Order,
+        order: impl FnOnce(oneshot::Sender<T>) -> ClientCommand,
         may_go_on: impl Fn() -> io::Result<()>,
     ) -> io::Result<T> {
         let (done, mut result) = oneshot::channel();
@@ -116,7 +117,7 @@ impl ClientThread {
 
 async fn dispatch(
     clients: Box<dyn Clients>,
-    mut orders: UnboundedReceiver<Order>,
+    mut orders: UnboundedReceiver<ClientCommand>,
     done: mpsc::Sender<Completion>,
 ) {
     let clients: Rc<dyn Clients> = clients.into();
@@ -124,18 +125,20 @@ async fn dispatch(
     let (pauses, paused) = watch::channel(Pause::Nobody);
     while let Some(order) = orders.recv().await {
         match order {
-            Order::Retire(process) if clients.lifetime() == Lifetime::Process => drop(open.remove(&process)),
-            Order::Retire(_) => {}
-            Order::Pause(pause) => {
+            ClientCommand::Retire(process) if clients.lifetime() == Lifetime::Process => {
+                drop(open.remove(&process))
+            }
+            ClientCommand::Retire(_) => {}
+            ClientCommand::Pause(pause) => {
                 pauses.send_replace(pause);
                 clients.pause(pause);
             }
-            Order::VerifyPause(done) => drop(done.send(clients.verify_pause())),
-            Order::Rehearse(done) => reply(clients.rehearse(), done).await,
-            Order::ReadCopies { nodes, keys, done } => {
+            ClientCommand::VerifyPause(done) => drop(done.send(clients.verify_pause())),
+            ClientCommand::Rehearse(done) => reply(clients.rehearse(), done).await,
+            ClientCommand::ReadCopies { nodes, keys, done } => {
                 reply(read_copies(&*clients, &nodes, &keys), done).await
             }
-            Order::Invoke(invocation) => {
+            ClientCommand::Invoke(invocation) => {
                 let client = clients.lifetime().client_of(invocation.process);
                 let client =
                     open.entry(client).or_insert_with(|| run_client(client, &clients, &done, &paused));
@@ -157,8 +160,8 @@ async fn reply<T>(work: impl Future<Output = T>, mut done: oneshot::Sender<T>) {
 }
 
 /// Reads every node's own copy of `keys`, one node after another.
-async fn read_copies(clients: &dyn Clients, nodes: &[NodeId], keys: &[Key]) -> Option<Copies> {
-    let mut copies = Copies::default();
+async fn read_copies(clients: &dyn Clients, nodes: &[NodeId], keys: &[Key]) -> Option<ReplicaStates> {
+    let mut copies = ReplicaStates::default();
     for &node in nodes {
         let mut client = clients.open_alone(node)?;
         for key in keys {

@@ -10,19 +10,19 @@ use std::process::ExitStatus;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
-use contract::chance::{Purpose, stream};
 use contract::event_log::EventLog;
-use contract::examination::Shortage;
+use contract::log_checker::Shortage;
+use contract::observations::{self, UnexpectedExit};
+use contract::rng::{Purpose, stream};
 use contract::system::EVENT_LOG;
-use contract::testimony::{self, Departure};
-use contract::{Addresses, BrokenProgram, LogWitness, NodeProgram, Place, System, Witness};
+use contract::{Addresses, BrokenProgram, ClusterObserver, LogObserver, NodeConfig, NodeProgram, System};
 use nemesis::lab::{
-    Capture, Evidence, FileNotice, Impairment, Lab, LabConfig, LabError, NodeCommand, NodeExit, NodeState,
-    ProbeResult, ProcessorWaits, Use, plain,
+    Capture, CpuWaits, Evidence, FeatureUse, Impairment, Lab, LabConfig, LabError, NodeCommand, NodeExit,
+    NodeFileEvent, NodeState, ProbeResult, safe_open,
 };
 use nemesis::{
-    Action, Cluster, Disturbance, Event, Failure, FaultId, Limit, Limits, Link, Loss, Occurrence, Roster,
-    Shift, Standing, Trigger, Verification,
+    Action, Cluster, ClusterState, Disturbance, Event, Failure, FaultId, Limit, Limits, Link, Loss,
+    Occurrence, Roster, Shift, Trigger, Verification,
 };
 use rand::Rng;
 use replication::NodeId;
@@ -30,26 +30,26 @@ use replication::NodeId;
 use super::admin::AdminThread;
 use super::log_limit::LogLimit;
 use super::packets::impairment;
+use super::readiness::{Readiness, Starts};
 use super::shortages::Shortages;
-use super::starts::{Readiness, Starts};
 use super::{Clocks, Disks, POLL_INTERVAL, RealConfig, go_on_unless, machine_time};
 use crate::active_faults::LinkState;
-use crate::cluster::{self, Demands, Machine};
+use crate::cluster::{self, DesiredState, Machine};
 
 /// Every node listens on this port, at an address of its own.
 const PORT: u16 = 7000;
 
 /// How much of a log is searched for its last line.
-const LAST_BYTES: u64 = 64 << 10;
+const LOG_TAIL_BYTES: u64 = 64 << 10;
 
 /// How much of that line is shown.
-const LAST_CHARS: usize = 1_000;
+const LOG_TAIL_CHARS: usize = 1_000;
 
 /// A program may need this long to log that it could not have memory or open a file.
-const LOGS_WITHIN: Duration = Duration::from_secs(1);
+const LOG_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A program may need this long to end after it could not have memory or open a file.
-const ENDS_WITHIN: Duration = Duration::from_secs(5);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The processes of a real cluster, and the network between them.
 #[derive(Debug)]
@@ -60,16 +60,16 @@ pub(super) struct RealCluster {
     roster: Roster,
     pub(super) addresses: Addresses,
     commands: BTreeMap<NodeId, NodeCommand>,
-    pub(super) demands: Demands,
+    pub(super) demands: DesiredState,
     logs: BTreeMap<NodeId, EventLog>,
     /// What the nodes print. Read only while a fault waits for a line of it.
     outputs: Vec<(NodeId, EventLog)>,
-    witness: Box<dyn LogWitness>,
+    witness: Box<dyn LogObserver>,
     starts: Starts,
     /// What programs are about to do to files, until a fault could begin at that moment. They are held.
-    held: Vec<FileNotice>,
+    held: Vec<NodeFileEvent>,
     /// Those of which the nemesis was told last.
-    told: Vec<FileNotice>,
+    told: Vec<NodeFileEvent>,
     /// Nodes whose disks kept something at their last power loss that was not synced.
     kept: BTreeSet<NodeId>,
     /// When disks failed. Their nodes may end by themselves meanwhile.
@@ -117,7 +117,7 @@ impl RealCluster {
             is_external: system.is_external(),
             limited: BTreeMap::new(),
             exits: Vec::new(),
-            demands: Demands::default(),
+            demands: DesiredState::default(),
             outputs: Vec::new(),
             logs: nodes.iter().map(log).collect(),
             witness: system.witness(&roster),
@@ -156,8 +156,8 @@ impl RealCluster {
     /// What the machine lacks for this run, which works nevertheless.
     pub(super) fn replaced(&self) -> Option<String> {
         self.lab.replaced().map(|missing| match missing.part.needed_for() {
-            Use::Replaceable(other) => format!("{other}: {missing}"),
-            Use::Without(_) | Use::SomeFaults(_) | Use::Option(_) => missing.to_string(),
+            FeatureUse::Replaceable(other) => format!("{other}: {missing}"),
+            FeatureUse::Without(_) | FeatureUse::SomeFaults(_) | FeatureUse::Option(_) => missing.to_string(),
         })
     }
 
@@ -168,9 +168,9 @@ impl RealCluster {
     }
 
     /// How long the threads of each node and of the clients have waited for a processor.
-    pub(super) fn processor_waits(&self) -> BTreeMap<NodeId, ProcessorWaits> {
+    pub(super) fn processor_waits(&self) -> BTreeMap<NodeId, CpuWaits> {
         let nodes = self.roster.all_nodes().into_iter().map(|node| (node, self.lab.processor_waits(node)));
-        nodes.chain([(self.roster.clients, ProcessorWaits::of_this_process())]).collect()
+        nodes.chain([(self.roster.clients, CpuWaits::of_this_process())]).collect()
     }
 
     /// Starts the administrator's thread, if the members of `system` can change.
@@ -211,7 +211,7 @@ impl RealCluster {
     }
 
     /// Nodes whose process ended since the last call although the nemesis did not kill them. A program may end when its disk fails.
-    pub(super) fn departures(&mut self, at: Duration) -> Vec<Departure> {
+    pub(super) fn departures(&mut self, at: Duration) -> Vec<UnexpectedExit> {
         self.collect_exits();
         let exits = std::mem::take(&mut self.exits);
         if exits.is_empty() {
@@ -221,12 +221,15 @@ impl RealCluster {
         let is_short = std::mem::replace(&mut self.out_of_memory_kills, killed) < killed;
         let status = |status: Option<ExitStatus>| {
             if is_short && was_killed(status) {
-                testimony::Exit::OutOfMemory
+                observations::ExitReason::OutOfMemory
             } else {
-                testimony::Exit::ByItself(in_words(status))
+                observations::ExitReason::ByItself(in_words(status))
             }
         };
-        exits.into_iter().map(|exit| Departure { node: exit.node, status: status(exit.status), at }).collect()
+        exits
+            .into_iter()
+            .map(|exit| UnexpectedExit { node: exit.node, status: status(exit.status), at })
+            .collect()
     }
 
     /// Reads who has ended since the last call.
@@ -340,7 +343,7 @@ fn commands(
         let directory = config.folder.join(node.as_str());
         let data = directory.join("data");
         std::fs::create_dir_all(&data)?;
-        let place = Place {
+        let place = NodeConfig {
             addresses: addresses.clone(),
             reserve: roster.reserve.clone(),
             data,
@@ -358,7 +361,7 @@ fn commands(
 impl Machine for RealCluster {
     const KINDS: &'static [&'static str] = &[];
 
-    fn demands(&mut self) -> &mut Demands {
+    fn demands(&mut self) -> &mut DesiredState {
         &mut self.demands
     }
 
@@ -371,7 +374,7 @@ impl Machine for RealCluster {
         self.roster.all_nodes().into_iter().filter(is_up).collect()
     }
 
-    fn witness(&mut self) -> &dyn Witness {
+    fn witness(&mut self) -> &dyn ClusterObserver {
         self.read_logs();
         &*self.witness
     }
@@ -453,8 +456,8 @@ impl Machine for RealCluster {
             self.limited.insert(node, Duration::MAX);
             self.without_resources.begin(node, machine_time());
         } else if let Some(until) = self.limited.get_mut(&node).filter(|until| **until == Duration::MAX) {
-            *until = machine_time() + ENDS_WITHIN;
-            self.without_resources.end(node, machine_time() + LOGS_WITHIN);
+            *until = machine_time() + EXIT_TIMEOUT;
+            self.without_resources.end(node, machine_time() + LOG_TIMEOUT);
         }
         self.lab.set_limits(node, limits).map_err(io::Error::other)
     }
@@ -513,7 +516,7 @@ impl Cluster for RealCluster {
         &self.roster
     }
 
-    fn standing(&mut self) -> Standing {
+    fn standing(&mut self) -> ClusterState {
         cluster::standing(self)
     }
 
@@ -561,10 +564,10 @@ impl Cluster for RealCluster {
 
 /// The error of a crash at the end of the file at `path`, or else its last line that is not empty.
 fn last_line(path: &Path) -> Option<String> {
-    let text = plain::read_end(path, LAST_BYTES).ok()?;
+    let text = safe_open::read_end(path, LOG_TAIL_BYTES).ok()?;
     let text = String::from_utf8_lossy(&text);
     let last = text.lines().rev().map(str::trim).find(|line| !line.is_empty())?;
-    Some(contract::error_line(&text).unwrap_or_else(|| last.chars().take(LAST_CHARS).collect()))
+    Some(contract::error_line(&text).unwrap_or_else(|| last.chars().take(LOG_TAIL_CHARS).collect()))
 }
 
 /// Whether a process was ended by SIGKILL, or reports that its child was.

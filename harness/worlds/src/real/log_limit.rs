@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use nemesis::lab::{Lab, plain};
+use nemesis::lab::{Lab, safe_open};
 
 /// The limit of each log of a node, and of all logs of the clients together.
 const BYTES_MAX: u64 = 256 << 20;
@@ -77,7 +77,7 @@ fn shorten_together(directory: &Path, bytes_max: u64) -> Vec<PathBuf> {
 }
 
 fn empty(path: &Path) -> io::Result<()> {
-    let mut file = plain::open_with(path, OpenOptions::new().append(true))?;
+    let mut file = safe_open::open_with(path, OpenOptions::new().append(true))?;
     file.set_len(0)?;
     writeln!(file, "tribunal: this log was too long and was emptied")
 }

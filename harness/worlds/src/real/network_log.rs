@@ -46,13 +46,13 @@ struct Reader<'a> {
 }
 
 /// A message that begins in a packet.
-struct Found {
+struct DecodedMessage {
     kind: Cow<'static, str>,
     bytes: usize,
     body: Option<String>,
 }
 
-impl Found {
+impl DecodedMessage {
     const fn opaque(kind: Cow<'static, str>, bytes: usize) -> Self {
         Self { kind, bytes, body: None }
     }
@@ -88,7 +88,7 @@ impl NetworkLog {
             if times.iter().any(|time| time.contains(&t)) {
                 let Link { from, to } = packet.link;
                 let arrives = packet.arrived.map(|at| self.since_begin(at));
-                let message = |Found { kind, bytes, body }| Message {
+                let message = |DecodedMessage { kind, bytes, body }| Message {
                     t,
                     from,
                     to,
@@ -115,18 +115,19 @@ impl NetworkLog {
 
 impl Reader<'_> {
     /// The messages that begin in a packet.
-    fn read(&mut self, packet: &Packet<'_>) -> Vec<Found> {
+    fn read(&mut self, packet: &Packet<'_>) -> Vec<DecodedMessage> {
         let sliced = LaxSlicedPacket::from_ip(packet.bytes).ok().and_then(|sliced| sliced.transport);
         let missing = packet.length - packet.bytes.len();
         match sliced {
-            Some(TransportSlice::Tcp(tcp)) if tcp.payload().is_empty() => {
-                control(&tcp).map(|kind| Found::opaque(kind.into(), packet.length)).into_iter().collect()
-            }
+            Some(TransportSlice::Tcp(tcp)) if tcp.payload().is_empty() => control(&tcp)
+                .map(|kind| DecodedMessage::opaque(kind.into(), packet.length))
+                .into_iter()
+                .collect(),
             Some(TransportSlice::Tcp(tcp)) => self.read_stream(packet.link, &tcp, missing),
             // The lab's own tests of its links.
             Some(TransportSlice::Udp(udp)) if udp.destination_port() == PROBE_PORT => Vec::new(),
             Some(TransportSlice::Udp(udp)) => {
-                vec![Found::opaque(
+                vec![DecodedMessage::opaque(
                     by_port([udp.source_port(), udp.destination_port()]),
                     udp.payload().len() + missing,
                 )]
@@ -138,7 +139,7 @@ impl Reader<'_> {
     }
 
     /// `missing` is the number of bytes that were not recorded.
-    fn read_stream(&mut self, link: Link, tcp: &TcpSlice<'_>, missing: usize) -> Vec<Found> {
+    fn read_stream(&mut self, link: Link, tcp: &TcpSlice<'_>, missing: usize) -> Vec<DecodedMessage> {
         let (ports, begin) = ([tcp.source_port(), tcp.destination_port()], tcp.sequence_number());
         let (stream, length) = (Stream { link, ports }, tcp.payload().len() + missing);
         let mut at = self.last.get(&stream).map_or(0, |last| last.left_at(begin));
@@ -149,7 +150,7 @@ impl Reader<'_> {
         let mut found = Vec::new();
         while let Some(framed) = tcp.payload().get(at..).and_then(|rest| (self.framed)(rest)) {
             let bytes = framed.bytes;
-            found.push(Found {
+            found.push(DecodedMessage {
                 kind: self.kind(link, framed),
                 bytes,
                 body: (self.body)(&tcp.payload()[at..]),
@@ -159,7 +160,7 @@ impl Reader<'_> {
             at += bytes;
         }
         if found.is_empty() {
-            return vec![Found::opaque(by_port(ports), length)];
+            return vec![DecodedMessage::opaque(by_port(ports), length)];
         }
         found
     }

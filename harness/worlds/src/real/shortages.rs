@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use contract::examination::Shortage;
+use contract::log_checker::Shortage;
 use replication::NodeId;
 
 /// The shortages of one resource. Times are those of the machine's monotonic clock.

@@ -5,27 +5,27 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use contract::testimony::Starvation;
-use nemesis::lab::ProcessorWaits;
+use contract::observations::Starvation;
+use nemesis::lab::CpuWaits;
 use replication::NodeId;
 
 use super::cluster::RealCluster;
 
 /// Time between two looks at the kernel's counters.
-const LOOK_INTERVAL: Duration = Duration::from_millis(250);
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A thread that waits this long between two looks is late for its heartbeats. On an idle machine it waits for some milliseconds.
 const WAIT_MAX: Duration = Duration::from_millis(100);
 
 /// Reads from time to time how long each node has waited for a processor.
 #[derive(Debug)]
-pub(super) struct ProcessorWatch {
+pub(super) struct StarvationMonitor {
     looked: Duration,
-    waits: BTreeMap<NodeId, ProcessorWaits>,
+    waits: BTreeMap<NodeId, CpuWaits>,
     starvations: Vec<Starvation>,
 }
 
-impl ProcessorWatch {
+impl StarvationMonitor {
     /// Begins at the start of the load.
     pub(super) fn start(cluster: &RealCluster) -> Self {
         Self { looked: Duration::ZERO, waits: cluster.processor_waits(), starvations: Vec::new() }
@@ -33,7 +33,7 @@ impl ProcessorWatch {
 
     /// Looks again, if it is time.
     pub(super) fn look(&mut self, now: Duration, cluster: &RealCluster) {
-        if now < self.looked + LOOK_INTERVAL {
+        if now < self.looked + CHECK_INTERVAL {
             return;
         }
         let waits = cluster.processor_waits();

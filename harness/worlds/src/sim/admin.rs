@@ -9,7 +9,7 @@ use replication::{Conclusion, NodeId, Session, SessionEffect, SessionInput, Sess
 use super::packet::Packet;
 use super::timers::{Arming, Timers};
 use super::{Due, SimWorld};
-use crate::own::{OwnSystem, is_settled};
+use crate::builtin::{BuiltinSystem, is_settled};
 
 /// The process number under which it sends. No workload uses it.
 pub(super) const ADMIN: Process = Process(u64::MAX);
@@ -28,7 +28,7 @@ impl<S: Session> SimAdmin<S> {
     }
 }
 
-impl<P: OwnSystem> SimWorld<P> {
+impl<P: BuiltinSystem> SimWorld<P> {
     /// Sets the wanted members.
     pub(super) fn set_goal(&mut self, members: &BTreeSet<NodeId>) {
         if let (Some(admin), Some(members)) = (&mut self.admin, Members::of(members.iter().copied())) {

@@ -5,17 +5,17 @@ use std::collections::BTreeSet;
 use histories::{Completion, Invocation, Process};
 use replication::{NodeId, Replica, Session, SessionEffect, SessionInput};
 
-use super::alarm::Alarm;
+use super::client_timers::ClientTimers;
 use super::packet::Packet;
 use super::queue::Moment;
 use super::{Due, SimWorld};
-use crate::own::{OwnSystem, kv};
+use crate::builtin::{BuiltinSystem, kv};
 
 /// A client. All of them are on one host.
 #[derive(Debug)]
 pub(super) struct Client<S: Session> {
     session: S,
-    alarm: Alarm<S::Timer>,
+    alarm: ClientTimers<S::Timer>,
     /// Its current operation.
     pub(super) invocation: Option<Invocation>,
     /// The nodes to which it has a connection.
@@ -24,11 +24,11 @@ pub(super) struct Client<S: Session> {
 
 impl<S: Session> Client<S> {
     pub(super) const fn new(session: S) -> Self {
-        Self { session, alarm: Alarm::new(), invocation: None, connected: BTreeSet::new() }
+        Self { session, alarm: ClientTimers::new(), invocation: None, connected: BTreeSet::new() }
     }
 }
 
-impl<P: OwnSystem> SimWorld<P> {
+impl<P: BuiltinSystem> SimWorld<P> {
     pub(super) fn step_client(&mut self, process: Process, input: SessionInput<P::Session>) {
         let Some(client) = self.clients.get_mut(&process) else { return };
         let from = input.responder();

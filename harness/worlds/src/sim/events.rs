@@ -8,9 +8,9 @@ use replication::Effect;
 
 use super::host::{Dying, HostId};
 use super::{Due, SimWorld};
-use crate::own::OwnSystem;
+use crate::builtin::BuiltinSystem;
 
-impl<P: OwnSystem> SimWorld<P> {
+impl<P: BuiltinSystem> SimWorld<P> {
     /// Reports an event at a node. If a fault waits for it, the node is stopped, and this returns true.
     #[inline]
     pub(super) fn notice(&mut self, host_id: HostId, event: Event, detail: &str) -> bool {

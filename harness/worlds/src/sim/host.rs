@@ -10,9 +10,9 @@ use replication::{Effect, Incarnation, Input, NodeId, Replica};
 
 use super::clock::NodeClock;
 use super::disk::{Disk, Write};
+use super::livelock::LivelockDetector;
 use super::packet::length;
 use super::shortage::Shortage;
-use super::storm::Storm;
 use super::time_of_day::TimeOfDay;
 use super::timers::{Arming, Timers};
 
@@ -42,7 +42,7 @@ pub(super) struct Host<R: Replica> {
     /// What its disk does wrong.
     pub(super) failures: Vec<Failure>,
     pub(super) shortage: Shortage,
-    pub(super) storm: Storm,
+    pub(super) livelock: LivelockDetector,
     pub(super) time_of_day: TimeOfDay,
     /// The running node, unless it is down.
     pub(super) instance: Option<Instance<R>>,
@@ -87,9 +87,9 @@ pub(super) enum Arrival<R: Replica> {
 
 impl<R: Replica> Host<R> {
     pub(super) fn new(node: NodeId) -> Self {
-        let (failures, shortage, storm, time_of_day) = Default::default();
+        let (failures, shortage, livelock, time_of_day) = Default::default();
         let name = node.as_str().into();
-        Self { node, name, disk: Disk::new(), failures, shortage, storm, time_of_day, instance: None }
+        Self { node, name, disk: Disk::new(), failures, shortage, livelock, time_of_day, instance: None }
     }
 
     /// The records with which the node starts, unless their checksums show a wrong bit. A real server refuses to start then.

@@ -5,11 +5,11 @@ use std::fmt::Display;
 use std::io;
 use std::time::Duration;
 
-use contract::{Witness, World};
+use contract::{ClusterObserver, World};
 use nemesis::lab::NodeState;
 use nemesis::{
-    Action, Cluster, Disturbance, Failure, FaultId, Limit, Limits, Link, Loss, Occurrence, Roster, Shift,
-    Standing, Trigger, Verification,
+    Action, Cluster, ClusterState, Disturbance, Failure, FaultId, Limit, Limits, Link, Loss, Occurrence,
+    Roster, Shift, Trigger, Verification,
 };
 use rand::RngExt;
 use replication::NodeId;
@@ -19,19 +19,19 @@ use super::shortage::Shortage;
 use super::time_of_day::TimeOfDay;
 use super::{Due, SimWorld};
 use crate::active_faults::LinkState;
-use crate::cluster::{self, Demands, Machine};
-use crate::own::OwnSystem;
+use crate::builtin::BuiltinSystem;
+use crate::cluster::{self, DesiredState, Machine};
 
 /// If a node is to crash in the middle of a step but has none within this time, it crashes between steps.
-const STEP_WITHIN: Duration = Duration::from_millis(20);
+const STEP_TIMEOUT: Duration = Duration::from_millis(20);
 
 /// Largest number of effects of its last step that a crashing node still performs.
 const LAST_EFFECTS_MAX: usize = 4;
 
-impl<P: OwnSystem> Machine for SimWorld<P> {
+impl<P: BuiltinSystem> Machine for SimWorld<P> {
     const KINDS: &'static [&'static str] = P::KINDS;
 
-    fn demands(&mut self) -> &mut Demands {
+    fn demands(&mut self) -> &mut DesiredState {
         &mut self.demands
     }
 
@@ -44,7 +44,7 @@ impl<P: OwnSystem> Machine for SimWorld<P> {
         self.hosts.iter().filter(|host| host.state() != NodeState::Down).map(|host| host.node).collect()
     }
 
-    fn witness(&mut self) -> &dyn Witness {
+    fn witness(&mut self) -> &dyn ClusterObserver {
         &self.witness
     }
 
@@ -149,12 +149,12 @@ impl<P: OwnSystem> Machine for SimWorld<P> {
     }
 }
 
-impl<P: OwnSystem> Cluster for SimWorld<P> {
+impl<P: BuiltinSystem> Cluster for SimWorld<P> {
     fn roster(&self) -> &Roster {
         &self.roster
     }
 
-    fn standing(&mut self) -> Standing {
+    fn standing(&mut self) -> ClusterState {
         cluster::standing(self)
     }
 
@@ -179,7 +179,7 @@ impl<P: OwnSystem> Cluster for SimWorld<P> {
     }
 }
 
-impl<P: OwnSystem> SimWorld<P> {
+impl<P: BuiltinSystem> SimWorld<P> {
     fn change_host(&mut self, node: NodeId, change: impl FnOnce(&mut Host<P::Replica>)) -> io::Result<()> {
         if let Some(host) = self.hosts.iter_mut().find(|host| host.node == node) {
             change(host);
@@ -207,7 +207,7 @@ impl<P: OwnSystem> SimWorld<P> {
             return self.crash(host_id);
         };
         instance.dying = Some(dying);
-        let within_us = self.rng.random_range(0..=STEP_WITHIN.as_micros());
+        let within_us = self.rng.random_range(0..=STEP_TIMEOUT.as_micros());
         let at = self.now + Duration::from_micros(u64::try_from(within_us).unwrap_or(0));
         self.queue.schedule(at, Due::Crash { host_id, instance: instance.number });
     }

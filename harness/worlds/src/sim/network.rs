@@ -6,19 +6,20 @@
 //!
 //! Every link has random numbers of its own, so that another message on one link changes nothing on the others.
 
-mod line;
+mod channel;
+
 #[cfg(test)]
 mod tests;
 
 use std::collections::{BTreeMap, VecDeque};
 
 use contract::Conditions;
-use contract::examination::Traffic;
+use contract::log_checker::Traffic;
 use hashbrown::HashMap;
 use nemesis::{Disturbance, Fate, FaultId, Link, Release};
 use rustc_hash::FxBuildHasher;
 
-use self::line::{Line, Order, Transit};
+use self::channel::{Channel, Order, Transit};
 use super::clock::SimTime;
 
 /// Largest number of messages that wait on one link. Further messages are lost.
@@ -56,7 +57,7 @@ pub(super) struct Network<C> {
     conditions: Conditions,
     seed: u64,
     /// Only sums are taken of them, so their order cannot influence a run.
-    lines: HashMap<Link, Line, FxBuildHasher>,
+    lines: HashMap<Link, Channel, FxBuildHasher>,
     cuts: BTreeMap<Link, Cut<C>>,
     disturbances: BTreeMap<FaultId, ActiveDisturbance<C>>,
     /// Messages on slow links, in order.
@@ -294,9 +295,9 @@ impl<C: Payload> Network<C> {
         }
     }
 
-    fn line(&mut self, link: Link) -> &mut Line {
+    fn line(&mut self, link: Link) -> &mut Channel {
         let seed = self.seed;
-        self.lines.entry(link).or_insert_with(|| Line::new(seed, link))
+        self.lines.entry(link).or_insert_with(|| Channel::new(seed, link))
     }
 }
 

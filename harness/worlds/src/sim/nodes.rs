@@ -6,9 +6,9 @@ use std::time::Duration;
 use std::vec::Drain;
 
 use contract::message::RESPONSE;
+use contract::observations::{ExitReason, UnexpectedExit};
 use contract::oracle::Oracle;
-use contract::testimony::{Departure, Exit};
-use contract::{Observing, Recording, Witness};
+use contract::{ClusterObserver, EventObserver, Recording};
 use histories::Process;
 use nemesis::Event;
 use rand::{Rng, RngExt};
@@ -20,8 +20,8 @@ use super::disk::Write;
 use super::events::variant;
 use super::host::{Arrival, Dying, HostId, Instance, InstanceNumber};
 use super::packet::Packet;
-use super::{Due, SimWorld, storm};
-use crate::own::OwnSystem;
+use super::{Due, SimWorld, livelock};
+use crate::builtin::BuiltinSystem;
 
 /// An incarnation fits into a double, as in the real world.
 const INCARNATION_BITS: u32 = 53;
@@ -36,7 +36,7 @@ pub fn is_in_step() -> bool {
     IS_IN_STEP.get()
 }
 
-impl<P: OwnSystem> SimWorld<P> {
+impl<P: BuiltinSystem> SimWorld<P> {
     pub(super) fn start_node(&mut self, host_id: HostId) {
         let Some(records) = self.hosts[host_id.0].read_records() else { return };
         self.instances += 1;
@@ -96,8 +96,8 @@ impl<P: OwnSystem> SimWorld<P> {
         }
         let mut outbox = std::mem::take(&mut self.outbox);
         let effects = outbox.drain();
-        if host.storm.rages(self.now, effects.len()) {
-            return self.exit(host_id, storm::REASON.to_owned());
+        if host.livelock.is_livelocked(self.now, effects.len()) {
+            return self.exit(host_id, livelock::REASON.to_owned());
         }
         self.begin_effects(host_id, effects);
         self.outbox = outbox;
@@ -238,7 +238,7 @@ impl<P: OwnSystem> SimWorld<P> {
     fn exit(&mut self, host_id: HostId, status: String) {
         self.outbox = Outbox::new();
         let (node, at) = (self.hosts[host_id.0].node, self.now.since(self.start));
-        self.departures.push(Departure { node, status: Exit::ByItself(status), at });
+        self.departures.push(UnexpectedExit { node, status: ExitReason::ByItself(status), at });
         self.crash(host_id);
     }
 }

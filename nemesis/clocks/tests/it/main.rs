@@ -48,16 +48,16 @@ fn main() -> ExitCode {
 /// Starts a program with this clock, and ends as it ends.
 fn keep(clock: &str, program: &mut Command) -> ExitCode {
     let clock = Clock::inherited(clock.parse().unwrap()).unwrap();
-    let keeper = match clocks::spawn(&clock, program) {
-        Ok(keeper) => keeper,
+    let tracer = match clocks::spawn(&clock, program) {
+        Ok(tracer) => tracer,
         Err(error) => {
             eprintln!("{error}");
             return ExitCode::from(NOT_EXECUTED);
         }
     };
-    ExitCode::from(match waitpid(keeper, None).unwrap() {
+    ExitCode::from(match waitpid(tracer, None).unwrap() {
         WaitStatus::Exited(_, code) => u8::try_from(code).unwrap(),
-        WaitStatus::Signaled(_, signal, _) => clocks::end_like(ExitStatus::from_raw(signal as i32)),
+        WaitStatus::Signaled(_, signal, _) => clocks::exit_like(ExitStatus::from_raw(signal as i32)),
         other => panic!("the keeper has not ended: {other:?}"),
     })
 }

@@ -50,17 +50,17 @@ fn a_missing_program_fails(user: User) {
 fn a_signal_reaches_the_program(user: User) {
     let clock = Clock::new().unwrap();
     let script = "trap 'echo caught; exit 3' USR1; echo $$; while :; do date >/dev/null; done";
-    let (mut keeper, program, mut lines) = start(user, &clock, &shell(script));
+    let (mut tracer, program, mut lines) = start(user, &clock, &shell(script));
     kill(program, Signal::SIGUSR1).unwrap();
     assert_eq!(lines.next().unwrap(), "caught");
-    assert_eq!(keeper.wait().unwrap().code(), Some(3));
+    assert_eq!(tracer.wait().unwrap().code(), Some(3));
 }
 
 /// A shell starts one program after the other while it is stopped and continued. A stopped shell starts none.
 fn starting_can_be_stopped(user: User) {
     let clock = Clock::new().unwrap();
     let script = "echo $$; while :; do date >/dev/null; done";
-    let (mut keeper, program, _lines) = start(user, &clock, &shell(script));
+    let (mut tracer, program, _lines) = start(user, &clock, &shell(script));
     for _ in 0..20 {
         let before = clock.started();
         await_that("programs are started", || clock.started() > before + 3);
@@ -70,17 +70,17 @@ fn starting_can_be_stopped(user: User) {
         await_that("the shell is continued", || state(program) != Some('T'));
     }
     kill(program, Signal::SIGKILL).unwrap();
-    assert_eq!(keeper.wait().unwrap().signal(), Some(libc::SIGKILL));
+    assert_eq!(tracer.wait().unwrap().signal(), Some(libc::SIGKILL));
     assert_eq!(clock.missed(), 0);
 }
 
 /// Starts a program whose first line is its process id.
 fn start(user: User, clock: &Clock, program: &Command) -> (Child, Pid, impl Iterator<Item = String> + use<>) {
     let start = |command: &mut Command| command.stdout(Stdio::piped()).spawn();
-    let mut keeper = user.with_clock(clock, program, start).unwrap();
-    let mut lines = BufReader::new(keeper.stdout.take().unwrap()).lines().map(Result::unwrap);
+    let mut tracer = user.with_clock(clock, program, start).unwrap();
+    let mut lines = BufReader::new(tracer.stdout.take().unwrap()).lines().map(Result::unwrap);
     let program = lines.next().unwrap().parse().unwrap();
-    (keeper, Pid::from_raw(program), lines)
+    (tracer, Pid::from_raw(program), lines)
 }
 
 fn state(process: Pid) -> Option<char> {

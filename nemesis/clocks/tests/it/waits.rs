@@ -44,12 +44,12 @@ fn a_jump_ends_a_wait(user: User) {
     compile(Command::new("cc").arg("-o").arg(&program).arg(sources().join("hour.c")).args(["-pthread"]));
     let clock = Clock::new().unwrap();
     let start = |command: &mut Command| command.stdout(Stdio::piped()).spawn();
-    let mut keeper = user.with_clock(&clock, &Command::new(&program), start).unwrap();
-    let mut lines = BufReader::new(keeper.stdout.take().unwrap()).lines().map(Result::unwrap);
+    let mut tracer = user.with_clock(&clock, &Command::new(&program), start).unwrap();
+    let mut lines = BufReader::new(tracer.stdout.take().unwrap()).lines().map(Result::unwrap);
     for hours in 1..=4 {
         assert_eq!(lines.next().unwrap(), "waiting");
         clock.set(Shift::Ahead(Ahead::by(hours * Duration::from_secs(3660))));
         assert_eq!(lines.next().unwrap(), "an hour has passed");
     }
-    assert!(keeper.wait().unwrap().success());
+    assert!(tracer.wait().unwrap().success());
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
 
-use super::{Body, FileId, Place, Volume};
+use super::{Body, DirEntry, FileId, Volume};
 
 /// So many changes of entries wait for a sync at most. Then the first reaches the disk, as a file system does it after some time.
 const PENDING_MAX: usize = 4096;
@@ -35,7 +35,7 @@ pub(super) struct Slot {
 impl Volume {
     /// Forgets a file that was made and is removed before the disk knew of it. Otherwise a program with many short-lived files would fill
     /// the memory. Returns whether that was so.
-    pub(super) fn undo_making(&mut self, place: Place<'_>, file: FileId) -> bool {
+    pub(super) fn undo_making(&mut self, place: DirEntry<'_>, file: FileId) -> bool {
         let concerns = |change: &Change| {
             let is_slot =
                 |slot: &Slot| slot.folder == file || (slot.folder == place.folder && slot.name == place.name);
@@ -91,7 +91,7 @@ impl Volume {
 
     pub(super) fn settle_first(&mut self) {
         let first = self.pending.remove(0);
-        self.write_down(&first);
+        self.flush(&first);
     }
 
     /// The changes that `concerns` names reach the disk, and all that they need.
@@ -111,11 +111,11 @@ impl Volume {
         let pending = std::mem::take(&mut self.pending).into_iter().enumerate();
         let (settled, left): (Vec<_>, Vec<_>) = pending.partition(|(index, _)| due.contains(index));
         self.pending = left.into_iter().map(|(_, change)| change).collect();
-        settled.iter().for_each(|(_, change)| self.write_down(change));
+        settled.iter().for_each(|(_, change)| self.flush(change));
     }
 
     /// A change reaches the disk.
-    pub(super) fn write_down(&mut self, change: &Change) {
+    pub(super) fn flush(&mut self, change: &Change) {
         for Slot { folder, name, file } in &change.slots {
             let Ok(folder) = self.folder_mut(*folder) else { continue };
             let before = match file {
@@ -156,6 +156,6 @@ impl<'a> Needed<'a> {
 }
 
 /// The entry at `place`, after it names `file`.
-pub(super) fn slot(place: Place<'_>, file: Option<FileId>) -> Slot {
+pub(super) fn slot(place: DirEntry<'_>, file: Option<FileId>) -> Slot {
     Slot { folder: place.folder, name: place.name.to_owned(), file }
 }

@@ -3,7 +3,7 @@
 use std::ffi::OsStr;
 use std::time::SystemTime;
 
-use disks::{Attributes, FileId, New, Owner, PAGE_BYTES, Place, ROOT, Sync, Taken, Volume};
+use disks::{Attributes, DirEntry, FileId, NewFile, Owner, PAGE_BYTES, ROOT, RenameMode, Sync, Volume};
 
 use crate::specification::{Content, ENTRIES, Entry, FOLDERS, Specification, Step, Tree, WAYS, Way, steps};
 
@@ -26,14 +26,14 @@ impl Machine {
     fn new() -> Self {
         let attributes = Attributes::new(0o755, Owner { user: 1, group: 1 }, SystemTime::UNIX_EPOCH);
         let mut volume = Volume::new(attributes.clone(), 1 << 30);
-        let folder = Place { folder: ROOT, name: OsStr::new(FOLDERS[0].name) };
-        let folder = volume.make(folder, New::Folder, attributes).unwrap();
+        let folder = DirEntry { folder: ROOT, name: OsStr::new(FOLDERS[0].name) };
+        let folder = volume.make(folder, NewFile::Folder, attributes).unwrap();
         volume.sync_all();
         Self { volume, folders: [ROOT, folder] }
     }
 
-    fn place(&self, entry: Entry) -> Place<'static> {
-        Place { folder: self.folders[entry.folder], name: OsStr::new(entry.name) }
+    fn place(&self, entry: Entry) -> DirEntry<'static> {
+        DirEntry { folder: self.folders[entry.folder], name: OsStr::new(entry.name) }
     }
 
     fn file(&self, entry: Entry) -> FileId {
@@ -44,9 +44,10 @@ impl Machine {
         let now = SystemTime::UNIX_EPOCH;
         let owner = Owner { user: 1, group: 1 };
         let done = match step {
-            Step::Create(entry) => {
-                self.volume.make(self.place(entry), New::File, Attributes::new(0o644, owner, now)).map(drop)
-            }
+            Step::Create(entry) => self
+                .volume
+                .make(self.place(entry), NewFile::File, Attributes::new(0o644, owner, now))
+                .map(drop),
             Step::Append(entry, way) => {
                 let file = self.file(entry);
                 let end = self.volume.length(file).unwrap();
@@ -59,7 +60,9 @@ impl Machine {
                 attributes.extended.insert("user.mark".into(), Vec::new());
             }),
             Step::Link(from, to) => self.volume.link(self.file(from), self.place(to)),
-            Step::Rename(from, to) => self.volume.rename(self.place(from), self.place(to), Taken::Replace),
+            Step::Rename(from, to) => {
+                self.volume.rename(self.place(from), self.place(to), RenameMode::Replace)
+            }
             Step::Unlink(entry) => self.volume.unlink(self.place(entry)),
             Step::Sync(entry) => self.volume.sync(self.file(entry), Sync::Everything),
             Step::SyncData(entry) => self.volume.sync(self.file(entry), Sync::Data),
@@ -68,7 +71,7 @@ impl Machine {
                 let [from, to] = FOLDERS.map(|entry| self.place(entry));
                 let is_moved = self.volume.find(from).is_err();
                 let (from, to) = if is_moved { (to, from) } else { (from, to) };
-                self.volume.rename(from, to, Taken::Replace)
+                self.volume.rename(from, to, RenameMode::Replace)
             }
         };
         assert_eq!(done, Ok(()), "{step:?}");

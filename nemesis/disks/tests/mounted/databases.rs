@@ -52,9 +52,9 @@ fn rows_after_power_loss(mode: &str, syncs: &str) -> String {
     let mut writer = Command::new("python3");
     writer.args(["-c", WRITER]).arg(&path).args([mode, syncs]).stdin(Stdio::piped()).stdout(Stdio::piped());
     let mut writer = writer.spawn().expect("python3 was there a moment ago");
-    let mut said = String::new();
-    BufReader::new(writer.stdout.take().expect("it is piped")).read_line(&mut said).expect("it is text");
-    assert_eq!(said, "committed\n");
+    let mut message = String::new();
+    BufReader::new(writer.stdout.take().expect("it is piped")).read_line(&mut message).expect("it is text");
+    assert_eq!(message, "committed\n");
     writer.kill().expect("it waits");
     writer.wait().expect("it was killed");
     machine.lose_power();

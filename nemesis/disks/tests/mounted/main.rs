@@ -12,7 +12,7 @@ use std::process::{Command, ExitCode};
 use std::time::{Duration, Instant};
 use std::{env, fs, io};
 
-use disks::{Deed, Disk, Evidence, Failure, Filter, Loss};
+use disks::{Disk, Evidence, Failure, FileOp, Filter, Loss};
 use libtest_mimic::{Arguments, Trial};
 use nix::mount::mount;
 use nix::sys::stat::{Mode, SFlag, mknod};
@@ -393,8 +393,8 @@ fn a_slow_sync_can_be_given_up() {
 struct SyncsOfLogs;
 
 impl Filter for SyncsOfLogs {
-    fn selects(&self, deed: Deed, name: &str) -> bool {
-        deed == Deed::Sync && name.ends_with(".wal")
+    fn selects(&self, op: FileOp, name: &str) -> bool {
+        op == FileOp::Sync && name.ends_with(".wal")
     }
 }
 
@@ -408,8 +408,8 @@ fn a_program_is_held_at_the_moment_for_which_its_owner_waits() {
         fs::write(&path, "new").unwrap();
         fs::File::open(&path).and_then(|file| file.sync_all())
     });
-    let notice = std::iter::repeat_with(|| machine.disk.notices().pop()).flatten().next().unwrap();
-    assert_eq!((notice.number, notice.deed, notice.name.as_str()), (1, Deed::Sync, "b.wal"));
+    let event = std::iter::repeat_with(|| machine.disk.notices().pop()).flatten().next().unwrap();
+    assert_eq!((event.number, event.deed, event.name.as_str()), (1, FileOp::Sync, "b.wal"));
     machine.lose_power();
     assert!(program.join().unwrap().is_err(), "the power failed before the sync");
     assert_eq!(fs::read(machine.path("b.wal")).unwrap(), b"old");

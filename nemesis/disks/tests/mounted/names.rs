@@ -75,7 +75,7 @@ fn look(folder: &Path) -> BTreeMap<PathBuf, Sight> {
         if metadata.is_dir() {
             open.extend(fs::read_dir(&path).unwrap().map(|entry| entry.unwrap().path()));
         }
-        let sight = Sight {
+        let visibility = Sight {
             mode: metadata.mode(),
             names: metadata.nlink(),
             // Every file system has its own size of folders.
@@ -84,12 +84,12 @@ fn look(folder: &Path) -> BTreeMap<PathBuf, Sight> {
             is_written: (metadata.is_dir() || metadata.is_file())
                 && metadata.modified().unwrap() != long_ago(),
         };
-        if sight.is_written {
+        if visibility.is_written {
             File::open(&path)
                 .and_then(|file| file.set_times(FileTimes::new().set_modified(long_ago())))
                 .unwrap();
         }
-        seen.insert(path.strip_prefix(folder).unwrap().to_owned(), sight);
+        seen.insert(path.strip_prefix(folder).unwrap().to_owned(), visibility);
     }
     seen
 }

@@ -7,9 +7,9 @@ use replication::NodeId;
 use super::{SEEDS, episode, node, nodes, plan, resolve, standing};
 use crate::action::{Action, Plan};
 use crate::change::{Change, MEMBERS_MIN};
+use crate::cluster_state::ClusterState;
 use crate::fault::{Fault, Reconfiguration};
 use crate::roster::Roster;
-use crate::standing::Standing;
 use crate::target::Target;
 
 /// A roster with this many replicas, and two nodes in reserve.
@@ -24,8 +24,8 @@ fn roster(replicas: usize) -> Roster {
 }
 
 /// A group with these members, the first of which is primary.
-fn group(members: &[&str]) -> Standing {
-    Standing { members: nodes(members), ..standing(&members[..1], members) }
+fn group(members: &[&str]) -> ClusterState {
+    ClusterState { members: nodes(members), ..standing(&members[..1], members) }
 }
 
 fn change(
@@ -33,9 +33,9 @@ fn change(
     target: Target,
     seed: u64,
     roster: &Roster,
-    standing: &Standing,
+    state: &ClusterState,
 ) -> Change {
-    match plan(Fault::Membership(reconfiguration), target, seed, roster, standing) {
+    match plan(Fault::Membership(reconfiguration), target, seed, roster, state) {
         Plan { action: Action::Change(change), nodes, .. } => {
             assert_eq!(nodes, change.nodes());
             change
@@ -44,8 +44,13 @@ fn change(
     }
 }
 
-fn skipped(reconfiguration: Reconfiguration, target: Target, roster: &Roster, standing: &Standing) -> String {
-    resolve(&episode(Fault::Membership(reconfiguration), target, 1), roster, standing).unwrap_err()
+fn skipped(
+    reconfiguration: Reconfiguration,
+    target: Target,
+    roster: &Roster,
+    state: &ClusterState,
+) -> String {
+    resolve(&episode(Fault::Membership(reconfiguration), target, 1), roster, state).unwrap_err()
 }
 
 #[test]

@@ -4,14 +4,14 @@ use strum::VariantArray;
 
 use super::{SEEDS, node, plan, roster, standing};
 use crate::action::Action;
+use crate::cluster_state::ClusterState;
 use crate::disturbance::{Disturbance, Fate};
 use crate::fault::{Fault, PacketFault};
 use crate::link::Link;
-use crate::standing::Standing;
 use crate::target::Target;
 
-fn disturbance(fault: PacketFault, target: Target, seed: u64, standing: &Standing) -> Disturbance {
-    match plan(Fault::Packet(fault), target, seed, &roster(4), standing).action {
+fn disturbance(fault: PacketFault, target: Target, seed: u64, state: &ClusterState) -> Disturbance {
+    match plan(Fault::Packet(fault), target, seed, &roster(4), state).action {
         Action::Disturb(disturbance) => disturbance,
         other => panic!("a packet fault disturbs: {other:?}"),
     }
@@ -23,7 +23,7 @@ fn touches(link: &Link, name: &str) -> bool {
 
 #[test]
 fn a_disturbance_affects_only_links_of_its_target_and_sometimes_one_kind_of_message() {
-    let standing = Standing { kinds: vec!["Ping", "Forward"], ..standing(&["n2"], &[]) };
+    let standing = ClusterState { kinds: vec!["Ping", "Forward"], ..standing(&["n2"], &[]) };
     let mut kinds = BTreeSet::new();
     for fault in PacketFault::VARIANTS.iter().copied() {
         for seed in 0..SEEDS {
@@ -39,7 +39,7 @@ fn a_disturbance_affects_only_links_of_its_target_and_sometimes_one_kind_of_mess
 #[test]
 fn lost_replies_go_to_clients_only() {
     for seed in 0..SEEDS {
-        let disturbance = disturbance(PacketFault::ReplyLoss, Target::One, seed, &Standing::default());
+        let disturbance = disturbance(PacketFault::ReplyLoss, Target::One, seed, &ClusterState::default());
         assert!(matches!(disturbance.fate, Fate::Lost { .. }));
         assert!(disturbance.links.iter().all(|link| link.to == node("clients")));
     }
@@ -50,7 +50,7 @@ fn a_disturbance_affects_one_link_or_one_direction_or_both() {
     let widths: BTreeSet<usize> = (0..SEEDS)
         .map(|seed| {
             let target = Target::Named(vec![node("n1")]);
-            disturbance(PacketFault::Loss, target, seed, &Standing::default()).links.len()
+            disturbance(PacketFault::Loss, target, seed, &ClusterState::default()).links.len()
         })
         .collect();
     assert_eq!(widths, BTreeSet::from([1, 4, 8]), "one link, one way, both ways");
@@ -73,10 +73,10 @@ fn a_disturbance_affects_only_its_links_and_kinds() {
 
 #[test]
 fn a_flapping_link_fails_in_both_directions_for_all_messages() {
-    let standing = Standing { kinds: vec!["Ping", "Forward"], ..Standing::default() };
+    let state = ClusterState { kinds: vec!["Ping", "Forward"], ..ClusterState::default() };
     for seed in 0..SEEDS {
         let Disturbance { links, kinds, fate } =
-            disturbance(PacketFault::Flapping, Target::One, seed, &standing);
+            disturbance(PacketFault::Flapping, Target::One, seed, &state);
         assert!(kinds.is_empty() && matches!(fate, Fate::Interrupted { ms: 100..=1_000 }));
         let back = |link: &Link| links.contains(&Link { from: link.to, to: link.from });
         assert!(links.iter().all(back), "{links:?}");

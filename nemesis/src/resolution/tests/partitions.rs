@@ -7,17 +7,17 @@ use strum::VariantArray;
 
 use super::{SEEDS, SIZES, episode, node, nodes, plan, resolve, roster, standing};
 use crate::action::{Action, Plan};
+use crate::cluster_state::ClusterState;
 use crate::fault::{Fault, Shape};
 use crate::link::Link;
 use crate::roster::Roster;
-use crate::standing::Standing;
 use crate::target::{Target, majority, minority_third};
 
 /// Checks the cut links and the target nodes for every size and many seeds.
-fn each_cut(shape: Shape, target: &Target, standing: &Standing, mut check: impl FnMut(&Roster, &Partition)) {
+fn each_cut(shape: Shape, target: &Target, state: &ClusterState, mut check: impl FnMut(&Roster, &Partition)) {
     for (size, seed) in SIZES.into_iter().flat_map(|size| (0..SEEDS).map(move |seed| (size, seed))) {
         let roster = roster(size);
-        match resolve(&episode(Fault::Partition(shape), target.clone(), seed), &roster, standing) {
+        match resolve(&episode(Fault::Partition(shape), target.clone(), seed), &roster, state) {
             Ok(Plan { action: Action::Cut(links), nodes, .. }) => check(&roster, &Partition { links, nodes }),
             other => panic!("{shape:?} among {size}: {other:?}"),
         }
@@ -46,7 +46,7 @@ impl Partition {
 #[test]
 fn one_cuts_a_random_member_or_service_off_from_all_others() {
     let mut met = BTreeSet::new();
-    each_cut(Shape::One, &Target::One, &Standing::default(), |roster, cut| {
+    each_cut(Shape::One, &Target::One, &ClusterState::default(), |roster, cut| {
         let alone = *cut.nodes.first().unwrap();
         let others = roster.members().len() - 1;
         assert_eq!((cut.nodes.len(), cut.links.len()), (1, 2 * others));
@@ -72,7 +72,7 @@ fn with_the_target_backups_one_backup_is_cut_off_and_never_the_primary_or_a_serv
 
 #[test]
 fn halves_are_halves_and_hear_nothing_of_each_other() {
-    each_cut(Shape::Majority, &Target::Majority, &Standing::default(), |roster, cut| {
+    each_cut(Shape::Majority, &Target::Majority, &ClusterState::default(), |roster, cut| {
         let members = roster.members();
         assert_eq!(cut.nodes.len(), members.len().div_ceil(2));
         for (from, to) in members.iter().flat_map(|from| members.iter().map(move |to| (*from, *to))) {
@@ -88,7 +88,7 @@ fn a_minority_third_is_fewer_than_a_third_and_at_least_one() {
     for (size, seed) in [4, 5, 7].into_iter().flat_map(|size| (0..SEEDS).map(move |seed| (size, seed))) {
         let fault = Fault::Partition(Shape::MinorityThird);
         let Plan { nodes, action: Action::Cut(links), .. } =
-            plan(fault, Target::MinorityThird, seed, &roster(size), &Standing::default())
+            plan(fault, Target::MinorityThird, seed, &roster(size), &ClusterState::default())
         else {
             panic!("a partition cuts");
         };
@@ -98,14 +98,14 @@ fn a_minority_third_is_fewer_than_a_third_and_at_least_one() {
     let of_three = resolve(
         &episode(Fault::Partition(Shape::MinorityThird), Target::MinorityThird, 1),
         &roster(3),
-        &Standing::default(),
+        &ClusterState::default(),
     );
     assert_eq!(of_three, Err("partition.minority-third needs 4 nodes; this system has 3".to_owned()));
 }
 
 #[test]
 fn in_a_ring_every_member_hears_a_majority_and_no_two_the_same() {
-    each_cut(Shape::MajoritiesRing, &Target::All, &Standing::default(), |roster, cut| {
+    each_cut(Shape::MajoritiesRing, &Target::All, &ClusterState::default(), |roster, cut| {
         let members = roster.members();
         let heard: BTreeSet<_> = members.iter().map(|node| cut.hears(*node, &members)).collect();
         assert_eq!(heard.len(), members.len());
@@ -128,11 +128,11 @@ fn over_a_bridge_one_member_hears_both_sides() {
 
 #[test]
 fn one_way_is_really_one_way() {
-    each_cut(Shape::OneWayIn, &Target::One, &Standing::default(), |roster, cut| {
+    each_cut(Shape::OneWayIn, &Target::One, &ClusterState::default(), |roster, cut| {
         assert!(cut.links.iter().all(|link| cut.nodes.contains(&link.to)));
         assert_eq!(cut.links.len(), roster.members().len() - 1);
     });
-    each_cut(Shape::OneWayOut, &Target::One, &Standing::default(), |roster, cut| {
+    each_cut(Shape::OneWayOut, &Target::One, &ClusterState::default(), |roster, cut| {
         assert!(cut.links.iter().all(|link| cut.nodes.contains(&link.from)));
         assert_eq!(cut.links.len(), roster.members().len() - 1);
     });
@@ -149,7 +149,7 @@ fn a_single_link_is_one_direction_and_a_primary_may_be_at_either_end() {
     });
     assert_eq!(as_sender, BTreeSet::from([false, true]));
     let named = Target::Named(vec![node("n2"), node("n1")]);
-    each_cut(Shape::SingleLink, &named, &Standing::default(), |_, cut| {
+    each_cut(Shape::SingleLink, &named, &ClusterState::default(), |_, cut| {
         assert_eq!(cut.links, BTreeSet::from([Link { from: node("n2"), to: node("n1") }]));
     });
 }

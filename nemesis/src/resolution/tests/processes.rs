@@ -6,13 +6,13 @@ use replication::NodeId;
 
 use super::{SEEDS, SIZES, episode, node, nodes, plan, resolve, roster, standing};
 use crate::action::{Action, Plan};
+use crate::cluster_state::ClusterState;
 use crate::fault::Fault;
 use crate::roster::Roster;
-use crate::standing::Standing;
 use crate::target::Target;
 
-fn killed(target: &Target, seed: u64, roster: &Roster, standing: &Standing) -> BTreeSet<NodeId> {
-    match resolve(&episode(Fault::Kill, target.clone(), seed), roster, standing) {
+fn killed(target: &Target, seed: u64, roster: &Roster, state: &ClusterState) -> BTreeSet<NodeId> {
+    match resolve(&episode(Fault::Kill, target.clone(), seed), roster, state) {
         Ok(Plan { action: Action::Kill(nodes), .. }) => nodes,
         Ok(other) => panic!("a kill kills: {other:?}"),
         Err(_) => BTreeSet::new(),
@@ -27,7 +27,7 @@ fn a_kill_hits_its_whole_target_if_data_is_on_disk() {
     assert_eq!(killed(&Target::Primaries, 1, &roster, &standing), nodes(&["n1"]));
     assert_eq!(killed(&Target::Backups, 1, &roster, &standing), nodes(&["n2", "n3", "n4", "n5"]));
     assert_eq!(killed(&Target::Services, 1, &roster, &standing), nodes(&["vs"]));
-    let nobody = resolve(&episode(Fault::Kill, Target::Backups, 1), &roster, &Standing::default());
+    let nobody = resolve(&episode(Fault::Kill, Target::Backups, 1), &roster, &ClusterState::default());
     assert_eq!(nobody, Err("no node considered itself primary".to_owned()));
 }
 
@@ -35,7 +35,7 @@ fn a_kill_hits_its_whole_target_if_data_is_on_disk() {
 fn a_kill_leaves_one_copy_of_data_that_is_only_in_memory() {
     let targets = [Target::One, Target::Minority, Target::Majority, Target::Primaries, Target::All];
     for copies in [&["n1"][..], &["n1", "n3"]] {
-        let standing = Standing { copies: nodes(copies), ..standing(&["n1"], &[]) };
+        let standing = ClusterState { copies: nodes(copies), ..standing(&["n1"], &[]) };
         for (target, size) in targets.iter().flat_map(|target| SIZES.map(|size| (target, size))) {
             for seed in 0..SEEDS {
                 let killed = killed(target, seed, &roster(size), &standing);
@@ -43,7 +43,7 @@ fn a_kill_leaves_one_copy_of_data_that_is_only_in_memory() {
             }
         }
     }
-    let alone = Standing { copies: nodes(&["n1"]), ..standing(&["n1"], &[]) };
+    let alone = ClusterState { copies: nodes(&["n1"]), ..standing(&["n1"], &[]) };
     assert_eq!(
         resolve(&episode(Fault::Kill, Target::Primaries, 1), &roster(4), &alone),
         Err("n1 was primary of view 3; n1 holds the only copy of the data".to_owned())
@@ -53,12 +53,12 @@ fn a_kill_leaves_one_copy_of_data_that_is_only_in_memory() {
 #[test]
 fn only_the_fault_kill_spares_the_last_copy_and_only_if_no_nodes_are_named() {
     let named = Target::Named(vec![node("n1"), node("vs")]);
-    let standing = Standing { copies: nodes(&["n1"]), ..Standing::default() };
-    assert_eq!(killed(&named, 1, &roster(4), &standing), nodes(&["n1", "vs"]));
-    let primary = Standing { copies: nodes(&["n1"]), ..super::standing(&["n1"], &[]) };
+    let state = ClusterState { copies: nodes(&["n1"]), ..ClusterState::default() };
+    assert_eq!(killed(&named, 1, &roster(4), &state), nodes(&["n1", "vs"]));
+    let primary = ClusterState { copies: nodes(&["n1"]), ..super::standing(&["n1"], &[]) };
     let last = plan(Fault::KillLastCopy, Target::Primaries, 1, &roster(4), &primary);
     assert_eq!(last.action, Action::Kill(nodes(&["n1"])));
-    let all = plan(Fault::KillAll, Target::All, 1, &roster(4), &standing);
+    let all = plan(Fault::KillAll, Target::All, 1, &roster(4), &state);
     assert_eq!(all.action, Action::Kill(nodes(&["n1", "n2", "n3"])));
 }
 
@@ -100,7 +100,7 @@ fn one_node_of_any_target_is_killed_or_paused() {
 
 #[test]
 fn a_kill_of_one_node_spares_the_last_copy() {
-    let alone = Standing { copies: nodes(&["n1"]), ..standing(&["n1"], &[]) };
+    let alone = ClusterState { copies: nodes(&["n1"]), ..standing(&["n1"], &[]) };
     assert_eq!(
         resolve(&episode(Fault::KillOne, Target::Primaries, 1), &roster(4), &alone),
         Err("n1 was primary of view 3; n1 holds the only copy of the data".to_owned())
@@ -131,7 +131,7 @@ fn an_expendable_node_is_one_without_which_the_system_goes_on() {
 fn a_host_that_stands_still_reaches_nobody_and_nobody_reaches_it() {
     let target = Target::Named(nodes(&["n1", "n2"]).into_iter().collect());
     let Action::Freeze { nodes: hit, links } =
-        plan(Fault::Freeze, target, 1, &roster(4), &Standing::default()).action
+        plan(Fault::Freeze, target, 1, &roster(4), &ClusterState::default()).action
     else {
         panic!("a freeze freezes")
     };

@@ -14,7 +14,7 @@ use crate::episode::Triggers;
 use crate::fault::{Fault, Shape};
 use crate::roster::Roster;
 use crate::target::Target;
-use crate::trigger::{Event, Sight, Spot, Trigger};
+use crate::trigger::{Event, Spot, Trigger, Visibility};
 
 /// How often the node is killed while it joins the two sides.
 const KILLS: u64 = 3;
@@ -54,9 +54,9 @@ pub(super) fn common_node(pace: &Pace, roster: &Roster, rng: &mut ChaCha8Rng) ->
 }
 
 /// A step of the node: in the simulated world a single message or write.
-fn step(sight: Sight, rng: &mut ChaCha8Rng) -> Trigger {
-    match sight {
-        Sight::Inside => event(sight, rng),
-        Sight::Outside => Trigger::next(Event::ViewChange),
+fn step(visibility: Visibility, rng: &mut ChaCha8Rng) -> Trigger {
+    match visibility {
+        Visibility::Inside => event(visibility, rng),
+        Visibility::Outside => Trigger::next(Event::ViewChange),
     }
 }

@@ -13,7 +13,7 @@ use crate::fault::{Fault, PacketFault, Shape};
 use crate::profile::Nemesis;
 use crate::roster::Roster;
 use crate::target::Target;
-use crate::trigger::{Event, Sight, Trigger};
+use crate::trigger::{Event, Trigger, Visibility};
 
 /// The most primaries that are deposed in a row.
 const DEPOSED_MAX: u32 = 3;
@@ -33,7 +33,7 @@ pub(super) fn staged(
     let deposing = all.map(|fault| (fault, Target::Primaries));
     let deposing: Vec<&(Fault, Target)> = deposing.iter().filter(has).collect();
     let mut keeping = all.map(|fault| (fault, Target::One)).to_vec();
-    if pace.sight == Sight::Inside {
+    if pace.sight == Visibility::Inside {
         // Weighted so that messages are held as often as a node is away.
         keeping.extend(
             [Target::One, Target::Primaries, Target::Primaries]

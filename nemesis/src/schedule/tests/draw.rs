@@ -13,7 +13,7 @@ use crate::profile::{Profile, ProfileError, catalogue};
 use crate::roster::Roster;
 use crate::schedule::Schedule;
 use crate::target::Target;
-use crate::trigger::{Event, Sight, Spot};
+use crate::trigger::{Event, Spot, Visibility};
 
 const SEEDS: u64 = 500;
 const DETECTOR: Duration = Duration::from_millis(500);
@@ -276,12 +276,13 @@ fn some_runs_with_kills_risk_the_last_copy_of_the_data_at_the_end() {
 
 #[test]
 fn some_faults_wait_for_an_event_that_their_world_can_see() {
-    for (sight, seed) in [Sight::Inside, Sight::Outside]
+    for (visibility, seed) in [Visibility::Inside, Visibility::Outside]
         .into_iter()
-        .flat_map(|sight| (0..SEEDS / 5).map(move |seed| (sight, seed)))
+        .flat_map(|visibility| (0..SEEDS / 5).map(move |seed| (visibility, seed)))
     {
         let (interval, limit) = (Duration::from_secs(2), Duration::from_secs(60));
-        let profile = Profile::new("pause,kill".parse().unwrap(), interval, limit, DETECTOR, sight).unwrap();
+        let profile =
+            Profile::new("pause,kill".parse().unwrap(), interval, limit, DETECTOR, visibility).unwrap();
         let schedule = Schedule::draw(&profile, seed, &roster()).unwrap();
         let waiting: Vec<Event> = schedule
             .episodes()
@@ -291,7 +292,8 @@ fn some_faults_wait_for_an_event_that_their_world_can_see() {
         let share = waiting.len() * 100 / schedule.episodes().len();
         assert!((5..60).contains(&share), "seed {seed}: {share} %");
         assert!(
-            sight == Sight::Inside || waiting.iter().all(|event| event.sight() == Sight::Outside),
+            visibility == Visibility::Inside
+                || waiting.iter().all(|event| event.sight() == Visibility::Outside),
             "seed {seed}"
         );
     }
@@ -318,10 +320,10 @@ fn some_runs_hold_messages_or_a_node_back_while_primaries_are_deposed() {
 #[test]
 fn every_real_run_with_kills_restarts_the_backups_and_then_the_primary_fails() {
     let ms = Duration::from_millis;
-    let restarts = |nemeses: &str, limit_s: u64, sight: Sight, seed: u64| {
+    let restarts = |nemeses: &str, limit_s: u64, visibility: Visibility, seed: u64| {
         let limit = Duration::from_secs(limit_s);
         let nemeses = nemeses.parse().expect("these nemeses exist");
-        let profile = Profile::new(nemeses, Duration::from_secs(5), limit, DETECTOR, sight);
+        let profile = Profile::new(nemeses, Duration::from_secs(5), limit, DETECTOR, visibility);
         let schedule = Schedule::draw(&profile.expect("the times are within their bounds"), seed, &roster());
         let episodes = schedule.expect("the roster has replicas").episodes().to_vec();
         let backups = episodes.iter().filter(|it| it.target == Target::Backups);
@@ -335,10 +337,10 @@ fn every_real_run_with_kills_restarts_the_backups_and_then_the_primary_fails() {
         backups.filter(is_followed).count()
     };
     for seed in 0..SEEDS {
-        assert_eq!(restarts("partition,pause,kill", 30, Sight::Outside, seed), 2, "seed {seed}");
-        assert_eq!(restarts("kill", 10, Sight::Outside, seed), 1, "seed {seed}");
-        assert_eq!(restarts("kill-service,partition", 30, Sight::Outside, seed), 0, "seed {seed}");
-        assert_eq!(restarts("partition,pause,kill", 30, Sight::Inside, seed), 0, "seed {seed}");
+        assert_eq!(restarts("partition,pause,kill", 30, Visibility::Outside, seed), 2, "seed {seed}");
+        assert_eq!(restarts("kill", 10, Visibility::Outside, seed), 1, "seed {seed}");
+        assert_eq!(restarts("kill-service,partition", 30, Visibility::Outside, seed), 0, "seed {seed}");
+        assert_eq!(restarts("partition,pause,kill", 30, Visibility::Inside, seed), 0, "seed {seed}");
     }
 }
 
@@ -405,10 +407,13 @@ fn faults_that_need_more_nodes_are_not_drawn_and_refused_when_named() {
     );
     let outside = |name: &str| {
         let (interval, limit) = (Duration::from_secs(5), Duration::from_secs(30));
-        let profile = Profile::new(name.parse().unwrap(), interval, limit, DETECTOR, Sight::Outside).unwrap();
+        let profile =
+            Profile::new(name.parse().unwrap(), interval, limit, DETECTOR, Visibility::Outside).unwrap();
         Schedule::draw(&profile, 1, &roster())
     };
-    assert!(outside("packet").unwrap().episodes().iter().all(|episode| episode.sight() == Sight::Outside));
+    assert!(
+        outside("packet").unwrap().episodes().iter().all(|episode| episode.sight() == Visibility::Outside)
+    );
     assert!(outside("hold").is_ok());
     assert!(outside("round").unwrap_err().to_string().ends_with("exists only in the simulated world"));
     let fixed = Roster { reserve: Vec::new(), ..two };
@@ -427,7 +432,7 @@ fn a_profile_out_of_bounds_is_refused() {
             ms(interval_ms),
             ms(time_limit_ms),
             ms(detector_ms),
-            Sight::Inside,
+            Visibility::Inside,
         )
         .unwrap_err()
     };
@@ -444,8 +449,13 @@ fn a_profile_out_of_bounds_is_refused() {
         "a nemesis interval of 100ms in a run of 86400s could mean more than 10000 faults"
     );
     assert!(matches!(refused(5_000, 30_000, 0), ProfileError::OutOfBounds { .. }));
-    let none =
-        Profile::new("none".parse().unwrap(), Duration::ZERO, Duration::ZERO, Duration::ZERO, Sight::Outside);
+    let none = Profile::new(
+        "none".parse().unwrap(),
+        Duration::ZERO,
+        Duration::ZERO,
+        Duration::ZERO,
+        Visibility::Outside,
+    );
     assert!(none.is_ok());
 }
 
@@ -460,7 +470,7 @@ fn extreme_profiles_give_schedules_within_the_limits() {
             ms(interval_ms),
             ms(time_limit_ms),
             ms(detector_ms),
-            Sight::Inside,
+            Visibility::Inside,
         )
         .unwrap();
         for seed in 0..20 {
@@ -487,11 +497,11 @@ fn packet_faults_that_came_later_are_drawn_in_real_runs_only_but_can_be_named_in
         faults.into_iter().any(|fault| episode.fault == Fault::Packet(fault))
     };
     let (interval, limit) = (Duration::from_secs(1), Duration::from_secs(30));
-    let drawn = |name: &str, sight: Sight, seed: u64| {
-        let profile = Profile::new(name.parse().unwrap(), interval, limit, DETECTOR, sight).unwrap();
+    let drawn = |name: &str, visibility: Visibility, seed: u64| {
+        let profile = Profile::new(name.parse().unwrap(), interval, limit, DETECTOR, visibility).unwrap();
         Schedule::draw(&profile, seed, &roster()).unwrap().episodes().iter().any(later)
     };
-    assert!((0..20).all(|seed| !drawn("packet", Sight::Inside, seed)));
-    assert!((0..20).all(|seed| drawn("packet", Sight::Outside, seed)));
-    assert!(drawn("flapping", Sight::Inside, 1) && drawn("flapping", Sight::Outside, 1));
+    assert!((0..20).all(|seed| !drawn("packet", Visibility::Inside, seed)));
+    assert!((0..20).all(|seed| drawn("packet", Visibility::Outside, seed)));
+    assert!(drawn("flapping", Visibility::Inside, 1) && drawn("flapping", Visibility::Outside, 1));
 }

@@ -1,0 +1,45 @@
+//! Deprecated aliases for the public names of earlier releases that have moved or changed.
+
+/// Re-exported by `campaign`.
+pub(crate) mod in_root {
+    #[doc(hidden)]
+    #[deprecated(note = "use `campaign::expected_flaw`")]
+    pub mod canary {
+
+        /// The former name of [`crate::expected_flaw::ExpectedFlaw`].
+        #[doc(hidden)]
+        #[deprecated(note = "use `campaign::expected_flaw::ExpectedFlaw`")]
+        pub type Canary = crate::expected_flaw::ExpectedFlaw;
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `campaign::worker_main`")]
+    pub mod jobs {
+        pub use crate::worker_main::serve;
+    }
+}
+
+/// Re-exported by `campaign::file`.
+pub(crate) mod in_file {
+    use std::path::Path;
+
+    /// Prefixes `sentence` with `path`, and with the first line of that file that has a value which the sentence quotes.
+    #[doc(hidden)]
+    #[deprecated(note = "the errors of `CampaignFile::goals` name their line")]
+    #[must_use]
+    pub fn located(path: &Path, sentence: &str) -> String {
+        let text = trials::toml_error::read(path).unwrap_or_default();
+        let quoted = sentence.split([' ', ':', ',', ';']).filter(|word| word.starts_with(['"', '\'', '-']));
+        let mut values =
+            quoted.map(|word| word.trim_matches(['"', '\'', '-'])).filter(|word| !word.is_empty());
+        let index = values.find_map(|value| text.lines().position(|line| has_word(line, value)));
+        let line = index.map_or_else(String::new, |index| format!(", line {}", index + 1));
+        format!("{}{line}: {sentence}", path.display())
+    }
+
+    fn has_word(line: &str, word: &str) -> bool {
+        let is_part = |char: char| char.is_alphanumeric() || matches!(char, '-' | '_');
+        line.match_indices(word)
+            .any(|(at, _)| !line[..at].ends_with(is_part) && !line[at + word.len()..].starts_with(is_part))
+    }
+}

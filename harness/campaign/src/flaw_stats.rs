@@ -1,0 +1,135 @@
+//! How searches for known bugs ended, and what they say about a bug together.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::fmt;
+
+use record::aggregate::shard::Finding;
+
+use crate::expected_flaw::ExpectedFlaw;
+use crate::plan::Plan;
+
+/// A known bug, and what all searches for it have found.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct FlawStats {
+    pub system: String,
+    pub flaw: String,
+    /// Another bug of the campaign that is found for the same reason. Only that one is counted.
+    pub counted_as: Option<String>,
+    pub searches: usize,
+    /// The searches in which any checker found the bug.
+    pub found: Runs,
+    pub seen_by_clients: Runs,
+    /// Why the first search that broke off did so.
+    failure: Option<String>,
+}
+
+/// The searches that succeeded, as a number of runs each, in ascending order.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Runs(Vec<u64>);
+
+impl FlawStats {
+    /// The bugs that `plan` searches for, in its order, with the `findings` so far. These are numbered like the searches of the plan.
+    pub(crate) fn all(plan: &Plan, findings: &BTreeMap<usize, Finding>) -> Vec<Self> {
+        let mut bugs: Vec<Self> = Vec::new();
+        for (place, ExpectedFlaw { system, flaw, .. }) in plan.goals.canaries.iter().enumerate() {
+            let Some(finding) = findings.get(&place) else { continue };
+            let known = bugs.iter().position(|bug| bug.system == *system && bug.flaw == *flaw);
+            let at = known.unwrap_or_else(|| {
+                let counted_as = plan.goals.variants.get(flaw).cloned();
+                bugs.push(Self { system: system.clone(), flaw: flaw.clone(), counted_as, ..Self::default() });
+                bugs.len() - 1
+            });
+            bugs[at].add(finding);
+        }
+        bugs
+    }
+
+    /// Number of different ones among `bugs`, and how many of these were caught.
+    pub(crate) fn count<'a>(bugs: impl IntoIterator<Item = &'a Self>) -> (usize, usize) {
+        let different: Vec<&Self> = bugs.into_iter().filter(|bug| bug.counted_as.is_none()).collect();
+        (different.len(), different.iter().filter(|bug| bug.is_caught()).count())
+    }
+
+    fn add(&mut self, finding: &Finding) {
+        self.searches += 1;
+        match finding {
+            Finding::Found { runs, clients } => {
+                self.found.add(*runs);
+                clients.iter().for_each(|runs| self.seen_by_clients.add(*runs));
+            }
+            Finding::Missed => {}
+            Finding::Failed(reason) => _ = self.failure.get_or_insert_with(|| reason.clone()),
+        }
+    }
+
+    /// Whether every search found it.
+    pub(crate) fn is_caught(&self) -> bool {
+        self.found.number() == self.searches
+    }
+
+    /// Orders bugs by how hard they are to see for clients, the hardest first.
+    pub(crate) fn ease(&self) -> impl Ord + use<> {
+        let clients = &self.seen_by_clients;
+        (clients.number(), Reverse(clients.median()), Reverse(self.found.median()))
+    }
+}
+
+impl Runs {
+    fn add(&mut self, runs: u64) {
+        self.0.insert(self.0.partition_point(|other| *other < runs), runs);
+    }
+
+    pub(crate) fn number(&self) -> usize {
+        self.0.len()
+    }
+
+    pub(crate) fn median(&self) -> Option<u64> {
+        self.0.get(self.0.len() / 2).copied()
+    }
+}
+
+impl fmt::Display for Runs {
+    /// The median, and the most in parentheses.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (self.median(), self.0.last()) {
+            (Some(median), Some(most)) => write!(f, "{median} ({most})"),
+            _ => f.write_str("-"),
+        }
+    }
+}
+
+impl fmt::Display for FlawStats {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (&self.failure, &self.found.0[..]) {
+            (Some(reason), _) => f.write_str(reason),
+            (None, []) => f.write_str("NOT FOUND"),
+            (None, [runs]) if self.searches == 1 => write!(f, "found in run {runs}"),
+            (None, found) => write!(f, "found by {} of {} searches", found.len(), self.searches),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn bug(findings: &[Finding]) -> FlawStats {
+        let mut bug = FlawStats::default();
+        findings.iter().for_each(|finding| bug.add(finding));
+        bug
+    }
+
+    #[test]
+    fn a_bug_is_caught_if_every_search_found_it() {
+        let found = |runs, clients| Finding::Found { runs, clients };
+        let caught = bug(&[found(9, None), found(1, Some(4)), found(3, Some(5))]);
+        assert!(caught.is_caught());
+        assert_eq!(caught.found.to_string(), "3 (9)");
+        assert_eq!(caught.seen_by_clients.to_string(), "5 (5)");
+        let missed = bug(&[found(9, None), Finding::Missed]);
+        assert!(!missed.is_caught());
+        assert_eq!(missed.to_string(), "found by 1 of 2 searches");
+        assert!(missed.ease() < caught.ease(), "clients never saw it, so it comes first");
+    }
+}

@@ -1,0 +1,192 @@
+//! `tribunal worker`: does the jobs that come in on standard input, one line each, until there are no more.
+
+use std::io::{self, Write};
+use std::time::Duration;
+
+use contract::Recording;
+use record::aggregate::failure::Failure;
+use record::aggregate::outcome::{Outcome, digest_of};
+use record::aggregate::shard::{Finding, Shrunk};
+use record::aggregate::signature::Signature;
+use record::results::{Cause, Results};
+use record::store::tidy::remove_run;
+use record::store::{RunFolder, Store};
+use rustix::process::{Signal, set_parent_process_death_signal};
+use rustix::time::{ClockId, clock_gettime};
+use trials::config::template::CaseTemplate;
+use trials::config::test::WorldKind;
+use trials::flaw_search::{FlawSearch, templates};
+use trials::judge::analyzed_run::rewrite_page;
+use trials::runner::progress::NoProgress;
+use trials::runner::sim::SimRunOptions;
+use trials::shrink::{Attempts, Shrinker};
+use trials::{Case, Registry, RunOptions, Settings, StoredRun};
+
+use crate::expected_flaw::ExpectedFlaw;
+use crate::job::{Answer, Job, Setup};
+use crate::known::beyond;
+use crate::plan::Candidates;
+
+/// The most smaller cases that are tried for a failure.
+const SHRINK_TRIES_MAX: u64 = 10_000;
+
+/// How many real runs are replaced by one of the next seed because they showed nothing.
+const REDRAWN_MAX: u32 = 2;
+
+/// The unit of processor times in /proc, on every Linux machine.
+const TICKS_PER_S: f64 = 100.0;
+
+/// How long clients send operations in the runs of a canary.
+const FLAW_TIME_LIMIT: Duration = Duration::from_secs(10);
+
+/// What a worker needs for its jobs.
+struct Worker<'a> {
+    registry: &'a Registry,
+    cells: Vec<Cell>,
+    known: Vec<Signature>,
+    store: Store,
+}
+
+/// What the cases of a cell are made from, and how they are run.
+struct Cell {
+    template: CaseTemplate,
+    options: RunOptions,
+}
+
+/// Answers all jobs, with the systems of `registry`.
+///
+/// # Errors
+/// When a line is malformed or cannot be read or written, or the settings of a cell cannot be used here.
+pub fn serve(registry: &Registry) -> io::Result<()> {
+    // A campaign that is killed leaves no process behind.
+    set_parent_process_death_signal(Some(Signal::KILL))?;
+    let Some(setup) = io::stdin().lines().next() else { return Ok(()) };
+    let Setup { cells, known, store } = serde_json::from_str(&setup?)?;
+    let cell = |settings: &Settings| {
+        let template = settings.template(registry).map_err(io::Error::other)?;
+        Ok(Cell { template, options: RunOptions { pcap: settings.pcap, ..RunOptions::SILENT } })
+    };
+    let cells = cells.iter().map(cell).collect::<io::Result<_>>()?;
+    let worker = Worker { registry, cells, known, store: Store::at(store) };
+    io::stdin().lines().try_for_each(|line| {
+        let answer = worker.answer(&serde_json::from_str(&line?)?);
+        let answer = answer.unwrap_or_else(|error| Answer::Failed(error.to_string()));
+        writeln!(io::stdout(), "{}", serde_json::to_string(&answer)?)
+    })
+}
+
+impl Worker<'_> {
+    fn answer(&self, job: &Job) -> io::Result<Answer> {
+        match job {
+            Job::Run { cell, seeds } => self.run(&self.cells[*cell], *seeds).map(Answer::Ran),
+            Job::Keep { cell, seed, digest } => self.keep(&self.cells[*cell].template, *seed, *digest),
+            Job::Shrink { run, within_s } => {
+                self.shrink(&RunFolder::open(run), Duration::from_secs_f64(*within_s)).map(Answer::Shrunk)
+            }
+            Job::Replay { case } => self
+                .run_case(&Case::load(&RunFolder::open(case), self.registry)?, RunOptions::SILENT)
+                .map(Answer::Ran),
+            Job::Find(expected) => find(expected, self.registry).map(Answer::Searched),
+        }
+    }
+
+    fn run(&self, cell: &Cell, seeds: Candidates) -> io::Result<Outcome> {
+        let template = &cell.template;
+        let others = (1..seeds.count).map(|number| seeds.first.wrapping_add(number));
+        let seed = template.most_promising(seeds.first, others)?;
+        if template.test.world == WorldKind::Real {
+            return self.run_in_lab_with_faults(cell, seed);
+        }
+        let before = cpu_s();
+        let run = template.run(seed, &SimRunOptions::recording(Recording::Nothing), &mut NoProgress)?;
+        let analyzed = &run.trial.judgement;
+        let outcome = Outcome::of(&beyond(&self.known, &analyzed.results), Some(&analyzed.record.history));
+        Ok(Outcome { redrawn: run.redrawn, cpu_s: cpu_s() - before, ..outcome })
+    }
+
+    /// Runs the case of `seed` with real processes. If nothing succeeded under a fault, the run shows nothing, and the next seed is tried.
+    fn run_in_lab_with_faults(&self, cell: &Cell, seed: u64) -> io::Result<Outcome> {
+        let mut redrawn = 0;
+        loop {
+            let outcome =
+                self.run_case(&cell.template.case(seed.wrapping_add(u64::from(redrawn)), 0)?, cell.options)?;
+            match outcome
+                .red
+                .as_ref()
+                .filter(|failure| failure.cause == Cause::Vacuous && redrawn < REDRAWN_MAX)
+            {
+                Some(failure) => {
+                    failure.record.iter().for_each(|folder| _ = remove_run(&RunFolder::open(folder)))
+                }
+                None => return Ok(Outcome { redrawn, ..outcome }),
+            }
+            redrawn += 1;
+        }
+    }
+
+    /// Runs a case. The folder stays only if the run is not valid.
+    fn run_case(&self, case: &Case, options: RunOptions) -> io::Result<Outcome> {
+        let before = children_cpu_s()?;
+        let StoredRun { folder, results } = trials::run(case, &self.store, options)?;
+        let mut outcome = Outcome::of(&beyond(&self.known, &results), None);
+        outcome.cpu_s = children_cpu_s()? - before;
+        match &mut outcome.red {
+            Some(failure) => failure.record = Some(folder.path().to_owned()),
+            None => _ = remove_run(&folder),
+        }
+        Ok(outcome)
+    }
+
+    fn keep(&self, template: &CaseTemplate, seed: u64, digest: Option<u64>) -> io::Result<Answer> {
+        let trial = template.run(seed, &SimRunOptions::recording(Recording::Events), &mut NoProgress)?.trial;
+        if digest.is_some_and(|before| before != digest_of(&trial.judgement.record.history)) {
+            return Err(io::Error::other(format!(
+                "seed {seed} gave two different runs; this is a bug in the simulation, please report it"
+            )));
+        }
+        Ok(Answer::Kept(trial.keep(&self.store)?.path().to_owned()))
+    }
+
+    /// The smallest case that fails like the run in `folder`, with the same signature.
+    fn shrink(&self, folder: &RunFolder, within: Duration) -> io::Result<Shrunk> {
+        let results = Results::read(&folder.results())?;
+        let new = beyond(&self.known, &results);
+        let failure = Failure::of(&new).ok_or_else(|| io::Error::other("the run is valid"))?;
+        // Beside a known anomaly, a smaller case only has to show the new one.
+        let signature = Signature::of(&results).filter(|signature| !self.known.contains(signature));
+        let mut tries = Attempts { signature, ..Attempts::new(self.store.clone(), Some(within)) };
+        let shrinker = Shrinker::new(&mut tries, failure, SHRINK_TRIES_MAX);
+        let shrunk = shrinker.shrink_failing(Case::load(folder, self.registry)?, results, |_, _| {})?;
+        let StoredRun { folder: smaller, results } = tries.keep(&shrunk, &self.store)?;
+        folder.link_shrunk(&smaller)?;
+        rewrite_page(&smaller)?;
+        rewrite_page(folder)?;
+        let (faults, clients) = (shrunk.case.schedule.episodes().len(), shrunk.case.test.concurrency);
+        let size = format!("faults {faults}, clients {clients}, operations {}", results.ops.invoked);
+        Ok(Shrunk { record: smaller.path().to_owned(), size })
+    }
+}
+
+fn find(
+    ExpectedFlaw { system, flaw, within, clients_within, start }: &ExpectedFlaw,
+    registry: &Registry,
+) -> io::Result<Finding> {
+    let system = registry.installed(&system.as_str().into()).map_err(io::Error::other)?;
+    let templates = templates(&system, flaw, FLAW_TIME_LIMIT);
+    Ok(FlawSearch { templates, flaw, seeds_max: *within, client_seeds_max: *clients_within }.from(*start)?)
+}
+
+/// Processor time of this process so far.
+fn cpu_s() -> f64 {
+    let time = clock_gettime(ClockId::ProcessCPUTime);
+    time.tv_sec as f64 + time.tv_nsec as f64 / 1e9
+}
+
+/// Processor time of all processes so far that this one has started, and those have started, and so on.
+fn children_cpu_s() -> io::Result<f64> {
+    let status = fs_err::read_to_string("/proc/self/stat")?;
+    // Behind the name of the program, which may contain spaces: the 14th and 15th number, in ticks.
+    let numbers = status.rsplit(')').next().unwrap_or_default().split_whitespace().skip(13).take(2);
+    let ticks: u64 = numbers.filter_map(|number| number.parse::<u64>().ok()).sum();
+    Ok(ticks as f64 / TICKS_PER_S)
+}

@@ -1,0 +1,94 @@
+//! Checks the event logs of all nodes after a run for violations of the protocol.
+
+use std::collections::BTreeMap;
+use std::fmt::Debug;
+use std::ops::Range;
+use std::time::Duration;
+
+use histories::checker::progress::Window;
+use histories::{Anomaly, History};
+pub use record::Moment;
+pub use record::fault::FaultRecord;
+pub use record::results::{InvolvedNodes, Property, PropertyKind, PropertyStatus};
+pub use record::story::FINDINGS_PER_KIND_MAX;
+use replication::NodeId;
+use serde::{Deserialize, Serialize};
+
+use crate::Lifetime;
+
+/// Checks the event logs of a finished run.
+pub trait LogChecker: Debug {
+    /// Learns when nodes had a good reason to abort. Called before the first line is read.
+    fn allow_aborts(&mut self, _shortages: &[Shortage]) {}
+
+    /// Learns the faults of the run, some of which make a correct node lose data. Called before [`LogChecker::examine`].
+    fn note_faults(&mut self, _faults: &[FaultRecord]) {}
+
+    /// What [`LogChecker::examine`] has found about each invariant and assertion of a user's system.
+    fn properties(&self) -> Vec<Property> {
+        Vec::new()
+    }
+
+    /// The last values that each node has reported, by name.
+    fn last_values(&self) -> BTreeMap<NodeId, BTreeMap<String, String>> {
+        BTreeMap::new()
+    }
+
+    /// Sentences about lines that did not count, for example because of [`LogChecker::allow_aborts`].
+    fn warnings(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Reads a line of the event log of `node`. Lines of different nodes may come in any order.
+    fn read(&mut self, node: NodeId, line: &str);
+
+    /// Returns everything that contradicts the protocol.
+    fn examine(&mut self, run_facts: &RunFacts<'_>) -> LogReport;
+}
+
+/// A time in which a fault denied a node its disk, memory or file descriptors. A correct program may abort then.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Shortage {
+    pub node: NodeId,
+    /// By the clock of the event logs.
+    pub during: Range<Duration>,
+}
+
+/// What is known once a run is over.
+#[derive(Debug)]
+pub struct RunFacts<'a> {
+    /// The operations of the clients.
+    pub history: &'a History,
+    /// Reading of the event logs' clock at the start of the history, in nanoseconds.
+    pub began_ns: u64,
+    /// How long clients lived. A client that served several processes answered some operations itself, so they were no requests.
+    pub clients: Lifetime,
+    /// The time between the end of the last fault and the final kill, in the history's time.
+    pub quiet: Option<Window>,
+    /// Network traffic, if it was counted.
+    pub traffic: Option<Traffic>,
+}
+
+/// Number of messages that the nodes sent each other.
+#[derive(Debug, Clone, Default)]
+pub struct Traffic {
+    /// Number of messages by kind.
+    pub sent: BTreeMap<&'static str, u64>,
+    /// Length of the time in which they were sent.
+    pub within: Duration,
+    /// Number of messages that were stalled without a fault, some of them for longer than the nodes wait for a heartbeat.
+    pub stalls: u64,
+}
+
+/// The result of an examination.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LogReport {
+    /// Number of events that were checked.
+    pub events: u64,
+    pub anomalies: Vec<Anomaly>,
+    /// The nodes that took part in them, where that is known.
+    pub involved_nodes: Vec<InvolvedNodes>,
+    /// The version of the system, if its nodes reported it.
+    pub version: Option<String>,
+}

@@ -1,0 +1,250 @@
+//! Derives the state of a foreign cluster from the event logs of its nodes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use contract::{ClusterObserver, EventObserver, Health};
+use nemesis::{ClusterState, Roster};
+use replication::NodeId;
+
+use crate::event::Event;
+use crate::manifest::Protocol;
+use crate::report::{Report, Source};
+
+/// Whether the primary of the system can be found.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Leadership {
+    /// The manifest says how to find the primary.
+    Known,
+    /// It does not. Every node counts as primary, so that faults on primaries hit some node.
+    Unknown,
+    /// There is no manifest. A node says itself that it becomes the primary.
+    Announced,
+}
+
+/// Whether a node still has its data when it restarts after a kill.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Durability {
+    Durable,
+    /// It starts empty.
+    Volatile,
+}
+
+/// Reads the event logs of foreign nodes.
+#[derive(Debug)]
+pub struct ExternalObserver {
+    replicas: BTreeSet<NodeId>,
+    spares: usize,
+    leadership: Leadership,
+    durability: Durability,
+    /// The protocol whose first message makes a node ready.
+    protocol: Option<Protocol>,
+    ready: BTreeSet<NodeId>,
+    primaries: BTreeSet<NodeId>,
+    running: BTreeSet<NodeId>,
+    /// The last value of each name. Sources are kept apart, because one may lag behind another.
+    values: BTreeMap<(NodeId, Source, String), String>,
+    changed_values: Vec<String>,
+}
+
+impl ExternalObserver {
+    /// A witness of the nodes of `roster`.
+    #[must_use]
+    pub fn new(roster: &Roster, leadership: Leadership, durability: Durability) -> Self {
+        Self {
+            replicas: roster.replicas.iter().copied().collect(),
+            spares: roster.spares,
+            leadership,
+            durability,
+            protocol: None,
+            ready: BTreeSet::new(),
+            primaries: BTreeSet::new(),
+            running: BTreeSet::new(),
+            values: BTreeMap::new(),
+            changed_values: Vec::new(),
+        }
+    }
+
+    /// The same for nodes that are ready when they have answered the first message of `protocol`.
+    pub(crate) fn speaking(self, protocol: Option<Protocol>) -> Self {
+        Self { protocol, ..self }
+    }
+
+    /// The last lines of a node that was killed are read when it starts again, which is too late for a fault that waits for them.
+    fn note_values(&mut self, node: NodeId, report: &Report) {
+        for (name, value) in &report.values {
+            let before = self.values.insert((node, report.source, name.clone()), value.clone());
+            if before.is_some_and(|before| before != *value) && self.running.contains(&node) {
+                self.changed_values.push(name.clone());
+            }
+        }
+    }
+
+    /// Whether the system can continue with this many `nodes`.
+    fn can_continue_with(&self, nodes: usize) -> bool {
+        self.replicas.len() <= nodes + self.spares
+    }
+}
+
+impl EventObserver for ExternalObserver {
+    type Event = Event;
+
+    fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis::Event> {
+        match event {
+            Event::Started => {
+                self.note_death(node);
+                self.running.insert(node);
+            }
+            Event::StoodForElection => return Some(nemesis::Event::ViewChange),
+            Event::Reported(report) => self.note_values(node, report),
+            Event::Ready => drop(self.ready.insert(node)),
+            Event::BecamePrimary => drop(self.primaries.insert(node)),
+            Event::LostPrimary => drop(self.primaries.remove(&node)),
+            Event::Assertion(_)
+            | Event::AssertionFailed(_)
+            | Event::Warning(_)
+            | Event::Alarm(_)
+            | Event::Said(_)
+            | Event::Version(_)
+            | Event::Decided { .. } => {}
+        }
+        if *event == Event::Ready {
+            return Some(nemesis::Event::Ready);
+        }
+        (*event == Event::BecamePrimary).then_some(nemesis::Event::NewPrimary)
+    }
+}
+
+impl ClusterObserver for ExternalObserver {
+    fn note_death(&mut self, node: NodeId) {
+        self.ready.remove(&node);
+        self.primaries.remove(&node);
+        self.running.remove(&node);
+    }
+
+    fn take_changed_values(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.changed_values)
+    }
+
+    fn formed(&self) -> bool {
+        let has_primary = self.leadership == Leadership::Unknown || !self.primaries.is_empty();
+        self.ready == self.replicas && has_primary
+    }
+
+    fn missing(&self) -> Option<String> {
+        let waiting: Vec<&str> = self.replicas.difference(&self.ready).map(NodeId::as_str).collect();
+        match waiting[..] {
+            _ if self.formed() || self.leadership == Leadership::Announced => None,
+            [] => Some("no node is the primary; see `primary` in the manifest".to_owned()),
+            [first, ..] if self.protocol == Some(Protocol::Maelstrom) => Some(format!(
+                "{} did not answer `init` with `init_ok`; a program has to end each message with a newline and flush its \
+                 output; see {first}/stderr.log",
+                waiting.join(", ")
+            )),
+            [first, ..] => Some(format!(
+                "not ready: {}; see {first}/ready.log and {first}/stderr.log",
+                waiting.join(", ")
+            )),
+        }
+    }
+
+    fn standing(&self, health: &Health) -> ClusterState {
+        let (candidates, role) = match self.leadership {
+            Leadership::Known | Leadership::Announced => (&self.primaries, "primary"),
+            Leadership::Unknown => (&self.replicas, "one of equal nodes"),
+        };
+        let primaries = candidates.intersection(&health.running).map(|node| (*node, role.to_owned()));
+        let expendable = |node: &NodeId| {
+            self.can_continue_with(health.sound.iter().filter(|sound| *sound != node).count())
+        };
+        ClusterState {
+            primaries: primaries.collect(),
+            expendable: health.running.iter().copied().filter(expendable).collect(),
+            copies: match self.durability {
+                Durability::Durable => BTreeSet::new(),
+                Durability::Volatile => self.ready.intersection(&health.running).copied().collect(),
+            },
+            ..ClusterState::default()
+        }
+    }
+
+    fn excuse(&self, running: &BTreeSet<NodeId>) -> Option<String> {
+        let enough = self.can_continue_with(running.len());
+        (!enough).then(|| format!("only {} of {} nodes run", running.len(), self.replicas.len()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use contract::LogObserver;
+
+    use super::*;
+
+    fn line(node: NodeId, event: &str) -> String {
+        format!(r#"{{"t":1,"wall":1,"node":"{node}","incarnation":1,"event":{event}}}"#)
+    }
+
+    fn nodes(numbers: &[usize]) -> BTreeSet<NodeId> {
+        numbers.iter().map(|number| NodeId::replica(*number)).collect()
+    }
+
+    fn witness(leadership: Leadership, durability: Durability) -> ExternalObserver {
+        let roster = Roster {
+            replicas: nodes(&[1, 2, 3]).into_iter().collect(),
+            reserve: Vec::new(),
+            services: Vec::new(),
+            clients: "clients".parse().expect("a name"),
+            spares: 1,
+        };
+        ExternalObserver::new(&roster, leadership, durability)
+    }
+
+    #[test]
+    fn a_cluster_is_formed_when_all_are_ready_and_one_is_primary() {
+        let mut witness = witness(Leadership::Known, Durability::Durable);
+        for node in nodes(&[1, 2, 3]) {
+            assert!(witness.missing().is_some_and(|missing| missing.contains(node.as_str())));
+            witness.note(node, &line(node, "\"ready\""));
+        }
+        assert!(!witness.formed());
+        let takeover = witness.note(NodeId::replica(2), &line(NodeId::replica(2), "\"became-primary\""));
+        assert_eq!(takeover, Some(nemesis::Event::NewPrimary), "faults can wait for it");
+        assert!(witness.formed() && witness.missing().is_none());
+        witness.note_death(NodeId::replica(2));
+        assert!(!witness.formed());
+    }
+
+    #[test]
+    fn faults_can_wait_for_an_election_and_for_a_value_of_a_running_node_to_change() {
+        let (mut witness, node) = (witness(Leadership::Known, Durability::Durable), NodeId::replica(1));
+        witness.note(node, &line(node, "\"started\""));
+        assert_eq!(
+            witness.note(node, &line(node, "\"stood-for-election\"")),
+            Some(nemesis::Event::ViewChange)
+        );
+        let changes = |witness: &mut ExternalObserver, source, term: &str| {
+            let values = BTreeMap::from([("term".to_owned(), term.to_owned())]);
+            witness
+                .observe(node, &Event::Reported(Report { values, text: String::new(), source, number: 1 }));
+            witness.take_changed_values() == ["term"]
+        };
+        assert!(!changes(&mut witness, Source::Stderr, "1"), "the first value is no change");
+        assert!(changes(&mut witness, Source::Stderr, "2"));
+        assert!(
+            !changes(&mut witness, Source::Command(1), "1") && !changes(&mut witness, Source::Stderr, "2")
+        );
+        witness.note_death(node);
+        assert!(!changes(&mut witness, Source::Stderr, "3"));
+    }
+
+    #[test]
+    fn only_as_many_nodes_are_expendable_as_the_system_can_spare() {
+        let witness = witness(Leadership::Unknown, Durability::Volatile);
+        let all = nodes(&[1, 2, 3]);
+        let whole = witness.standing(&Health { running: all.clone(), sound: all.clone() });
+        assert_eq!((whole.expendable, whole.primaries.len()), (all.clone(), 3));
+        let hurt = witness.standing(&Health { running: all, sound: nodes(&[1, 2]) });
+        assert_eq!(hurt.expendable, nodes(&[3]), "the one that is hurt already");
+        assert!(witness.excuse(&nodes(&[1, 2])).is_none());
+        assert!(witness.excuse(&nodes(&[1])).is_some());
+    }
+}

@@ -1,0 +1,152 @@
+//! The result of a run, small enough to keep for every run of a campaign.
+
+use std::collections::BTreeSet;
+use std::hash::{Hash, Hasher};
+use std::path::PathBuf;
+
+use histories::{History, Operation};
+use serde::{Deserialize, Serialize};
+use twox_hash::XxHash64;
+
+use crate::aggregate::failure::Failure;
+use crate::aggregate::signature::Signature;
+use crate::results::{Cause, Property, Results, VerdictKind};
+
+/// The result of a run.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Outcome {
+    pub seed: u64,
+    pub verdict: VerdictKind,
+    pub operations: u64,
+    /// Number of faults that were injected.
+    pub faults: u64,
+    /// Number of settings that were drawn before, and gave vacuous runs.
+    pub redrawn: u32,
+    /// Length of the run, in simulated time if it was simulated.
+    pub length_s: f64,
+    /// Processor time of the run, judging included.
+    pub cpu_s: f64,
+    /// Why it is not valid.
+    pub red: Option<FailureInfo>,
+    /// The situations that it did not reach. None are listed for an invalid run.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub not_exercised: BTreeSet<String>,
+    /// The invariants and assertions that it exercised, by the same names.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub exercised: BTreeSet<String>,
+}
+
+/// Why a run is not valid.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct FailureInfo {
+    pub signature: Signature,
+    /// Those of all its anomalies.
+    pub shows: BTreeSet<Signature>,
+    pub cause: Cause,
+    /// The cause, and the kinds of the anomalies.
+    pub failure: String,
+    pub reason: String,
+    /// Digest of the history, to check that the run is the same when it is repeated.
+    pub digest: Option<u64>,
+    /// Folder of the run, if it was kept.
+    pub record: Option<PathBuf>,
+}
+
+impl Outcome {
+    /// The outcome of the run with these `results`. `history` is needed if the run can be repeated exactly.
+    #[must_use]
+    pub fn of(results: &Results, history: Option<&History>) -> Self {
+        let failed =
+            Failure::of(results).zip(Signature::of(results)).map(|(failure, signature)| FailureInfo {
+                signature,
+                shows: Signature::all_of(results),
+                cause: failure.cause,
+                failure: failure.to_string(),
+                reason: reason(results),
+                digest: history.map(digest_of),
+                record: None,
+            });
+        Self {
+            seed: results.seed,
+            verdict: results.verdict,
+            operations: results.ops.invoked,
+            faults: results.injected().count() as u64,
+            redrawn: 0,
+            length_s: results.duration().as_secs_f64(),
+            cpu_s: 0.0,
+            red: failed,
+            not_exercised: not_exercised(results),
+            exercised: results
+                .properties
+                .iter()
+                .filter(|it| it.gap().is_none())
+                .map(|it| situation(it, results))
+                .collect(),
+        }
+    }
+
+    /// The outcome of a run that could not be judged because of `reason`.
+    #[must_use]
+    pub fn failed(system: &str, seed: u64, reason: String) -> Self {
+        let failure = FailureInfo {
+            signature: Signature::new(system, Cause::Harness.into()),
+            shows: BTreeSet::new(),
+            cause: Cause::Harness,
+            failure: Cause::Harness.to_string(),
+            reason,
+            digest: None,
+            record: None,
+        };
+        let (verdict, failure) = (VerdictKind::Unknown, Some(failure));
+        let not_exercised = BTreeSet::new();
+        Self {
+            seed,
+            verdict,
+            operations: 0,
+            faults: 0,
+            redrawn: 0,
+            length_s: 0.0,
+            cpu_s: 0.0,
+            red: failure,
+            not_exercised,
+            exercised: BTreeSet::new(),
+        }
+    }
+
+    /// The exit code that says how the run ended.
+    #[must_use]
+    pub fn exit_code(&self) -> u8 {
+        self.verdict.exit_code_with(self.red.as_ref().map(|failure| failure.cause))
+    }
+}
+
+fn not_exercised(results: &Results) -> BTreeSet<String> {
+    let mut situations: BTreeSet<String> = results.gaps().iter().map(|gap| gap.situation.clone()).collect();
+    for property in &results.properties {
+        if situations.remove(&property.situation()) {
+            situations.insert(situation(property, results));
+        }
+    }
+    situations
+}
+
+/// Two systems of a campaign may have properties of the same name.
+fn situation(property: &Property, results: &Results) -> String {
+    format!("{} of {}", property.situation(), results.system)
+}
+
+/// A digest of all operations and their times. Two runs that differ anywhere soon differ in these.
+#[must_use]
+pub fn digest_of(history: &History) -> u64 {
+    let mut hasher = XxHash64::with_seed(0);
+    for Operation { index, process, call, completed, .. } in history.operations().iter() {
+        (index, process, call, completed).hash(&mut hasher);
+    }
+    hasher.finish()
+}
+
+/// Why a run is not valid: as its story begins, if the nodes' event logs were recorded.
+fn reason(results: &Results) -> String {
+    let text = results.story.as_ref().map(|story| story.summary());
+    text.or_else(|| results.reason.clone()).unwrap_or_else(|| "unknown reason".to_owned())
+}

@@ -1,0 +1,381 @@
+//! The results of a shard so far. Valid runs are counted, not listed, so that its size does not grow with their number.
+//!
+//! Of every cell the runs are counted in their order, without gaps. So their number shows where to continue after the process was killed.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use histories::plain;
+use serde::{Deserialize, Serialize};
+
+use crate::aggregate::outcome::{FailureInfo, Outcome};
+use crate::aggregate::signature::Signature;
+use crate::aggregate::tally::{Conclusion, Tally, Thresholds};
+use crate::counted;
+use crate::results::{Gap, VerdictKind};
+
+/// The most seeds of a signature that are listed.
+const SEEDS_MAX: usize = 20;
+
+/// The results of a shard so far.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct Shard {
+    /// The runs of each cell, in the order of the plan.
+    pub cells: Vec<Counts>,
+    /// The results of the recorded cases, by name.
+    pub regressions: BTreeMap<String, Outcome>,
+    /// How the search for each canary ended, by its place in the plan.
+    pub canaries: BTreeMap<usize, Finding>,
+    pub failures: BTreeMap<Signature, Group>,
+    /// How long it was worked on.
+    pub seconds: f64,
+    /// Whether everything was done.
+    pub finished: bool,
+}
+
+/// How the search for a known bug ended.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Finding {
+    /// Any checker found it after this many runs, and clients saw it after this many, if they did.
+    Found { runs: u64, clients: Option<u64> },
+    /// No run showed it.
+    Missed,
+    /// The search broke off, for example because the system without the bug was invalid.
+    Failed(String),
+}
+
+/// Counts of runs.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct Counts {
+    pub runs: u64,
+    pub valid: u64,
+    pub unknown: u64,
+    pub invalid: u64,
+    pub operations: u64,
+    pub faults: u64,
+    /// Length of all runs together, in simulated time if they were simulated.
+    pub length_s: f64,
+    /// Processor time of all runs together.
+    pub cpu_s: f64,
+    /// For each situation, the number of runs that did not reach it.
+    #[serde(default)]
+    pub not_exercised: BTreeMap<String, u64>,
+    /// The invariants and assertions that some run has exercised. That is enough, so they are not in `not_exercised`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub exercised: BTreeSet<String>,
+}
+
+/// The runs with one signature.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Group {
+    /// Number of runs by cell.
+    pub runs: BTreeMap<usize, u64>,
+    /// The first of them, at most 20.
+    pub seeds: BTreeSet<FailingRun>,
+    /// The verdict on the very first.
+    pub verdict: VerdictKind,
+    /// Why the very first is not valid.
+    pub red: FailureInfo,
+    /// The signatures of the anomalies that all of them show.
+    pub always: BTreeSet<Signature>,
+    /// Those that any of them shows.
+    #[serde(default)]
+    pub ever: BTreeSet<Signature>,
+    /// The smallest case that fails in the same way, and its size in words.
+    pub shrunk: Option<Shrunk>,
+}
+
+/// A run by its cell and seed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct FailingRun {
+    pub cell: usize,
+    pub seed: u64,
+}
+
+/// A failing case that was made smaller.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Shrunk {
+    pub record: PathBuf,
+    /// `2 faults, 3 clients, 17 operations`.
+    pub size: String,
+}
+
+impl Shard {
+    /// A shard of a plan with this number of cells, before the first run.
+    #[must_use]
+    pub fn new(cells: usize) -> Self {
+        Self { cells: vec![Counts::default(); cells], ..Self::default() }
+    }
+
+    /// Counts the next run of a cell. Returns a folder that is not needed any more: of each signature only the first run is kept.
+    pub fn add(&mut self, cell: usize, outcome: Outcome) -> Option<PathBuf> {
+        self.cells[cell].add(&outcome);
+        let failure = outcome.red?;
+        let (signature, new) = (failure.signature.clone(), failure.record.clone());
+        let old = self.failures.get(&signature).and_then(|group| group.red.record.clone());
+        let found = FailingRun { cell, seed: outcome.seed };
+        self.add_group(signature.clone(), Group::of(found, outcome.verdict, failure));
+        let kept = &self.failures[&signature].red.record;
+        [old, new].into_iter().flatten().find(|folder| Some(folder) != kept.as_ref())
+    }
+
+    fn add_group(&mut self, signature: Signature, group: Group) {
+        let group = match self.failures.remove(&signature) {
+            Some(known) => known.and(group),
+            None => group,
+        };
+        self.failures.insert(signature, group);
+    }
+
+    /// Number of runs of all cells.
+    #[must_use]
+    pub fn runs(&self) -> u64 {
+        self.cells.iter().map(|counts| counts.runs).sum()
+    }
+
+    /// The counts of all cells together.
+    #[must_use]
+    pub fn sum(&self) -> Counts {
+        let mut sum = Counts::default();
+        self.cells.iter().for_each(|counts| sum.merge(counts));
+        sum
+    }
+
+    /// Adds the results of another shard.
+    pub fn merge(&mut self, other: Self) {
+        for (mine, theirs) in self.cells.iter_mut().zip(&other.cells) {
+            mine.merge(theirs);
+        }
+        self.regressions.extend(other.regressions);
+        self.canaries.extend(other.canaries);
+        for (signature, theirs) in other.failures {
+            self.add_group(signature, theirs);
+        }
+        self.seconds = self.seconds.max(other.seconds);
+        self.finished &= other.finished;
+    }
+}
+
+impl Counts {
+    /// Counts one more run.
+    pub fn add(&mut self, outcome: &Outcome) {
+        self.runs += 1;
+        match outcome.verdict {
+            VerdictKind::Valid => self.valid += 1,
+            VerdictKind::Unknown => self.unknown += 1,
+            VerdictKind::Invalid => self.invalid += 1,
+        }
+        self.operations += outcome.operations;
+        self.faults += outcome.faults;
+        self.length_s += outcome.length_s;
+        self.cpu_s += outcome.cpu_s;
+        for situation in &outcome.not_exercised {
+            *self.not_exercised.entry(situation.clone()).or_default() += 1;
+        }
+        self.add_exercised(&outcome.exercised);
+    }
+
+    fn add_exercised(&mut self, exercised: &BTreeSet<String>) {
+        self.exercised.extend(exercised.iter().cloned());
+        self.not_exercised.retain(|situation, _| !self.exercised.contains(situation));
+    }
+
+    /// ``a successful `cas` in 3 of 200 runs``, for each situation that some runs did not reach, the most frequent first.
+    #[must_use]
+    pub fn gaps(&self) -> Option<String> {
+        let mut gaps: Vec<(&String, &u64)> = self.not_exercised.iter().collect();
+        gaps.sort_by_key(|(_, runs)| Reverse(**runs));
+        let all = counted(self.runs, "run");
+        let gaps: Vec<String> =
+            gaps.iter().map(|(situation, runs)| format!("{} in {runs} of {all}", plain(situation))).collect();
+        Gap::joined(&gaps)
+    }
+
+    /// Whether too many runs are unknown to call the cell valid. In a few of thousands of simulated runs nothing can be decided, because no
+    /// operation succeeded under a fault.
+    #[must_use]
+    pub fn is_undecided(&self) -> bool {
+        self.tally().conclusion(Thresholds::CAMPAIGN) == Conclusion::TooManyUnknown
+    }
+
+    /// The runs, with every failure accepted. Whether one counts depends on its signature.
+    #[must_use]
+    pub fn tally(&self) -> Tally {
+        Tally { runs: self.runs, unknown: self.unknown, ..Tally::default() }
+    }
+
+    /// Adds the counts of other runs.
+    pub fn merge(&mut self, other: &Self) {
+        self.runs += other.runs;
+        self.valid += other.valid;
+        self.unknown += other.unknown;
+        self.invalid += other.invalid;
+        self.operations += other.operations;
+        self.faults += other.faults;
+        self.length_s += other.length_s;
+        self.cpu_s += other.cpu_s;
+        for (situation, runs) in &other.not_exercised {
+            *self.not_exercised.entry(situation.clone()).or_default() += runs;
+        }
+        self.add_exercised(&other.exercised);
+    }
+}
+
+impl Group {
+    /// The group of one run.
+    fn of(found: FailingRun, verdict: VerdictKind, failure: FailureInfo) -> Self {
+        let (runs, seeds) = (BTreeMap::from([(found.cell, 1)]), BTreeSet::from([found]));
+        let always = failure.shows.clone();
+        Self { runs, seeds, verdict, red: failure, ever: always.clone(), always, shrunk: None }
+    }
+
+    /// Number of runs of all cells.
+    #[must_use]
+    pub fn count(&self) -> u64 {
+        self.runs.values().sum()
+    }
+
+    /// The run that represents the group.
+    ///
+    /// # Panics
+    /// Never: a group begins with a run.
+    #[must_use]
+    pub fn first(&self) -> FailingRun {
+        *self.seeds.first().expect("a group begins with a run")
+    }
+
+    /// Whether its runs broke a promise, and are not only undecided.
+    #[must_use]
+    pub fn is_invalid(&self) -> bool {
+        self.verdict == VerdictKind::Invalid
+    }
+
+    /// Both groups together. It does not matter in which order groups are put together. Undecided runs are counted, but do not represent a
+    /// group with invalid ones.
+    fn and(self, other: Self) -> Self {
+        let rank = |group: &Self| (Reverse(group.verdict), group.first());
+        let (mut text, rest) = if rank(&other) < rank(&self) { (other, self) } else { (self, other) };
+        for (cell, runs) in rest.runs {
+            *text.runs.entry(cell).or_default() += runs;
+        }
+        text.ever.extend(rest.ever);
+        if text.verdict == rest.verdict {
+            text.seeds = text.seeds.union(&rest.seeds).copied().take(SEEDS_MAX).collect();
+            text.always.retain(|signature| rest.always.contains(signature));
+            text.shrunk = text.shrunk.or(rest.shrunk);
+        }
+        text
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::results::Cause;
+
+    fn outcome(seed: u64, kind: &str) -> Outcome {
+        let failed = Outcome::failed("pb", seed, format!("seed {seed}"));
+        let signature = serde_json::from_value(kind.into()).unwrap();
+        let failure = failed.red.map(|failure| FailureInfo {
+            signature,
+            cause: Cause::Violation,
+            failure: kind.to_owned(),
+            ..failure
+        });
+        Outcome {
+            verdict: VerdictKind::Invalid,
+            operations: 10,
+            faults: 1,
+            length_s: 1.0,
+            cpu_s: 0.5,
+            red: failure,
+            ..failed
+        }
+    }
+
+    #[test]
+    fn shards_add_up_what_their_runs_did_not_exercise() {
+        let shard = |runs: &[&[&str]]| {
+            let mut shard = Shard::new(1);
+            for situations in runs {
+                let not_exercised = situations.iter().map(|situation| (*situation).to_owned()).collect();
+                shard.add(
+                    0,
+                    Outcome { verdict: VerdictKind::Valid, red: None, not_exercised, ..outcome(1, "pb/a") },
+                );
+            }
+            shard
+        };
+        let mut total = shard(&[&["a lock"], &[]]);
+        total.merge(shard(&[&["a lock", "a cas"]]));
+        assert_eq!(total.sum().gaps().as_deref(), Some("a lock in 2 of 3 runs; a cas in 1 of 3 runs"));
+        assert_eq!(shard(&[&[]]).sum().gaps(), None);
+    }
+
+    #[test]
+    fn an_assertion_is_exercised_if_any_run_of_its_system_has_reached_it() {
+        use crate::results::PropertyStatus::{Held, NotExercised};
+        use crate::results::{Property, PropertyKind, Results};
+        let counts = |runs: &[(&str, _)]| {
+            let mut counts = Counts::default();
+            for &(system, status) in runs {
+                let (kind, name) = (PropertyKind::Assertion, "sometimes: a".to_owned());
+                let property = Property { kind, name, status, detail: String::new() };
+                let (not_exercised, properties) = (Vec::from_iter(property.gap()), vec![property]);
+                let results =
+                    Results { system: system.to_owned(), not_exercised, properties, ..Results::default() };
+                counts.add(&Outcome::of(&results, None));
+            }
+            counts
+        };
+        assert_eq!(counts(&[("a", NotExercised), ("a", Held), ("a", NotExercised)]).gaps(), None);
+        let mut total = counts(&[("a", NotExercised), ("b", NotExercised)]);
+        total.merge(&counts(&[("a", Held)]));
+        assert_eq!(total.gaps().as_deref(), Some("assertion `sometimes: a` of b in 1 of 3 runs"));
+    }
+
+    #[test]
+    fn shards_come_to_the_same_in_any_order() {
+        let runs: Vec<(usize, Outcome)> = (0..60)
+            .map(|seed| (seed as usize % 2, outcome(seed, if seed % 3 == 0 { "pb/a" } else { "pb/b" })))
+            .collect();
+        let all = |runs: &mut dyn Iterator<Item = &(usize, Outcome)>| {
+            let mut shard = Shard::new(2);
+            runs.for_each(|(cell, outcome)| drop(shard.add(*cell, outcome.clone())));
+            shard
+        };
+        let whole = all(&mut runs.iter());
+        let mut merged = all(&mut runs.iter().skip(1).step_by(2).rev());
+        merged.merge(all(&mut runs.iter().step_by(2)));
+        assert_eq!(merged, whole);
+        assert_eq!(whole.failures.values().map(Group::count).collect::<Vec<_>>(), [20, 40]);
+        assert_eq!(whole.runs(), 60);
+    }
+
+    #[test]
+    fn undecided_runs_make_no_failure_and_hide_none() {
+        let undecided = |seed| Outcome { verdict: VerdictKind::Unknown, ..outcome(seed, "pb/unavailable") };
+        let mut shard = Shard::new(1);
+        drop(shard.add(0, undecided(1)));
+        assert!(!shard.failures.values().any(Group::is_invalid));
+        drop(shard.add(0, outcome(5, "pb/unavailable")));
+        drop(shard.add(0, undecided(2)));
+        let group = shard.failures.values().next().unwrap();
+        assert_eq!((group.is_invalid(), group.first().seed, group.count()), (true, 5, 3));
+    }
+
+    #[test]
+    fn of_each_signature_the_folder_of_the_first_run_is_kept() {
+        let mut shard = Shard::new(2);
+        let mut add = |cell: usize, seed: u64| {
+            let mut outcome = outcome(seed, "pb/a");
+            outcome.red.as_mut().unwrap().record = Some(format!("{cell}-{seed}").into());
+            shard.add(cell, outcome).map(|folder| folder.display().to_string())
+        };
+        assert_eq!(add(1, 7), None);
+        assert_eq!(add(1, 9).as_deref(), Some("1-9"));
+        assert_eq!(add(0, 8).as_deref(), Some("1-7"), "cell 0 comes before cell 1");
+    }
+}

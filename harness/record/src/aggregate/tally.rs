@@ -1,0 +1,131 @@
+//! The one rule that turns many runs into one verdict: for a series, for each cell of a campaign, and for a test of a user's protocol.
+
+use crate::exit_code::{HARNESS_FAILURE, INVALID, UNKNOWN, VALID};
+use crate::results::{Cause, VerdictKind};
+
+/// How many runs ended in which way. The others were valid, or failed in a way that has been accepted.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Tally {
+    pub runs: u64,
+    pub invalid: u64,
+    /// Runs in which the harness failed.
+    pub failed: u64,
+    /// Runs without a verdict, for whatever reason.
+    pub unknown: u64,
+    /// Those of the unknown runs that tested too little.
+    pub vacuous: u64,
+}
+
+/// How many runs may be unknown while all together are valid.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Thresholds {
+    pub unknown_percent_max: u64,
+    pub vacuous: VacuousRuns,
+}
+
+/// How runs count that tested too little.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum VacuousRuns {
+    AsUnknown,
+    /// As if they had not taken place.
+    Ignored,
+}
+
+/// The verdict on many runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Conclusion {
+    Valid,
+    Invalid,
+    HarnessFailed,
+    TooManyUnknown,
+    /// There is no run that counts.
+    NothingTested,
+}
+
+impl Thresholds {
+    /// `tribunal run --test-count`: every run must be valid.
+    pub const SERIES: Self = Self { unknown_percent_max: 0, vacuous: VacuousRuns::AsUnknown };
+
+    /// A cell of a campaign, whose real runs share a busy machine.
+    pub const CAMPAIGN: Self = Self { unknown_percent_max: 10, vacuous: VacuousRuns::AsUnknown };
+
+    /// `tribunal_test::Trial::check`: one run that shows something is enough.
+    pub const LIBRARY: Self = Self { unknown_percent_max: 0, vacuous: VacuousRuns::Ignored };
+}
+
+impl Tally {
+    /// Counts a run with this `verdict` and `cause`.
+    pub fn add(&mut self, verdict: VerdictKind, cause: Option<Cause>) {
+        self.runs += 1;
+        self.invalid += u64::from(verdict == VerdictKind::Invalid);
+        self.failed += u64::from(cause == Some(Cause::Harness));
+        self.unknown += u64::from(verdict == VerdictKind::Unknown);
+        self.vacuous += u64::from(verdict == VerdictKind::Unknown && cause == Some(Cause::Vacuous));
+    }
+
+    /// The verdict on all runs.
+    #[must_use]
+    pub fn conclusion(&self, thresholds: Thresholds) -> Conclusion {
+        let ignored = match thresholds.vacuous {
+            VacuousRuns::AsUnknown => 0,
+            VacuousRuns::Ignored => self.vacuous,
+        };
+        let runs = u128::from(self.runs - ignored);
+        let unknown = u128::from(self.unknown - ignored);
+        if 0 < self.invalid {
+            Conclusion::Invalid
+        } else if 0 < self.failed {
+            Conclusion::HarnessFailed
+        } else if runs == 0 {
+            Conclusion::NothingTested
+        } else if runs * u128::from(thresholds.unknown_percent_max) < unknown * 100 {
+            Conclusion::TooManyUnknown
+        } else {
+            Conclusion::Valid
+        }
+    }
+}
+
+impl Conclusion {
+    /// The exit code of a command that ends with it.
+    #[must_use]
+    pub const fn exit_code(self) -> u8 {
+        match self {
+            Self::Valid => VALID,
+            Self::Invalid => INVALID,
+            Self::HarnessFailed => HARNESS_FAILURE,
+            Self::TooManyUnknown | Self::NothingTested => UNKNOWN,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Conclusion::{HarnessFailed, Invalid, NothingTested, TooManyUnknown, Valid};
+    use super::*;
+
+    /// Checks the conclusions of a series, a campaign and a library test from `valid` runs and these `others`.
+    #[track_caller]
+    fn check(valid: u64, others: &[(u64, Cause)], expected: [Conclusion; 3]) {
+        let mut tally = Tally::default();
+        (0..valid).for_each(|_| tally.add(VerdictKind::Valid, None));
+        for &(count, cause) in others {
+            let verdict = if cause == Cause::Violation { VerdictKind::Invalid } else { VerdictKind::Unknown };
+            (0..count).for_each(|_| tally.add(verdict, Some(cause)));
+        }
+        let thresholds = [Thresholds::SERIES, Thresholds::CAMPAIGN, Thresholds::LIBRARY];
+        assert_eq!(thresholds.map(|thresholds| tally.conclusion(thresholds)), expected);
+    }
+
+    #[test]
+    fn only_the_tolerance_for_unknown_runs_differs() {
+        check(1, &[], [Valid; 3]);
+        check(0, &[], [NothingTested; 3]);
+        check(99, &[(1, Cause::Violation), (1, Cause::Harness)], [Invalid; 3]);
+        check(99, &[(1, Cause::Harness)], [HarnessFailed; 3]);
+        check(90, &[(10, Cause::BusyMachine)], [TooManyUnknown, Valid, TooManyUnknown]);
+        check(89, &[(10, Cause::BusyMachine)], [TooManyUnknown; 3]);
+        check(1, &[(199, Cause::Vacuous)], [TooManyUnknown, TooManyUnknown, Valid]);
+        check(0, &[(200, Cause::Vacuous)], [TooManyUnknown, TooManyUnknown, NothingTested]);
+    }
+}

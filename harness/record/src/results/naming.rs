@@ -1,0 +1,22 @@
+//! What the operations of a run are called.
+
+use histories::Operation;
+
+/// Where an operation has its name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum OperationNaming {
+    Function,
+    /// In a workload of the user's own, every operation is a transaction, and its key is its name.
+    Key,
+}
+
+impl OperationNaming {
+    /// The name of `operation`, and the key of its object.
+    #[must_use]
+    pub fn of<'a>(self, operation: &Operation<'a>) -> (&'a str, Option<&'a str>) {
+        match (self, operation.key.map(|key| &*key.0)) {
+            (Self::Key, Some(name)) => (name, None),
+            (_, key) => (operation.f.name(), key),
+        }
+    }
+}

@@ -1,0 +1,158 @@
+//! Which entries of its folder a run writes. From that comes the list of what may be removed later. A file that is not named here is
+//! never removed, so a run that writes a new kind of file needs its name here.
+
+use std::fs::Metadata;
+use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+use std::time::{Duration, SystemTime};
+
+use jiff::civil::DateTime;
+use jiff::tz::TimeZone;
+use nemesis::lab::safe_open;
+use replication::NodeId;
+
+use crate::store::file_list::FileList;
+use crate::store::{NAME_TIME, ORIGINAL, RunFolder, SHRUNK};
+
+/// The files that users are invited to edit.
+const SETTINGS: [&str; 2] = ["test.toml", "schedule.toml"];
+
+/// The other files at the top.
+const FILES: [&str; 11] = [
+    "journal.jsonl",
+    "run-log.json",
+    "results.json",
+    "report.html",
+    "messages.jsonl",
+    "packets.pcapng",
+    "certificate.jsonl",
+    "history.edn",
+    "hosts",
+    SHRUNK,
+    ORIGINAL,
+];
+
+/// The directories at the top whose contents depend on the system or the workload.
+const TREES: [&str; 3] = ["system", "workload", "clients"];
+
+/// The files in the directory of a node.
+const NODE_FILES: [&str; 11] = [
+    "stdout.log",
+    "stderr.log",
+    "events.jsonl",
+    "setup.log",
+    "setup.done",
+    "ready.log",
+    "primary.log",
+    "version.log",
+    "net.log",
+    "cursor.json",
+    "message-counts.json",
+];
+
+/// The directories in that of a node into which its programs write.
+const NODE_TREES: [&str; 4] = ["data", "private", "assertions", "values"];
+
+/// More than the `hosts` file of the largest cluster has.
+const HOSTS_BYTES_MAX: u64 = 16 << 10;
+
+/// The longest time between naming the folder of a run and creating it.
+const CREATION_WINDOW: Duration = Duration::from_secs(1);
+
+/// What a path within the folder of a run is to that run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Role {
+    /// `test.toml` or `schedule.toml`.
+    Settings,
+    /// Another file with a fixed name.
+    File,
+    /// The directory of a node.
+    Node,
+    /// A directory whose entries may have any name, or such an entry.
+    Tree,
+}
+
+impl Role {
+    /// The role of `path`, which is relative to the folder. `None` if no run writes it.
+    #[must_use]
+    pub fn of(path: &Path) -> Option<Self> {
+        Self::with_nodes(path, &[])
+    }
+
+    /// The same for a run that also has `nodes` whose names the user has chosen.
+    pub(crate) fn with_nodes(path: &Path, nodes: &[NodeId]) -> Option<Self> {
+        let is_node = |name: &str| is_node(name) || nodes.iter().any(|node| node.as_str() == name);
+        let mut names = path.iter().map(|name| name.to_str().unwrap_or_default());
+        match (names.next()?, names.next(), names.next()) {
+            (top, None, _) if SETTINGS.contains(&top) => Some(Self::Settings),
+            (top, None, _) if FILES.contains(&top) => Some(Self::File),
+            (top, ..) if TREES.contains(&top) => Some(Self::Tree),
+            (top, ..) if !is_node(top) => None,
+            (_, None, _) => Some(Self::Node),
+            (_, Some(inner), None) if NODE_FILES.contains(&inner) => Some(Self::File),
+            (_, Some(inner), _) if NODE_TREES.contains(&inner) => Some(Self::Tree),
+            _ => None,
+        }
+    }
+}
+
+/// Lists what a run has written into `folder`. Call it as soon as the run has ended.
+///
+/// # Errors
+/// When the list cannot be written.
+pub fn list(folder: &Path) -> io::Result<()> {
+    let nodes = named_nodes(folder);
+    FileList::of(folder, |path, _| Role::with_nodes(path, &nodes).is_some()).write(folder)
+}
+
+/// The nodes in the `hosts` file of the run in `folder`. Only the run of a system with a manifest has that.
+pub(crate) fn named_nodes(folder: &Path) -> Vec<NodeId> {
+    let hosts = safe_open::read_begin(&folder.join("hosts"), HOSTS_BYTES_MAX).unwrap_or_default();
+    let hosts = String::from_utf8_lossy(&hosts);
+    hosts.lines().filter_map(|line| line.split_whitespace().nth(1)?.parse().ok()).collect()
+}
+
+/// What `run` has written.
+///
+/// Earlier versions left no list. Their files with fixed names count, and the others if they have not changed since the run ended. The
+/// times of a copy say nothing about that.
+///
+/// # Errors
+/// When its list cannot be read.
+pub(crate) fn written(run: &RunFolder) -> io::Result<FileList> {
+    if let Some(written) = FileList::read(run.path())? {
+        return Ok(written);
+    }
+    let ended = if is_original(run) { run.results().symlink_metadata().ok() } else { None };
+    let is_older = |found: &Metadata| ended.as_ref().map(|ended| changed(found) <= changed(ended));
+    Ok(FileList::of(run.path(), |path, found| match Role::of(path) {
+        None => false,
+        Some(Role::Node) => found.is_dir(),
+        Some(Role::File) => !found.is_dir(),
+        Some(Role::Settings) => is_older(found).unwrap_or(true),
+        Some(Role::Tree) if found.is_dir() => ended.is_some(),
+        Some(Role::Tree) => is_older(found).unwrap_or(false),
+    }))
+}
+
+/// Whether the folder was created at the time that its name begins with.
+fn is_original(run: &RunFolder) -> bool {
+    let age = || {
+        let (time, _seed) = run.path().file_name()?.to_str()?.split_once('-')?;
+        let named = DateTime::strptime(NAME_TIME, time).ok()?.to_zoned(TimeZone::UTC).ok()?.timestamp();
+        let created = run.path().symlink_metadata().ok()?.created().ok()?;
+        Some(created.duration_since(SystemTime::from(named)).unwrap_or_else(|earlier| earlier.duration()))
+    };
+    age().is_some_and(|age| age <= CREATION_WINDOW)
+}
+
+/// When an entry was last written, moved or linked. Unlike the time of its contents, no program can set it.
+fn changed(found: &Metadata) -> (i64, i64) {
+    (found.ctime(), found.ctime_nsec())
+}
+
+/// Whether a directory is called like a node: `n1`, or `vs` for a view service.
+fn is_node(name: &str) -> bool {
+    name == "vs" || name.strip_prefix('n').is_some_and(|number| number.parse::<u16>().is_ok())
+}

@@ -1,0 +1,295 @@
+//! Makes room in a store. Only what a run has listed as [`written`](crate::store::file_list) is removed, and no run that failed.
+//!
+//! First go the data folders of databases, which are by far the largest, then valid runs; the oldest first. The latest run of each kind stays.
+
+use std::collections::BTreeSet;
+use std::ffi::OsStr;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use crate::results::{Results, VerdictKind};
+use crate::store::dedup::large_files;
+use crate::store::file_list::bytes_of;
+use crate::store::files::optional;
+use crate::store::layout::{Role, named_nodes, written};
+use crate::store::{RunFolder, Store};
+
+/// The most that the data folders of databases and the large files in the systems of valid runs take up in a store, in bytes. Those of older runs are removed.
+pub const DATA_BYTES_MAX: u64 = 10 << 30;
+
+/// What may be removed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Extent {
+    /// The data folders of databases, and then the large files in the systems of valid runs.
+    Data,
+    /// These, and valid runs.
+    ValidRuns,
+}
+
+/// What was removed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Tidied {
+    /// Size of the store before, in bytes, as far as it may be removed.
+    pub bytes_before: u64,
+    pub bytes_removed: u64,
+    /// Number of runs without their data folders now.
+    pub data: usize,
+    /// Number of runs that are gone.
+    pub runs: usize,
+}
+
+/// Removes the oldest files of the store at `root` until it has at most `bytes_max`, or nothing is left that may be removed.
+///
+/// # Errors
+/// When a folder cannot be read. What cannot be removed stays.
+pub fn tidy(root: &Path, bytes_max: u64, extent: Extent) -> io::Result<Tidied> {
+    let runs = finished_runs(root)?;
+    let size = |run: &RunFolder| match extent {
+        Extent::Data => {
+            data_of(run).iter().chain(&copies_of(run)).map(|path| bytes_of(&run.path().join(path))).sum()
+        }
+        Extent::ValidRuns => bytes_of(run.path()),
+    };
+    let mut tidied = Tidied { bytes_before: runs.iter().map(size).sum(), ..Tidied::default() };
+    for run in &runs {
+        if bytes_max < tidied.bytes_left() {
+            let bytes = drop_data(run);
+            tidied.bytes_removed += bytes;
+            tidied.data += usize::from(0 < bytes);
+        }
+    }
+    let latest = latest(root)?;
+    for run in runs.iter().filter(|run| !latest.contains(&run.name())) {
+        if tidied.bytes_left() <= bytes_max {
+            break;
+        }
+        match extent {
+            Extent::Data => tidied.bytes_removed += drop_listed(run, &copies_of(run)),
+            Extent::ValidRuns if is_valid(run) => {
+                tidied.bytes_removed += remove_run(run);
+                tidied.runs += usize::from(!run.results().exists());
+            }
+            Extent::ValidRuns => {}
+        }
+    }
+    Ok(tidied)
+}
+
+/// Removes the data folders of the nodes of `run`, and returns how many bytes that made free.
+pub fn drop_data(run: &RunFolder) -> u64 {
+    drop_listed(run, &data_of(run))
+}
+
+/// Removes what `run` wrote at `paths` within its folder, and returns how many bytes that made free.
+fn drop_listed(run: &RunFolder, paths: &[PathBuf]) -> u64 {
+    if paths.is_empty() {
+        return 0;
+    }
+    written(run).map_or(0, |written| paths.iter().map(|path| written.remove(run.path(), path)).sum())
+}
+
+/// Removes what `run` wrote, and returns how many bytes that made free. Its folder stays if it has anything else. Everything stays if its
+/// list cannot be read.
+pub fn remove_run(run: &RunFolder) -> u64 {
+    if !is_folder(run.path()) {
+        return 0;
+    }
+    let bytes = written(run).map_or(0, |written| written.remove_all(run.path()));
+    let folder_bytes = bytes_of(run.path());
+    if std::fs::remove_dir(run.path()).is_ok() { bytes + folder_bytes } else { bytes }
+}
+
+/// Removes a `store` that a command has made for itself: all runs in it, their links, and the directories that are empty then.
+///
+/// # Errors
+/// When a folder cannot be read.
+pub fn remove_store(store: &Store) -> io::Result<()> {
+    let kinds = folders(store.root())?;
+    for kind in &kinds {
+        for run in folders(kind)? {
+            remove_run(&RunFolder::open(run));
+        }
+    }
+    for directory in kinds.iter().map(PathBuf::as_path).chain([store.root()]) {
+        let latest = directory.join("latest");
+        if latest.is_symlink() {
+            fs_err::remove_file(latest)?;
+        }
+        // It stays if it has anything else.
+        drop(std::fs::remove_dir(directory));
+    }
+    Ok(())
+}
+
+impl Tidied {
+    /// Size of the store now, in bytes.
+    #[must_use]
+    pub const fn bytes_left(&self) -> u64 {
+        self.bytes_before.saturating_sub(self.bytes_removed)
+    }
+}
+
+/// The runs that have ended, the oldest first. Those of campaigns are not among them.
+fn finished_runs(root: &Path) -> io::Result<Vec<RunFolder>> {
+    let mut runs = Vec::new();
+    for kind in folders(root)? {
+        runs.extend(folders(&kind)?.into_iter().map(RunFolder::open));
+    }
+    runs.retain(|run| run.test().is_file() && run.results().is_file());
+    // The name of a run begins with its time.
+    runs.sort_by_key(|run| run.path().file_name().map(OsStr::to_owned));
+    Ok(runs)
+}
+
+/// The folders in `folder`, but no links. None if there is no such folder.
+fn folders(folder: &Path) -> io::Result<Vec<PathBuf>> {
+    let entries =
+        optional(fs_err::read_dir(folder))?.into_iter().flatten().collect::<io::Result<Vec<_>>>()?;
+    Ok(entries.iter().map(fs_err::DirEntry::path).filter(|path| is_folder(path)).collect())
+}
+
+fn is_folder(path: &Path) -> bool {
+    path.symlink_metadata().is_ok_and(|found| found.is_dir())
+}
+
+/// The names of the runs to which `latest` links point.
+fn latest(root: &Path) -> io::Result<BTreeSet<PathBuf>> {
+    let kinds = folders(root)?;
+    let latest = kinds.iter().filter_map(|kind| {
+        Some(Path::new(kind.file_name()?).join(std::fs::read_link(kind.join("latest")).ok()?))
+    });
+    Ok(latest.collect())
+}
+
+/// The data folders of its nodes, as paths within its folder.
+fn data_of(run: &RunFolder) -> Vec<PathBuf> {
+    let folders = folders(run.path()).unwrap_or_default();
+    let names = folders.iter().filter_map(|folder| folder.file_name()).map(Path::new);
+    let named = named_nodes(run.path());
+    let nodes = names.filter(|name| Role::with_nodes(name, &named) == Some(Role::Node));
+    nodes.map(|node| node.join("data")).filter(|data| is_folder(&run.path().join(data))).collect()
+}
+
+/// The large files in its copy of the system, if it is valid. A run that failed needs them to be replayed.
+fn copies_of(run: &RunFolder) -> Vec<PathBuf> {
+    let files = large_files(run);
+    if files.is_empty() || is_valid(run) { files } else { Vec::new() }
+}
+
+fn is_valid(run: &RunFolder) -> bool {
+    Results::read(&run.results()).is_ok_and(|results| results.verdict == VerdictKind::Valid)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use jiff::Timestamp;
+
+    use super::*;
+    use crate::store::file_list::FileList;
+    use crate::store::layout::list;
+
+    const DATA_BYTES: usize = 1 << 20;
+
+    /// Where users put files of their own, also beside files of the run and under their names.
+    const ADDED: [&str; 7] = [
+        "notes.txt",
+        "analysis/stdout.log",
+        "analysis/data/plot.py",
+        "n1/notes.txt",
+        "n1/data/dump",
+        "system/patch",
+        "test.toml",
+    ];
+
+    fn write(run: &RunFolder, name: &str, text: &str) {
+        let path = run.path().join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+    }
+
+    /// A run with a node's data, as versions without a list left it.
+    fn unlisted(root: &Path, started: Timestamp, verdict: &str) -> RunFolder {
+        let run = Store::at(root).create("pb-append-none", 0, started).unwrap();
+        for name in ["test.toml", "hosts", "system/kv.toml", "n1/stdout.log"] {
+            write(&run, name, "");
+        }
+        write(&run, "n1/data/wal", &"1".repeat(DATA_BYTES));
+        write(&run, "results.json", &format!(r#"{{"verdict":"{verdict}"}}"#));
+        run
+    }
+
+    /// A run that started `second` seconds after 1970.
+    fn run(root: &Path, second: i64, verdict: &str) -> RunFolder {
+        let run = unlisted(root, Timestamp::from_second(second).unwrap(), verdict);
+        list(run.path()).unwrap();
+        run
+    }
+
+    /// Adds files of the user, removes the run, and checks that only these files and `others` are left.
+    fn check_removal(run: &RunFolder, others: &[&str]) {
+        let changed = |name: &str| fs::metadata(run.path().join(name)).unwrap().modified().unwrap();
+        // The clock of the file system advances in steps.
+        while changed("test.toml") <= changed("results.json") {
+            write(run, "test.toml", "mine");
+        }
+        ADDED.iter().for_each(|name| write(run, name, "mine"));
+        remove_run(run);
+        let kept: Vec<&Path> = ADDED.iter().chain(others).map(Path::new).collect();
+        assert!(kept.iter().all(|path| run.path().join(path).is_file()), "{kept:?}");
+        let expected = FileList::of(run.path(), |path, _| kept.iter().any(|kept| kept.starts_with(path)));
+        assert_eq!(FileList::of(run.path(), |_, _| true), expected);
+    }
+
+    #[test]
+    fn files_of_the_user_stay_wherever_they_are() {
+        let root = tempfile::tempdir().unwrap();
+        check_removal(&run(root.path(), 1, "valid"), &[]);
+    }
+
+    #[test]
+    fn a_run_without_a_list_loses_only_what_is_older_than_its_end() {
+        let root = tempfile::tempdir().unwrap();
+        let run = unlisted(root.path(), Timestamp::now(), "valid");
+        if fs::metadata(run.path()).unwrap().created().is_err() {
+            return skipped::because(
+                "birth-times",
+                "the file system does not record when a file was created",
+            );
+        }
+        check_removal(&run, &[]);
+    }
+
+    #[test]
+    fn a_copy_of_a_run_without_a_list_keeps_every_file_that_may_be_the_users() {
+        let root = tempfile::tempdir().unwrap();
+        let copy = unlisted(root.path(), Timestamp::UNIX_EPOCH, "valid");
+        remove_run(&copy);
+        let exists = |name: &str| copy.path().join(name).exists();
+        assert_eq!(
+            ["n1/data/wal", "system/kv.toml", "results.json", "hosts"].map(exists),
+            [true, true, false, false]
+        );
+    }
+
+    #[test]
+    fn old_data_goes_first_then_old_valid_runs_and_what_people_added_stays() {
+        let root = tempfile::tempdir().expect("there is room for temporary files");
+        let root = root.path();
+        let [old, failed, noted, latest] = [(1, "valid"), (2, "invalid"), (3, "valid"), (4, "valid")]
+            .map(|(second, verdict)| run(root, second, verdict));
+        fs::write(noted.path().join("notes.txt"), "mine").expect("the folder can be written");
+        let has_data = |run: &RunFolder| run.path().join("n1/data").exists();
+
+        let tidied = tidy(root, 2 * DATA_BYTES as u64 + 100_000, Extent::Data).expect("it can be read");
+        assert_eq!((tidied.data, tidied.runs), (2, 0));
+        assert_eq!([&old, &failed, &noted, &latest].map(has_data), [false, false, true, true]);
+
+        let tidied = tidy(root, 0, Extent::ValidRuns).expect("it can be read");
+        assert_eq!((tidied.data, tidied.runs), (2, 2));
+        assert!(!old.path().exists() && failed.results().exists() && latest.results().exists());
+        let left: Vec<_> = fs::read_dir(noted.path()).expect("it is there").flatten().collect();
+        assert!(left.len() == 1 && left[0].file_name() == "notes.txt", "{left:?}");
+    }
+}

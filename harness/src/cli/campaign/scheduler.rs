@@ -1,0 +1,247 @@
+//! Runs the shards of a campaign on a cluster. Slurm, HyperQueue or Kubernetes schedules and repeats them; only unfinished shards are
+//! submitted.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::SystemTime;
+
+use campaign::{CampaignFolder, Summary};
+use clap::{Args, ValueEnum};
+use nemesis::lab::is_installed;
+use record::exit_code::VALID;
+use record::text::quantity::Count;
+use record::text::quoting::shell;
+use report::terminal;
+use serde_json::json;
+use trials::Registry;
+
+use super::PROCESSORS_MAX;
+use super::results::ResultArgs;
+use crate::cli::CliError;
+
+/// How often the engine gets shards that it did not finish.
+const ROUNDS_MAX: u32 = 5;
+
+/// The longest part of a folder's name in the name of a job, which has at most 63 characters.
+const JOB_NAME_CHARS_MAX: usize = 30;
+
+/// An engine for clusters.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum Scheduler {
+    /// An array of jobs
+    Slurm,
+    /// An array of tasks
+    Hyperqueue,
+    /// An indexed job, as JSON for kubectl
+    Kubernetes,
+}
+
+/// Which campaign an engine is to work on, and with what.
+#[derive(Debug, Args)]
+#[command(after_help = "Example: tribunal campaign submit slurm /shared/nightly --processors 8")]
+pub(super) struct SchedulerArgs {
+    #[arg(value_enum)]
+    engine: Scheduler,
+    /// Folder of the campaign, which all machines can reach
+    folder: PathBuf,
+    /// Number of processors for each shard
+    #[arg(long, default_value = "2")]
+    processors: Count<PROCESSORS_MAX>,
+    /// Further options for the engine, such as "--partition=test" [Slurm and HyperQueue]
+    #[arg(long, default_value = "", allow_hyphen_values = true)]
+    options: String,
+    /// Image that has this program [Kubernetes]
+    #[arg(long, default_value = "tribunal")]
+    image: String,
+    /// Volume claim with the folder [Kubernetes]
+    #[arg(long, default_value = "tribunal")]
+    claim: String,
+    /// Where the folder is in that volume, such as nights/nightly [Kubernetes; default: it is the whole volume]
+    #[arg(long)]
+    sub_path: Option<PathBuf>,
+    #[command(flatten)]
+    results: ResultArgs,
+}
+
+impl SchedulerArgs {
+    /// Prints what would be handed to the engine.
+    pub(super) fn emit(&self) -> Result<u8, CliError> {
+        let (path, shards) = self.campaign()?;
+        let unfinished = Summary::of(&CampaignFolder::at(&path))?.unfinished;
+        let text = match self.round(&path, &unfinished) {
+            Some(round) => format!("#!/bin/bash\n{round}\n{}\n", merge(&path)),
+            None => self.kubernetes(&path, shards)?,
+        };
+        terminal::print_exactly(&text)?;
+        Ok(VALID)
+    }
+
+    /// Hands the unfinished shards to the engine until all are finished, and returns the exit code of the campaign. The engine may give up
+    /// on shards whose machine died, so it gets them several times.
+    pub(super) fn submit(&self, registry: &Registry) -> Result<u8, CliError> {
+        let (path, shards) = self.campaign()?;
+        self.check(shards)?;
+        for _ in 0..ROUNDS_MAX {
+            let unfinished = Summary::of(&CampaignFolder::at(&path))?.unfinished;
+            if unfinished.is_empty() {
+                break;
+            }
+            let round = self.round(&path, &unfinished).ok_or_else(|| {
+                CliError::arguments(
+                    "submit knows Slurm and HyperQueue; for Kubernetes: tribunal campaign emit kubernetes FOLDER | kubectl apply -f -",
+                )
+            })?;
+            // It also fails if only one task did. What counts is which shards are finished.
+            Command::new("bash").args(["-c", &round]).status()?;
+        }
+        Ok(self.results.conclude(&CampaignFolder::at(path), registry)?.exit_code)
+    }
+
+    /// Refuses at once what the engine would refuse each time.
+    fn check(&self, shards: u64) -> Result<(), CliError> {
+        let program = match self.engine {
+            Scheduler::Slurm => "sbatch",
+            Scheduler::Hyperqueue => "hq",
+            Scheduler::Kubernetes => return Ok(()),
+        };
+        if !is_installed(program) {
+            return Err(CliError::arguments(format!(
+                "{program} is not in PATH: submit the campaign on a machine from which the cluster takes jobs"
+            )));
+        }
+        match array_size_max().filter(|most| self.engine == Scheduler::Slurm && *most < shards) {
+            Some(most) => Err(CliError::arguments(format!(
+                "the campaign has {shards} shards, and this Slurm takes at most {most} (MaxArraySize): plan it with fewer --shards"
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    /// The folder of the campaign, and the number of its shards.
+    fn campaign(&self) -> Result<(PathBuf, u64), CliError> {
+        let path = fs_err::canonicalize(&self.folder).map_err(CliError::arguments)?;
+        let shards = CampaignFolder::at(&path).plan().map_err(CliError::arguments)?.shards;
+        Ok((path, shards))
+    }
+
+    /// The command that has these shards worked on, and waits until they are finished or given up. `None` if the engine has no command.
+    fn round(&self, folder: &Path, shards: &[u64]) -> Option<String> {
+        let (processors, options, shards) = (self.processors, &self.options, ranges(shards));
+        let work = |number| shell(self.work(folder, number));
+        let log = |name| shell(folder.join(name));
+        match self.engine {
+            Scheduler::Slurm | Scheduler::Hyperqueue if shards.is_empty() => Some(String::new()),
+            Scheduler::Slurm => Some(format!(
+                "sbatch --wait --requeue --job-name=tribunal --cpus-per-task={processors} --array={shards} --output={} {options} --wrap={}",
+                log("slurm-%a.log"),
+                work("$SLURM_ARRAY_TASK_ID")
+            )),
+            Scheduler::Hyperqueue => Some(format!(
+                "hq submit --wait --name tribunal --cpus {processors} --array {shards} --stdout {} --stderr {} {options} -- bash -c {}",
+                log("hq-%{TASK_ID}.out"),
+                log("hq-%{TASK_ID}.err"),
+                work("$HQ_TASK_ID")
+            )),
+            Scheduler::Kubernetes => None,
+        }
+    }
+
+    fn kubernetes(&self, folder: &Path, shards: u64) -> io::Result<String> {
+        let processors = self.processors.get();
+        let command = [
+            "tribunal",
+            "campaign",
+            "work",
+            &folder.display().to_string(),
+            "--shard",
+            "$(JOB_COMPLETION_INDEX)",
+            "--processors",
+            &processors.to_string(),
+            "--progress",
+            "plain",
+        ];
+        let mut mount = json!({"name": "campaign", "mountPath": folder});
+        if let Some(place) = &self.sub_path {
+            mount["subPath"] = json!(place);
+        }
+        let job = json!({
+            "apiVersion": "batch/v1",
+            "kind": "Job",
+            "metadata": {"name": job_name(folder)?},
+            "spec": {
+                "completionMode": "Indexed",
+                "completions": shards,
+                "parallelism": shards,
+                "backoffLimitPerIndex": 3,
+                "template": {"spec": {
+                    "restartPolicy": "Never",
+                    "containers": [{
+                        "name": "work",
+                        "image": self.image,
+                        "command": command,
+                        "resources": {"requests": {"cpu": processors}},
+                        "volumeMounts": [mount],
+                    }],
+                    "volumes": [{"name": "campaign", "persistentVolumeClaim": {"claimName": self.claim}}],
+                }},
+            },
+        });
+        Ok(format!("{job:#}\n"))
+    }
+
+    /// The command that works on a shard. `number` is the engine's variable.
+    fn work(&self, folder: &Path, number: &str) -> String {
+        let (program, folder, processors) = (program(), shell(folder), self.processors);
+        format!(
+            "exec {program} campaign work {folder} --shard {number} --processors {processors} --progress plain"
+        )
+    }
+}
+
+fn merge(folder: &Path) -> String {
+    format!("exec {} campaign merge {}", program(), shell(folder))
+}
+
+/// This program, which all machines must be able to reach.
+fn program() -> String {
+    std::env::current_exe().map_or_else(|_| "tribunal".to_owned(), |path| shell(&path))
+}
+
+/// A name for the job of the campaign in `folder`, and of no other: Kubernetes refuses a second job of the same name.
+fn job_name(folder: &Path) -> io::Result<String> {
+    let planned = fs_err::metadata(folder.join("plan.json"))?.modified()?;
+    let planned = planned.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
+    let name = folder.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
+    let name: String = name.chars().filter(char::is_ascii_alphanumeric).take(JOB_NAME_CHARS_MAX).collect();
+    Ok(format!("tribunal-{name}-{planned:x}"))
+}
+
+/// The most tasks of an array that Slurm takes here, if it says so.
+fn array_size_max() -> Option<u64> {
+    let config = Command::new("scontrol").args(["show", "config"]).output().ok()?;
+    let config = String::from_utf8_lossy(&config.stdout).into_owned();
+    let line = config.lines().find_map(|line| line.trim().strip_prefix("MaxArraySize"))?;
+    line.trim_start_matches([' ', '=']).trim().parse().ok()
+}
+
+/// `0-2,5`, as engines name the tasks of an array.
+fn ranges(numbers: &[u64]) -> String {
+    let follows = |one: &u64, other: &u64| one + 1 == *other;
+    let range = |run: &[u64]| match run {
+        [first, .., last] => format!("{first}-{last}"),
+        _ => run[0].to_string(),
+    };
+    numbers.chunk_by(follows).map(range).collect::<Vec<_>>().join(",")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ranges;
+
+    #[test]
+    fn shards_that_follow_each_other_are_a_range() {
+        assert_eq!(ranges(&[0, 1, 2, 5, 7, 8]), "0-2,5,7-8");
+        assert_eq!(ranges(&[]), "");
+    }
+}

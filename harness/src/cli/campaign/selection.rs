@@ -1,0 +1,192 @@
+//! What a campaign runs: a file, or a few options.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use campaign::expected_flaw::ExpectedFlaw;
+use campaign::file::{CampaignFile, CellEntry, Names};
+use campaign::plan::{Goals, Program};
+use campaign::{CampaignFolder, Plan};
+use clap::Args;
+use jiff::Timestamp;
+use record::text::quantity::Count;
+use report::terminal;
+use trials::config::test::{SystemUnderTest, WorldKind};
+use trials::runner::real;
+use trials::{Registry, RunOptions, SystemName};
+
+use crate::cli::{CliError, duration};
+
+/// The budget of a campaign that would never end otherwise.
+const BUDGET_DEFAULT: Duration = Duration::from_mins(10);
+
+/// The most searches for a known bug.
+pub(in crate::cli) const STARTS_MAX: u64 = 1_000;
+
+/// The most runs of a cell.
+const RUNS_MAX: u64 = 1_000_000_000;
+
+/// What to run.
+#[derive(Debug, Args)]
+pub(super) struct Selection {
+    /// File that says what to run, such as nightly.toml
+    #[arg(conflicts_with_all = ["systems", "workloads", "nemeses", "world", "runs", "flaws"])]
+    file: Option<PathBuf>,
+    /// Systems on trial: names or manifests, separated by commas [default: all of this program]
+    #[arg(long)]
+    systems: Option<String>,
+    /// Workloads, separated by commas [default: all that a system offers]
+    #[arg(long)]
+    workloads: Option<String>,
+    /// Faults to inject, separated by commas [default: all]
+    #[arg(long)]
+    nemeses: Option<String>,
+    /// Where the trials take place
+    #[arg(long, value_enum)]
+    world: Option<WorldKind>,
+    /// Maximum number of runs of each system with each workload [default: no limit]
+    #[arg(long)]
+    runs: Option<Count<RUNS_MAX>>,
+    /// Inject every known bug of these systems instead, and tell how many of them are found
+    #[arg(long, conflicts_with_all = ["workloads", "nemeses", "world", "runs"])]
+    flaws: bool,
+    /// With --flaws: only the bug of this name
+    #[arg(long, requires = "flaws")]
+    flaw: Option<String>,
+    /// With --flaws: number of searches for each bug, each from another seed
+    #[arg(long, requires = "flaws", default_value = "1")]
+    starts: Count<STARTS_MAX>,
+    /// How long the campaign may take [default: 10m, unless --runs is given]
+    #[arg(long, value_parser = duration::parse)]
+    budget: Option<Duration>,
+    /// Number of real runs at a time on each machine [default: as many as keep its timers punctual]
+    #[arg(long, value_name = "N")]
+    real_runs: Option<Count<{ campaign::file::REAL_RUNS_MAX }>>,
+    /// The first random seed [default: random, and written to the plan]
+    #[arg(long)]
+    pub(super) seed: Option<u64>,
+}
+
+/// Which machines work on a campaign.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Machines {
+    This,
+    /// Machines that may have nothing but the folder of the campaign.
+    Others {
+        shards: u64,
+    },
+}
+
+impl Selection {
+    /// Searches for the known bugs of `system`, or only for `flaw`.
+    pub(super) fn for_flaws(system: &SystemName, flaw: Option<String>, starts: Count<STARTS_MAX>) -> Self {
+        Self {
+            file: None,
+            systems: Some(system.to_string()),
+            workloads: None,
+            nemeses: None,
+            world: None,
+            runs: None,
+            flaws: true,
+            flaw,
+            starts,
+            budget: None,
+            real_runs: None,
+            seed: None,
+        }
+    }
+
+    /// What the campaign is to do.
+    pub(super) fn goals(&self, registry: &Registry) -> Result<Goals, CliError> {
+        let mut goals = if self.flaws {
+            Goals::of_canaries(self.canaries(registry)?, registry)
+        } else {
+            self.file()?.goals(registry).map_err(CliError::arguments)?
+        };
+        goals.budget = self.budget.or(goals.budget);
+        goals.real_runs = self.real_runs.map(Count::size).or(goals.real_runs);
+        if goals.cells.iter().any(|cell| cell.runs.is_none()) {
+            goals.budget.get_or_insert(BUDGET_DEFAULT);
+        }
+        Ok(goals)
+    }
+
+    /// The file, or one that says the same as the options.
+    fn file(&self) -> Result<CampaignFile, CliError> {
+        match &self.file {
+            Some(path) => CampaignFile::read(path).map_err(CliError::arguments),
+            None => Ok(CampaignFile::of(self.entry())),
+        }
+    }
+
+    fn canaries(&self, registry: &Registry) -> Result<Vec<ExpectedFlaw>, CliError> {
+        let mut canaries = self.entry().canaries(self.starts.get(), registry).map_err(CliError::arguments)?;
+        let Some(flaw) = &self.flaw else { return Ok(canaries) };
+        canaries.retain(|expected| expected.flaw == *flaw);
+        if canaries.is_empty() {
+            return Err(CliError::arguments(format!("--flaw {flaw}: these systems have no such known bug")));
+        }
+        Ok(canaries)
+    }
+
+    fn entry(&self) -> CellEntry {
+        let default = CellEntry::default();
+        let names = |given: &Option<String>, default| given.as_deref().map_or(default, Names::parse);
+        CellEntry {
+            system: names(&self.systems, default.system),
+            workload: names(&self.workloads, default.workload),
+            nemesis: names(&self.nemeses, default.nemesis),
+            world: self.world.unwrap_or(default.world),
+            runs: self.runs.map(Count::get),
+            ..default
+        }
+    }
+
+    /// Plans the campaign in `folder`. The plan is written last, when everything was checked.
+    pub(super) fn plan(
+        &self,
+        folder: &CampaignFolder,
+        machines: Machines,
+        registry: &Registry,
+    ) -> Result<Plan, CliError> {
+        let mut goals = self.goals(registry)?;
+        let first_seed =
+            self.seed.unwrap_or_else(|| u64::from(Timestamp::now().subsec_nanosecond().unsigned_abs()));
+        let file = self.file()?;
+        let mut cases = if self.flaws {
+            Vec::new()
+        } else {
+            file.cases(first_seed, registry).map_err(CliError::arguments)?
+        };
+        cases.retain(|case| case.test.world == WorldKind::Real);
+        real::check(&cases, RunOptions::SILENT)?;
+        let systems = goals
+            .builds
+            .keys()
+            .map(|manifest| registry.installed(&manifest.as_str().into()).map_err(CliError::arguments));
+        let systems: Vec<SystemUnderTest> = systems.collect::<Result<_, _>>()?;
+        let commits = systems.iter().filter_map(|system| Some((system.name().to_owned(), system.commit()?)));
+        let commits = commits.collect();
+        let regressions = match file.regressions {
+            // The usual folder is made when the first case is kept. Any other name is a mistake.
+            Some(cases) if cases.ends_with("regressions") && !cases.exists() => {
+                terminal::print(&format!("{} does not exist yet: no recorded cases\n", cases.display()))?;
+                Vec::new()
+            }
+            Some(cases) => {
+                folder.copy_regressions(&cases, &systems, registry).map_err(CliError::arguments)?
+            }
+            None => Vec::new(),
+        };
+        let shards = match machines {
+            Machines::This => 1,
+            Machines::Others { shards } => {
+                folder.copy_systems(&systems, &mut goals.cells).map_err(CliError::harness)?;
+                shards
+            }
+        };
+        let plan = Plan { goals, regressions, first_seed, shards, program: Program::this()?, commits };
+        folder.write_plan(&plan)?;
+        Ok(plan)
+    }
+}

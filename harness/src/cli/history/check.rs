@@ -1,0 +1,269 @@
+//! `tribunal check`: checks recorded histories, of tribunal or of other tools.
+#![expect(clippy::disallowed_methods, reason = "the time of reading is reported, and that takes a clock")]
+
+mod expectation;
+mod instance_logs;
+mod request;
+mod result;
+mod wanted_model;
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use clap::Args;
+use contract::Delivery;
+use expectation::{Expectation, REFUSED};
+use histories::promise::{Consistency, Initial, Subject};
+use instance_logs::Output;
+use record::exit_code::{BAD_ARGUMENTS, INVALID, UNKNOWN, VALID, worse};
+use record::store::certificate_of;
+use record::store::files;
+use record::text::quoting;
+use report::terminal;
+use request::CheckRequest;
+use result::CheckResult;
+use serde_json::{Value, json};
+use trials::runner::interrupt;
+use wanted_model::WantedModel;
+
+use super::read_args::ReadArgs;
+use super::source::{self, HistorySource};
+use crate::cli::{CliError, duration, memory, output};
+
+/// The value of `--certificate` for which no file is written.
+const NO_CERTIFICATE: &str = "none";
+
+#[derive(Debug, Args)]
+#[command(after_help = "Examples:\n  \
+    tribunal check store/latest\n  \
+    tribunal check history.edn --model cas-register --initial 0\n  \
+    tribunal check store/latest --consistency linearizable,sequential,eventual\n  \
+    tribunal check --expect VERDICTS.tsv\n  \
+    tribunal check --model log instancelog0.log instancelog1.log instancelog2.log\n\n\
+    A history is a file of events: our own journal (JSON lines), Jepsen's history.edn, history.txt or jepsen.log, the same as JSON, or a \
+    log of Porcupine's tests. It may be packed with gzip, tar or zip, and run.zip/history.edn chooses a file of an archive. `tribunal help checker` describes the formats and models.\n\n\
+    Exit codes: 0 valid, 1 invalid, 2 unknown, 254 no such file or no history. Of several histories 1 comes before 254 before 2 \
+    before 0. A valid history gets a certificate, which `tribunal verify` checks without the checker.")]
+/// Options of `tribunal check`.
+pub struct CheckArgs {
+    /// Files, also packed, or folders of runs
+    #[arg(required_unless_present = "expect")]
+    histories: Vec<PathBuf>,
+    /// Kind of the objects in the history [default: recognised from the operations]
+    #[arg(long)]
+    model: Option<WantedModel>,
+    /// Promise to check: linearizable, sequential, eventual, or an isolation level such as snapshot-isolation; several, separated by commas, show which ones are kept [default: as the run says, or the strongest]
+    #[arg(long, value_delimiter = ',', conflicts_with = "expect")]
+    consistency: Vec<Consistency>,
+    /// What a queue promises: in-order, exactly-once (in any order), at-least-once, or at-least-once-in-order [default: as the run says]
+    #[arg(long, value_name = "PROMISE", conflicts_with = "model")]
+    delivery: Option<Delivery>,
+    /// Let bank accounts have debts
+    #[arg(long)]
+    negative_balances: bool,
+    /// Initial value of registers as JSON, or permits of a semaphore [default: null, or else whatever explains the answers]
+    #[arg(long, value_name = "VALUE", value_parser = parse_initial)]
+    initial: Option<Value>,
+    /// The same for one key; may be repeated
+    #[arg(long, value_name = "KEY=VALUE", value_parser = parse_start)]
+    initial_of: Vec<(String, Value)>,
+    #[command(flatten)]
+    read: ReadArgs,
+    /// The limit on memory, not counting the history itself
+    #[arg(long, default_value = "1GiB", value_parser = memory::parse)]
+    memory: u64,
+    /// The limit on time for each history
+    #[arg(long, default_value = "60s", value_parser = duration::parse)]
+    timeout: Duration,
+    /// Where to write the certificate of a valid history, or none [default: beside the history; with --expect none]
+    #[arg(long, value_name = "FILE")]
+    certificate: Option<PathBuf>,
+    /// Write a web page with the evidence, in one file
+    #[arg(long, value_name = "FILE.html")]
+    report: Option<PathBuf>,
+    /// Print JSON
+    #[arg(long)]
+    json: bool,
+    /// Compare with expected verdicts: a file of lines PATH, tab, ok, illegal or refused, with paths relative to it; exit code 0 if all agree
+    #[arg(long)]
+    expect: Option<PathBuf>,
+    /// Set by Ctrl-C. Then the search under way ends, and no further one begins.
+    #[arg(skip)]
+    interrupted: Arc<AtomicBool>,
+}
+
+/// Text that is not JSON is a string, unless it begins like JSON.
+fn parse_initial(text: &str) -> Result<Value, String> {
+    match serde_json::from_str(text) {
+        Err(error) if text.trim_start().starts_with(['{', '[', '"']) => Err(format!(
+            "this begins like JSON, but is none ({error}); a text that begins so needs quotes of its own"
+        )),
+        value => Ok(value.unwrap_or_else(|_| Value::from(text))),
+    }
+}
+
+fn parse_start(text: &str) -> Result<(String, Value), String> {
+    let (key, value) = text.split_once('=').ok_or("needs KEY=VALUE, such as k1=0")?;
+    Ok((key.to_owned(), parse_initial(value)?))
+}
+
+impl CheckArgs {
+    /// Checks every file, and returns the exit code for the worst verdict.
+    ///
+    /// # Errors
+    /// When the arguments contradict each other, or the output cannot be written.
+    pub fn execute(mut self) -> Result<u8, CliError> {
+        self.interrupted = interrupt::flag()?;
+        if self.certificate.as_ref().is_some_and(|file| *file != *NO_CERTIFICATE) && self.histories.len() != 1
+        {
+            return Err(CliError::arguments(
+                "--certificate FILE: a file holds the certificate of one history",
+            ));
+        }
+        if self.model == Some(WantedModel::Log) {
+            if !self.consistency.is_empty() || self.initial().is_some() || self.report.is_some() {
+                return Err(CliError::arguments(
+                    "--model log: instance logs have no --consistency, --initial or --report",
+                ));
+            }
+            return instance_logs::judge(
+                &self.histories,
+                if self.json { Output::Json } else { Output::Table },
+            );
+        }
+        let mut documents = Vec::new();
+        let code = match &self.expect {
+            Some(expect) => self.compare(&expectation::read(expect)?, &mut documents)?,
+            None => self.judge_all(&mut documents),
+        };
+        if self.json {
+            terminal::print_json(&documents)?;
+        }
+        Ok(code)
+    }
+
+    fn is_interrupted(&self) -> bool {
+        self.interrupted.load(Ordering::Relaxed)
+    }
+
+    fn may_go_on(&self, took: Duration) -> bool {
+        took < self.timeout && !self.is_interrupted()
+    }
+
+    const fn subject(&self) -> Option<Subject> {
+        match self.model {
+            Some(WantedModel::History(subject)) => Some(subject),
+            Some(WantedModel::Log) | None => None,
+        }
+    }
+
+    /// The initial values, if the command line states any.
+    fn initial(&self) -> Option<Initial> {
+        if self.initial.is_none() && self.initial_of.is_empty() {
+            return None;
+        }
+        Some(Initial {
+            all: self.initial.clone().unwrap_or_default(),
+            by_key: self.initial_of.iter().cloned().collect(),
+        })
+    }
+
+    /// The file for the certificate of the history at `path`.
+    fn certificate(&self, path: &Path) -> Option<PathBuf> {
+        let file = self.certificate.clone().unwrap_or_else(|| certificate_of(path));
+        (file != *NO_CERTIFICATE && self.expect.is_none()).then_some(file)
+    }
+
+    fn judge_all(&self, documents: &mut Vec<Value>) -> u8 {
+        let mut promises: Vec<Option<Consistency>> = self.consistency.iter().copied().map(Some).collect();
+        if promises.is_empty() {
+            promises.push(None);
+        }
+        let mut worst = VALID;
+        for path in &self.histories {
+            // A pipe can be read only once.
+            let (found, read) = match self.read(path) {
+                Ok(read) => read,
+                Err(error) => {
+                    worst = worse(worst, error.report());
+                    continue;
+                }
+            };
+            for consistency in &promises {
+                let reported = CheckRequest::new(self, &found, *consistency).and_then(|request| {
+                    let answer = request.answer(read)?;
+                    worst = worse(worst, answer.decision().exit_code());
+                    self.report(answer, documents)
+                });
+                worst = worse(worst, reported.map_or_else(|error| error.report(), |()| VALID));
+            }
+        }
+        worst
+    }
+
+    /// The history at `path`, and how long it took to read it.
+    fn read(&self, path: &Path) -> Result<(HistorySource, Duration), CliError> {
+        let begin = Instant::now();
+        let found = source::read(path, self.read.into(), &self.interrupted)?;
+        for output in self.certificate(&found.path).iter().chain(&self.report) {
+            output::keep(&found.path, output)?;
+        }
+        Ok((found, begin.elapsed()))
+    }
+
+    fn report(&self, answer: CheckResult, documents: &mut Vec<Value>) -> Result<(), CliError> {
+        // Print the verdict first, because writing the page may fail.
+        documents.extend(self.json.then(|| answer.json()));
+        self.print(|| answer.text())?;
+        if let Some(file) = &self.report {
+            files::write(file, answer.page())?;
+        }
+        Ok(())
+    }
+
+    fn compare(&self, expectations: &[Expectation], documents: &mut Vec<Value>) -> Result<u8, CliError> {
+        let wanted = expectations.iter().take_while(|_| !self.is_interrupted());
+        let codes: Vec<u8> =
+            wanted.map(|expected| self.surprise(expected, documents)).collect::<Result<_, _>>()?;
+        let (all, as_expected) = (expectations.len(), codes.iter().filter(|code| **code == VALID).count());
+        let (code, end) = match codes.len() {
+            judged if judged < all => (UNKNOWN, format!("; interrupted after {judged}")),
+            _ => (VALID, String::new()),
+        };
+        self.print(|| format!("{as_expected} of {all} histories are as expected{end}\n"))?;
+        Ok(codes.into_iter().fold(code, worse))
+    }
+
+    /// Judges one file, and says if its verdict is not the expected one. Returns the exit code for that.
+    fn surprise(
+        &self,
+        Expectation { path, verdict }: &Expectation,
+        documents: &mut Vec<Value>,
+    ) -> Result<u8, CliError> {
+        let instead = |found| format!("{}: expected {verdict}, found {found}\n", quoting::path(path));
+        let answer =
+            self.read(path).and_then(|(found, read)| CheckRequest::new(self, &found, None)?.answer(read));
+        documents.extend(self.json.then(|| match &answer {
+            Ok(answer) => answer.json(),
+            Err(error) => {
+                json!({"path": path.to_string_lossy(), "verdict": REFUSED, "reason": error.to_string()})
+            }
+        }));
+        match answer.as_ref().map(|answer| (answer.decision().name(), answer)) {
+            Ok((found, _)) if found == *verdict => Ok(VALID),
+            Ok((found, answer)) => {
+                self.print(|| instead(found) + &answer.text())?;
+                Ok(if found == "unknown" { UNKNOWN } else { INVALID })
+            }
+            Err(error) if *verdict == REFUSED && error.code() == BAD_ARGUMENTS => Ok(VALID),
+            Err(error) => self.print(|| instead(REFUSED)).map(|()| error.report()),
+        }
+    }
+
+    /// Prints `text`, unless JSON is wanted.
+    fn print(&self, text: impl FnOnce() -> String) -> Result<(), CliError> {
+        if self.json { Ok(()) } else { Ok(terminal::print(&text())?) }
+    }
+}

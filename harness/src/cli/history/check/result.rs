@@ -1,0 +1,219 @@
+//! The answer about a file, as text, as JSON and as a page.
+
+use std::io;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use histories::judge::{Cycles, Evidence};
+use histories::promise::Consistency;
+use histories::report::Scene;
+use histories::transactions::{Explanation, Finding, Level};
+use histories::{Anomaly, History, Judged, Verdict, plain};
+use record::counted;
+use record::results::VerdictKind;
+use record::text::duration::milliseconds;
+use record::text::quoting;
+use report::Run;
+use report::terminal::{banner, evidence};
+use serde_json::{Value, json};
+
+/// So many anomalies are drawn or listed, and so many cycles are explained.
+const SHOWN_MAX: usize = 5;
+const EXPLAINED_MAX: usize = 3;
+
+/// A history that has been judged.
+pub(super) struct CheckResult {
+    pub(super) path: PathBuf,
+    /// The result of the first checker, with the verdict of all.
+    pub(super) judged: Judged,
+    /// The anomalies of the further checkers of a run.
+    pub(super) further: Vec<Anomaly>,
+    /// The operations, if the file has any.
+    pub(super) history: Option<History>,
+    pub(super) read: Duration,
+    pub(super) took: Duration,
+    /// `None` unless the history is valid.
+    pub(super) certificate: Option<Certified>,
+    pub(super) warnings: Vec<String>,
+    /// The command that gives the same answer.
+    pub(super) command: String,
+}
+
+/// The verified certificate of a valid history.
+pub(super) struct Certified {
+    pub(super) took: Duration,
+    /// Its file, if one was wanted, and whether it could be written.
+    pub(super) file: Option<(PathBuf, io::Result<()>)>,
+}
+
+impl CheckResult {
+    pub(super) fn decision(&self) -> VerdictKind {
+        VerdictKind::from(&self.judged.verdict)
+    }
+
+    fn anomalies(&self) -> &[Anomaly] {
+        match &self.judged.verdict {
+            Verdict::Invalid(anomalies) => anomalies,
+            Verdict::Valid | Verdict::Unknown(_) => &[],
+        }
+    }
+
+    fn reason(&self) -> Option<&str> {
+        match &self.judged.verdict {
+            Verdict::Unknown(reason) => Some(reason),
+            Verdict::Valid | Verdict::Invalid(_) => None,
+        }
+    }
+
+    pub(super) fn text(&self) -> String {
+        let mut text =
+            format!("{}  {}: {}\n", banner(self.decision()), quoting::path(&self.path), self.summary());
+        text.extend(self.warnings.iter().map(|warning| format!("  warning: {}\n", plain(warning))));
+        if let Evidence::Transactions(cycles) = &self.judged.evidence {
+            let levels = levels(cycles).into_iter().filter(|(_, levels)| !levels.is_empty());
+            text.extend(levels.map(|(name, levels)| format!("  {name:<9} {}\n", levels.join(", "))));
+        }
+        text.extend(self.reason().map(|reason| format!("  {}\n", plain(reason))));
+        text += &match &self.judged.evidence {
+            Evidence::Operations(history) => scenes(Some(history), self.anomalies()),
+            Evidence::Transactions(cycles) => {
+                explanations(cycles) + &scenes(self.history.as_ref(), &self.further)
+            }
+            Evidence::Answers { wrong, .. } => {
+                let line = |(event, sentence): &(u32, String)| format!("  {event}: {}\n", plain(sentence));
+                wrong.iter().take(SHOWN_MAX).map(line).chain(more(wrong.len(), SHOWN_MAX)).collect()
+            }
+        };
+        text
+    }
+
+    /// What was judged, for what, and how long that took.
+    fn summary(&self) -> String {
+        let Judged { subject, consistency, operations, keys, evidence, .. } = &self.judged;
+        let (noun, promise) = match (evidence, consistency.unwrap_or(Consistency::Linearizable)) {
+            (Evidence::Answers { about, .. }, _) => return about.clone(),
+            (Evidence::Transactions(_), consistency) => ("transaction", format!("({consistency})")),
+            (Evidence::Operations(_), Consistency::Linearizable) => ("operation", format!("as {subject}")),
+            (Evidence::Operations(_), consistency) => ("operation", format!("as {subject} ({consistency})")),
+        };
+        let (operations, keys) = (counted(*operations, noun), counted(*keys, "key"));
+        let [read, took] = [self.read, self.took].map(milliseconds);
+        let certificate = self.certificate.as_ref().map_or_else(String::new, Certified::text);
+        format!(
+            "{operations} on {keys} {promise}, read in {read:.1} ms, checked in {took:.1} ms{certificate}"
+        )
+    }
+
+    pub(super) fn json(&self) -> Value {
+        let Judged { verdict, subject, consistency, operations, keys, evidence, .. } = &self.judged;
+        let mut json = json!({
+            "path": self.path.to_string_lossy(), "model": subject.name(), "consistency": consistency.map(Consistency::name),
+            "verdict": verdict.name(), "reason": self.reason(), "operations": operations, "checked_keys": keys,
+            "read_ms": milliseconds(self.read), "ms": milliseconds(self.took),
+            "certificate": self.certificate.as_ref().map(Certified::json),
+            "anomalies": self.anomalies(), "warnings": self.warnings,
+        });
+        match evidence {
+            Evidence::Operations(_) => {}
+            Evidence::Transactions(cycles) => {
+                levels(cycles).into_iter().for_each(|(name, levels)| json[name] = levels.into());
+                json["findings"] =
+                    cycles.judgement.findings.iter().map(|found| finding(cycles, found)).collect();
+            }
+            Evidence::Answers { about, wrong } => {
+                json["about"] = json!(about);
+                json["anomalies"] = wrong
+                    .iter()
+                    .map(|(event, sentence)| json!({"event": event, "sentence": sentence}))
+                    .collect();
+            }
+        }
+        json
+    }
+
+    /// A web page with the evidence.
+    pub(super) fn page(self) -> String {
+        let Self { path, judged: Judged { verdict, evidence, .. }, history, command, .. } = self;
+        // Some formats have no times, and nothing to draw over time.
+        let recorded = || history.unwrap_or_else(|| History::builder().finish());
+        let (history, cycles) = match evidence {
+            Evidence::Operations(history) => (history, Vec::new()),
+            Evidence::Transactions(Cycles { history, judgement: analyzed, level, .. }) => {
+                (recorded(), trials::judge::transactions::cycles(&history, &analyzed, level))
+            }
+            Evidence::Answers { .. } => (recorded(), Vec::new()),
+        };
+        let mut run = Run::of_history(&quoting::path(&path), &verdict, history);
+        run.results.cycles = cycles;
+        report::page(&run, &run.story(), &command)
+    }
+}
+
+/// The first anomalies, each with the operations that prove it.
+fn scenes(history: Option<&History>, anomalies: &[Anomaly]) -> String {
+    let drawn = |anomaly: &Anomaly| {
+        let scene = history.and_then(|history| Scene::of(history, anomaly, &[]));
+        evidence(&Anomaly { sentence: plain(&anomaly.sentence), ..anomaly.clone() }, scene.as_ref())
+    };
+    anomalies.iter().take(SHOWN_MAX).map(drawn).chain(more(anomalies.len(), SHOWN_MAX)).collect()
+}
+
+fn explanations(cycles: &Cycles) -> String {
+    let findings = cycles.notable();
+    let mut text = String::new();
+    for finding in findings.iter().take(EXPLAINED_MAX) {
+        text += &format!("\n  {}\n", name(finding));
+        let explanation = Explanation::of(&cycles.history, finding).to_string();
+        text.extend(explanation.lines().map(|line| format!("    {line}\n")));
+    }
+    text.extend(more(findings.len(), EXPLAINED_MAX).map(|more| format!("\n{more}")));
+    text
+}
+
+/// The names of the levels that are kept, broken and undecided.
+fn levels(Cycles { judgement: analyzed, .. }: &Cycles) -> [(&'static str, Vec<&'static str>); 3] {
+    let names = |levels: &[Level]| levels.iter().map(|level| level.name()).collect();
+    [
+        ("keeps", names(&analyzed.strongest_kept())),
+        ("breaks", names(&analyzed.weakest_broken())),
+        ("undecided", names(&analyzed.undecided)),
+    ]
+}
+
+fn finding(cycles: &Cycles, finding: &Finding) -> Value {
+    let Explanation { headline, transactions, reasons } = Explanation::of(&cycles.history, finding);
+    let transactions: Value =
+        transactions.iter().map(|(name, text)| json!({"name": name, "text": text})).collect();
+    json!({"name": name(finding), "meaning": headline, "transactions": transactions, "because": reasons})
+}
+
+fn name(finding: &Finding) -> String {
+    format!("{}{}", finding.phenomenon, finding.reach.suffix())
+}
+
+/// The line below the first findings, if not `all` of them are shown.
+fn more(all: usize, shown_max: usize) -> Option<String> {
+    (shown_max < all).then(|| format!("  and {} more; --json has all\n", all - shown_max))
+}
+
+impl Certified {
+    fn text(&self) -> String {
+        let file = match &self.file {
+            None => String::new(),
+            Some((path, Ok(()))) => format!("\n  certificate  {}", quoting::path(path)),
+            Some((path, Err(error))) => {
+                format!(
+                    "\n  certificate  not written to {}: {}",
+                    quoting::path(path),
+                    plain(&error.to_string())
+                )
+            }
+        };
+        format!(", certificate verified in {:.1} ms{file}", milliseconds(self.took))
+    }
+
+    fn json(&self) -> Value {
+        let written = self.file.as_ref().filter(|(_, written)| written.is_ok());
+        json!({"verified": true, "ms": milliseconds(self.took), "path": written.map(|(path, _)| path.to_string_lossy())})
+    }
+}

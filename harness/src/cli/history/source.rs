@@ -1,0 +1,143 @@
+//! The history that a path of the command line stands for, and the run that recorded it.
+#![expect(clippy::disallowed_methods, reason = "a user waits for the thread, and no run is in progress")]
+
+use std::fmt::Display;
+use std::io::{self, BufRead, BufReader};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{RecvTimeoutError, sync_channel};
+use std::thread;
+use std::time::Duration;
+
+use histories::format::{ReadOptions, archive_of, read_text};
+use histories::journal::{Header, Reader};
+use histories::{History, Recording};
+use record::store::{self, RunFolder};
+use trials::judge::run_log::RunLog;
+use trials::workload::criteria::Criteria;
+use trials::{SystemName, Test};
+
+use super::threads::Threads;
+use crate::cli::{CliError, memory};
+
+/// Time between two looks at the flag.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// A history, and the name under which users know its file.
+pub(crate) struct HistorySource {
+    pub(crate) path: PathBuf,
+    pub(crate) recording: Recording,
+}
+
+/// What a run has stored besides its history.
+pub(crate) struct SourceRun {
+    pub(crate) test: Test<SystemName>,
+    pub(crate) log: RunLog,
+}
+
+/// Reads the history at `path`: a file, a pipe, an archive, a directory, or the name of a run. That takes place in threads of its own, so that
+/// Ctrl-C does not have to wait for the end of a large file. They then end with the program.
+///
+/// # Errors
+/// When there is no history or it cannot be read, or after an interruption.
+pub(crate) fn read(
+    path: &Path,
+    options: ReadOptions,
+    interrupted: &AtomicBool,
+) -> Result<HistorySource, CliError> {
+    memory::limit_to_machine();
+    let path = store::journal_of(path);
+    let (done, read) = sync_channel(1);
+    let file = path.clone();
+    // After an interruption nobody receives the result.
+    thread::spawn(move || drop(done.send(histories::read(&file, options, &Threads::of_machine()))));
+    let recording = loop {
+        if interrupted.load(Ordering::Relaxed) {
+            return Err(CliError::interrupted(format!(
+                "{}: not checked, because of the interruption",
+                path.display()
+            )));
+        }
+        match read.recv_timeout(POLL_INTERVAL) {
+            Ok(recording) => break recording.map_err(CliError::arguments)?,
+            Err(RecvTimeoutError::Timeout) => {}
+            Err(RecvTimeoutError::Disconnected) => {
+                return Err(CliError::harness(format!("{}: the reader ended early", path.display())));
+            }
+        }
+    };
+    let file = archive_of(&recording.path).unwrap_or(&recording.path);
+    let path = if path.is_dir() && file.exists() { file.to_owned() } else { path };
+    Ok(HistorySource { path, recording })
+}
+
+impl HistorySource {
+    /// The criteria of the run that recorded the history, if it was one of ours.
+    ///
+    /// # Errors
+    /// When they are unavailable.
+    pub(crate) fn criteria(&self) -> Result<Option<Criteria>, CliError> {
+        if self.recording.history().is_none() {
+            return Ok(None);
+        }
+        let Some(header) = self.header() else { return Ok(None) };
+        Criteria::recorded(&header, self.run().path()).map_err(|error| self.refusal(error))
+    }
+
+    /// The settings and the log of the run that recorded the history under `criteria`. `None` if no run log is beside the history, or only
+    /// that of another history.
+    ///
+    /// # Errors
+    /// When the run log is damaged.
+    pub(crate) fn stored_run(&self, criteria: &Criteria) -> Result<Option<SourceRun>, CliError> {
+        let Some(header) = self.header() else { return Ok(None) };
+        let path = self.run().run_log();
+        let refuse = |reason: &dyn Display| {
+            self.refusal(format!(
+                "the run log cannot be used: {reason}; with --consistency, only the history is judged"
+            ))
+        };
+        let text = match read_text(&path, |text| io::read_to_string(text)) {
+            Ok(text) => text,
+            Err(error) if path.exists() => return Err(refuse(&error)),
+            Err(_) => return Ok(None),
+        };
+        let log = RunLog::parse(&text).map_err(|error| refuse(&error))?;
+        if !log.belongs_to(header.seed.unwrap_or_default(), self.history()?) {
+            return Ok(None);
+        }
+        let test = Test::of_header(&header, criteria.own.clone()).map_err(|error| refuse(&error))?;
+        Ok(Some(SourceRun { test, log }))
+    }
+
+    /// The directory in which the history is, which may be in an archive.
+    pub(crate) fn run(&self) -> RunFolder {
+        RunFolder::open(self.recording.path.parent().unwrap_or(Path::new("")))
+    }
+
+    /// The header of the journal. A run's `history.edn` has none, but stands beside the journal.
+    pub(crate) fn header(&self) -> Option<Header> {
+        let run = self.run();
+        if self.recording.header.is_some() || self.recording.path != run.edn() {
+            return self.recording.header.clone();
+        }
+        let first_line = |text: &mut dyn io::Read| BufReader::new(text).lines().next().transpose();
+        let line = read_text(&run.journal(), first_line).ok()??;
+        Reader::open(line.as_bytes(), "").ok()?.header().cloned()
+    }
+
+    /// The operations of the history.
+    ///
+    /// # Errors
+    /// When its format has no calls and completions.
+    pub(crate) fn history(&self) -> Result<&History, CliError> {
+        self.recording
+            .history()
+            .ok_or_else(|| self.refusal("this kind of history has no calls and completions"))
+    }
+
+    /// Refuses the file.
+    pub(crate) fn refusal(&self, reason: impl Display) -> CliError {
+        CliError::arguments(format!("{}: {reason}", record::text::quoting::path(&self.path)))
+    }
+}

@@ -1,0 +1,5 @@
+//! The commands that document the program: `help`, `man` and `completions`.
+
+pub mod completions;
+pub mod help;
+pub mod man;

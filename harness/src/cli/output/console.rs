@@ -1,0 +1,116 @@
+//! Shows the events of runs and campaigns: progress on standard error, results on standard output.
+
+use std::io;
+use std::path::Path;
+use std::time::Duration;
+
+use campaign::event::{Event, Reporter};
+use campaign::series::Totals;
+use campaign::{Plan, progress};
+use record::aggregate::outcome::FailureInfo;
+use record::aggregate::shard::Shard;
+use record::results::VerdictKind;
+use report::progress_bar::ProgressDisplay;
+use report::terminal::{print, print_json};
+use trials::config::test::COMMIT;
+use worlds::real::machine_time;
+
+use super::next_steps;
+use crate::cli::CliError;
+use crate::summary;
+
+/// What standard output gets.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Form {
+    Text,
+    /// The results of the only run.
+    JsonOfRun,
+    /// One document after all runs.
+    JsonOfSeries,
+}
+
+pub(crate) struct Console {
+    display: ProgressDisplay,
+    form: Form,
+    began: Duration,
+    /// Number of runs that a shard had when this process continued it.
+    runs_before: Option<u64>,
+}
+
+impl Console {
+    pub(crate) fn new(display: ProgressDisplay, form: Form) -> Self {
+        Self { display, form, began: machine_time(), runs_before: None }
+    }
+
+    /// Prints the summary of several runs.
+    pub(crate) fn conclude(mut self, totals: &Totals) -> io::Result<()> {
+        self.display = ProgressDisplay::None;
+        if self.form == Form::Text { print(&totals.text(self.took())) } else { print_json(&totals.json()?) }
+    }
+
+    fn took(&self) -> Duration {
+        machine_time().saturating_sub(self.began)
+    }
+
+    fn show(&mut self, plan: &Plan, shard: &Shard) {
+        let runs = shard.runs() - *self.runs_before.get_or_insert(shard.runs());
+        let (took, has_begun) = (self.took(), 0 < shard.runs() || !shard.canaries.is_empty());
+        let rate = runs as f64 / took.as_secs_f64();
+        match self.display {
+            ProgressDisplay::Live(_) => self.display.show(took, || progress::table(plan, shard, rate)),
+            ProgressDisplay::Plain { .. } if has_begun => {
+                self.display.show(took, || progress::line(plan, shard, rate))
+            }
+            ProgressDisplay::Plain { .. } | ProgressDisplay::None => {}
+        }
+    }
+}
+
+impl Reporter for Console {
+    fn report(&mut self, event: Event<'_>) -> io::Result<()> {
+        let took = self.took();
+        match (event, self.form) {
+            (Event::Ran { test, results, folder }, Form::Text) => {
+                summary::verdict(test, results, folder, Some(&next_steps::after(results, folder)))?
+            }
+            (Event::Ran { results, .. }, Form::JsonOfRun) => print_json(results)?,
+            (Event::Failed { seed, verdict, red: failed, record }, Form::Text) => {
+                self.display.beside(|| print(&failure(seed, verdict, failed, record)))?
+            }
+            (Event::Ran { .. } | Event::Failed { .. }, _) => {}
+            (Event::Trouble(sentence), _) => drop(CliError::harness(sentence).report()),
+            (Event::Counted(totals), _) => self.display.show(took, || progress::of_series(totals, took)),
+            (Event::Worked { plan, shard }, _) => self.show(plan, shard),
+        }
+        Ok(())
+    }
+}
+
+fn failure(
+    seed: u64,
+    verdict: VerdictKind,
+    FailureInfo { cause, reason, .. }: &FailureInfo,
+    record: Option<&Path>,
+) -> String {
+    let verdict = verdict.name().to_uppercase();
+    let replay =
+        record.map_or_else(String::new, |path| format!("\n  replay     {}", next_steps::replay(path)));
+    let again = next_steps::same_with_seed(seed);
+    format!("{verdict} ({cause}) with seed {seed}, commit {COMMIT}: {reason}{replay}\n  run again  {again}\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use record::aggregate::outcome::Outcome;
+    use record::results::Cause;
+
+    use super::*;
+
+    #[test]
+    fn a_silence_on_a_busy_machine_is_not_called_invalid() {
+        let failed =
+            FailureInfo { cause: Cause::Unavailable, ..Outcome::failed("pb", 1, String::new()).red.unwrap() };
+        assert!(failure(1, VerdictKind::Unknown, &failed, None).starts_with("UNKNOWN (unavailable)"));
+        assert!(failure(1, VerdictKind::Invalid, &failed, None).starts_with("INVALID (unavailable)"));
+    }
+}

@@ -1,0 +1,70 @@
+//! The commands that are proposed after a run. They repeat the options of the current command.
+
+use std::path::Path;
+
+use record::results::{Results, VerdictKind};
+use record::store::RunFolder;
+use record::text::quoting::shell;
+
+/// Number of runs to propose after a valid run.
+const MORE_RUNS: u64 = 20;
+
+/// What to do after the run with these `results`: replay it, or try further seeds.
+pub(crate) fn after(results: &Results, folder: Option<&RunFolder>) -> String {
+    match (results.verdict, folder) {
+        (VerdictKind::Valid, _) => {
+            let options = format!("--seed {} --test-count {MORE_RUNS}", results.seed.wrapping_add(1));
+            with_options(&options, std::env::args().skip(1))
+        }
+        (_, Some(folder)) => replay(folder.path()),
+        (_, None) => same_with_seed(results.seed),
+    }
+}
+
+/// Replays the run in `folder`.
+pub(crate) fn replay(folder: &Path) -> String {
+    format!("tribunal replay {}", shell(folder))
+}
+
+/// The current command, for a single run with `seed`.
+pub(crate) fn same_with_seed(seed: u64) -> String {
+    with_options(&format!("--seed {seed}"), std::env::args().skip(1))
+}
+
+/// The command with these `arguments`, and with other options for seed and count.
+fn with_options(options: &str, arguments: impl Iterator<Item = String>) -> String {
+    let mut words: Vec<String> = without_seed(arguments).iter().map(shell).collect();
+    // What follows `--` belongs to the program on trial.
+    let end = words.iter().position(|word| word == "--").unwrap_or(words.len());
+    words.insert(end, options.to_owned());
+    format!("tribunal {}", words.join(" "))
+}
+
+fn without_seed(mut arguments: impl Iterator<Item = String>) -> Vec<String> {
+    let mut words = Vec::new();
+    while let Some(argument) = arguments.next() {
+        match argument.as_str() {
+            "--seed" | "--test-count" => drop(arguments.next()),
+            other if other.starts_with("--seed=") || other.starts_with("--test-count=") => {}
+            _ => words.push(argument),
+        }
+    }
+    words
+}
+
+#[cfg(test)]
+mod tests {
+    use super::with_options;
+
+    #[test]
+    fn the_command_for_one_seed_is_the_same_but_for_seed_and_count() {
+        let line = "run --world sim --seed 1 -n 5 -c 2n --test-count=9 -r 5 --keys 3 --schedule f.toml --test-count 10";
+        let arguments = line.split(' ').chain(["--store", "my runs"]).map(str::to_owned);
+        let expected =
+            "tribunal run --world sim -n 5 -c 2n -r 5 --keys 3 --schedule f.toml --store 'my runs' --seed 7";
+        assert_eq!(with_options("--seed 7", arguments), expected);
+        let arguments = ["maelstrom", "test", "--seed", "1", "--", "--fast"].map(str::to_owned);
+        let expected = "tribunal maelstrom test --seed 7 -- --fast";
+        assert_eq!(with_options("--seed 7", arguments.into_iter()), expected);
+    }
+}

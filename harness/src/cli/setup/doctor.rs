@@ -1,0 +1,66 @@
+//! `tribunal doctor`: tries whether this machine can run trials.
+
+use anstyle::{AnsiColor, Style};
+use clap::Args;
+use contract::System;
+use nemesis::lab::{FeatureUse, Outcome, Probe, check, examine};
+use record::exit_code::HARNESS_FAILURE;
+use report::terminal::print;
+
+use crate::cli::CliError;
+
+/// There are no options.
+#[derive(Debug, Args)]
+#[command(after_help = "Example: tribunal doctor")]
+pub struct DoctorArgs {}
+
+impl DoctorArgs {
+    /// Tries everything and prints the results. Returns 0 if a trial can be run.
+    ///
+    /// # Errors
+    /// If standard output cannot be written.
+    pub fn execute(self) -> Result<u8, CliError> {
+        let probes = examine().map_err(CliError::harness)?;
+        let missing = check().is_err();
+        print(&probes.iter().map(row).collect::<String>())?;
+        print(&format!(
+            "\nSystems that come with a manifest:\n{}",
+            trials::Registry::shipped().iter().map(|system| installed(&**system)).collect::<String>()
+        ))?;
+        print(if missing {
+            "\nThis machine cannot run trials yet: enable what is missing above.\n"
+        } else {
+            "\nThis machine can run trials: tribunal run --system pb --workload append --nemesis partition,pause,kill\n"
+        })?;
+        Ok(if missing { HARNESS_FAILURE } else { 0 })
+    }
+}
+
+/// Whether a shipped system is installed here, or how to install it.
+fn installed(system: &dyn System) -> String {
+    match system.missing_program() {
+        None => format!("works    {}: {}\n", system.name(), system.summary()),
+        Some(missing) => format!("missing  {missing}\n"),
+    }
+}
+
+fn row(probe: &Probe) -> String {
+    let (colour, mark, details) = match &probe.outcome {
+        Outcome::Works => (AnsiColor::Green, "works  ", String::new()),
+        Outcome::Missing(missing) => {
+            let details = format!("         {}\n         to enable it: {}\n", missing.why, missing.remedy);
+            (AnsiColor::Red, "MISSING", details)
+        }
+        Outcome::Untried(needed) => {
+            (AnsiColor::Yellow, "untried", format!("         it needs {}\n", needed.name()))
+        }
+    };
+    let style = Style::new().fg_color(Some(colour.into()));
+    let purpose = match probe.part.needed_for() {
+        FeatureUse::SomeFaults(names) => format!(" (only for --nemesis {names})"),
+        FeatureUse::Replaceable(other) => format!(" (otherwise {other})"),
+        FeatureUse::Without(missing) => format!(" (only for machines without {missing})"),
+        FeatureUse::Option(option) => format!(" (only for {option})"),
+    };
+    format!("{style}{mark}{style:#}  {}{purpose}\n{details}", probe.part.name())
+}

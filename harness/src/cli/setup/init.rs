@@ -1,0 +1,131 @@
+//! `tribunal init`: writes the manifest and the client for testing a system of the user's own.
+
+use std::fs;
+use std::io::{self, BufRead, IsTerminal, Write};
+use std::path::PathBuf;
+
+use clap::Args;
+use foreign::scaffold::{self, Answers, Language};
+use foreign::{Package, shipped};
+use nemesis::UnknownName;
+use record::text::quoting::shell;
+use report::terminal::print;
+use trials::workload::custom::SHIPPED;
+
+use crate::cli::CliError;
+
+/// What the user says about the system. On a terminal, `init` asks for the rest.
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Examples: tribunal init\n          tribunal init --name kv --run './server --listen {ip}:7000' --nodes 3 --language go\n          \
+                  tribunal init --from etcd"
+)]
+pub struct InitArgs {
+    /// Name of the system [default: kv]
+    #[arg(long)]
+    name: Option<String>,
+    /// Command that runs one node; {name} and {ip} are replaced [default: an example server is written]
+    #[arg(long)]
+    run: Option<String>,
+    /// Number of nodes [default: 3]
+    #[arg(long)]
+    nodes: Option<usize>,
+    /// Language of the client [default: python]
+    #[arg(long, value_parser = Language::ALL.map(Language::name))]
+    language: Option<String>,
+    /// Copy the files of a system that tribunal has a manifest for (see: tribunal list systems)
+    #[arg(long, conflicts_with_all = ["name", "run", "nodes", "language"])]
+    from: Option<String>,
+    /// Write a workload instead, to copy and change: bank, broadcast, echo, g-counter, g-set, kafka, log, pn-counter or unique-ids
+    #[arg(long, conflicts_with_all = ["name", "run", "nodes", "language", "from"])]
+    workload: Option<String>,
+    /// Folder for the files
+    #[arg(long, default_value = ".")]
+    folder: PathBuf,
+}
+
+impl InitArgs {
+    /// Writes the files.
+    ///
+    /// # Errors
+    /// When one of them exists already or cannot be written.
+    pub fn execute(self) -> Result<u8, CliError> {
+        let files = match (&self.from, &self.workload) {
+            (Some(name), _) => copied(name)?,
+            (None, Some(name)) => owned(named("workload", name, &SHIPPED, |known| known.name)?.files),
+            (None, None) => scaffold::files(&self.answers()?),
+        };
+        if let Some(path) = files.iter().map(|(name, _)| self.folder.join(name)).find(|path| path.exists()) {
+            return Err(CliError::arguments(format!(
+                "{} exists already; nothing was written",
+                path.display()
+            )));
+        }
+        fs::create_dir_all(&self.folder)?;
+        for (name, text) in &files {
+            fs::write(self.folder.join(name), text)?;
+        }
+        let names: Vec<&str> = files.iter().map(|(name, _)| name.as_str()).collect();
+        let manifest = self.folder.join(names[0]);
+        let manifest = shell(manifest.strip_prefix(".").unwrap_or(&manifest));
+        let next = match self.workload {
+            Some(_) => format!(
+                "tribunal run --system kv.toml --workload {manifest}, with the manifest of your system"
+            ),
+            None => format!("tribunal try {manifest}"),
+        };
+        print(&format!("wrote {}\nnext: {next}\n", names.join(", ")))?;
+        Ok(0)
+    }
+
+    fn answers(&self) -> Result<Answers, CliError> {
+        let name = ask(self.name.clone(), "Name of the system", "kv")?;
+        if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_')) {
+            return Err(CliError::arguments(format!(
+                "--name {name:?}: letters, digits and dashes make a name"
+            )));
+        }
+        let run = ask(self.run.clone(), "Command that runs one node (empty for an example server)", "")?;
+        let nodes = ask(self.nodes.map(|nodes| nodes.to_string()), "Number of nodes", "3")?;
+        let language =
+            ask(self.language.clone(), "Language of the client (python, node, shell, go, rust)", "python")?;
+        let nodes = nodes.parse().ok().filter(|nodes| 0 < *nodes);
+        let nodes = nodes.ok_or_else(|| CliError::arguments("the number of nodes is at least 1"))?;
+        let language = *named("language", &language, &Language::ALL, |known| known.name())?;
+        Ok(Answers { name, run: (!run.is_empty()).then_some(run), nodes, language })
+    }
+}
+
+/// Asks the user for what was not `given`, if standard input is a terminal. An empty answer selects the default.
+fn ask(given: Option<String>, request: &str, default: &str) -> io::Result<String> {
+    if given.is_some() || !io::stdin().is_terminal() {
+        return Ok(given.unwrap_or_else(|| default.to_owned()));
+    }
+    let hint = if default.is_empty() { String::new() } else { format!(" [{default}]") };
+    print(&format!("{request}{hint}: "))?;
+    io::stdout().flush()?;
+    let mut answer = String::new();
+    io::stdin().lock().read_line(&mut answer)?;
+    Ok(if answer.trim().is_empty() { default.to_owned() } else { answer.trim().to_owned() })
+}
+
+/// The files of the shipped system called `name`, its manifest first.
+fn copied(name: &str) -> Result<scaffold::Files, CliError> {
+    let found = named("shipped system", name, &shipped::ALL, |known| known.name)?;
+    let manifest = (format!("{}.toml", Package::shipped(found).name), found.manifest.to_owned());
+    Ok([vec![manifest], owned(found.files)].concat())
+}
+
+fn owned(files: &[(&str, &str)]) -> scaffold::Files {
+    files.iter().map(|(name, text)| ((*name).to_owned(), (*text).to_owned())).collect()
+}
+
+/// The one of `all` that is called `name`.
+fn named<'a, T>(
+    kind: &'static str,
+    name: &str,
+    all: &'a [T],
+    of: fn(&T) -> &str,
+) -> Result<&'a T, UnknownName> {
+    all.iter().find(|known| of(known) == name).ok_or_else(|| UnknownName::new(kind, name, all.iter().map(of)))
+}

@@ -1,0 +1,186 @@
+//! `tribunal try`: starts a system once, does every operation once, and reports how its answers were understood. It injects no faults and
+//! gives no verdict.
+
+mod folder;
+mod smoke_test;
+mod values;
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Args;
+use contract::{BrokenProgram, NodeOptions, Object, ReplicaStates, Setting, World};
+use nemesis::lab::{self, EngineCommand};
+use record::store::layout;
+use record::text::quantity::Count;
+use record::text::quoting::shell;
+use report::terminal::print;
+use trials::config::test::{NODES_MAX, SystemUnderTest};
+use trials::workload::Workload;
+use trials::workload::custom::CustomWorkload;
+use trials::{Registry, SystemName};
+use worlds::real::{Clocks, Disks, RealConfig, RealWorld, machine_time};
+
+use self::smoke_test::{KEY, SmokeTest, objects};
+use crate::cli::CliError;
+
+/// How long the replicas may take to agree.
+const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The system to try.
+#[derive(Debug, Args)]
+#[command(after_help = "Example: tribunal try etcd.toml")]
+pub struct TryArgs {
+    /// A manifest, or the name of a system (see: tribunal list systems)
+    system: SystemName,
+    /// Number of nodes [default: the system's own]
+    #[arg(short, long)]
+    nodes: Option<Count<NODES_MAX>>,
+    /// The file of a workload of your own, whose operations are tried
+    #[arg(short, long, value_name = "FILE")]
+    workload: Option<PathBuf>,
+    /// Where the logs are kept
+    #[arg(long, default_value = "store/try")]
+    folder: PathBuf,
+}
+
+/// The same options inside the lab.
+#[derive(Debug, Args)]
+pub struct TryInsideArgs {
+    /// The manifest, or a name
+    system: SystemName,
+    #[arg(long)]
+    nodes: usize,
+    #[arg(long)]
+    workload: Option<PathBuf>,
+    #[arg(long)]
+    folder: PathBuf,
+    /// What the user has to write to run the system
+    #[arg(long)]
+    called: String,
+}
+
+impl TryArgs {
+    /// Starts the system in the lab.
+    ///
+    /// # Errors
+    /// When the system cannot be used or started.
+    pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
+        let system = registry.installed(&self.system).map_err(CliError::arguments)?;
+        lab::check().map_err(CliError::harness)?;
+        let _lock = folder::lock(&self.folder)?;
+        let folder = folder::prepare(&self.folder)?;
+        let code = self.start(&system, &folder);
+        layout::list(&folder)?;
+        code
+    }
+
+    fn start(&self, system: &SystemUnderTest, folder: &Path) -> Result<u8, CliError> {
+        let manifest = system.save(&folder.join("system"))?;
+        let name = manifest.map_or_else(|| system.name().into(), PathBuf::into_os_string);
+        let nodes = self.nodes.map_or(system.claims().servers_default, Count::size).to_string();
+        let mut args = vec!["try-inside".into(), name, "--nodes".into(), nodes.into()];
+        args.extend(["--folder".into(), folder.into(), "--called".into(), system.argument().into()]);
+        args.extend(self.workload.iter().flat_map(|file| ["--workload".into(), file.into()]));
+        lab::confine(&EngineCommand { args, env: Vec::new() }).map_err(CliError::harness)
+    }
+}
+
+impl TryInsideArgs {
+    /// Starts the system, tries it and prints the results.
+    ///
+    /// # Errors
+    /// When it does not start, or a client fails.
+    pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
+        let system = &registry.installed(&self.system).map_err(CliError::arguments)?;
+        let custom =
+            self.workload.as_deref().map(CustomWorkload::load).transpose().map_err(CliError::arguments)?;
+        let objects =
+            if custom.is_some() { vec![(Object::Own, Vec::new())] } else { objects(|f| system.offers(f)) };
+        let object = objects.first().map_or(Object::Register, |(object, _)| *object);
+        let clients = smoke_test::clients(object, self.nodes);
+        let setting = Setting { nodes: self.nodes, reserve: 0, clients, options: NodeOptions::default() };
+        let (disks, clocks) = (Disks::OfTheMachine, Clocks::OfTheMachine);
+        let folder = self.folder.clone();
+        let config = RealConfig { setting, seed: 1, folder, disks, clocks, tcp_rto_max: None };
+        let begin = machine_time();
+        let refuse = |error: io::Error| {
+            let sentence = format!("{error}; logs are in {}", self.folder.display());
+            if BrokenProgram::caused(&error) {
+                CliError::arguments(sentence)
+            } else {
+                CliError::harness(sentence)
+            }
+        };
+        let mut world = RealWorld::open_without_warm_up(&**system, &config).map_err(refuse)?;
+        let took = machine_time().saturating_sub(begin);
+        let mut text =
+            format!("{}: {} nodes serve after {:.1} s\n", system.name(), self.nodes, took.as_secs_f64());
+        text += &nodes(&mut world);
+        if let Some((custom, file)) = custom.zip(self.workload.as_ref()) {
+            let tried = smoke_test::of_workload(&custom, &**system, &mut world).map_err(refuse)?;
+            let next = format!("tribunal run --system {} --workload {}", shell(&self.called), shell(file));
+            let tried = tried + &values::of(&**system, &mut world, &self.folder, begin).map_err(refuse)?;
+            print(&format!("{text}{tried}next: {next}\n"))?;
+            return Ok(0);
+        }
+        let mut tryouts = Vec::new();
+        for (object, functions) in objects {
+            tryouts.push(SmokeTest::of(object, &functions, &**system, &mut world).map_err(refuse)?);
+        }
+        tryouts.retain(|smoke_test| !smoke_test.known.is_empty());
+        text.extend(
+            tryouts.iter().map(|smoke_test| row(smoke_test.object.name(), &smoke_test.said.join(", "))),
+        );
+        text.extend(copies(object, &mut world).map(|copies| row("replicas", &of_copies(&copies))));
+        text += &values::of(&**system, &mut world, &self.folder, begin).map_err(refuse)?;
+        text += &self.next(&tryouts);
+        print(&text)?;
+        Ok(0)
+    }
+
+    /// What the user can do next.
+    fn next(&self, tryouts: &[SmokeTest]) -> String {
+        let is_possible = |workload: &&Workload| {
+            let mut tried =
+                tryouts.iter().filter(|smoke_test| smoke_test.object == workload.definition().object);
+            tried.any(|smoke_test| {
+                workload.definition().functions.iter().all(|f| smoke_test.known.contains(f))
+            })
+        };
+        let Some(workload) = Workload::ALL.iter().find(is_possible) else {
+            return "No workload uses only these operations; `tribunal list workloads` says what each needs.\n".into();
+        };
+        let system = shell(&self.called);
+        format!("next: tribunal run --system {system} --workload {workload} --nemesis partition,pause,kill\n")
+    }
+}
+
+fn row(name: &str, message: &str) -> String {
+    format!("  {name:<9} {message}\n")
+}
+
+fn nodes(world: &mut RealWorld) -> String {
+    let primaries = world.cluster().standing().primaries;
+    let role = |node| primaries.get(node).map_or("", String::as_str);
+    let addresses = world.addresses().0.iter();
+    addresses
+        .map(|(node, address)| row(node.as_str(), &format!("{}  {}", address.ip(), role(node))))
+        .collect()
+}
+
+/// Every replica's own copy of the key that was tried. `None` if the system does not show them.
+fn copies(object: Object, world: &mut RealWorld) -> Option<ReplicaStates> {
+    let is_readable = !matches!(object, Object::Queue | Object::Lock | Object::Database);
+    let key = format!("{KEY}-{}", object.name()).as_str().into();
+    is_readable.then(|| world.copies(&[key], CONVERGENCE_TIMEOUT)).flatten()
+}
+
+fn of_copies(copies: &ReplicaStates) -> String {
+    match copies.first_unread() {
+        Some(unread) => format!("cannot all be read by themselves: {unread}"),
+        None if copies.agree() => "can be read by themselves, and agree".to_owned(),
+        None => "differ".to_owned(),
+    }
+}

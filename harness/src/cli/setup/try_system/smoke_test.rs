@@ -1,0 +1,316 @@
+//! Does each operation on one kind of object once, and says how it went.
+//!
+//! Before that, a client of every node does one operation until it is answered, so that start-up times are not measured. A node that ends
+//! in the meantime is reported at once.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::time::Duration;
+
+use contract::{BrokenProgram, ClientsConfig, Locks, Object, System, World};
+use foreign::client::{NOT_OFFERED, REFUSED, is_client_bug};
+use histories::{Completion, Function, Invocation, Key, Outcome, Process};
+use serde_json::{Value, json};
+use trials::generator::{Generator, Next, Op};
+use trials::workload::custom::{CustomGenerator, CustomWorkload};
+use worlds::real::clients::ClientThread;
+use worlds::real::{RealWorld, machine_time};
+
+/// The key on which the operations are tried.
+pub(super) const KEY: &str = "try";
+
+/// Time limit for one operation. Clients have shorter time-outs of their own.
+const ANSWER_TIME_MAX: Duration = Duration::from_secs(120);
+
+/// Time between two looks at nodes and answers.
+const CHECK_INTERVAL: Duration = Duration::from_millis(5);
+
+/// Time before an operation that was not answered is repeated.
+const RETRY_INTERVAL: Duration = Duration::from_millis(250);
+
+/// The most operations that the program of a workload draws, and the longest time for which it may let clients rest meanwhile.
+const DRAWN_MAX: usize = 50;
+const REST_MAX: Duration = Duration::from_secs(5);
+
+/// The operations on each kind of object.
+const OBJECTS: [(Object, &[Function]); 8] = [
+    (Object::Register, &[Function::Write, Function::Read, Function::Cas]),
+    (Object::List, &[Function::Append, Function::Read]),
+    (Object::Set, &[Function::Add, Function::Read]),
+    (Object::Queue, &[Function::Enqueue, Function::Dequeue]),
+    (Object::Counter, &[Function::Inc, Function::Read]),
+    (Object::Lock, &[Function::Acquire, Function::Release]),
+    (Object::Text, &[Function::Put, Function::Get, Function::Append]),
+    (Object::Database, &[Function::Txn]),
+];
+
+/// How the operations on a kind of object went.
+pub(super) struct SmokeTest {
+    pub(super) object: Object,
+    /// The operations that the client knows.
+    pub(super) known: BTreeSet<Function>,
+    /// Their outcomes with their times.
+    pub(super) said: Vec<String>,
+}
+
+/// The kinds of objects that a system with these operations has, each with its operations.
+pub(super) fn objects(offers: impl Fn(Function) -> bool) -> Vec<(Object, Vec<Function>)> {
+    let any = |functions: &[Function]| functions.iter().any(|f| offers(*f));
+    let has = |object: Object| match object {
+        Object::Register => any(&[Function::Write, Function::Cas]),
+        // Texts are appended to as well.
+        Object::List => {
+            offers(Function::Append) && (offers(Function::Read) || !any(&[Function::Get, Function::Put]))
+        }
+        Object::Set => offers(Function::Add),
+        Object::Queue => any(&[Function::Enqueue, Function::Dequeue]),
+        Object::Counter => offers(Function::Inc),
+        Object::Lock => any(&[Function::Acquire, Function::Release]),
+        Object::Text => any(&[Function::Get, Function::Put]),
+        Object::Database => offers(Function::Txn),
+        // Only the file of a workload knows them.
+        Object::Own => false,
+    };
+    let is_known = OBJECTS.iter().any(|(object, _)| has(*object));
+    let offered = |functions: &[Function]| functions.iter().copied().filter(|f| offers(*f)).collect();
+    OBJECTS
+        .into_iter()
+        // Registers, lists, sets and counters can all be read. A register is the simplest of them.
+        .filter(|(object, _)| has(*object) || !is_known && *object == Object::Register)
+        .map(|(object, functions)| (object, offered(functions)))
+        .collect()
+}
+
+/// One client of `object` for each of the `nodes`.
+pub(super) const fn clients(object: Object, nodes: usize) -> ClientsConfig {
+    ClientsConfig {
+        concurrency: nodes as u64,
+        object,
+        flaw: None,
+        isolation: None,
+        locks: Locks::Returned,
+        maelstrom_schema: None,
+    }
+}
+
+/// Does each operation of a workload of the user's own once. Returns a line for each.
+pub(super) fn of_workload(
+    custom: &CustomWorkload,
+    system: &dyn System,
+    world: &mut RealWorld,
+) -> io::Result<String> {
+    let mut stage = SmokeTestContext::open(Object::Own, system, world)?;
+    let (mut text, of_file) = match custom.file().program {
+        Some(_) => (stage.drawn(custom, system.forms_within())?, CustomGenerator::last_samples(custom)),
+        None => (String::new(), CustomGenerator::samples(custom)),
+    };
+    for op in of_file {
+        text += &line(&op, &stage.answer(&op, Process(0), system.forms_within())?);
+    }
+    Ok(text)
+}
+
+fn line(op: &Op, outcome: &Outcome) -> String {
+    let message = match outcome {
+        Outcome::Ok(answer) => format!("= {answer}"),
+        Outcome::Fail { error, .. } | Outcome::Info { error } => format!("failed ({error})"),
+    };
+    format!("  {:<9} {} {message}\n", &*op.key.0, op.value)
+}
+
+impl SmokeTest {
+    /// Does each of `functions` once. Fails when a node ends, a client has a mistake, or no operation is answered in time.
+    pub(super) fn of(
+        object: Object,
+        functions: &[Function],
+        system: &dyn System,
+        world: &mut RealWorld,
+    ) -> io::Result<Self> {
+        let clients = world.cluster().roster().replicas.len() as u64;
+        let mut stage = SmokeTestContext::open(object, system, world)?;
+        if let Some(&first) = functions.first() {
+            stage.warm_up(first, clients, system.forms_within())?;
+        }
+        let mut smoke_test = Self { object, known: BTreeSet::new(), said: Vec::new() };
+        for &f in functions {
+            let begin = machine_time();
+            stage.invoke(Process(0), f, KEY);
+            let outcome = stage.outcome()?;
+            let ms = machine_time().saturating_sub(begin).as_secs_f64() * 1_000.0;
+            smoke_test.note(f, outcome, ms);
+        }
+        Ok(smoke_test)
+    }
+
+    fn note(&mut self, f: Function, outcome: Option<Outcome>, ms: f64) {
+        let message = match outcome {
+            Some(Outcome::Fail { error, .. }) if error == NOT_OFFERED => return,
+            Some(Outcome::Ok(_)) => format!("{f} {ms:.1} ms"),
+            Some(Outcome::Fail { error, .. }) => format!("{f} failed ({error})"),
+            Some(Outcome::Info { error }) => format!("{f} has no known outcome ({error})"),
+            None => format!("{f} was not answered"),
+        };
+        self.known.insert(f);
+        self.said.push(message);
+    }
+}
+
+/// The clients of one kind of object, and the nodes they talk to.
+struct SmokeTestContext<'a> {
+    clients: ClientThread,
+    object: Object,
+    world: &'a mut RealWorld,
+    /// What the last operation returned.
+    last: Value,
+}
+
+impl<'a> SmokeTestContext<'a> {
+    fn open(object: Object, system: &dyn System, world: &'a mut RealWorld) -> io::Result<Self> {
+        let roster = world.cluster().roster().clone();
+        let config = clients(object, roster.replicas.len());
+        let clients = ClientThread::start(system.clients(&roster, world.addresses(), config))?;
+        Ok(Self { clients, object, world, last: Value::Null })
+    }
+
+    /// Does the operations in `before`, and the first that the program of `custom` draws. Returns a line for the first of each name.
+    fn drawn(&mut self, custom: &CustomWorkload, limit: Duration) -> io::Result<String> {
+        let mut load = CustomGenerator::for_smoke_test(custom);
+        let clients = self.world.cluster().roster().replicas.len() as u64;
+        let (mut text, mut names, mut done) = (String::new(), BTreeSet::new(), 0);
+        // The time that answers take does not count, so that a slow system gets as many operations.
+        let (begin, mut rested) = (machine_time(), Duration::ZERO);
+        for process in (0..clients).map(Process).cycle() {
+            match load.next(machine_time().saturating_sub(begin), process) {
+                Next::Op(op) => {
+                    let outcome = self.answer(&op, process, limit)?;
+                    text.extend(names.insert(op.key.clone()).then(|| line(&op, &outcome)));
+                    load.learn(&op.by(process), &Completion { process, outcome, node: None });
+                    done += 1;
+                }
+                Next::Pending(_) | Next::Rest(_) => {
+                    self.clients.wait(CHECK_INTERVAL);
+                    rested += CHECK_INTERVAL;
+                }
+                Next::Done => break,
+            }
+            if done == DRAWN_MAX || REST_MAX <= rested {
+                break;
+            }
+        }
+        match load.failure() {
+            Some(failure) => Err(BrokenProgram::error(failure)),
+            None if done == 0 => Err(BrokenProgram::error("the program of the workload drew no operation")),
+            None => Ok(text),
+        }
+    }
+
+    /// The answer to `op`, which is repeated while the node does not serve yet.
+    fn answer(&mut self, op: &Op, process: Process, limit: Duration) -> io::Result<Outcome> {
+        let give_up = machine_time() + limit;
+        loop {
+            self.clients.invoke(op.clone().by(process));
+            let error = match self.outcome()? {
+                Some(Outcome::Info { error }) => error,
+                Some(Outcome::Fail { error, .. }) if error == REFUSED => error,
+                Some(answered) => return Ok(answered),
+                None => "no answer".to_owned(),
+            };
+            if is_client_bug(&error) || give_up < machine_time() {
+                return Err(BrokenProgram::error(format!("{} failed: {error}", op.key)));
+            }
+            self.clients.wait(RETRY_INTERVAL);
+        }
+    }
+
+    /// Lets each client repeat `f` until it is answered.
+    fn warm_up(&self, f: Function, clients: u64, limit: Duration) -> io::Result<()> {
+        let begin = machine_time();
+        let mut waiting: BTreeSet<Process> = (0..clients).map(Process).collect();
+        let mut due: BTreeMap<Process, Duration> = waiting.iter().map(|process| (*process, begin)).collect();
+        while !waiting.is_empty() {
+            self.world.check_running()?;
+            let now = machine_time();
+            for (process, _) in due.extract_if(.., |_, due| *due <= now) {
+                self.invoke(process, f, "warm-up");
+            }
+            for completion in self.clients.wait(CHECK_INTERVAL) {
+                let Some(error) = unanswered(f, &completion.outcome) else {
+                    waiting.remove(&completion.process);
+                    continue;
+                };
+                if is_client_bug(error) || limit < now.saturating_sub(begin) {
+                    self.world.check_running()?;
+                    return Err(BrokenProgram::error(format!("{f} failed: {error}")));
+                }
+                due.insert(completion.process, now + RETRY_INTERVAL);
+            }
+        }
+        Ok(())
+    }
+
+    /// The outcome of the last operation. `None` if there is none in time.
+    fn outcome(&mut self) -> io::Result<Option<Outcome>> {
+        let begin = machine_time();
+        while machine_time().saturating_sub(begin) < ANSWER_TIME_MAX {
+            self.world.check_running()?;
+            if let Some(completion) = self.clients.wait(CHECK_INTERVAL).pop() {
+                if let Outcome::Ok(answer) = &completion.outcome {
+                    self.last = answer.clone();
+                }
+                return Ok(Some(completion.outcome));
+            }
+        }
+        Ok(None)
+    }
+
+    fn invoke(&self, process: Process, f: Function, key: &str) {
+        let value = match f {
+            Function::Write | Function::Add | Function::Enqueue | Function::Inc => json!(1),
+            Function::Append | Function::Put => json!("t1"),
+            Function::Cas => json!([1, 2]),
+            Function::Acquire => json!("p0"),
+            Function::Release => json!({"client": "p0", "fence": self.last}),
+            Function::Txn => json!([["append", KEY, 1], ["r", KEY, null]]),
+            _ => Value::Null,
+        };
+        let key = Key::from(format!("{key}-{}", self.object.name()).as_str());
+        self.clients.invoke(Invocation { process, f, key, value });
+    }
+}
+
+/// Why an operation has to be repeated: the outcome is unknown, or the node does not serve yet.
+fn unanswered(f: Function, outcome: &Outcome) -> Option<&str> {
+    let is_look = matches!(f, Function::Read | Function::Get | Function::Dequeue);
+    match outcome {
+        Outcome::Ok(_) => None,
+        Outcome::Fail { error, .. } if error == NOT_OFFERED => None,
+        Outcome::Fail { error, .. } if is_look || error == REFUSED => Some(error),
+        Outcome::Fail { .. } => None,
+        Outcome::Info { error } => Some(error),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn check(offers: &[Function], expected: &[(Object, &[Function])]) {
+        let found = objects(|f| offers.contains(&f));
+        let expected: Vec<_> =
+            expected.iter().map(|(object, functions)| (*object, functions.to_vec())).collect();
+        assert_eq!(found, expected, "{offers:?}");
+    }
+
+    #[test]
+    fn every_set_of_operations_can_be_tried() {
+        use Function::{Acquire, Append, Cas, Dequeue, Get, Put, Read, Release, Write};
+        check(&[Read], &[(Object::Register, &[Read])]);
+        check(&[Read, Cas], &[(Object::Register, &[Read, Cas])]);
+        check(&[Write], &[(Object::Register, &[Write])]);
+        check(&[Append], &[(Object::List, &[Append])]);
+        check(&[Dequeue], &[(Object::Queue, &[Dequeue])]);
+        check(&[Release, Acquire], &[(Object::Lock, &[Acquire, Release])]);
+        check(&[Get, Put, Append], &[(Object::Text, &[Put, Get, Append])]);
+        assert_eq!(objects(|_| true).len(), OBJECTS.len());
+    }
+}

@@ -1,0 +1,46 @@
+//! The story of a run as JSON, for scripts and coding agents.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use histories::journal::Index;
+use record::store::RunFolder;
+use record::text::quoting::shell;
+use record::{OperationNaming, Story};
+use report::Run;
+use serde_json::{Value, json};
+use trials::judge::operation_json::operation_json;
+
+use crate::cli::output::next_steps;
+
+/// What happened in the `run` in `folder`, what proves it, and what to do next.
+pub(super) fn of(folder: &Path, run: &Run, story: &Story) -> Value {
+    let results = &run.results;
+    let proof: BTreeSet<Index> =
+        story.findings.iter().flat_map(|finding| finding.ops.iter().copied()).collect();
+    let operations = run.history.operations().iter().filter(|operation| proof.contains(&operation.index));
+    let naming = if RunFolder::open(folder).workload().is_dir() {
+        OperationNaming::Key
+    } else {
+        OperationNaming::Function
+    };
+    json!({
+        "run": folder,
+        "verdict": results.verdict,
+        "cause": results.cause,
+        "reason": results.reason,
+        "system": results.system,
+        "workload": results.workload,
+        "nemesis": results.nemesis,
+        "flaw": results.flaw,
+        "seed": results.seed,
+        "story": story,
+        "operations": operations.map(|operation| operation_json(&run.history, &operation, naming)).collect::<Vec<Value>>(),
+        "faults": results.faults,
+        "next": {
+            "replay": next_steps::replay(folder),
+            "shrink": format!("tribunal shrink {}", shell(folder)),
+            "report": folder.join("report.html"),
+        },
+    })
+}

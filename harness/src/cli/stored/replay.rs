@@ -1,0 +1,208 @@
+//! `tribunal replay`: replays a recorded run.
+//!
+//! A simulated run gives the same bytes each time, as long as the program is the same. A real run has the same faults and operations but other
+//! timing. So the command reports how many repetitions end in the same way.
+
+mod outcomes;
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Args;
+use contract::Recording;
+use record::counted;
+use record::exit_code::{HARNESS_FAILURE, UNKNOWN, worse};
+use record::results::{Cause, Results};
+use record::store::file_list::FileList;
+use record::store::{RunFolder, Store};
+use record::text::quantity::Count;
+use record::text::quoting::shell;
+use report::terminal;
+use trials::config::fail_fast::FailFast;
+use trials::config::settings::SettingsError;
+use trials::config::test::{COMMIT, WorldKind};
+use trials::runner::interrupt;
+use trials::runner::progress::NoProgress;
+use trials::runner::sim::{SimRun, SimRunOptions};
+use trials::{Case, Registry, RunOptions, SystemName};
+
+use self::outcomes::{Outcomes, ending};
+use crate::cli::CliError;
+use crate::summary;
+
+/// The most repetitions.
+const TIMES_MAX: u64 = 1_000_000;
+
+/// How long the load goes on after the last fault of a run that had stopped early, or after that stop.
+const AFTER_STOP: Duration = Duration::from_secs(5);
+
+/// Which run to replay, and how often.
+#[derive(Debug, Args)]
+#[command(after_help = "Example: tribunal replay latest --times 10")]
+pub struct ReplayArgs {
+    /// Folder of the run, its name in the store, or latest
+    run: String,
+    /// Number of repetitions
+    #[arg(long, default_value = "1")]
+    times: Count<TIMES_MAX>,
+    /// Manifest of another build of the system, for runs of real processes [default: the one of the run, as it is now]
+    #[arg(long)]
+    system: Option<SystemName>,
+    /// Run the copy of the system that the run has kept
+    #[arg(long, conflicts_with = "system")]
+    recorded: bool,
+    /// Stop a real run at its first anomaly [default: when it has shown all anomalies of the recorded run]
+    #[arg(long)]
+    fail_fast: bool,
+    /// Let a real run go to its end, whatever it shows
+    #[arg(long, conflicts_with = "fail_fast")]
+    no_fail_fast: bool,
+    /// Folder in which runs are kept
+    #[arg(long, default_value = "store")]
+    store: PathBuf,
+    #[command(flatten)]
+    engine: RunOptions,
+}
+
+impl ReplayArgs {
+    /// Replays the run. Returns the worst exit code of the repetitions.
+    ///
+    /// # Errors
+    /// When there is no such run, or it cannot be replayed on this machine.
+    pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
+        let folder = find(&self.store, &self.run)?;
+        let mut case = Case::load(&folder, registry).map_err(CliError::arguments)?;
+        if let Some(system) = &self.system {
+            case.test.take_system(
+                registry.installed(system).map_err(|error| SettingsError::of_system(system, &error))?,
+            );
+        }
+        match case.test.world {
+            WorldKind::Sim if self.system.is_some() => {
+                Err(CliError::arguments("--system needs a run of real processes; this one was simulated"))
+            }
+            WorldKind::Sim if self.fail_fast => Err(CliError::arguments(
+                "--fail-fast needs a run of real processes; a simulated one always goes to its end",
+            )),
+            WorldKind::Sim => self.simulated(&folder, &case, registry),
+            WorldKind::Real => {
+                if self.system.is_none() {
+                    self.take_current_system(&mut case, registry)?;
+                }
+                case.test.system.check_installed().map_err(CliError::arguments)?;
+                self.real(&folder, case)
+            }
+        }
+    }
+
+    /// Puts the system on trial that stands where it was when the case was recorded. It may have been mended since.
+    fn take_current_system(&self, case: &mut Case, registry: &Registry) -> Result<(), CliError> {
+        let Some(origin) = case.test.origin.clone() else { return Ok(()) };
+        let which = if self.recorded {
+            "the copy that the run has kept".to_owned()
+        } else if origin.is_file() {
+            case.test.take_system(registry.installed(&origin.as_path().into()).map_err(CliError::arguments)?);
+            format!("{} as it is now; --recorded takes the copy that the run has kept", origin.display())
+        } else {
+            format!("the copy that the run has kept, because {} is not here", origin.display())
+        };
+        Ok(terminal::print(&format!("  system      {which}\n"))?)
+    }
+
+    fn simulated(&self, folder: &RunFolder, case: &Case, registry: &Registry) -> Result<u8, CliError> {
+        crate::cli::run::check_for_simulation(self.engine)?;
+        // The cases that a campaign keeps may have no results, and those of very old runs cannot be read.
+        let before = Results::read(&folder.results()).ok();
+        let mut endings = Outcomes::new(before.as_ref());
+        let (mut last, mut difference) = (None, None);
+        for _ in 0..self.times.get() {
+            let trial = SimRun::run(case, &SimRunOptions::recording(Recording::Events), &mut NoProgress);
+            endings.count(&trial.judgement.results);
+            difference = difference.or(trial.first_difference(folder)?);
+            last = Some(trial.judgement.results);
+        }
+        let change = change(folder, case, registry);
+        if let (Some(file), None) = (&difference, &change) {
+            return unstable(file);
+        }
+        let results = last.expect("it was replayed at least once");
+        let next = results.cause.map(|_| format!("tribunal shrink {}", shell(folder.path())));
+        summary::verdict(&case.test, &results, Some(folder), next.as_deref())?;
+        match difference.and(change) {
+            None => {
+                let times = counted(self.times.get(), "time");
+                terminal::print(&format!("  replayed  {times}, each time the same, byte for byte\n\n"))?;
+            }
+            Some(change) => {
+                terminal::print(&format!("  recorded    {change}\n"))?;
+                terminal::print(&endings.to_string())?;
+            }
+        }
+        Ok(endings.code)
+    }
+
+    fn real(&self, folder: &RunFolder, mut case: Case) -> Result<u8, CliError> {
+        let before = Results::read(&folder.results())?;
+        case.test.fail_fast = match (self.fail_fast, self.no_fail_fast) {
+            (true, _) => FailFast::Any,
+            (false, true) => FailFast::Never,
+            (false, false) => FailFast::AllOf(before.anomalies.iter().map(|anomaly| anomaly.kind).collect()),
+        };
+        if let Some(stop) = before.stopped_early_ns.map(Duration::from_nanos).filter(|_| !self.no_fail_fast) {
+            case.test.time_limit = case.test.time_limit.min(stop.max(case.schedule.ends()) + AFTER_STOP);
+        }
+        let mut endings = Outcomes::new(Some(&before));
+        for _ in 0..self.times.get() {
+            let results = trials::run(&case, &Store::at(&self.store), self.engine)?.results;
+            endings.count(&results);
+            terminal::print(&format!("{}\n", ending(&results)))?;
+            if results.cause == Some(Cause::Interrupted) || interrupt::came_during_a_real_run() {
+                endings.code = worse(endings.code, UNKNOWN);
+                break;
+            }
+        }
+        terminal::print("\n")?;
+        terminal::print(&endings.to_string())?;
+        Ok(endings.code)
+    }
+}
+
+/// Why a simulated run may differ from the one in `folder`. `None` if it must be the same.
+fn change(folder: &RunFolder, case: &Case, registry: &Registry) -> Option<String> {
+    let recorded = &case.test.commit;
+    if *recorded != COMMIT || !folder.journal().exists() {
+        return Some(format!("by commit {recorded}; this is commit {COMMIT}"));
+    }
+    let Ok(Some(written)) = FileList::read(folder.path()) else {
+        return Some("with settings that may have been edited since".to_owned());
+    };
+    let is_edited = |name: &&str| !written.is_unchanged(folder.path(), Path::new(name));
+    if let Some(name) = ["test.toml", "schedule.toml"].into_iter().find(is_edited) {
+        return Some(format!("before {name} was edited"));
+    }
+    // The commit is that of tribunal, and says nothing about the code of a user's protocol.
+    let system = case.test.system.name();
+    registry.is_added(system).then(|| format!("with another version of {system}, or it is not deterministic"))
+}
+
+/// Finds the run called `name`.
+///
+/// # Errors
+/// When there is none.
+pub(crate) fn find(store: &Path, name: &str) -> Result<RunFolder, CliError> {
+    Store::at(store).find(name).ok_or_else(|| {
+        CliError::arguments(format!(
+            "there is no run {name:?}, neither in this folder nor in {}",
+            store.display()
+        ))
+    })
+}
+
+/// Reports that the same program ran the same case in another way, which is a bug.
+fn unstable(file: &Path) -> Result<u8, CliError> {
+    terminal::print(&format!(
+        "not the same: {} differs, though both runs are by commit {COMMIT}; this is a bug in the simulation, please report it\n",
+        file.display()
+    ))?;
+    Ok(HARNESS_FAILURE)
+}

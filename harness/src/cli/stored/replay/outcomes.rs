@@ -1,0 +1,101 @@
+//! How the repetitions of a run ended, compared with the recorded one.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use histories::AnomalyKind;
+use record::aggregate::failure::Failure;
+use record::exit_code::worse;
+use record::results::Results;
+use trials::config::test::COMMIT;
+
+pub(super) struct Outcomes<'a> {
+    before: Option<&'a Results>,
+    /// Number of repetitions so far.
+    times: u64,
+    /// How many showed an anomaly of the recorded run, or ended as it did if it had none.
+    alike: u64,
+    /// How many showed each kind of anomaly of the recorded run.
+    by_kind: BTreeMap<AnomalyKind, u64>,
+    /// The worst exit code.
+    pub code: u8,
+}
+
+impl<'a> Outcomes<'a> {
+    pub(super) fn new(before: Option<&'a Results>) -> Self {
+        let by_kind =
+            before.iter().flat_map(|before| &before.anomalies).map(|anomaly| (anomaly.kind, 0)).collect();
+        Self { before, times: 0, alike: 0, by_kind, code: 0 }
+    }
+
+    pub(super) fn count(&mut self, results: &Results) {
+        self.code = worse(self.code, results.exit_code());
+        self.times += 1;
+        let Some(before) = self.before else { return };
+        let mut is_alike = self.by_kind.is_empty() && before.cause == results.cause;
+        for (kind, count) in &mut self.by_kind {
+            if results.anomalies.iter().any(|anomaly| is_same(before, *kind, anomaly.kind)) {
+                *count += 1;
+                is_alike = true;
+            }
+        }
+        self.alike += u64::from(is_alike);
+    }
+}
+
+impl fmt::Display for Outcomes<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { before, alike, times, by_kind, .. } = self;
+        if let Some(before) = before {
+            writeln!(f, "  before      {}", ending(before))?;
+            writeln!(f, "  reproduced  {alike} of {times} times ({} %)", alike * 100 / times)?;
+        }
+        if 1 < by_kind.len() {
+            by_kind
+                .iter()
+                .try_for_each(|(kind, count)| writeln!(f, "              {count} of {times}: {kind}"))?;
+        }
+        writeln!(f)
+    }
+}
+
+/// The end of a run, in a few words.
+pub(super) fn ending(results: &Results) -> String {
+    let kinds = results.anomalies.iter().map(|anomaly| anomaly.kind).collect();
+    let failure = results.cause.map_or_else(String::new, |cause| format!(" ({})", Failure { cause, kinds }));
+    format!("{}{failure}", results.verdict)
+}
+
+/// Whether the kind that the run `before` has `recorded` is this `kind`. Earlier versions called an answer from an old state `two-primaries`, too.
+fn is_same(before: &Results, recorded: AnomalyKind, kind: AnomalyKind) -> bool {
+    recorded == kind
+        || before.commit != COMMIT
+            && (recorded, kind) == (AnomalyKind::TwoPrimaries, AnomalyKind::StaleAnswer)
+}
+
+#[cfg(test)]
+mod tests {
+    use AnomalyKind::{Departed, StaleRead};
+    use histories::Anomaly;
+    use record::results::Cause;
+
+    use super::*;
+
+    fn results(cause: Option<Cause>, kinds: &[AnomalyKind]) -> Results {
+        let anomaly =
+            |&kind| Anomaly { kind, key: None, ops: Vec::new(), sentence: String::new(), at_ns: None };
+        Results { cause, anomalies: kinds.iter().map(anomaly).collect(), ..Results::default() }
+    }
+
+    #[test]
+    fn a_crash_that_comes_back_counts_although_the_stale_read_does_not() {
+        let before = results(Some(Cause::Violation), &[StaleRead, Departed]);
+        let (crash, valid) = (results(Some(Cause::Unavailable), &[Departed]), results(None, &[]));
+        let mut endings = Outcomes::new(Some(&before));
+        [&crash, &valid, &crash, &valid, &valid].into_iter().for_each(|results| endings.count(results));
+        let text = endings.to_string();
+        for expected in ["reproduced  2 of 5 times (40 %)", "0 of 5: stale-read", "2 of 5: departed"] {
+            assert!(text.contains(expected), "{text}");
+        }
+    }
+}

@@ -1,0 +1,252 @@
+//! `tribunal serve`: the runs of a store in the browser.
+//!
+//! It listens on loopback only, never writes, and serves nothing outside the store.
+#![expect(clippy::disallowed_methods, reason = "whether a run is going on is told by the machine's clock")]
+
+use std::cell::RefCell;
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::{Component, Path, PathBuf};
+use std::rc::Rc;
+use std::time::{Duration, SystemTime};
+
+use clap::Args;
+use nemesis::lab::safe_open;
+use record::text::quoting;
+use report::index::{Listing, PAGE, is_recent};
+use report::{Index, Run, terminal};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
+
+use crate::cli::CliError;
+use crate::cli::output::next_steps;
+
+/// The rest of a longer file is not sent.
+const FILE_BYTES_MAX: u64 = 1 << 30;
+
+/// A longer request is refused.
+const REQUEST_BYTES_MAX: usize = 16 << 10;
+
+/// A connection without a request is closed after this time.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Which store, and where.
+#[derive(Debug, Args)]
+#[command(after_help = "Example: tribunal serve --store store --listen 127.0.0.1:8080")]
+pub struct ServeArgs {
+    /// Where runs are kept
+    #[arg(long, default_value = "store")]
+    store: PathBuf,
+    /// The address to listen on; it has to be one of this machine only
+    #[arg(long, default_value = "127.0.0.1:8080")]
+    listen: SocketAddr,
+}
+
+/// The end of the page of a run that goes on. It is loaded again after a pause that is long compared with the time to load and draw it. What
+/// the reader chose stands in the address, so it stays.
+const LIVE: &str = "<script>
+window.addEventListener(\"load\", () => setTimeout(() => window.location.reload(), Math.max(3000, 4 * performance.now())));
+</script>
+";
+
+struct Response {
+    status: &'static str,
+    kind: &'static str,
+    /// By which a browser tells whether it has this body already.
+    version: Option<String>,
+    body: Vec<u8>,
+}
+
+impl ServeArgs {
+    /// Serves until it is interrupted.
+    ///
+    /// # Errors
+    /// When there is no such store, or nothing can listen at the address.
+    pub fn execute(self) -> Result<u8, CliError> {
+        if !self.listen.ip().is_loopback() {
+            let sentence =
+                format!("--listen {}: only loopback addresses, such as 127.0.0.1:8080", self.listen);
+            return Err(CliError::arguments(sentence));
+        }
+        let missing = |error| CliError::arguments(format!("--store {}: {error}", self.store.display()));
+        let store = self.store.canonicalize().map_err(missing)?;
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        tokio::task::LocalSet::new().block_on(&runtime, serve(store, self.listen))?;
+        Ok(0)
+    }
+}
+
+async fn serve(store: PathBuf, listen: SocketAddr) -> Result<(), CliError> {
+    let failed = |error| CliError::arguments(format!("failed to listen on {listen}: {error}"));
+    let listener = TcpListener::bind(listen).await.map_err(failed)?;
+    let mut index = Index::of(&store);
+    // Read before anybody asks, so that the first page is as quick as any other.
+    let count = index.read(SystemTime::now())?.runs;
+    let index = Rc::new(RefCell::new(index));
+    terminal::print(&format!(
+        "{count} runs of {}: http://{}/\n",
+        quoting::path(&store),
+        listener.local_addr()?
+    ))?;
+    loop {
+        let (stream, _) = listener.accept().await?;
+        let (store, index) = (store.clone(), Rc::clone(&index));
+        tokio::task::spawn_local(async move {
+            // The browser may have closed the connection.
+            let _ = tokio::time::timeout(REQUEST_TIMEOUT, respond(stream, &store, &index)).await;
+        });
+    }
+}
+
+async fn respond(mut stream: TcpStream, store: &Path, index: &RefCell<Index>) -> io::Result<()> {
+    let mut request = Vec::new();
+    while !request.windows(4).any(|end| end == b"\r\n\r\n") {
+        if REQUEST_BYTES_MAX < request.len() || stream.read_buf(&mut request).await? == 0 {
+            return Ok(());
+        }
+    }
+    let Response { status, kind, version, body } = answer(&String::from_utf8_lossy(&request), store, index);
+    let version = version.map_or_else(String::new, |version| format!("ETag: \"{version}\"\r\n"));
+    let head = format!(
+        "HTTP/1.1 {status}\r\nContent-Type: {kind}\r\nContent-Length: {}\r\nCache-Control: no-store\r\n{version}\
+         X-Content-Type-Options: nosniff\r\nConnection: close\r\n\r\n",
+        body.len()
+    );
+    stream.write_all(head.as_bytes()).await?;
+    stream.write_all(&body).await?;
+    stream.shutdown().await
+}
+
+fn answer(request: &str, store: &Path, index: &RefCell<Index>) -> Response {
+    // Refuses other host names, so that no other site can read the runs through the user's browser.
+    let is_local = |host: &str| {
+        let name = host.rsplit_once(':').map_or(host, |(name, _)| name);
+        ["localhost", "[::1]"].contains(&name)
+            || name.parse::<Ipv4Addr>().is_ok_and(|address| address.is_loopback())
+    };
+    let header = |wanted: &str| {
+        request.lines().find_map(|line| {
+            let (name, value) = line.split_once(':')?;
+            name.eq_ignore_ascii_case(wanted).then_some(value.trim())
+        })
+    };
+    if !header("host").is_some_and(is_local) {
+        return refused("403 Forbidden", "this server answers to localhost only");
+    }
+    let mut words = request.split(' ');
+    let (Some("GET"), Some(path)) = (words.next(), words.next()) else {
+        return refused("405 Method Not Allowed", "this server only answers GET");
+    };
+    let path = path.split(['?', '#']).next().unwrap_or_default();
+    let found = match path {
+        "/" => Ok(Response::ok("text/html; charset=utf-8", PAGE.into())),
+        "/runs.json" => runs(index, header("if-none-match")),
+        path => match path.strip_prefix("/run/") {
+            Some(file) => within(store, &decoded(file)).and_then(|path| file_or_page(&path)),
+            None => Err(io::ErrorKind::NotFound.into()),
+        },
+    };
+    found.unwrap_or_else(|error| refused("404 Not Found", &error.to_string()))
+}
+
+impl Response {
+    const fn ok(kind: &'static str, body: Vec<u8>) -> Self {
+        Self { status: "200 OK", kind, version: None, body }
+    }
+}
+
+fn refused(status: &'static str, why: &str) -> Response {
+    let body = format!("{why}\n").into_bytes();
+    Response { status, kind: "text/plain; charset=utf-8", version: None, body }
+}
+
+/// All runs, unless the browser `has` them already.
+fn runs(index: &RefCell<Index>, has: Option<&str>) -> io::Result<Response> {
+    let mut index = index.borrow_mut();
+    let Listing { version, text, runs: _ } = index.read(SystemTime::now())?;
+    if has.is_some_and(|has| has.trim_matches('"') == version) {
+        return Ok(Response { status: "304 Not Modified", ..Response::ok("application/json", Vec::new()) });
+    }
+    let version = Some(version.clone());
+    Ok(Response { version, ..Response::ok("application/json", text.clone()) })
+}
+
+/// The file `name` of the store. A path that leads out of the store is not found.
+fn within(store: &Path, name: &str) -> io::Result<PathBuf> {
+    let relative = Path::new(name);
+    let is_plain = relative.components().all(|part| matches!(part, Component::Normal(_)));
+    let path = store.join(relative).canonicalize()?;
+    if is_plain && path.starts_with(store) { Ok(path) } else { Err(io::ErrorKind::NotFound.into()) }
+}
+
+/// A file as it is. For a folder the page of its run, which is written again on each request while the run is in progress.
+fn file_or_page(path: &Path) -> io::Result<Response> {
+    if path.is_dir() {
+        let page = path.join("report.html");
+        if page.is_file() {
+            return file_or_page(&page);
+        }
+        let (run, end) = match Run::read(path)? {
+            run if is_recent(&path.join("journal.jsonl"), SystemTime::now()) => (run.going_on(), LIVE),
+            run => (run, ""),
+        };
+        let again = next_steps::replay(path);
+        let mut page = report::page(&run, &run.story(), &again);
+        page.insert_str(page.rfind("</body>").unwrap_or(page.len()), end);
+        return Ok(Response::ok("text/html; charset=utf-8", page.into_bytes()));
+    }
+    let kind = match path.extension().and_then(|ending| ending.to_str()) {
+        Some("html") => "text/html; charset=utf-8",
+        Some("json") => "application/json",
+        _ => "text/plain; charset=utf-8",
+    };
+    Ok(Response::ok(kind, safe_open::read_begin(path, FILE_BYTES_MAX)?))
+}
+
+/// A path without its percent signs.
+fn decoded(path: &str) -> String {
+    let mut bytes = Vec::new();
+    let mut rest = path.as_bytes();
+    while let Some((&first, others)) = rest.split_first() {
+        let digits =
+            others.get(..2).filter(|_| first == b'%').and_then(|code| std::str::from_utf8(code).ok());
+        let coded = digits.and_then(|digits| u8::from_str_radix(digits, 16).ok());
+        bytes.push(coded.unwrap_or(first));
+        rest = if coded.is_some() { &others[2..] } else { others };
+    }
+    String::from_utf8_lossy(&bytes).into_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    fn get(store: &Path, path: &str, host: &str) -> Response {
+        let request = format!("GET {path} HTTP/1.1\r\nHost: {host}\r\n\r\n");
+        answer(&request, store, &RefCell::new(Index::of(store)))
+    }
+
+    #[test]
+    fn runs_are_served_and_nothing_outside_the_store() {
+        let folder = tempfile::tempdir().unwrap();
+        let outside = folder.path().canonicalize().unwrap();
+        let store = outside.join("store");
+        let run = store.join("vr-append/20260101T000000.000Z-7");
+        fs::create_dir_all(&run).unwrap();
+        fs::write(outside.join("secret"), "secret").unwrap();
+        fs::write(run.join("results.json"), r#"{"system":"vr","verdict":"valid","seed":7}"#).unwrap();
+        let runs = get(&store, "/runs.json", "127.0.0.1:8080");
+        assert!(
+            String::from_utf8(runs.body).unwrap().contains(r#""folder":"vr-append/20260101T000000.000Z-7""#)
+        );
+        let results = get(&store, "/run/vr-append/20260101T000000.000Z-7/results.json", "localhost:8080");
+        assert_eq!(results.status, "200 OK");
+        std::os::unix::fs::symlink(outside.join("secret"), store.join("link")).unwrap();
+        for path in ["/run/../secret", "/run/%2e%2e/secret", "/run//etc/passwd", "/run/link", "/secret"] {
+            assert_eq!(get(&store, path, "localhost").status, "404 Not Found", "{path}");
+        }
+        assert_eq!(get(&store, "/", "evil.example").status, "403 Forbidden");
+    }
+}

@@ -1,0 +1,258 @@
+//! `tribunal shrink`: finds the smallest case that fails in the same way as a recorded run.
+//!
+//! Each try of a real case takes seconds, so several run at a time, and the time is limited. The command reports how often the smallest case failed.
+
+mod conditions;
+mod goal;
+
+use std::io::{self, IsTerminal, Write as _};
+use std::path::PathBuf;
+use std::slice;
+use std::time::Duration;
+
+use campaign::pool::processors;
+use clap::Args;
+use conditions::unusual;
+use goal::Goal;
+use jiff::Timestamp;
+use record::aggregate::failure::Failure;
+use record::counted;
+use record::exit_code::{INVALID, UNKNOWN};
+use record::fault::{FINAL_KILL, FaultRecord};
+use record::results::Results;
+use record::store::tidy::remove_store;
+use record::store::{RunFolder, Store};
+use record::text::quantity::Count;
+use record::text::quoting::path;
+use report::terminal;
+use trials::config::test::WorldKind;
+use trials::judge::analyzed_run::rewrite_page;
+use trials::runner::{interrupt, real};
+use trials::shrink::{Attempts, End, Jobs, Repeated, Reproducer, Shrinker, Shrunk};
+use trials::{Case, RunOptions, StoredRun, Test};
+
+use super::replay::find;
+use crate::cli::output::next_steps;
+use crate::cli::{CliError, duration};
+
+/// The most repetitions of a real case.
+const REPETITIONS_MAX: u64 = 1_000;
+
+/// How long smaller real cases are tried by default.
+const WITHIN_REAL: Duration = Duration::from_mins(10);
+
+/// This share of the time is kept for the repetitions of the smallest case, up to a limit.
+const REPETITIONS_SHARE: u32 = 6;
+const REPETITIONS_TIME_MAX: Duration = Duration::from_mins(1);
+
+/// How many cases are tried by default.
+const TRIES_SIM: u64 = 4_000;
+const TRIES_REAL: u64 = 400;
+
+/// Real runs mostly wait, so by default there are more of them than processors.
+const JOBS_PER_PROCESSOR: usize = 2;
+const JOBS_DEFAULT_MAX: usize = 8;
+const JOBS_MAX: u64 = 64;
+
+/// Which run to shrink, and for how long.
+#[derive(Debug, Args)]
+#[command(after_help = "Example: tribunal shrink latest")]
+pub struct ShrinkArgs {
+    /// Folder of the run, its name in the store, or latest
+    run: String,
+    /// Kind of anomaly that smaller cases must show, such as alarm [default: the first one of the report]
+    #[arg(long, value_name = "KIND")]
+    anomaly: Option<String>,
+    /// Number of real runs at a time [default: two for each processor, at most 8]
+    #[arg(short, long)]
+    jobs: Option<Count<JOBS_MAX>>,
+    /// Maximum number of cases to try [default: 4000 simulated ones, 400 real ones]
+    #[arg(long)]
+    tries: Option<u64>,
+    /// How often a real case must pass until it counts as one that does not fail
+    #[arg(long, default_value = "3")]
+    repetitions: Count<REPETITIONS_MAX>,
+    /// How long smaller cases are tried [default: 10m for real ones, no limit for simulated ones]
+    #[arg(long, value_parser = duration::parse)]
+    within: Option<Duration>,
+    /// Folder in which runs are kept
+    #[arg(long, default_value = "store")]
+    store: PathBuf,
+}
+
+impl ShrinkArgs {
+    /// Shrinks the run, and keeps the smallest case as a new run.
+    ///
+    /// # Errors
+    /// When there is no such run, or it did not fail.
+    pub fn execute(self, registry: &trials::Registry) -> Result<u8, CliError> {
+        // `latest` will soon be another run.
+        let folder = RunFolder::open(fs_err::canonicalize(find(&self.store, &self.run)?.path())?);
+        let case = Case::load(&folder, registry).map_err(CliError::arguments)?;
+        case.test.system.check_installed().map_err(CliError::arguments)?;
+        let results = Results::read(&folder.results())?;
+        let goal = Goal::of(&results, case.test.world, self.anomaly.as_deref())?;
+        if case.test.world == WorldKind::Sim && self.jobs.is_some() {
+            return Err(CliError::arguments("--jobs needs a run of real processes; this one was simulated"));
+        }
+        let skipped = match results.faults.iter().filter(|fault| fault.skipped.is_some()).count() {
+            0 => String::new(),
+            skipped => format!(", {skipped} of them skipped"),
+        };
+        terminal::print(&format!("{}{skipped}; {goal}\n", faults(&case)))?;
+        let name = format!("shrink-{}-{}", Timestamp::now().as_millisecond(), std::process::id());
+        let scratch = Store::at(self.store.join(name));
+        let original = Original { folder, case, failure: goal.failure };
+        if original.case.test.world == WorldKind::Sim {
+            return Ok(self.simulated(&original, scratch)?);
+        }
+        real::check(slice::from_ref(&original.case), RunOptions::SILENT)?;
+        fs_err::create_dir_all(&self.store)?;
+        // This fails if it exists, so everything in it is from this command.
+        fs_err::create_dir(scratch.root())?;
+        let code = self.real(&original, results, scratch.clone());
+        remove_store(&scratch)?;
+        Ok(code?)
+    }
+
+    fn simulated(&self, original: &Original, scratch: Store) -> io::Result<u8> {
+        let mut tries = Attempts { interrupted: interrupt::flag()?, ..Attempts::new(scratch, self.within) };
+        let shrinker = Shrinker::new(&mut tries, original.failure.clone(), self.tries.unwrap_or(TRIES_SIM));
+        let Some(shrunk) = shrinker.shrink(&original.case, show_progress)? else {
+            terminal::print(match tries.stop() {
+                Some(End::OutOfTime) => "the time was over before the run had failed again\n",
+                Some(_) => "interrupted before the run had failed again\n",
+                None => "the run did not fail again: there is nothing to shrink\n",
+            })?;
+            return Ok(UNKNOWN);
+        };
+        conclude(original, &shrunk, &tries.keep(&shrunk, &Store::at(&self.store))?, "it fails every time")
+    }
+
+    fn real(&self, original: &Original, results: Results, scratch: Store) -> io::Result<u8> {
+        let within = self.within.unwrap_or(WITHIN_REAL);
+        let jobs =
+            self.jobs.map_or_else(|| (JOBS_PER_PROCESSOR * processors()).min(JOBS_DEFAULT_MAX), Count::size);
+        let (at_a_time, within_s) = (counted(jobs as u64, "run"), within.as_secs_f64());
+        terminal::print(&format!("{at_a_time} at a time (--jobs), for at most {within_s} s (--within)\n"))?;
+        let for_repetitions = (within / REPETITIONS_SHARE).min(REPETITIONS_TIME_MAX);
+        let mut tries = Attempts {
+            repetitions: self.repetitions.get(),
+            interrupted: interrupt::flag()?,
+            jobs: Jobs::new(jobs),
+            ..Attempts::new(scratch, Some(within - for_repetitions))
+        };
+        let shrinker = Shrinker::new(&mut tries, original.failure.clone(), self.tries.unwrap_or(TRIES_REAL));
+        let shrunk = shrinker.shrink_failing(original.case.clone(), results, show_progress)?;
+        tries.until = tries.until.map(|until| until + for_repetitions);
+        let Repeated { runs, failed } = tries.repeat(&shrunk.case, &original.failure)?;
+        let repeated = format!("{failed} of {}", counted(runs, "repetition"));
+        if tries.failed.is_none() {
+            let (tried, end) = (shrunk.tried, ending(shrunk.end));
+            terminal::print(&format!(
+                "\nNothing was removed: the failure came back in no smaller case, and in {repeated} of the run up to its anomaly.\n{tried} cases tried, {end}.\n\n"
+            ))?;
+            return Ok(UNKNOWN);
+        }
+        let confidence =
+            if runs == 0 { "it failed once".to_owned() } else { format!("it failed again in {repeated}") };
+        conclude(original, &shrunk, &tries.keep(&shrunk, &Store::at(&self.store))?, &confidence)
+    }
+}
+
+/// The run that is shrunk.
+struct Original {
+    folder: RunFolder,
+    case: Case,
+    failure: Failure,
+}
+
+fn show_progress(smallest: &Case, tried: u64) {
+    let (begin, end) = if io::stderr().is_terminal() { ("\r", "   ") } else { ("", "\n") };
+    // If the terminal is closed, shrinking continues without a progress line.
+    drop(write!(io::stderr(), "{begin}{}, {tried} cases tried{end}", size(smallest)));
+}
+
+/// Links the original with the smallest case, and describes it.
+fn conclude(original: &Original, shrunk: &Shrunk, kept: &StoredRun, confidence: &str) -> io::Result<u8> {
+    original.folder.link_shrunk(&kept.folder)?;
+    rewrite_page(&kept.folder)?;
+    // The page of a long run takes seconds.
+    if shrunk.end != End::Interrupted {
+        rewrite_page(&original.folder)?;
+    }
+    terminal::print(&format!(
+        "\n{}\n{}",
+        removed(&original.case, &shrunk.case),
+        words(shrunk, kept, confidence)
+    ))?;
+    Ok(if shrunk.end == End::Interrupted { UNKNOWN } else { INVALID })
+}
+
+/// What `smallest` lacks of the `original` case, in a sentence.
+fn removed(original: &Case, smallest: &Case) -> String {
+    let Test { shrunk, fail_fast, .. } = original.test.clone();
+    let unmarked = Case { test: Test { shrunk, fail_fast, ..smallest.test.clone() }, ..smallest.clone() };
+    let [before, after] = [original, smallest].map(|case| case.schedule.episodes().len());
+    if unmarked == *original {
+        "Nothing was removed: no smaller case failed in the same way.".to_owned()
+    } else if 0 < before && before == after {
+        format!("No fault was removed. From {} to {}.", size(original), size(smallest))
+    } else {
+        format!("From {} to {}.", size(original), size(smallest))
+    }
+}
+
+const fn ending(end: End) -> &'static str {
+    match end {
+        End::LocalMinimum => "no smaller case was found that fails",
+        End::OutOfTries => "the maximum number of tries was reached",
+        End::OutOfTime => "the time was over",
+        End::Interrupted => "interrupted",
+    }
+}
+
+/// Describes the smallest case.
+fn words(shrunk: &Shrunk, StoredRun { folder, results }: &StoredRun, confidence: &str) -> String {
+    let Shrunk { case: Case { test, schedule }, tried, end, .. } = shrunk;
+    let flaw = test.flaw.as_ref().map_or_else(String::new, |flaw| format!(", with the known bug {flaw},"));
+    let (system, nodes, operations) = (&test.system, test.nodes, counted(results.ops.invoked, "operation"));
+    let (clients, keys) = (counted(test.concurrency.get(), "client"), counted(test.keys.get(), "key"));
+    let mut text = format!(
+        "It is enough that {system} with {nodes} replicas{flaw} is given {operations} by {clients} on {keys}, and that\n"
+    );
+    let shown = results.story.as_ref().and_then(|story| story.at);
+    let is_needed = |fault: &&FaultRecord| {
+        fault.is_final() && shown.is_none_or(|at| fault.begin() <= at)
+            || schedule.episodes().iter().any(|episode| episode.id.0 == fault.id)
+    };
+    let faults = results.applied_faults().filter(is_needed);
+    text.extend(faults.map(|fault| format!("  {}\n", injected(fault))));
+    text.extend(unusual(test).iter().map(|condition| format!("  all the time  {condition}\n")));
+    let reason = results.reason.as_deref().unwrap_or("the reason is unknown");
+    let end = ending(*end);
+    text += &format!("\nThen: {reason}.\n\n{tried} cases tried, {end}; {confidence}.\n");
+    text + &format!(
+        "  schedule  {}\n  run again {}\n\n",
+        path(&folder.schedule()),
+        next_steps::replay(folder.path())
+    )
+}
+
+/// `from 1.2 s to 1.6 s  pause of primaries: n2 was primary of view 3`.
+fn injected(fault: &FaultRecord) -> String {
+    let (from, until) = (fault.begin_ns as f64 / 1e9, fault.end_ns as f64 / 1e9);
+    // What a partition did is in the last part. Some have the names of targets.
+    let name = if fault.family == "partition" { &fault.family } else { &fault.fault };
+    let usual = if fault.fault == FINAL_KILL { " (as at the end of every run)" } else { "" };
+    format!("from {from:.3} s to {until:.3} s  {name} of {}: {}{usual}", fault.target, fault.resolved)
+}
+
+fn faults(case: &Case) -> String {
+    counted(case.schedule.episodes().len() as u64, "fault")
+}
+
+fn size(case: &Case) -> String {
+    let clients = counted(case.test.concurrency.get(), "client");
+    format!("{}, {clients}, {} s", faults(case), case.test.time_limit.as_millis() as f64 / 1e3)
+}

@@ -1,0 +1,52 @@
+//! `tribunal tidy`: makes room in a store.
+
+use std::path::PathBuf;
+
+use bytesize::ByteSize;
+use clap::Args;
+use record::counted;
+use record::exit_code::VALID;
+use record::store::tidy::{Extent, tidy};
+use record::text::quoting;
+use report::terminal;
+
+use crate::cli::{CliError, memory};
+
+/// Which store, and how large it may be.
+#[derive(Debug, Args)]
+#[command(
+    after_help = "First the data folders of databases are removed, then valid runs, the oldest first.\n\
+                  Runs that failed, the latest run of each kind, campaigns, and files that you added stay.\n\n\
+                  Example: tribunal tidy --to 2GB"
+)]
+pub struct TidyArgs {
+    /// Where runs are kept
+    #[arg(long, default_value = "store")]
+    store: PathBuf,
+    /// How much may stay
+    #[arg(long, default_value = "1GB", value_parser = memory::parse)]
+    to: u64,
+}
+
+impl TidyArgs {
+    /// Removes old files, and says how many.
+    ///
+    /// # Errors
+    /// When there is no such store, or it cannot be read.
+    pub fn execute(self) -> Result<u8, CliError> {
+        if !self.store.is_dir() {
+            return Err(CliError::arguments(format!("there is no store {}", quoting::path(&self.store))));
+        }
+        let tidied = tidy(&self.store, self.to, Extent::ValidRuns).map_err(CliError::harness)?;
+        let size = |bytes: u64| ByteSize::b(bytes).display().si().to_string();
+        terminal::print(&format!(
+            "removed   {}: {}, and the data folders of {}\n{} now has {}\n",
+            size(tidied.bytes_removed),
+            counted(tidied.runs as u64, "valid run"),
+            counted(tidied.data as u64, "run"),
+            quoting::path(&self.store),
+            size(tidied.bytes_left()),
+        ))?;
+        Ok(VALID)
+    }
+}

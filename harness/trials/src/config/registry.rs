@@ -1,0 +1,144 @@
+//! The systems that a program can test. Its `main` makes the registry and passes it on, so this crate needs to know no protocol.
+
+use std::fmt;
+use std::path::Path;
+use std::sync::Arc;
+
+use contract::{BuiltinNode, System};
+use foreign::{ExternalSystem, Package, is_manifest};
+use nemesis::UnknownName;
+use serde::{Deserialize, Serialize};
+
+use crate::config::test::{SystemError, SystemUnderTest};
+
+/// Finds systems by name. Besides those that it was given, it knows the manifests that come with tribunal.
+#[derive(Debug, Clone)]
+pub struct Registry {
+    systems: Vec<Arc<dyn BuiltinNode>>,
+    /// The systems of [`Registry::with`].
+    added: Vec<Arc<dyn BuiltinNode>>,
+}
+
+/// How settings name a system: by its name, or by the path of its manifest.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct SystemName(String);
+
+impl Registry {
+    /// A registry of `systems`, whose code is part of this program.
+    #[must_use]
+    pub fn new(systems: Vec<Box<dyn BuiltinNode>>) -> Self {
+        Self { systems: systems.into_iter().map(Arc::from).collect(), added: Vec::new() }
+    }
+
+    /// The same with a `system` that a user has written.
+    #[must_use]
+    pub fn with(mut self, system: impl BuiltinNode + 'static) -> Self {
+        self.added.push(Arc::new(system));
+        self
+    }
+
+    /// Whether the system called `name` is a user's. The commit of tribunal says nothing about its code.
+    #[must_use]
+    pub fn is_added(&self, name: &str) -> bool {
+        self.added.iter().any(|system| system.name() == name)
+    }
+
+    /// Every system whose code is part of this program.
+    #[must_use]
+    pub fn systems(&self) -> Vec<SystemUnderTest> {
+        self.all_compiled().map(|system| SystemUnderTest(system.clone())).collect()
+    }
+
+    /// The systems whose manifests come with tribunal.
+    #[must_use]
+    pub fn shipped() -> Vec<SystemUnderTest> {
+        let system = |shipped| SystemUnderTest::of(ExternalSystem::new(Package::shipped(shipped)));
+        foreign::shipped::ALL.iter().map(system).collect()
+    }
+
+    /// The system that `name` stands for. This executes no command, and the system need not be installed.
+    ///
+    /// # Errors
+    /// When there is no such system, or its manifest has a mistake.
+    pub fn look_up(&self, name: &SystemName) -> Result<SystemUnderTest, SystemError> {
+        if let Some(path) = name.manifest() {
+            return Ok(SystemUnderTest::of_manifest(path)?);
+        }
+        if let Some(system) = self.compiled(&name.0) {
+            return Ok(SystemUnderTest(system.clone()));
+        }
+        let shipped = Self::shipped();
+        if let Some(system) = shipped.iter().find(|system| system.name() == name.0) {
+            return Ok(system.clone());
+        }
+        let known = self.systems().into_iter().chain(shipped).map(|system| system.to_string());
+        Err(UnknownName::new("system", &name.0, known).into())
+    }
+
+    /// The same for a system that is about to be started. This runs the commands in `needs` of its manifest.
+    ///
+    /// # Errors
+    /// Also when it is not installed.
+    pub fn installed(&self, name: &SystemName) -> Result<SystemUnderTest, SystemError> {
+        let system = self.look_up(name)?;
+        system.check_installed()?;
+        Ok(system)
+    }
+
+    pub(crate) fn compiled(&self, name: &str) -> Option<&Arc<dyn BuiltinNode>> {
+        self.all_compiled().find(|system| system.name() == name)
+    }
+
+    fn all_compiled(&self) -> impl Iterator<Item = &Arc<dyn BuiltinNode>> {
+        self.systems.iter().chain(&self.added)
+    }
+}
+
+impl SystemName {
+    /// The name of `system`, which is valid in any working directory.
+    #[must_use]
+    pub fn of(system: &dyn System) -> Self {
+        match system.manifest() {
+            Some(path) => Self::from(path.as_path()),
+            None => Self::from(system.name()),
+        }
+    }
+
+    /// The path of the manifest, if it is one.
+    #[must_use]
+    pub fn manifest(&self) -> Option<&Path> {
+        is_manifest(&self.0).then(|| Path::new(&self.0))
+    }
+}
+
+impl From<&str> for SystemName {
+    fn from(name: &str) -> Self {
+        Self(name.to_owned())
+    }
+}
+
+impl From<&Path> for SystemName {
+    fn from(manifest: &Path) -> Self {
+        Self(manifest.display().to_string())
+    }
+}
+
+impl fmt::Display for SystemName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_registry_knows_only_the_protocols_that_it_was_given() {
+        let empty = Registry::new(Vec::new());
+        assert!(matches!(empty.look_up(&"pb".into()), Err(SystemError::Unknown(_))));
+        assert!(empty.look_up(&"etcd".into()).is_ok_and(|system| system.is_external()));
+        assert!(Registry::builtin().look_up(&"pb".into()).is_ok());
+    }
+}

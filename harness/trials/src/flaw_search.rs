@@ -1,0 +1,152 @@
+//! Searches for a known bug: how many runs it takes until one shows it.
+
+use std::time::Duration;
+
+use contract::{Locks, Recording};
+use histories::{Anomaly, AnomalyKind};
+use nemesis::{COMMON_NODE, LATE_VOTES, ROUND, Selection};
+use record::aggregate::shard::Finding;
+use record::results::{ORACLES, Results, VerdictKind};
+use record::text::quantity::{Count, Rate};
+
+use crate::config::case::Case;
+use crate::config::swarm::{Choice, Randomized};
+use crate::config::template::{CaseTemplate, TemplateError};
+use crate::config::test::{SystemUnderTest, Test, WorldKind, families};
+use crate::runner::progress::NoProgress;
+use crate::runner::sim::{SimRun, SimRunOptions};
+use crate::workload::Workload;
+
+/// Nemeses for bugs that need several faults in a certain order. With `None` the seed draws its own.
+const ORDERED: [Option<&str>; 4] = [Some(LATE_VOTES), Some(ROUND), None, Some(COMMON_NODE)];
+
+/// From this run on, a search takes these nemeses in turn. Most bugs are found earlier.
+const ORDERED_FROM: u64 = 200;
+
+/// What the cases of searches for `flaw` in `system` are made from: one template for each workload whose clients notice it soon. They send
+/// operations for `time_limit`.
+#[must_use]
+pub fn templates(system: &SystemUnderTest, flaw: &str, time_limit: Duration) -> Vec<CaseTemplate> {
+    let flaws = system.flaws();
+    let flaw = flaws.iter().find(|known| known.name == flaw);
+    let locks = flaw.and_then(|flaw| flaw.settings).map_or(Locks::Returned, |run| run.locks);
+    let test = |workload| Test {
+        locks,
+        concurrency: Count::new(5),
+        rate: Rate::new(100.0),
+        time_limit,
+        nemesis_interval: Duration::from_secs(2),
+        ..Test::new(system.clone(), workload, WorldKind::Sim)
+    };
+    let template = |workload| CaseTemplate {
+        test: test(workload),
+        nemeses: Selection::within(Selection::ALL, &families(&**system))
+            .expect("all is a selection in every world"),
+        free: Some(Randomized::ALL),
+        schedule: None,
+    };
+    Workload::that_show(flaw).iter().copied().map(template).collect()
+}
+
+/// A search for a known bug.
+#[derive(Debug)]
+pub struct FlawSearch<'a> {
+    /// What the cases are made from, at least one; the seeds use them in turn.
+    pub templates: Vec<CaseTemplate>,
+    /// The known bug to inject.
+    pub flaw: &'a str,
+    /// The most seeds to try.
+    pub seeds_max: u64,
+    /// The most seeds to try until clients see the bug, once the oracles have.
+    pub client_seeds_max: u64,
+}
+
+/// Who noticed that a run is invalid.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DetectedBy {
+    Oracles,
+    Clients,
+}
+
+impl FlawSearch<'_> {
+    /// Tries seeds from `start` on, until clients could see the bug or the limit is reached. It counts as found only if the same run is valid
+    /// without the bug.
+    ///
+    /// # Errors
+    /// When no case can be made.
+    pub fn from(&self, start: u64) -> Result<Finding, TemplateError> {
+        let mut first = None;
+        for number in 0..self.seeds_max {
+            if first.is_some() && self.client_seeds_max <= number {
+                break;
+            }
+            let case = self.case(start, number)?;
+            let Some(observer) = noticed_with(&case, Some(self.flaw)) else { continue };
+            if noticed_with(&case, None).is_some() {
+                let seed = case.test.seed;
+                return Ok(Finding::Failed(format!(
+                    "the system without the bug is not valid with seed {seed}"
+                )));
+            }
+            let runs = *first.get_or_insert(number + 1);
+            if observer == DetectedBy::Clients {
+                return Ok(Finding::Found { runs, clients: Some(number + 1) });
+            }
+        }
+        Ok(first.map_or(Finding::Missed, |runs| Finding::Found { runs, clients: None }))
+    }
+
+    /// The case of the `number`-th seed from `start` on. It is the same for every bug.
+    fn case(&self, start: u64, number: u64) -> Result<Case, TemplateError> {
+        let template = &self.templates[(number % self.templates.len() as u64) as usize];
+        let Some(name) = ORDERED[number as usize % ORDERED.len()].filter(|_| ORDERED_FROM <= number) else {
+            return template.case(start.wrapping_add(number), 0);
+        };
+        let nemeses = name.parse().expect("it is the name of a nemesis");
+        let free = template.free.map(|free| Randomized { nemeses: Choice::Given, ..free });
+        CaseTemplate { test: template.test.clone(), nemeses, free, schedule: None }
+            .case(start.wrapping_add(number), 0)
+    }
+}
+
+/// Runs `case` with the known bug `flaw`, or without any.
+fn noticed_with(case: &Case, flaw: Option<&str>) -> Option<DetectedBy> {
+    let mut case = case.clone();
+    case.test.flaw = flaw.map(str::to_owned);
+    noticed_by(
+        &SimRun::run(&case, &SimRunOptions::recording(Recording::Nothing), &mut NoProgress).judgement.results,
+    )
+}
+
+/// Who noticed that the run is invalid, if it is.
+#[must_use]
+pub fn noticed_by(results: &Results) -> Option<DetectedBy> {
+    let invalid = || results.checkers.iter().filter(|checker| checker.verdict == VerdictKind::Invalid);
+    // An oracle may have found a violation in the same run, which is then the cause.
+    let is_silence =
+        |anomaly: &Anomaly| matches!(anomaly.kind, AnomalyKind::Unavailable | AnomalyKind::Departed);
+    if results.anomalies.iter().any(is_silence) || invalid().any(|checker| checker.name != ORACLES) {
+        return Some(DetectedBy::Clients);
+    }
+    invalid().next().map(|_| DetectedBy::Oracles)
+}
+
+#[cfg(test)]
+mod tests {
+    use record::results::{Cause, CheckerResult};
+
+    use super::*;
+
+    #[test]
+    fn clients_see_a_silence_even_if_an_oracle_found_the_cause() {
+        let mut results = Results::default();
+        assert_eq!(noticed_by(&results), None);
+        let (name, verdict) = (ORACLES.to_owned(), VerdictKind::Invalid);
+        results.checkers.push(CheckerResult { name, verdict, ..CheckerResult::default() });
+        results.cause = Some(Cause::Violation);
+        assert_eq!(noticed_by(&results), Some(DetectedBy::Oracles));
+        let (kind, sentence) = (AnomalyKind::Unavailable, "nobody answered".to_owned());
+        results.anomalies.push(Anomaly { kind, key: None, ops: Vec::new(), sentence, at_ns: None });
+        assert_eq!(noticed_by(&results), Some(DetectedBy::Clients));
+    }
+}

@@ -1,0 +1,30 @@
+//! Brings clients back to the nodes that they have left.
+//!
+//! A client moves to the next node after a refused connection or a timeout. After a few faults all clients would be on the same node, and
+//! nobody would ask the other side of a partition. A client returns as a new process, because a process that changed its node could see
+//! older values than before, which sequential consistency forbids.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// How long a client stays away while no fault is active. A restarted node may need a moment to listen.
+const AWAY_WITHOUT_FAULTS: Duration = Duration::from_millis(250);
+
+/// How long it stays away otherwise. Each attempt to return may cost it a timeout.
+const AWAY_UNDER_FAULTS: Duration = Duration::from_secs(2);
+
+/// The clients that have left their node, by their place among the clients, and since when.
+#[derive(Debug, Default)]
+pub(crate) struct DisplacedClients(BTreeMap<u64, Duration>);
+
+impl DisplacedClients {
+    pub(crate) fn note_move(&mut self, place: u64, now: Duration) {
+        self.0.insert(place, now);
+    }
+
+    /// Whether the client at `place` returns now, when so many faults are active.
+    pub(crate) fn returns(&mut self, place: u64, now: Duration, active_faults: usize) -> bool {
+        let away = if active_faults == 0 { AWAY_WITHOUT_FAULTS } else { AWAY_UNDER_FAULTS };
+        self.0.get(&place).is_some_and(|since| *since + away <= now) && self.0.remove(&place).is_some()
+    }
+}

@@ -1,0 +1,111 @@
+//! Checks the answers to clients, and the events that the nodes logged.
+
+use contract::log_checker::LogReport;
+use contract::observations::{FinalReads, Observations};
+use histories::checker::progress::Window;
+use histories::checker::{Checker, Limits};
+use histories::history::Time;
+use histories::{History, Verdict};
+use record::results::{Cause, CheckerResult, ORACLES, RULES, Results, VerdictKind};
+use record::text::duration::nanos;
+
+use super::budget::Budget;
+use super::{Check, Checking, Finished, busy, doubtful};
+use crate::config::test::WorldKind;
+use crate::judge::run_log::RunLog;
+use crate::workload::criteria::{Checked, Criteria};
+
+/// Runs the `checkers` of `criteria`. Verifies their certificates and adds them to `results`.
+pub(super) fn check(
+    criteria: &Criteria,
+    mut checkers: Vec<Box<dyn Checker>>,
+    history: &History,
+    world: WorldKind,
+    checking: &Checking<'_>,
+    results: &mut Results,
+) -> Vec<Check> {
+    let mut checks = Vec::new();
+    if let Some(Finished { checker: name, verdict }) = checking.finished {
+        checkers.retain(|checker| checker.name() != name);
+        let cause =
+            if matches!(verdict, Verdict::Unknown(_)) { Cause::CheckerLimit } else { Cause::Violation };
+        checks.push(Check { verdict: verdict.clone(), cause });
+    }
+    let run = |checker: Box<dyn Checker>| {
+        let budget = Budget::of(world, checking.interrupted);
+        let lasts = || budget.lasts();
+        let limits = checking.limits.unwrap_or(Limits { may_go_on: &lasts, ..Limits::default() });
+        let Checked { mut report, verified } = criteria.check(&*checker, history, &limits);
+        let certificate = verified == Some(Ok(()));
+        let (verdict, cause) = match (verified, report.verdict) {
+            (Some(Err(doubt)), _) => (Verdict::Unknown(doubtful(&doubt)), Cause::Harness),
+            (_, Verdict::Unknown(reason)) if report.name == RULES && (limits.may_go_on)() => {
+                (Verdict::Unknown(reason), Cause::Workload)
+            }
+            (_, Verdict::Unknown(reason)) => (Verdict::Unknown(reason), budget.cause()),
+            (_, decided @ (Verdict::Valid | Verdict::Invalid(_))) => (decided, Cause::Violation),
+        };
+        if certificate {
+            results.certificates.append(&mut report.certificates);
+        }
+        results.checkers.push(CheckerResult {
+            name: report.name.to_owned(),
+            verdict: VerdictKind::from(&verdict),
+            ms: budget.ms(),
+            checked_keys: report.checked_keys,
+            certificate,
+        });
+        Check { verdict, cause }
+    };
+    checks.extend(checkers.into_iter().map(run));
+    checks
+}
+
+/// What the oracles found in the nodes' event logs.
+pub(super) fn of_oracles(log: &RunLog, results: &mut Results) -> Option<Check> {
+    let LogReport { events, anomalies, involved_nodes, version } = log.oracles.clone()?;
+    results.version = version;
+    if events == 0 && anomalies.is_empty() {
+        return None;
+    }
+    if !anomalies.is_empty() {
+        results.involved_nodes = Some(involved_nodes);
+    }
+    let check = Check::found(Cause::Violation, anomalies);
+    results.checkers.push(CheckerResult {
+        name: ORACLES.to_owned(),
+        verdict: VerdictKind::from(&check.verdict),
+        ms: log.oracles_ms,
+        checked_keys: events,
+        certificate: false,
+    });
+    Some(check)
+}
+
+/// The time from the end of the last fault to the final kill. `None` if processes waited for a processor for half of it or longer, because
+/// late heartbeats look like a fault to the nodes.
+pub(crate) fn quiet(observations: &Observations) -> Option<Window> {
+    let FinalReads { begin, took, .. } = observations.aftermath.healed;
+    let is_quiet = took / 2 <= busy::time_left(&observations.starvations, &(begin..begin + took))
+        && !observations.was_cut_short();
+    is_quiet.then(|| Window { from: Time(nanos(begin)), to: Time(nanos(begin + took)) })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::fixtures::starvation;
+
+    #[test]
+    fn a_time_without_faults_is_not_quiet_if_nodes_waited_for_a_processor_for_most_of_it() {
+        for (waited_ms, is_quiet) in [(2_000, true), (6_000, false)] {
+            let mut observations =
+                Observations { starvations: vec![starvation(20, waited_ms)], ..Observations::default() };
+            let [begin, took] = [20, 10].map(Duration::from_secs);
+            observations.aftermath.healed = FinalReads { begin, took, unread: Vec::new() };
+            assert_eq!(quiet(&observations).is_some(), is_quiet);
+        }
+    }
+}

@@ -1,0 +1,150 @@
+//! Judges transactions: which isolation levels their history keeps.
+
+use histories::judge::decide;
+use histories::promise::{Consistency, Initial, Subject};
+use histories::{Checker, History, Judged, Limits, Promise, Recording, Report, Verdict};
+use isolation::{
+    Certificate, Drawing, DrawnAccess, DrawnTxn, Explanation, Finding, Judgement, Level, Relevance, Start,
+    VerifyError,
+};
+use record::results::cycle::{Cycle, MicroOp, Transaction};
+use serde_json::Value;
+
+/// Judges whether transactions keep an isolation level.
+#[derive(Debug, Clone, Copy)]
+pub struct Transactions {
+    pub level: Level,
+    pub start: Start,
+}
+
+impl Checker for Transactions {
+    fn name(&self) -> &'static str {
+        self.level.name()
+    }
+
+    fn check(&self, history: &History, limits: &Limits<'_>) -> Report {
+        let promise = Promise {
+            consistency: Some(Consistency::Isolation(self.level)),
+            subject: Some(Subject::Transactions),
+            initial: (self.start == Start::Empty).then(Initial::default),
+            ..Promise::default()
+        };
+        let decided = decide(&Recording::from(history.clone()), &promise, limits);
+        let (verdict, checked_keys) = match decided.map(|judged| judged.verified(limits)) {
+            Ok(Judged { verdict: Verdict::Unknown(reason), .. }) => (Verdict::Unknown(reason), 0),
+            Ok(Judged { verdict, keys, .. }) => (verdict, keys),
+            Err(unfit) => (Verdict::Unknown(unfit.to_string()), 0),
+        };
+        Report { name: self.name(), verdict, checked_keys, certificates: Vec::new() }
+    }
+}
+
+/// The certificate of a valid history, after it was verified. `None` if that would take too much memory.
+///
+/// # Errors
+/// When it does not hold: a sentence for the verdict.
+pub fn certificate(
+    history: &isolation::History,
+    analyzed: &Judgement,
+    level: Level,
+) -> Result<Option<Certificate>, String> {
+    let certificate = isolation::certify(history, analyzed, level);
+    match certificate.as_ref().map(|certificate| isolation::verify(history, certificate)) {
+        None | Some(Err(VerifyError::TooLarge)) => Ok(None),
+        Some(Ok(())) => Ok(certificate),
+        Some(Err(doubt)) => Err(format!(
+            "the judge found an order that does not explain the history: {doubt}; this is a bug in the judge, please report it"
+        )),
+    }
+}
+
+/// The certificate of the transactions of a valid run.
+#[must_use]
+pub fn certificate_of(history: &History, level: Level) -> Option<Certificate> {
+    let history = of_history(history, Start::Empty).ok()?;
+    let analyzed = isolation::judge_to(&history, level).ok()?;
+    certificate(&history, &analyzed, level).ok().flatten()
+}
+
+/// What a judgement says about one level.
+#[must_use]
+pub fn decided(history: &isolation::History, analyzed: &Judgement, level: Level) -> Verdict {
+    analyzed.verdict(history, level)
+}
+
+/// So many findings are drawn.
+const DRAWN_MAX: usize = 3;
+
+/// The cycles that prove that the transactions of a run break `level`.
+#[must_use]
+pub fn cycles_in(history: &History, level: Level) -> Vec<Cycle> {
+    let Ok(history) = of_history(history, Start::Empty) else { return Vec::new() };
+    isolation::judge_to(&history, level)
+        .map(|analyzed| cycles(&history, &analyzed, level))
+        .unwrap_or_default()
+}
+
+/// The findings that break `level`; if none does, those that break a stronger one.
+#[must_use]
+pub fn notable(analyzed: &Judgement, level: Level) -> Vec<&Finding> {
+    analyzed.notable(level)
+}
+
+/// The cycles of the first [`notable`] findings.
+#[must_use]
+pub fn cycles(history: &isolation::History, analyzed: &Judgement, level: Level) -> Vec<Cycle> {
+    let drawn = |finding: &Finding| {
+        let meaning = Explanation::of(history, finding).headline;
+        let headline = format!("{}{}: {meaning}", finding.phenomenon, finding.reach.suffix());
+        Drawing::all(history, finding).into_iter().map(move |drawing| cycle(&headline, drawing))
+    };
+    notable(analyzed, level).into_iter().take(DRAWN_MAX).flat_map(drawn).collect()
+}
+
+fn cycle(headline: &str, Drawing { given, parties }: Drawing) -> Cycle {
+    let description = |DrawnAccess { text, part }| MicroOp { text, proof: part == Relevance::Proof };
+    let transaction = |DrawnTxn { name, place, accesses, hidden, reason }| Transaction {
+        name,
+        place,
+        operations: accesses.into_iter().map(description).collect(),
+        hidden,
+        reason,
+    };
+    let transactions = parties.into_iter().map(transaction).collect();
+    Cycle { headline: headline.to_owned(), given, transactions }
+}
+
+/// The transactions of a history. A read, a write and an append are transactions of one access.
+///
+/// # Errors
+/// When it has other operations: a sentence that names one.
+pub fn of_history(history: &History, start: Start) -> Result<isolation::History, String> {
+    let transactions = isolation::History::of(history).map_err(|mismatch| mismatch.to_string())?;
+    Ok(transactions.starting(start))
+}
+
+/// A text as it is, and any other value as JSON.
+pub(crate) fn text(name: &Value) -> String {
+    name.as_str().map_or_else(|| name.to_string(), str::to_owned)
+}
+
+#[cfg(test)]
+mod tests {
+    use histories::{AnomalyKind, Function, Outcome};
+    use serde_json::json;
+
+    use super::*;
+    use crate::config::consistency::Consistency;
+
+    #[test]
+    fn the_store_of_a_run_has_no_value_that_nobody_wrote() {
+        let [asked, read] = [json!(null), json!([42])].map(|value| json!([["r", "k", value]]));
+        let history = crate::fixtures::history([([0, 1], 0, Function::Txn, "k", asked, Outcome::Ok(read))]);
+        let checker = Consistency::ReadCommitted.checker(histories::ModelName::MultiRegister);
+        let verdict = checker.check(&history, &Limits::default()).verdict;
+        assert!(
+            matches!(&verdict, Verdict::Invalid(found) if found[0].kind == AnomalyKind::Phantom),
+            "{verdict:?}"
+        );
+    }
+}

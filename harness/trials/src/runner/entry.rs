@@ -1,0 +1,59 @@
+//! A real run starts the program again: as the processes of the lab, as its engine, and as each node.
+
+use std::fmt::Display;
+use std::io::{self, Write};
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use clap::Parser;
+use histories::plain;
+use record::exit_code::{BAD_ARGUMENTS, HARNESS_FAILURE};
+
+use crate::Registry;
+use crate::runner::engine::Engine;
+use crate::runner::node_command::{NodeCommand, NodeError};
+use crate::shrink::run_folder;
+
+#[derive(Parser)]
+enum Role {
+    Engine(Engine),
+    /// Waits for one of several labs.
+    RunFolder {
+        folder: PathBuf,
+    },
+    #[command(subcommand)]
+    Node(NodeCommand),
+}
+
+/// Plays the role that the arguments of this process name, if they name one. A program that makes real runs calls it first in `main`:
+/// `if let Some(code) = trials::entry_with(&registry) { return code; }`.
+#[must_use]
+pub fn entry_with(registry: &Registry) -> Option<ExitCode> {
+    nemesis::lab::entry().or_else(|| {
+        Some(ExitCode::from(match Role::try_parse().ok()? {
+            Role::Engine(engine) => {
+                engine.run(registry).unwrap_or_else(|error| refuse(HARNESS_FAILURE, &error))
+            }
+            Role::RunFolder { folder } => {
+                run_folder(&folder, registry).unwrap_or_else(|error| refuse(HARNESS_FAILURE, &error))
+            }
+            Role::Node(command) => node(command, registry),
+        }))
+    })
+}
+
+/// Runs a node. Returns its exit code.
+#[must_use]
+pub fn node(command: NodeCommand, registry: &Registry) -> u8 {
+    command.run(registry).unwrap_or_else(|error| match error {
+        NodeError::System(_) | NodeError::Address(_) => refuse(BAD_ARGUMENTS, &error),
+        NodeError::Io(_) => refuse(HARNESS_FAILURE, &error),
+    })
+}
+
+/// Prints why the program ends with `code`, and returns the code.
+pub fn refuse(code: u8, sentence: &impl Display) -> u8 {
+    // If standard error is closed, the exit code still shows the failure.
+    drop(writeln!(io::stderr(), "tribunal: {}", plain(&sentence.to_string())));
+    code
+}

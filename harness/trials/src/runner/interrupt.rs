@@ -1,0 +1,28 @@
+//! Handles signals that end a command early; it keeps the results so far. A second Ctrl-C ends it at once.
+
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
+use signal_hook::flag::{register, register_conditional_shutdown};
+
+/// A flag that is set by SIGINT, SIGTERM and SIGHUP.
+///
+/// # Errors
+/// When the signals cannot be handled.
+pub fn flag() -> io::Result<Arc<AtomicBool>> {
+    let interrupted = Arc::new(AtomicBool::new(false));
+    // Registered before the flag, so that the first Ctrl-C finds the flag unset. The other signals may arrive twice.
+    register_conditional_shutdown(SIGINT, 128 + SIGINT, Arc::clone(&interrupted))?;
+    for signal in [SIGINT, SIGTERM, SIGHUP] {
+        register(signal, Arc::clone(&interrupted))?;
+    }
+    Ok(interrupted)
+}
+
+/// Whether one of these signals arrived during a real run of this process. The lab takes them, so no flag is set then.
+#[must_use]
+pub fn came_during_a_real_run() -> bool {
+    nemesis::lab::termination_requested()
+}

@@ -1,0 +1,52 @@
+//! The command that runs a node. [`contract::NodeConfig::arguments`] writes it.
+
+use std::path::PathBuf;
+
+use clap::Subcommand;
+pub use worlds::node_args::{NodeError, PlaceArgs, log_to_stderr};
+
+use crate::Registry;
+
+/// The words after `tribunal node`.
+#[derive(Debug, Subcommand)]
+pub enum NodeCommand {
+    /// A node of a system that is part of this program
+    Own {
+        /// Name of the system
+        system: String,
+        #[command(flatten)]
+        place: PlaceArgs,
+    },
+    /// A node of a system that a manifest describes
+    Foreign {
+        /// Path of the manifest
+        #[arg(long)]
+        manifest: PathBuf,
+        #[command(flatten)]
+        place: PlaceArgs,
+    },
+    /// The earlier name of `own vr`
+    #[command(hide = true)]
+    Vr(PlaceArgs),
+}
+
+impl NodeCommand {
+    /// Runs the node until it receives a signal to stop. Returns the exit code.
+    ///
+    /// # Errors
+    /// If it cannot start, or its disk fails.
+    pub fn run(self, registry: &Registry) -> Result<u8, NodeError> {
+        match self {
+            Self::Vr(place) => Self::Own { system: "vr".to_owned(), place }.run(registry),
+            Self::Own { system: name, place } => {
+                let system = registry.compiled(&name).ok_or(NodeError::System(name))?;
+                log_to_stderr();
+                system.serve(place.name, &place.checked()?)?;
+                Ok(0)
+            }
+            Self::Foreign { manifest, place } => {
+                Ok(foreign::node::run(&manifest, place.name, &place.checked()?)?)
+            }
+        }
+    }
+}

@@ -1,0 +1,97 @@
+//! A real run, seen from outside: the program starts itself inside the lab, as the engine, and waits for the results.
+
+use std::ffi::OsString;
+use std::io;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::ValueEnum;
+use nemesis::lab::{self, EngineCommand, LabError};
+use record::results::{Results, VerdictKind};
+use record::store::layout;
+use record::store::tidy::{DATA_BYTES_MAX, Extent, drop_data, tidy};
+use record::store::{RunFolder, Store};
+use record::text::quoting::shell;
+use worlds::real::machine_time;
+
+use crate::judge::analyzed_run::RunRecord;
+use crate::{AnalyzedRun, Case, RunOptions, StoredRun};
+
+/// The exit codes of an engine that SIGHUP, SIGINT or SIGTERM ended before it could handle signals.
+const ENDED_BY_SIGNAL: [u8; 3] = [129, 130, 143];
+
+/// Tries whether this machine can run the `cases`.
+///
+/// # Errors
+/// When it lacks something: the sentence says what needs it, and how to enable it.
+pub fn check(cases: &[Case], options: RunOptions) -> io::Result<()> {
+    let needs = |is_needed: bool, by: &str, probe: fn() -> Result<(), _>| {
+        if is_needed { probe().map_err(|missing| io::Error::other(format!("{by}{missing}"))) } else { Ok(()) }
+    };
+    needs(!cases.is_empty(), "", lab::check)?;
+    needs(
+        cases.iter().any(|case| case.schedule.needs_disks()),
+        "nemesis power and disk: ",
+        lab::check_disks,
+    )?;
+    needs(cases.iter().any(|case| case.schedule.needs_clocks()), "nemesis clock: ", lab::check_clocks)?;
+    needs(options.pcap, "--pcap: ", lab::check_namespaces)?;
+    needs(cases.iter().any(|case| case.test.tcp_rto_max.is_some()), "--tcp-rto-max: ", lab::check_tcp_waits)
+}
+
+pub(crate) fn run(case: &Case, store: &Store, options: RunOptions) -> io::Result<StoredRun> {
+    let started = machine_time();
+    case.test.system.check_installed().map_err(io::Error::other)?;
+    let folder = case.create_in(store)?;
+    let results = run_in(case, &folder, started, options)?;
+    if case.test.system.is_external() {
+        // Databases leave a hundred megabytes a run, and after a valid one nobody looks at them.
+        if results.verdict == VerdictKind::Valid {
+            drop_data(&folder);
+        }
+        // The verdict counts, also if the store cannot be tidied.
+        drop(record::store::dedup::share(&folder));
+        drop(tidy(store.root(), DATA_BYTES_MAX, Extent::Data));
+    }
+    Ok(StoredRun { folder, results })
+}
+
+/// Runs `case`, which is in `folder` already. Its setup `started` at this time of the machine's clock.
+pub(crate) fn run_in(
+    case: &Case,
+    folder: &RunFolder,
+    started: Duration,
+    options: RunOptions,
+) -> io::Result<Results> {
+    // The processes of the lab have working folders of their own.
+    let engine = command(fs_err::canonicalize(folder.path())?, started, options);
+    let results = results(case, folder, lab::confine(&engine));
+    // The verdict counts, also if the list cannot be written. The run is then treated like one of an earlier version.
+    drop(layout::list(folder.path()));
+    results
+}
+
+/// What an engine has left that `ended` with an exit code, or could not be started.
+fn results(case: &Case, folder: &RunFolder, ended: Result<u8, LabError>) -> io::Result<Results> {
+    if folder.results().is_file() {
+        return Results::read(&folder.results());
+    }
+    if lab::termination_requested() || ended.as_ref().is_ok_and(|code| ENDED_BY_SIGNAL.contains(code)) {
+        let analyzed = AnalyzedRun::failed(case, &io::ErrorKind::Interrupted.into(), RunRecord::default());
+        return analyzed.write(folder).map(|()| analyzed.results);
+    }
+    let code = ended.map_err(io::Error::other)?;
+    let journal = shell(folder.journal());
+    Err(io::Error::other(format!(
+        "the run ended with exit code {code} and left no results; to judge what was recorded: tribunal check {journal}"
+    )))
+}
+
+fn command(folder: PathBuf, started: Duration, options: RunOptions) -> EngineCommand {
+    let mode = options.progress.to_possible_value().expect("no mode is hidden");
+    let started_ns = started.as_nanos().to_string();
+    let mut args = vec!["engine".into(), folder.into()];
+    args.extend(["--started-ns", &started_ns, "--progress", mode.get_name()].map(OsString::from));
+    args.extend(options.pcap.then(|| "--pcap".into()));
+    EngineCommand { args, env: Vec::new() }
+}

@@ -1,0 +1,246 @@
+//! Workloads that users write themselves: a file says what clients do, and what must hold.
+//!
+//! In a history, an operation of such a workload is a `txn`. Its key is the name of the operation, and its value the argument.
+
+mod amount;
+mod answered;
+mod file;
+mod generator;
+mod generator_program;
+mod identity;
+mod numbers;
+mod rules;
+mod shipped;
+mod template;
+
+use std::path::{Path, PathBuf};
+use std::str::FromStr;
+use std::sync::Arc;
+use std::{fmt, io};
+
+use contract::Object;
+use foreign::{ManifestError, is_manifest, package};
+use histories::ModelName;
+use nemesis::{UnknownName, toml_error};
+use serde::{Deserialize, Serialize};
+
+use crate::Test;
+use crate::workload::register::REGISTER;
+use crate::workload::{Definition, Recovered, Workload};
+
+pub use file::{File, Step};
+pub use generator::CustomGenerator;
+pub use rules::Rules;
+pub use shipped::{SHIPPED, Shipped};
+
+pub(crate) const CUSTOM: Definition = Definition {
+    description: "what the file of the workload says",
+    object: Object::Own,
+    model: ModelName::MultiRegister,
+    functions: &[],
+    can_show: |consistency| consistency.is_usual(),
+    checkers: |criteria| vec![Box::new(Rules(criteria.own.clone().expect("this workload has a file")))],
+    generator: |test, rng| Box::new(CustomGenerator::new(of(test).clone(), test.seed, rng)),
+    situations: &[],
+    last_write: None,
+    recovered: Recovered::Settled,
+    operation_bytes: 128,
+    ..REGISTER
+};
+
+pub(crate) fn of(test: &Test) -> &CustomWorkload {
+    test.own.as_ref().expect("a test that was checked has the file of its workload")
+}
+
+/// A workload and the files beside it that its commands name.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(try_from = "PathBuf", into = "PathBuf")]
+pub struct CustomWorkload(Arc<Source>);
+
+#[derive(Debug)]
+struct Source {
+    path: PathBuf,
+    text: String,
+    file: File,
+    /// The files beside it that its programs need.
+    needed: Vec<PathBuf>,
+}
+
+impl CustomWorkload {
+    /// Reads the file at `path`.
+    ///
+    /// # Errors
+    /// When it cannot be read, or has a mistake; the sentence names the line.
+    pub fn load(path: &Path) -> Result<Self, ManifestError> {
+        let name = path.display().to_string();
+        let refused = |message| ManifestError { file: name.clone(), line: None, message };
+        let unreadable = |error: io::Error| refused(format!("cannot be read: {error}"));
+        let text = toml_error::read(path).map_err(unreadable)?;
+        let file = File::parse(&name, &text)?;
+        let path = path.canonicalize().map_err(unreadable)?;
+        let folder = path.parent().unwrap_or(Path::new("/"));
+        let needed = package::needed_files(file.commands(), &file.include, folder).map_err(refused)?;
+        Ok(Self(Arc::new(Source { path, text, file, needed })))
+    }
+
+    /// The workload whose file at `path` had this `text`, without the files beside it.
+    pub(crate) fn of_text(path: &Path, text: String) -> Result<Self, ManifestError> {
+        let file = File::parse(&path.display().to_string(), &text)?;
+        Ok(Self(Arc::new(Source { path: path.to_owned(), text, file, needed: Vec::new() })))
+    }
+
+    /// The text of the file.
+    pub(crate) fn text(&self) -> &str {
+        &self.0.text
+    }
+
+    /// The shell commands that its rules run to judge a history.
+    pub fn judging_programs(&self) -> impl Iterator<Item = &str> {
+        self.0.file.rules.iter().filter_map(|rule| match rule {
+            file::Rule::Program(command) => Some(command.as_str()),
+            _ => None,
+        })
+    }
+
+    /// Its name: that of the file, without the ending.
+    #[must_use]
+    pub fn name(&self) -> String {
+        self.0.path.file_stem().unwrap_or_default().to_string_lossy().into_owned()
+    }
+
+    /// What the file says.
+    #[must_use]
+    pub fn file(&self) -> &File {
+        &self.0.file
+    }
+
+    /// The folder in which its commands run.
+    #[must_use]
+    pub fn folder(&self) -> &Path {
+        self.0.path.parent().unwrap_or(Path::new("/"))
+    }
+
+    /// Writes the file, and those that its programs need, to `folder`. Returns the copy.
+    ///
+    /// # Errors
+    /// When a file cannot be read or written.
+    pub fn save(&self, folder: &Path) -> io::Result<Self> {
+        fs_err::create_dir_all(folder)?;
+        package::copy(&self.0.needed, self.folder(), folder)?;
+        let path = folder.join(self.0.path.file_name().unwrap_or_default());
+        fs_err::write(&path, &self.0.text)?;
+        Self::load(&path).map_err(io::Error::other)
+    }
+}
+
+/// The workload that a user has chosen: one of this program, or one of the user's own.
+#[derive(Debug, Clone)]
+pub enum WorkloadChoice {
+    Known(Workload),
+    Own(CustomWorkload),
+}
+
+/// Why there is no such workload.
+#[derive(Debug, thiserror::Error)]
+pub enum NoWorkload {
+    #[error(transparent)]
+    Unknown(#[from] UnknownName),
+    #[error(transparent)]
+    File(#[from] ManifestError),
+}
+
+impl WorkloadChoice {
+    /// What kind of workload it is.
+    #[must_use]
+    pub const fn kind(&self) -> Workload {
+        match self {
+            Self::Known(workload) => *workload,
+            Self::Own(_) => Workload::Own,
+        }
+    }
+
+    /// The workload of the user's own.
+    #[must_use]
+    pub const fn own(&self) -> Option<&CustomWorkload> {
+        match self {
+            Self::Known(_) => None,
+            Self::Own(custom) => Some(custom),
+        }
+    }
+
+    /// What `--workload` can be to choose it. A file is named by its whole path, because other programs have other working directories.
+    #[must_use]
+    pub fn argument(&self) -> String {
+        match self {
+            Self::Known(workload) => workload.to_string(),
+            Self::Own(custom) => custom.0.path.display().to_string(),
+        }
+    }
+}
+
+impl FromStr for WorkloadChoice {
+    type Err = NoWorkload;
+
+    fn from_str(name: &str) -> Result<Self, NoWorkload> {
+        Ok(if is_manifest(name) {
+            Self::Own(CustomWorkload::load(Path::new(name))?)
+        } else {
+            Self::Known(name.parse()?)
+        })
+    }
+}
+
+impl fmt::Display for WorkloadChoice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Known(workload) => workload.fmt(f),
+            Self::Own(custom) => custom.fmt(f),
+        }
+    }
+}
+
+impl TryFrom<PathBuf> for CustomWorkload {
+    type Error = ManifestError;
+
+    fn try_from(path: PathBuf) -> Result<Self, ManifestError> {
+        Self::load(&path)
+    }
+}
+
+impl From<CustomWorkload> for PathBuf {
+    fn from(workload: CustomWorkload) -> Self {
+        workload.0.path.clone()
+    }
+}
+
+impl PartialEq for CustomWorkload {
+    fn eq(&self, other: &Self) -> bool {
+        self.0.text == other.0.text
+    }
+}
+
+impl fmt::Display for CustomWorkload {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.name())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_copy_of_a_workload_has_its_programs_and_what_it_includes() {
+        let folder = tempfile::tempdir().expect("there is room for temporary files");
+        let (path, copy) = (folder.path().join("w.toml"), folder.path().join("copy"));
+        let write =
+            |name: &str, text: &str| fs_err::write(folder.path().join(name), text).expect("it is ours");
+        write("w.toml", "program = 'python3 draw.py'\ninclude = ['shared.py']");
+        write("draw.py", "import shared");
+        let missing = CustomWorkload::load(&path).expect_err("a file is missing").to_string();
+        assert!(missing.contains("include \"shared.py\" cannot be read"), "{missing}");
+        write("shared.py", "");
+        CustomWorkload::load(&path).expect("it is whole").save(&copy).expect("it can be copied");
+        assert!(["w.toml", "draw.py", "shared.py"].iter().all(|name| copy.join(name).is_file()));
+    }
+}

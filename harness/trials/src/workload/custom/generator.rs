@@ -1,0 +1,159 @@
+//! Draws the operations of a workload of the user's own.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+use histories::{Completion, Function, Invocation, Outcome, Process};
+use rand::seq::IndexedRandom;
+use rand::{RngExt, SeedableRng};
+use rand_chacha::ChaCha12Rng;
+use record::text::quantity::DURATION_MAX;
+use serde_json::json;
+
+use super::CustomWorkload;
+use super::file::{Choice, Step};
+use super::generator_program::{Drawn, Program};
+use super::template::fill;
+use crate::generator::{Generator, Next, Op};
+
+/// Time between two checks whether the first operations have been done.
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// Draws operations.
+#[derive(Debug)]
+pub struct CustomGenerator {
+    workload: CustomWorkload,
+    rng: ChaCha12Rng,
+    /// The last unique number.
+    last: u64,
+    /// Number of first operations that were done.
+    begun: usize,
+    is_beginning: bool,
+    program: Option<Program>,
+    failure: Option<String>,
+}
+
+impl CustomGenerator {
+    /// The load of `workload`, drawn from `rng`, or by its program, which is told the `seed`.
+    #[must_use]
+    pub fn new(workload: CustomWorkload, seed: u64, rng: ChaCha12Rng) -> Self {
+        let mut load = Self::without_program(workload.clone(), rng);
+        if let Some(command) = &workload.file().program {
+            match Program::start(command, workload.folder(), seed) {
+                Ok(program) => load.program = Some(program),
+                Err(error) => load.failure = Some(error),
+            }
+        }
+        load
+    }
+
+    const fn without_program(workload: CustomWorkload, rng: ChaCha12Rng) -> Self {
+        Self { workload, rng, last: 0, begun: 0, is_beginning: false, program: None, failure: None }
+    }
+
+    /// The load of `workload` with a fixed seed, after its program has started.
+    #[must_use]
+    pub fn for_smoke_test(workload: &CustomWorkload) -> Self {
+        let mut load = Self::new(workload.clone(), 1, ChaCha12Rng::seed_from_u64(1));
+        load.prepare(&Arc::default());
+        load
+    }
+
+    /// Each operation that the file names, once: those of `before` first, and those of `last` at the end.
+    #[must_use]
+    pub fn samples(workload: &CustomWorkload) -> Vec<Op> {
+        let file = workload.file();
+        let mut load = Self::without_program(workload.clone(), ChaCha12Rng::seed_from_u64(1));
+        let drawn = file.operations.iter().map(|(f, it)| Step { f: f.clone(), value: it.value.clone() });
+        let steps = file.before.iter().cloned().chain(drawn).chain(file.last.iter().cloned());
+        steps.map(|step| load.op(&step)).collect()
+    }
+
+    /// Only the operations of `last`.
+    #[must_use]
+    pub fn last_samples(workload: &CustomWorkload) -> Vec<Op> {
+        let mut load = Self::without_program(workload.clone(), ChaCha12Rng::seed_from_u64(1));
+        workload.file().last.iter().map(|step| load.op(step)).collect()
+    }
+
+    fn draw(&mut self) -> Op {
+        let file = self.workload.file();
+        let operations: Vec<_> = file.operations.iter().collect();
+        let drawn = operations.choose_weighted(&mut self.rng, |(_, operation)| operation.weight);
+        let (f, operation) = drawn.expect("a file without a program has operations with weights above 0");
+        let step = Step { f: (*f).clone(), value: operation.value.clone() };
+        self.op(&step)
+    }
+
+    /// The operation `step`, with drawn values instead of names.
+    fn op(&mut self, step: &Step) -> Op {
+        let Self { workload, rng, last, .. } = self;
+        let value = fill(&step.value, &mut |name| match workload.file().draw.get(name) {
+            Some(Choice::OneOf(values)) => values.choose(rng).cloned().unwrap_or_default(),
+            Some(Choice::Range { from, to }) => json!(rng.random_range(*from..=*to)),
+            Some(Choice::Unique(_)) => {
+                *last += 1;
+                json!(last)
+            }
+            // In what a program has drawn, other words in braces are text.
+            None => json!(format!("{{{name}}}")),
+        });
+        Op { f: Function::Txn, key: step.f.as_str().into(), value }
+    }
+
+    fn ask(&mut self, now: Duration, process: Process) -> Next {
+        let program = self.program.as_mut().expect("it is asked only if there is one");
+        match program.draw(now, process) {
+            Ok(Drawn::Operation(step)) => Next::Op(self.op(&step)),
+            Ok(Drawn::Wait { wait_s }) => {
+                let wait = wait_s.clamp(POLL_INTERVAL.as_secs_f64(), DURATION_MAX.as_secs_f64());
+                Next::Rest(now + Duration::from_secs_f64(wait))
+            }
+            Ok(Drawn::Done { done: true }) => Next::Done,
+            Ok(Drawn::Done { done: false }) => Next::Rest(now + POLL_INTERVAL),
+            Err(error) => {
+                self.failure = Some(error);
+                Next::Done
+            }
+        }
+    }
+}
+
+impl Generator for CustomGenerator {
+    fn prepare(&mut self, interrupted: &Arc<AtomicBool>) {
+        if let Some(program) = &mut self.program {
+            self.failure = program.await_start(interrupted).err();
+        }
+    }
+
+    fn next(&mut self, now: Duration, process: Process) -> Next {
+        if self.failure.is_some() {
+            return Next::Done;
+        }
+        if let Some(first) = self.workload.file().before.get(self.begun).cloned() {
+            if self.is_beginning {
+                return Next::Rest(now + POLL_INTERVAL);
+            }
+            self.is_beginning = true;
+            return Next::Op(self.op(&first));
+        }
+        if self.program.is_some() { self.ask(now, process) } else { Next::Op(self.draw()) }
+    }
+
+    fn learn(&mut self, invocation: &Invocation, completion: &Completion) {
+        if self.is_beginning {
+            self.is_beginning = false;
+            self.begun += usize::from(matches!(completion.outcome, Outcome::Ok(_)));
+            if let (Some(program), Outcome::Info { .. }) = (&mut self.program, &completion.outcome) {
+                program.retire(invocation.process);
+            }
+        } else if let Some(program) = &mut self.program {
+            program.learn(invocation, &completion.outcome);
+        }
+    }
+
+    fn failure(&self) -> Option<String> {
+        self.failure.clone()
+    }
+}

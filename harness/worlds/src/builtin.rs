@@ -1,0 +1,122 @@
+//! What both worlds need to know about a system whose code is part of this program. Each is a key-value service.
+
+pub mod kv;
+mod node;
+mod system;
+pub mod timeouts;
+
+pub use system::{Builtin, replicas_in_turn};
+
+use std::convert::Infallible;
+use std::io;
+use std::marker::PhantomData;
+use std::time::Duration;
+
+use contract::oracle::Oracle;
+use contract::{ClientsConfig, EventObserver, FlawSettings, NodeOptions, SimConfig};
+use histories::Process;
+use nemesis::Roster;
+use replication::claims::Claims;
+use replication::flaw::Description;
+use replication::group::{Configuration, Members};
+use replication::service::kv::{Answer, Op};
+use replication::session::ClientTimeouts;
+use replication::{Conclusion, NodeId, Replica, Session, SessionInput, SessionOutbox, Time};
+
+type Config<S> = <<S as BuiltinSystem>::Replica as Replica>::Config;
+
+/// Describes a system whose code is part of this program.
+pub trait BuiltinSystem: Send + Sync + 'static {
+    type Replica: Replica;
+    /// How a client finds the right node and repeats its requests.
+    type Session: Session<Replica = Self::Replica, Op = Op, Answer = Answer>;
+    /// Asks for other members. [`NoAdministrator`] if members cannot change.
+    type Admin: Session<Replica = Self::Replica, Op = Members, Answer = Configuration> + Send;
+    type Witness: EventObserver<Event = <Self::Replica as Replica>::Event>;
+    type Oracle: Oracle<Self::Replica>;
+
+    const CLAIMS: &'static Claims;
+
+    /// Whether its clients can keep a lock until another one wants it.
+    const KEEPS_LOCKS: bool = false;
+
+    /// Names of the kinds of messages between nodes.
+    const KINDS: &'static [&'static str];
+
+    /// Returns one of [`BuiltinSystem::KINDS`].
+    fn kind(message: &<Self::Replica as Replica>::Message) -> &'static str;
+
+    /// The known bugs. Each comes with settings with which real processes show it within a minute, if there are any.
+    fn flaws() -> Vec<(&'static Description, Option<FlawSettings>)>;
+
+    /// The known bug that is part of the one of this name, if runs find both for the same reason.
+    fn variant_of(_flaw: &str) -> Option<&'static str> {
+        None
+    }
+
+    /// Nodes that are not replicas.
+    fn services() -> Vec<NodeId> {
+        Vec::new()
+    }
+
+    /// The default configuration of the nodes of `roster`.
+    fn config(roster: &Roster) -> Config<Self>;
+
+    /// Sets the options that the user has chosen.
+    ///
+    /// # Errors
+    /// If there is no such bug or no such way to answer reads.
+    fn configure(config: &mut Config<Self>, options: &NodeOptions) -> io::Result<()>;
+
+    /// Adapts the configuration to the conditions of a simulation. Options that the user has not chosen may depend on the seed.
+    fn simulated(config: Config<Self>, options: &NodeOptions, sim: &SimConfig) -> Config<Self>;
+
+    /// How long nodes wait for a silent node before they consider it dead.
+    fn detector(config: &Config<Self>) -> Duration;
+
+    /// The session of the client that is named after `process`.
+    fn session(
+        roster: &Roster,
+        process: Process,
+        timeout: ClientTimeouts,
+        config: ClientsConfig,
+    ) -> Self::Session;
+
+    /// The session that asks for other members, if members can change.
+    fn admin(_roster: &Roster, _patience: ClientTimeouts) -> Option<Self::Admin> {
+        None
+    }
+
+    fn witness(roster: &Roster) -> Self::Witness;
+
+    fn oracle(config: &Config<Self>) -> Self::Oracle;
+}
+
+/// The administrator of a system whose members cannot change. There is never a value of this type.
+#[derive(Debug, Clone)]
+pub struct NoAdministrator<R> {
+    never: Infallible,
+    replica: PhantomData<R>,
+}
+
+impl<R: Replica> Session for NoAdministrator<R> {
+    type Replica = R;
+    type Op = Members;
+    type Answer = Configuration;
+    type Timer = ();
+
+    fn step(&mut self, _: Time, _: SessionInput<Self>, _: &mut SessionOutbox<Self>) {
+        match self.never {}
+    }
+}
+
+/// Whether an administrator that has asked for `goal` can stop asking.
+#[must_use]
+pub fn is_settled(goal: &Members, conclusion: &Conclusion<Configuration>) -> bool {
+    match conclusion {
+        Conclusion::Answered(now) => goal.iter().eq(now.members.iter().copied()),
+        // A group that cannot exist is not asked for again.
+        Conclusion::NeverSent => true,
+        Conclusion::Unknown => false,
+    }
+}

@@ -1,0 +1,24 @@
+//! Runs a node of one of our own systems as a process.
+
+use std::io;
+
+use contract::{BuiltinNode, NodeConfig, System};
+use nemesis::Roster;
+use replication::NodeId;
+use replication::server::{BootArgs, Listen, serve};
+
+use crate::builtin::{Builtin, BuiltinSystem};
+
+impl<S: BuiltinSystem> BuiltinNode for Builtin<S> {
+    fn serve(&self, node: NodeId, place: &NodeConfig) -> io::Result<()> {
+        let is_replica = |node: &NodeId| !S::services().contains(node) && !place.reserve.contains(node);
+        let replicas = place.addresses.0.keys().copied().filter(is_replica).collect();
+        let mut config = S::config(&Roster { replicas, reserve: place.reserve.clone(), ..self.roster(0) });
+        S::configure(&mut config, &place.options)?;
+        let peers = place.addresses.0.clone();
+        let address = *peers.get(&node).ok_or_else(|| io::Error::other(format!("{node} has no address")))?;
+        let boot = BootArgs { node, seed: place.seed };
+        serve::<S::Replica>(&config, boot, Listen { address, peers }, &place.data, &place.events)
+            .map_err(io::Error::other)
+    }
+}

@@ -1,0 +1,202 @@
+//! Makes a [`System`] of an [`BuiltinSystem`]: its real clusters and its simulations both follow from that description.
+
+use std::collections::BTreeSet;
+use std::convert::Infallible;
+use std::fmt::{self, Debug};
+use std::io;
+use std::marker::PhantomData;
+use std::pin::Pin;
+use std::time::Duration;
+
+use contract::log_checker::LogChecker;
+use contract::message::HELLO;
+use contract::oracle::LogFileChecker;
+use contract::{
+    Addresses, Administration, Administrator, Client, Clients, ClientsConfig, Conditions, FlawNote,
+    FlawSettings, Framed, Lifetime, Locks, LogObserver, NodeConfig, NodeProgram, Setting, SimConfig,
+    Simulation, System,
+};
+use histories::{Invocation, Outcome, Process};
+use nemesis::Roster;
+use nemesis::lab::Files;
+use replication::claims::Claims;
+use replication::codec::{self, FRAME_HEADER_LENGTH, FRAME_PAYLOAD_MAX, Parsed, Position};
+use replication::flaw::Description;
+use replication::group::{Configuration, Members};
+use replication::server::Client as Connection;
+use replication::{ClientId, NodeId, Session};
+
+use crate::builtin::{BuiltinSystem, is_settled, kv, timeouts};
+use crate::sim::SimWorld;
+
+/// One of our systems, as a [`System`] that can be put on trial.
+pub struct Builtin<S>(pub S);
+
+impl<S: BuiltinSystem> Debug for Builtin<S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
+    }
+}
+
+impl<S: BuiltinSystem> System for Builtin<S> {
+    fn name(&self) -> &'static str {
+        S::CLAIMS.system
+    }
+
+    fn claims(&self) -> &'static Claims {
+        S::CLAIMS
+    }
+
+    fn flaws(&self) -> Vec<FlawNote> {
+        let note = |(flaw, settings): (&Description, Option<FlawSettings>)| FlawNote {
+            system: S::CLAIMS.system,
+            name: flaw.name,
+            description: flaw.summary,
+            source: flaw.source,
+            anomaly: flaw.anomaly,
+            settings,
+            trial: settings.map(FlawSettings::options),
+            variant_of: S::variant_of(flaw.name),
+        };
+        S::flaws().into_iter().map(note).collect()
+    }
+
+    fn keeps_locks(&self) -> bool {
+        S::KEEPS_LOCKS
+    }
+
+    fn detector(&self) -> Duration {
+        S::detector(&S::config(&self.roster(S::CLAIMS.servers_default)))
+    }
+
+    fn roster(&self, nodes: usize) -> Roster {
+        Roster {
+            replicas: (1..=nodes).map(NodeId::replica).collect(),
+            reserve: Vec::new(),
+            services: S::services(),
+            clients: "clients".parse().expect("this is a valid name"),
+            spares: S::CLAIMS.spares.of(nodes),
+        }
+    }
+
+    fn node_program(&self, node: NodeId, place: &NodeConfig) -> io::Result<NodeProgram> {
+        let args = place.arguments(vec!["own".into(), self.name().into()], node);
+        Ok(NodeProgram { program: std::env::current_exe()?, args, files: Files::Shared })
+    }
+
+    fn clients(&self, roster: &Roster, addresses: &Addresses, config: ClientsConfig) -> Box<dyn Clients> {
+        let (roster, addresses) = (roster.clone(), addresses.clone());
+        Box::new(BuiltinClients::<S> { roster, addresses, config, system: PhantomData })
+    }
+
+    fn administration(&self, roster: &Roster, addresses: &Addresses) -> Option<Administration> {
+        let session = S::admin(roster, timeouts::of_admin(&Conditions::default()))?;
+        // No process of a workload has this number.
+        let (client, peers) = (ClientId(u64::MAX), addresses.0.clone());
+        Some(Administration(Box::new(move || {
+            Box::new(BuiltinAdministrator(Connection::new(session, client, peers)))
+        })))
+    }
+
+    fn witness(&self, roster: &Roster) -> Box<dyn LogObserver> {
+        Box::new(S::witness(roster))
+    }
+
+    fn examiner(&self, roster: &Roster) -> Option<Box<dyn LogChecker>> {
+        let oracle = S::oracle(&S::config(roster));
+        Some(Box::new(LogFileChecker::<S::Replica, S::Oracle>::new(oracle)))
+    }
+
+    fn framed(&self, bytes: &[u8]) -> Option<Framed> {
+        let length = match codec::parse(bytes, Position::WIRE, FRAME_PAYLOAD_MAX).ok()? {
+            Parsed::Whole(payload) => payload.end,
+            Parsed::Partial(length) => length,
+        };
+        // The payload of a message begins with the number of its kind, that of a hello with a letter.
+        let kind = S::KINDS.get(usize::from(*bytes.get(FRAME_HEADER_LENGTH)?));
+        Some(Framed { kind: (*kind.unwrap_or(&HELLO)).into(), bytes: length })
+    }
+
+    fn simulate(&self, setting: &Setting, sim: SimConfig) -> io::Result<Box<dyn Simulation>> {
+        let roster = self.roster_with_reserve(setting.nodes, setting.reserve);
+        Ok(Box::new(SimWorld::<S>::open(roster, setting, sim)?))
+    }
+}
+
+/// Opens clients that speak to real nodes over TCP.
+struct BuiltinClients<S> {
+    roster: Roster,
+    addresses: Addresses,
+    config: ClientsConfig,
+    system: PhantomData<S>,
+}
+
+struct BuiltinClient<S: BuiltinSystem> {
+    connection: Connection<S::Session>,
+    config: ClientsConfig,
+}
+
+impl<S: BuiltinSystem> Clients for BuiltinClients<S> {
+    fn open(&self, process: Process) -> Box<dyn Client> {
+        let timeout = timeouts::of_client(process, self.config, &Conditions::default());
+        let session = S::session(&self.roster, process, timeout, self.config);
+        let connection = Connection::new(session, ClientId(process.0), self.addresses.0.clone());
+        Box::new(BuiltinClient::<S> { connection, config: self.config })
+    }
+
+    fn lifetime(&self) -> Lifetime {
+        self.config.lifetime()
+    }
+}
+
+impl<S: BuiltinSystem> Client for BuiltinClient<S> {
+    fn invoke<'a>(&'a mut self, invocation: &'a Invocation) -> Pin<Box<dyn Future<Output = Outcome> + 'a>> {
+        Box::pin(async move {
+            let Some(op) = kv::op(invocation) else {
+                return Outcome::Fail { error: "not-offered".to_owned(), saw: None };
+            };
+            kv::outcome(invocation, self.config.object, self.connection.invoke(op).await)
+        })
+    }
+
+    fn idle<'a>(&'a mut self) -> Pin<Box<dyn Future<Output = Infallible> + 'a>> {
+        match self.config.locks {
+            Locks::Returned => Box::pin(std::future::pending()),
+            // Others ask for its locks.
+            Locks::Kept => Box::pin(self.connection.idle()),
+        }
+    }
+
+    fn answered_by(&self) -> Option<NodeId> {
+        self.connection.answered_by()
+    }
+}
+
+/// Speaks to real nodes over TCP.
+struct BuiltinAdministrator<A: Session>(Connection<A>);
+
+impl<A: Session<Op = Members, Answer = Configuration>> Administrator for BuiltinAdministrator<A> {
+    fn change_members<'a>(
+        &'a mut self,
+        members: &'a BTreeSet<NodeId>,
+    ) -> Pin<Box<dyn Future<Output = bool> + 'a>> {
+        Box::pin(async move {
+            let Some(goal) = Members::of(members.iter().copied()) else {
+                return true;
+            };
+            is_settled(&goal, &self.0.invoke(goal.clone()).await)
+        })
+    }
+}
+
+/// The replicas, in the order in which the client of `process` tries them. Clients start with different replicas.
+///
+/// # Panics
+/// When there are none.
+#[must_use]
+pub fn replicas_in_turn(roster: &Roster, process: Process) -> Vec<NodeId> {
+    let mut replicas = roster.replicas.clone();
+    let first = process.0 % replicas.len() as u64;
+    replicas.rotate_left(first as usize);
+    replicas
+}

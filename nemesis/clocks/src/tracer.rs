@@ -1,0 +1,213 @@
+//! The keeper: the parent of a program with a clock of its own, which prepares everything that the program starts.
+//!
+//! Every call that executes a program waits for the keeper, which traces the calling thread until the new program is prepared, and then lets
+//! it go. So no process is traced while it works: it can be stopped, killed and debugged as ever.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::os::fd::{AsFd, OwnedFd};
+use std::os::unix::process::ExitStatusExt;
+use std::process::ExitStatus;
+
+use calls::{Call, Listener};
+use nix::errno::Errno;
+use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use nix::sys::signalfd::SignalFd;
+use rustix::process::{WaitOptions, wait};
+
+use crate::clock::Clock;
+use crate::code::ASK;
+use crate::injection::Injection;
+use crate::reading;
+use crate::tracee::Tracee;
+use crate::vdso::Vdso;
+use crate::wait::Wait;
+use crate::waits::Waits;
+
+/// How often to look whether the clock was set, while a thread waits until a time of day.
+const CHECK_INTERVAL_MS: u8 = 5;
+
+/// Keeps the clock of a program: prepares all that it starts until it ends, and returns how it ended.
+#[derive(Debug)]
+pub(crate) struct Tracer<'a> {
+    clock: &'a Clock,
+    vdso: Vdso,
+    image: OwnedFd,
+    listener: Listener,
+    program: i32,
+    /// Whether the program runs, and is not still the child that becomes it.
+    has_begun: bool,
+    /// The threads that are traced now.
+    threads: BTreeMap<Tracee, Activity>,
+    waits: Waits,
+}
+
+/// What a traced thread does.
+#[derive(Debug)]
+enum Activity {
+    /// It executes a program. If that fails, it is released at its next stop.
+    Executes,
+    Prepares(Injection),
+    /// It is about to wait until a time of day.
+    Waits(Wait),
+}
+
+impl<'a> Tracer<'a> {
+    /// The keeper of a child that becomes the program.
+    pub(crate) fn of(program: i32, clock: &'a Clock, vdso: Vdso, image: OwnedFd, listener: OwnedFd) -> Self {
+        let (listener, threads, waits) = (Listener(listener), BTreeMap::new(), Waits::default());
+        Self { clock, vdso, image, listener, program, has_begun: false, threads, waits }
+    }
+
+    /// Prepares all that the program starts until it ends, and returns how it ended. `children` has the signal SIGCHLD.
+    pub(crate) fn watch(mut self, children: &SignalFd) -> io::Result<ExitStatus> {
+        loop {
+            while children.read_signal()?.is_some() {}
+            while let Some((child, status)) = next_change() {
+                match self.follow(Tracee(child), status) {
+                    Some(status) if child == self.program => return Ok(status),
+                    _ => {}
+                }
+            }
+            let mut sources = [
+                PollFd::new(children.as_fd(), PollFlags::POLLIN),
+                PollFd::new(self.listener.as_fd(), PollFlags::POLLIN),
+            ];
+            let limit =
+                if self.waits.is_empty() { PollTimeout::NONE } else { PollTimeout::from(CHECK_INTERVAL_MS) };
+            match poll(&mut sources, limit) {
+                Ok(_) | Err(Errno::EINTR) => {}
+                Err(error) => return Err(error.into()),
+            }
+            if sources[1].revents().is_some_and(|events| events.contains(PollFlags::POLLIN))
+                && let Some(call) = self.listener.next()
+            {
+                self.answer(call);
+            }
+            for (thread, wait) in self.waits.outdated(self.clock.changes()) {
+                // If this fails, the thread was killed.
+                let _ = self.interrupt(wait, thread.0);
+            }
+        }
+    }
+
+    fn answer(&mut self, call: Call) {
+        match i64::from(call.number) {
+            _ if call.number == ASK => self.hand_over(call),
+            libc::SYS_execve | libc::SYS_execveat => self.let_execute(call),
+            libc::SYS_clock_gettime | libc::SYS_gettimeofday | libc::SYS_time => self.read(call),
+            _ => self.let_wait(call),
+        }
+    }
+
+    /// Gives a program that is being prepared what it maps.
+    fn hand_over(&self, call: Call) {
+        let is_preparing = matches!(self.threads.get(&Tracee(call.thread)), Some(Activity::Prepares(_)));
+        match (is_preparing, call.args[0]) {
+            (true, 0) => self.listener.hand_over(call, self.clock.as_fd()),
+            (true, 1) => self.listener.hand_over(call, self.image.as_fd()),
+            _ => self.listener.refuse(call, libc::ENOSYS),
+        }
+    }
+
+    fn let_execute(&mut self, call: Call) {
+        self.has_begun = true;
+        match self.trace(call.thread) {
+            Ok(thread) => drop(self.threads.insert(thread, Activity::Executes)),
+            Err(_) => self.clock.count_missed(),
+        }
+        self.listener.pass(call);
+    }
+
+    /// Answers a program that reads the clock by a system call.
+    fn read(&mut self, call: Call) {
+        if !self.has_begun {
+            // The child that becomes the program tries this before.
+            self.vdso.reads_by_system_call();
+            return self.listener.pass(call);
+        }
+        match reading::read(call, self.clock.nanos_ahead()) {
+            Ok(value) => self.listener.return_value(call, value),
+            Err(errno) => self.listener.refuse(call, errno as i32),
+        }
+    }
+
+    /// Lets a thread wait until a time of this clock, which the kernel does not know.
+    fn let_wait(&mut self, call: Call) {
+        let Some(wait) = Wait::of(call) else { return self.listener.pass(call) };
+        self.waits.begin(Tracee(call.thread), wait, self.clock.changes());
+        if self.clock.nanos_ahead() == 0 || self.interrupt(wait, call.thread).is_err() {
+            return self.listener.pass(call);
+        }
+        self.listener.refuse(call, libc::EINTR);
+    }
+
+    /// Stops a thread, which then begins this wait.
+    fn interrupt(&mut self, wait: Wait, thread: i32) -> io::Result<()> {
+        let thread = self.trace(thread)?;
+        self.threads.insert(thread, Activity::Waits(wait));
+        thread.interrupt()
+    }
+
+    /// Traces a thread, unless it is traced already.
+    fn trace(&self, thread: i32) -> io::Result<Tracee> {
+        if self.threads.contains_key(&Tracee(thread)) { Ok(Tracee(thread)) } else { Tracee::seize(thread) }
+    }
+
+    /// Acts on the change of a process. Returns its status if it has ended.
+    fn follow(&mut self, thread: Tracee, status: i32) -> Option<ExitStatus> {
+        if !libc::WIFSTOPPED(status) {
+            self.threads.remove(&thread);
+            return Some(ExitStatus::from_raw(status));
+        }
+        let (signal, event) = (libc::WSTOPSIG(status), status >> 16);
+        if event == libc::PTRACE_EVENT_EXEC {
+            // Any thread may execute a program, and takes the id of the process.
+            thread.former_id().map(|former| self.threads.remove(&Tracee(former))).ok();
+            self.prepare(thread);
+            return None;
+        }
+        match self.threads.remove(&thread) {
+            Some(Activity::Prepares(preparation)) if (event, signal) == (0, libc::SIGTRAP) => {
+                match preparation.finish(&self.vdso) {
+                    Ok(()) => self.clock.count_started(),
+                    Err(_) => self.clock.count_missed(),
+                }
+            }
+            Some(preparing @ Activity::Prepares(_)) => {
+                // Other signals wait. If this fails, the thread was killed.
+                let _ = match (event, signal) {
+                    (0, signal) => thread.resume(signal),
+                    (_, libc::SIGTRAP) => thread.resume(0),
+                    _ => thread.listen(),
+                };
+                self.threads.insert(thread, preparing);
+            }
+            Some(Activity::Waits(wait)) => {
+                // If this fails, the thread was killed.
+                let _ = wait.begin(thread, self.clock.nanos_ahead());
+                thread.detach(if event == 0 { signal } else { 0 });
+            }
+            // It did not execute a program after all.
+            Some(Activity::Executes) | None => thread.detach(if event == 0 { signal } else { 0 }),
+        }
+        None
+    }
+
+    fn prepare(&mut self, thread: Tracee) {
+        match Injection::begin(thread) {
+            Ok(preparation) => drop(self.threads.insert(thread, Activity::Prepares(preparation))),
+            Err(_) => {
+                self.clock.count_missed();
+                thread.detach(0);
+            }
+        }
+    }
+}
+
+/// The next child or traced thread that has stopped or ended.
+fn next_change() -> Option<(i32, i32)> {
+    let all_threads = WaitOptions::from_bits_retain(libc::__WALL.cast_unsigned());
+    let (child, status) = wait(WaitOptions::NOHANG | all_threads).ok()??;
+    Some((child.as_raw_pid(), status.as_raw()))
+}

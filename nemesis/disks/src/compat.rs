@@ -1,0 +1,25 @@
+//! Deprecated aliases for the public names of earlier releases that have moved or changed.
+
+/// Re-exported by `disks`.
+pub(crate) mod in_root {
+    #[doc(hidden)]
+    #[deprecated(note = "use `disks::FileOp`")]
+    pub use crate::FileOp as Deed;
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `disks::NewFile`")]
+    pub use crate::NewFile as New;
+
+    /// The former name of [`crate::FileEvent`].
+    #[doc(hidden)]
+    #[deprecated(note = "use `disks::FileEvent`")]
+    pub type Notice = crate::FileEvent;
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `disks::DirEntry`")]
+    pub use crate::DirEntry as Place;
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `disks::RenameMode`")]
+    pub use crate::RenameMode as Taken;
+}

@@ -1,0 +1,618 @@
+//! Answers the kernel's requests with what the disk says.
+#![expect(
+    clippy::disallowed_methods,
+    reason = "a slow sync is answered by a thread of its own, while the disk serves others"
+)]
+
+use std::ffi::OsStr;
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+use std::thread;
+use std::time::{Duration, SystemTime};
+
+use fuser::{
+    BsdFileFlags, Errno as Refusal, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation,
+    INodeNo, InitFlags, KernelConfig, LockOwner, OpenFlags, RenameFlags, ReplyAttr, ReplyCreate, ReplyData,
+    ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyOpen, ReplyStatfs, ReplyWrite, ReplyXattr, Request,
+    TimeOrNow, WriteFlags,
+};
+use nix::errno::Errno;
+
+use crate::attributes::{Attributes, Owner};
+use crate::contents::{PAGE_BYTES, SECTOR_BYTES};
+use crate::file_event::FileOp;
+use crate::state::{Rights, Shared, State, permissions};
+use crate::volume::{Body, DirEntry, FileId, NewFile, RenameMode, Sync, Volume};
+
+/// How long the kernel may keep what it was told: for ever, because nobody else changes anything.
+const KEPT: Duration = Duration::from_secs(365 * 24 * 60 * 60);
+
+/// Numbers of files are not used again.
+const GENERATION: Generation = Generation(0);
+
+/// Tells that the kernel's copy of a file stays right when the file is opened again.
+const OPENED: FopenFlags = FopenFlags::FOPEN_KEEP_CACHE;
+
+/// The disk as one mount sees it, until the next power loss.
+#[derive(Debug, Clone)]
+pub(crate) struct FuseAdapter {
+    shared: Arc<Shared>,
+    boot: u64,
+}
+
+/// A write, without its bytes.
+#[derive(Debug, Clone, Copy)]
+struct Write {
+    file: FileId,
+    offset: u64,
+    rights: Rights,
+    is_synced: bool,
+}
+
+impl FuseAdapter {
+    pub(crate) fn new(shared: &Arc<Shared>) -> Self {
+        Self { shared: Arc::clone(shared), boot: shared.lock().boot }
+    }
+
+    /// Lets `act` use the disk, unless it has lost power since it was mounted.
+    fn on<T>(&self, act: impl FnOnce(&mut State) -> Result<T, Errno>) -> Result<T, Refusal> {
+        let mut state = self.shared.lock();
+        if state.boot != self.boot {
+            return Err(Refusal::EIO);
+        }
+        act(&mut state).map_err(|errno| Refusal::from_i32(errno as i32))
+    }
+
+    /// The attributes of the file that `act` finds.
+    fn found(&self, act: impl FnOnce(&mut State) -> Result<FileId, Errno>) -> Result<FileAttr, Refusal> {
+        self.on(|state| {
+            let file = act(state)?;
+            attributes(&state.volume, file)
+        })
+    }
+
+    fn enter(&self, reply: ReplyEntry, act: impl FnOnce(&mut State) -> Result<FileId, Errno>) {
+        match self.found(act) {
+            Ok(found) => reply.entry(&KEPT, &found, GENERATION),
+            Err(refusal) => reply.error(refusal),
+        }
+    }
+
+    fn create_with(&self, reply: ReplyCreate, act: impl FnOnce(&mut State) -> Result<FileId, Errno>) {
+        match self.found(act) {
+            Ok(found) => reply.created(&KEPT, &found, GENERATION, FileHandle(0), OPENED),
+            Err(refusal) => reply.error(refusal),
+        }
+    }
+
+    fn finish(&self, reply: ReplyEmpty, act: impl FnOnce(&mut State) -> Result<(), Errno>) {
+        answer(reply, self.on(act));
+    }
+
+    /// Does something now, or when the owner has seen its notice.
+    fn after(&self, event: Option<u64>, act: impl FnOnce(&Self) + Send + 'static) {
+        let Some(number) = event else { return act(self) };
+        let disk = self.clone();
+        thread::spawn(move || {
+            let passed = disk.shared.await_pass(number);
+            // After a power loss, every request fails.
+            act(&passed.map_or(Self { boot: u64::MAX, ..disk.clone() }, |()| disk));
+        });
+    }
+
+    fn write_and_answer(
+        &self,
+        Write { file, offset, rights, is_synced }: Write,
+        data: &[u8],
+        reply: ReplyWrite,
+    ) {
+        let length = data.len();
+        let written = self.on(|state| state.write(file, offset, data, rights));
+        let answer = move |done: Result<(), Refusal>| match done {
+            Ok(()) => reply.written(u32::try_from(length).expect("a request is short")),
+            Err(refusal) => reply.error(refusal),
+        };
+        if written.is_err() || !is_synced {
+            return answer(written);
+        }
+        self.sync(file, move |volume| volume.sync_part(file, offset, length as u64), answer);
+    }
+
+    /// Syncs as `write_down` says, and answers when that is done.
+    fn sync(
+        &self,
+        file: FileId,
+        write_down: impl FnOnce(&mut Volume) -> Result<(), Errno> + Send + 'static,
+        answer: impl FnOnce(Result<(), Refusal>) + Send + 'static,
+    ) {
+        let delay = self.shared.lock().sync_delay();
+        if delay.is_zero() {
+            return answer(self.on(|state| state.sync(file, write_down)));
+        }
+        let disk = self.clone();
+        thread::spawn(move || {
+            let waited = disk.shared.wait(delay).map_err(|errno| Refusal::from_i32(errno as i32));
+            answer(waited.and_then(|()| disk.on(|state| state.sync(file, write_down))));
+        });
+    }
+}
+
+impl Filesystem for FuseAdapter {
+    fn init(&mut self, _: &Request, config: &mut KernelConfig) -> io::Result<()> {
+        // Without the first, the kernel would ask for the capabilities of a file before each write. An older kernel does just that.
+        for wish in
+            [InitFlags::FUSE_HANDLE_KILLPRIV_V2, InitFlags::FUSE_PARALLEL_DIROPS, InitFlags::FUSE_ASYNC_DIO]
+        {
+            let _ = config.add_capabilities(wish);
+        }
+        Ok(())
+    }
+
+    fn lookup(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
+        self.enter(reply, |state| state.find(place(parent, name)));
+    }
+
+    fn forget(&self, _: &Request, ino: INodeNo, count: u64) {
+        let _ = self.on(|state| {
+            state.volume.release_many(FileId(ino.0), count);
+            Ok(())
+        });
+    }
+
+    fn getattr(&self, _: &Request, ino: INodeNo, _: Option<FileHandle>, reply: ReplyAttr) {
+        match self.found(|_| Ok(FileId(ino.0))) {
+            Ok(found) => reply.attr(&KEPT, &found),
+            Err(refusal) => reply.error(refusal),
+        }
+    }
+
+    fn setattr(
+        &self,
+        _: &Request,
+        ino: INodeNo,
+        mode: Option<u32>,
+        uid: Option<u32>,
+        gid: Option<u32>,
+        size: Option<u64>,
+        atime: Option<TimeOrNow>,
+        mtime: Option<TimeOrNow>,
+        _: Option<SystemTime>,
+        _: Option<FileHandle>,
+        _: Option<SystemTime>,
+        _: Option<SystemTime>,
+        _: Option<SystemTime>,
+        _: Option<BsdFileFlags>,
+        kill_suid_gid: bool,
+        reply: ReplyAttr,
+    ) {
+        let file = FileId(ino.0);
+        let rights = if kill_suid_gid { Rights::Taken } else { Rights::Kept };
+        let found = self.found(|state| {
+            if let Some(size) = size {
+                state.set_length(file, size, rights)?;
+            }
+            let is_chown = uid.is_some() || gid.is_some();
+            if is_chown {
+                state.take(file, rights)?;
+            }
+            state.writable()?;
+            if mode.is_some() || is_chown {
+                let attributes = state.volume.attributes_to_change(file)?;
+                attributes.permissions = mode.map_or(attributes.permissions, permissions);
+                attributes.owner.user = uid.unwrap_or(attributes.owner.user);
+                attributes.owner.group = gid.unwrap_or(attributes.owner.group);
+            }
+            let times = state.volume.times(file)?;
+            times.changed = SystemTime::now();
+            times.read = atime.map_or(times.read, time);
+            times.written = mtime.map_or(times.written, time);
+            Ok(file)
+        });
+        match found {
+            Ok(found) => reply.attr(&KEPT, &found),
+            Err(refusal) => reply.error(refusal),
+        }
+    }
+
+    fn readlink(&self, _: &Request, ino: INodeNo, reply: ReplyData) {
+        match self.on(|state| state.volume.target(FileId(ino.0)).map(OsStr::to_owned)) {
+            Ok(target) => reply.data(target.as_encoded_bytes()),
+            Err(refusal) => reply.error(refusal),
+        }
+    }
+
+    fn mknod(
+        &self,
+        _: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        mode: u32,
+        umask: u32,
+        rdev: u32,
+        owner: fuser::Owner,
+        reply: ReplyEntry,
+    ) {
+        let new = match mode & libc::S_IFMT {
+            libc::S_IFREG => NewFile::File,
+            kind => NewFile::Special { kind, device: rdev },
+        };
+        self.enter(reply, |state| state.make(place(parent, name), new, mode & !umask, owner.into()));
+    }
+
+    fn mkdir(
+        &self,
+        _: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        mode: u32,
+        umask: u32,
+        owner: fuser::Owner,
+        reply: ReplyEntry,
+    ) {
+        self.enter(reply, |state| {
+            state.make(place(parent, name), NewFile::Folder, mode & !umask, owner.into())
+        });
+    }
+
+    fn symlink(
+        &self,
+        _: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        target: &Path,
+        owner: fuser::Owner,
+        reply: ReplyEntry,
+    ) {
+        let new = NewFile::Link(target.as_os_str().to_owned());
+        self.enter(reply, |state| state.make(place(parent, name), new, 0o777, owner.into()));
+    }
+
+    fn create(
+        &self,
+        _: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        mode: u32,
+        umask: u32,
+        _: i32,
+        _: bool,
+        owner: fuser::Owner,
+        reply: ReplyCreate,
+    ) {
+        self.create_with(reply, |state| {
+            state.make(place(parent, name), NewFile::File, mode & !umask, owner.into())
+        });
+    }
+
+    fn tmpfile(
+        &self,
+        _: &Request,
+        _: INodeNo,
+        mode: u32,
+        umask: u32,
+        _: i32,
+        _: bool,
+        owner: fuser::Owner,
+        reply: ReplyCreate,
+    ) {
+        self.create_with(reply, |state| {
+            state.check_room()?;
+            let attributes = Attributes::new(permissions(mode & !umask), owner.into(), SystemTime::now());
+            Ok(state.volume.make_nameless(attributes))
+        });
+    }
+
+    fn unlink(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
+        let place = place(parent, name);
+        self.finish(reply, |state| state.change_entries(&[place], |volume| volume.unlink(place)));
+    }
+
+    fn rmdir(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
+        let place = place(parent, name);
+        self.finish(reply, |state| state.change_entries(&[place], |volume| volume.remove_folder(place)));
+    }
+
+    fn rename(
+        &self,
+        _: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        newparent: INodeNo,
+        newname: &OsStr,
+        flags: RenameFlags,
+        _: Option<fuser::Owner>,
+        reply: ReplyEmpty,
+    ) {
+        let taken = match flags {
+            RenameFlags::RENAME_NOREPLACE => RenameMode::Refuse,
+            RenameFlags::RENAME_EXCHANGE => RenameMode::Exchange,
+            flags if flags.is_empty() => RenameMode::Replace,
+            _ => return reply.error(Refusal::EINVAL),
+        };
+        let event = self.shared.lock().notices.add(FileOp::Rename, &newname.to_string_lossy());
+        let (name, newname) = (name.to_owned(), newname.to_owned());
+        self.after(event, move |disk| {
+            let (from, to) = (place(parent, &name), place(newparent, &newname));
+            disk.finish(reply, |state| {
+                state.change_entries(&[from, to], |volume| volume.rename(from, to, taken))
+            });
+        });
+    }
+
+    fn link(&self, _: &Request, ino: INodeNo, newparent: INodeNo, newname: &OsStr, reply: ReplyEntry) {
+        self.enter(reply, |state| {
+            let (file, place) = (FileId(ino.0), place(newparent, newname));
+            state.writable()?.link(file, place)?;
+            state.note_change(&[place.folder], &[file])?;
+            state.volume.hold(file);
+            Ok(file)
+        });
+    }
+
+    fn open(&self, _: &Request, _: INodeNo, _: OpenFlags, _: bool, reply: ReplyOpen) {
+        reply.opened(FileHandle(0), OPENED);
+    }
+
+    fn read(
+        &self,
+        _: &Request,
+        ino: INodeNo,
+        _: FileHandle,
+        offset: u64,
+        size: u32,
+        _: OpenFlags,
+        _: Option<LockOwner>,
+        reply: ReplyData,
+    ) {
+        match self.on(|state| state.read(FileId(ino.0), offset, size as usize)) {
+            Ok(bytes) => reply.data(&bytes),
+            Err(refusal) => reply.error(refusal),
+        }
+    }
+
+    fn write(
+        &self,
+        _: &Request,
+        ino: INodeNo,
+        _: FileHandle,
+        offset: u64,
+        data: &[u8],
+        write_flags: WriteFlags,
+        flags: OpenFlags,
+        _: Option<LockOwner>,
+        reply: ReplyWrite,
+    ) {
+        let file = FileId(ino.0);
+        let takes_rights = write_flags.contains(WriteFlags::FUSE_WRITE_KILL_SUIDGID);
+        let rights = if takes_rights { Rights::Taken } else { Rights::Kept };
+        let write = Write { file, offset, rights, is_synced: flags.0 & libc::O_DSYNC != 0 };
+        let event = self.shared.lock().notice(FileOp::Write, file);
+        if event.is_none() {
+            return self.write_and_answer(write, data, reply);
+        }
+        let data = data.to_vec();
+        self.after(event, move |disk| disk.write_and_answer(write, &data, reply));
+    }
+
+    fn flush(&self, _: &Request, _: INodeNo, _: FileHandle, _: LockOwner, reply: ReplyEmpty) {
+        // Closing a file promises nothing.
+        reply.ok();
+    }
+
+    fn fsync(&self, _: &Request, ino: INodeNo, _: FileHandle, datasync: bool, reply: ReplyEmpty) {
+        let file = FileId(ino.0);
+        let sync = if datasync { Sync::Data } else { Sync::Everything };
+        let event = self.shared.lock().notice(FileOp::Sync, file);
+        self.after(event, move |disk| {
+            disk.sync(file, move |volume| volume.sync(file, sync), |done| answer(reply, done));
+        });
+    }
+
+    fn fsyncdir(&self, request: &Request, ino: INodeNo, fh: FileHandle, datasync: bool, reply: ReplyEmpty) {
+        self.fsync(request, ino, fh, datasync, reply);
+    }
+
+    fn syncfs(&self, _: &Request, ino: INodeNo, reply: ReplyEmpty) {
+        let all = |volume: &mut Volume| {
+            volume.sync_all();
+            Ok(())
+        };
+        self.sync(FileId(ino.0), all, |done| answer(reply, done));
+    }
+
+    fn opendir(&self, _: &Request, ino: INodeNo, _: OpenFlags, reply: ReplyOpen) {
+        match self.on(|state| state.list(FileId(ino.0))) {
+            Ok(number) => reply.opened(FileHandle(number), FopenFlags::empty()),
+            Err(refusal) => reply.error(refusal),
+        }
+    }
+
+    fn readdir(&self, _: &Request, _: INodeNo, fh: FileHandle, offset: u64, mut reply: ReplyDirectory) {
+        let filled = self.on(|state| {
+            for (number, (name, file)) in
+                (0..).zip(state.listing(fh.0)).skip(usize::try_from(offset).unwrap_or(0))
+            {
+                // A file may have been removed since.
+                let kind = state.volume.file(*file).map_or(FileType::RegularFile, |file| kind(&file.body));
+                if reply.add(INodeNo(file.0), number + 1, kind, name) {
+                    break;
+                }
+            }
+            Ok(())
+        });
+        match filled {
+            Ok(()) => reply.ok(),
+            Err(refusal) => reply.error(refusal),
+        }
+    }
+
+    fn releasedir(&self, _: &Request, _: INodeNo, fh: FileHandle, _: OpenFlags, reply: ReplyEmpty) {
+        self.finish(reply, |state| {
+            state.end_listing(fh.0);
+            Ok(())
+        });
+    }
+
+    fn statfs(&self, _: &Request, _: INodeNo, reply: ReplyStatfs) {
+        let (free, total) = self.shared.lock().room();
+        let page = PAGE_BYTES as u32;
+        reply.statfs(total, free, free, total, free, page, 255, page);
+    }
+
+    fn setxattr(
+        &self,
+        _: &Request,
+        ino: INodeNo,
+        name: &OsStr,
+        value: &[u8],
+        flags: i32,
+        _: u32,
+        reply: ReplyEmpty,
+    ) {
+        self.finish(reply, |state| {
+            state.check_room()?;
+            let has = state.volume.attributes(FileId(ino.0))?.extended.contains_key(name);
+            match flags {
+                libc::XATTR_CREATE if has => return Err(Errno::EEXIST),
+                libc::XATTR_REPLACE if !has => return Err(Errno::ENODATA),
+                _ => {}
+            }
+            let attributes = state.volume.attributes_to_change(FileId(ino.0))?;
+            attributes.extended.insert(name.to_owned(), value.to_owned());
+            Ok(())
+        });
+    }
+
+    fn getxattr(&self, _: &Request, ino: INodeNo, name: &OsStr, size: u32, reply: ReplyXattr) {
+        let value = self.on(|state| {
+            let attributes = state.volume.attributes(FileId(ino.0))?;
+            attributes.extended.get(name).cloned().ok_or(Errno::ENODATA)
+        });
+        give(reply, size, value);
+    }
+
+    fn listxattr(&self, _: &Request, ino: INodeNo, size: u32, reply: ReplyXattr) {
+        let names = self.on(|state| {
+            let names = state.volume.attributes(FileId(ino.0))?.extended.keys();
+            Ok(names.flat_map(|name| [name.as_encoded_bytes(), b"\0"].concat()).collect())
+        });
+        give(reply, size, names);
+    }
+
+    fn removexattr(&self, _: &Request, ino: INodeNo, name: &OsStr, reply: ReplyEmpty) {
+        self.finish(reply, |state| {
+            let attributes = state.writable()?.attributes_to_change(FileId(ino.0))?;
+            attributes.extended.remove(name).map(drop).ok_or(Errno::ENODATA)
+        });
+    }
+
+    fn fallocate(
+        &self,
+        _: &Request,
+        ino: INodeNo,
+        _: FileHandle,
+        offset: u64,
+        length: u64,
+        mode: i32,
+        reply: ReplyEmpty,
+    ) {
+        let (file, end) = (FileId(ino.0), offset + length);
+        self.finish(reply, |state| {
+            state.check_room()?;
+            let keeps_length = mode & libc::FALLOC_FL_KEEP_SIZE != 0;
+            match mode & !libc::FALLOC_FL_KEEP_SIZE {
+                0 => {}
+                libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_ZERO_RANGE => {
+                    state.volume.clear(file, offset, length, SystemTime::now())?;
+                }
+                _ => return Err(Errno::EOPNOTSUPP),
+            }
+            if keeps_length || end <= state.volume.length(file)? {
+                return Ok(());
+            }
+            state.set_length(file, end, Rights::Kept)
+        });
+    }
+}
+
+impl From<fuser::Owner> for Owner {
+    fn from(owner: fuser::Owner) -> Self {
+        Self { user: owner.uid, group: owner.gid }
+    }
+}
+
+fn place(folder: INodeNo, name: &OsStr) -> DirEntry<'_> {
+    DirEntry { folder: FileId(folder.0), name }
+}
+
+fn time(time: TimeOrNow) -> SystemTime {
+    match time {
+        TimeOrNow::SpecificTime(time) => time,
+        TimeOrNow::Now => SystemTime::now(),
+    }
+}
+
+fn answer(reply: ReplyEmpty, done: Result<(), Refusal>) {
+    match done {
+        Ok(()) => reply.ok(),
+        Err(refusal) => reply.error(refusal),
+    }
+}
+
+/// Answers with a value, or with its length if the program has no `room` for it yet.
+fn give(reply: ReplyXattr, room: u32, value: Result<Vec<u8>, Refusal>) {
+    match value {
+        Ok(value) if room == 0 => {
+            reply.size(u32::try_from(value.len()).expect("the kernel limits attributes"))
+        }
+        Ok(value) if value.len() <= room as usize => reply.data(&value),
+        Ok(_) => reply.error(Refusal::ERANGE),
+        Err(refusal) => reply.error(refusal),
+    }
+}
+
+fn kind(body: &Body) -> FileType {
+    match body {
+        Body::File(_) => FileType::RegularFile,
+        Body::Folder(_) => FileType::Directory,
+        Body::Link(_) => FileType::Symlink,
+        Body::Special { kind: libc::S_IFIFO, .. } => FileType::NamedPipe,
+        Body::Special { kind: libc::S_IFCHR, .. } => FileType::CharDevice,
+        Body::Special { kind: libc::S_IFBLK, .. } => FileType::BlockDevice,
+        Body::Special { .. } => FileType::Socket,
+    }
+}
+
+fn attributes(volume: &Volume, id: FileId) -> Result<FileAttr, Errno> {
+    let file = volume.file(id)?;
+    let Attributes { permissions, owner, times, .. } = &file.attributes;
+    let (size, pages, rdev) = match &file.body {
+        Body::File(contents) => (contents.length(), contents.page_count(), 0),
+        Body::Link(target) => (target.len() as u64, 0, 0),
+        Body::Folder(_) => (PAGE_BYTES as u64, 1, 0),
+        Body::Special { device, .. } => (0, 0, *device),
+    };
+    let names = match &file.body {
+        // Each folder is also named by itself and by those in it.
+        Body::Folder(_) if 0 < file.names => 2 + volume.subfolder_count(id)?,
+        _ => file.names,
+    };
+    Ok(FileAttr {
+        ino: INodeNo(id.0),
+        size,
+        blocks: pages * (PAGE_BYTES / SECTOR_BYTES) as u64,
+        atime: times.read,
+        mtime: times.written,
+        ctime: times.changed,
+        crtime: SystemTime::UNIX_EPOCH,
+        kind: kind(&file.body),
+        perm: *permissions,
+        nlink: names,
+        uid: owner.user,
+        gid: owner.group,
+        rdev,
+        blksize: PAGE_BYTES as u32,
+        flags: 0,
+    })
+}

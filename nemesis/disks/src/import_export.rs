@@ -1,0 +1,100 @@
+//! Copies folders of the machine to a disk, and back when the disk is unmounted.
+
+use std::ffi::OsStr;
+use std::fs::{self, File, Metadata, Permissions};
+use std::io;
+use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt, chown, symlink};
+use std::path::Path;
+use std::time::SystemTime;
+
+use crate::attributes::{Attributes, Owner};
+use crate::volume::{Body, DirEntry, FileId, NewFile, Volume};
+
+/// How many bytes are copied at once.
+const PART_BYTES: usize = 1 << 20;
+
+/// Copies the folder at `path` to `place`.
+pub(crate) fn load(volume: &mut Volume, place: DirEntry<'_>, path: &Path) -> io::Result<FileId> {
+    let metadata = path.symlink_metadata()?;
+    let attributes = attributes(&metadata);
+    if metadata.is_symlink() {
+        return Ok(volume.make(place, NewFile::Link(fs::read_link(path)?.into_os_string()), attributes)?);
+    }
+    if metadata.is_dir() {
+        let folder = volume.make(place, NewFile::Folder, attributes)?;
+        for entry in fs::read_dir(path)? {
+            let entry = entry?;
+            load(volume, DirEntry { folder, name: &entry.file_name() }, &entry.path())?;
+        }
+        return Ok(folder);
+    }
+    let file = volume.make(place, NewFile::File, attributes)?;
+    if metadata.is_file() {
+        load_bytes(volume, file, &File::open(path)?, metadata.len())?;
+    }
+    Ok(file)
+}
+
+fn load_bytes(volume: &mut Volume, file: FileId, from: &File, length: u64) -> io::Result<()> {
+    let mut part = vec![0; PART_BYTES];
+    let mut offset = 0;
+    loop {
+        let count = from.read_at(&mut part, offset)?;
+        if count == 0 {
+            return Ok(volume.set_length(file, length, SystemTime::UNIX_EPOCH)?);
+        }
+        volume.write(file, offset, &part[..count], SystemTime::UNIX_EPOCH)?;
+        offset += count as u64;
+    }
+}
+
+fn attributes(metadata: &Metadata) -> Attributes {
+    let permissions = u16::try_from(metadata.mode() & 0o7777).expect("twelve bits fit");
+    let owner = Owner { user: metadata.uid(), group: metadata.gid() };
+    Attributes::new(permissions, owner, metadata.modified().unwrap_or(SystemTime::UNIX_EPOCH))
+}
+
+/// Replaces what is in the folder at `path` by what is in `folder`.
+pub(crate) fn save(volume: &Volume, folder: FileId, path: &Path) -> io::Result<()> {
+    for entry in fs::read_dir(path)? {
+        let entry = entry?;
+        if entry.file_type()?.is_dir() {
+            fs::remove_dir_all(entry.path())?
+        } else {
+            fs::remove_file(entry.path())?
+        }
+    }
+    volume.entries(folder)?.into_iter().try_for_each(|(name, file)| save_file(volume, file, path, &name))?;
+    adopt(volume.attributes(folder)?, path)
+}
+
+fn save_file(volume: &Volume, file: FileId, folder: &Path, name: &OsStr) -> io::Result<()> {
+    let path = folder.join(name);
+    match &volume.file(file)?.body {
+        Body::Folder(_) => {
+            fs::create_dir(&path)?;
+            return save(volume, file, &path);
+        }
+        Body::Link(target) => return symlink(target, &path),
+        // A pipe or a socket means nothing without the program that made it.
+        Body::Special { .. } => return Ok(()),
+        Body::File(_) => save_bytes(volume, file, &File::create(&path)?)?,
+    }
+    adopt(volume.attributes(file)?, &path)
+}
+
+fn save_bytes(volume: &Volume, file: FileId, to: &File) -> io::Result<()> {
+    let length = volume.length(file)?;
+    to.set_len(length)?;
+    volume.pages(file)?.try_for_each(|(offset, page)| {
+        let left = usize::try_from(length - offset).map_or(page.len(), |left| left.min(page.len()));
+        to.write_all_at(&page[..left], offset)
+    })
+}
+
+fn adopt(attributes: &Attributes, path: &Path) -> io::Result<()> {
+    let Owner { user, group } = attributes.owner;
+    // Only root may give a file away.
+    let _ = chown(path, Some(user), Some(group));
+    fs::set_permissions(path, Permissions::from_mode(attributes.permissions.into()))
+}

@@ -1,0 +1,94 @@
+//! Deprecated aliases for the public names of earlier releases that have moved or changed.
+
+/// Re-exported by `nemesis`.
+pub(crate) mod in_root {
+    /// The former name of [`crate::TomlError`].
+    #[doc(hidden)]
+    #[deprecated(note = "use `nemesis::TomlError`")]
+    pub type Mistake = crate::TomlError;
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `nemesis::Visibility`")]
+    pub use crate::Visibility as Sight;
+
+    /// The former name of [`crate::ClusterState`].
+    #[doc(hidden)]
+    #[deprecated(note = "use `nemesis::ClusterState`")]
+    pub type Standing = crate::ClusterState;
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `nemesis::toml_error`")]
+    pub mod mistake {
+        pub use crate::toml_error::read;
+
+        /// The former name of [`crate::toml_error::TomlError`].
+        #[doc(hidden)]
+        #[deprecated(note = "use `nemesis::toml_error::TomlError`")]
+        pub type Mistake = crate::toml_error::TomlError;
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `nemesis::cluster_state`")]
+    pub mod standing {
+
+        /// The former name of [`crate::cluster_state::ClusterState`].
+        #[doc(hidden)]
+        #[deprecated(note = "use `nemesis::cluster_state::ClusterState`")]
+        pub type Standing = crate::cluster_state::ClusterState;
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `nemesis::unknown_name`")]
+    pub mod unknown {
+        pub use crate::unknown_name::UnknownName;
+    }
+}
+
+/// Re-exported by `nemesis::lab`.
+pub(crate) mod in_lab {
+    /// The former name of [`crate::lab::NodeFileEvent`].
+    #[doc(hidden)]
+    #[deprecated(note = "use `nemesis::lab::NodeFileEvent`")]
+    pub type FileNotice = crate::lab::NodeFileEvent;
+
+    /// The former name of [`crate::lab::MissingFeature`].
+    #[doc(hidden)]
+    #[deprecated(note = "use `nemesis::lab::MissingFeature`")]
+    pub type Missing = crate::lab::MissingFeature;
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `nemesis::lab::Feature`")]
+    pub use crate::lab::Feature as Part;
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `nemesis::lab::CpuWaits`")]
+    pub use crate::lab::CpuWaits as ProcessorWaits;
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `nemesis::lab::FeatureUse`")]
+    pub use crate::lab::FeatureUse as Use;
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `nemesis::lab::private_mount`")]
+    pub use crate::lab::private_mount as entrusted_folder;
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `nemesis::lab::safe_open`")]
+    pub mod plain {
+        pub use crate::lab::safe_open::{open_with, read_begin, read_end};
+    }
+}
+
+/// Re-exported by `nemesis::profile`.
+pub(crate) mod in_profile {
+    #[doc(hidden)]
+    #[deprecated(note = "use `nemesis::profile::Cadence`")]
+    pub use crate::profile::Cadence as Rhythm;
+}
+
+/// Re-exported by `nemesis::trigger`.
+pub(crate) mod in_trigger {
+    #[doc(hidden)]
+    #[deprecated(note = "use `nemesis::trigger::Visibility`")]
+    pub use crate::trigger::Visibility as Sight;
+}

@@ -1,0 +1,289 @@
+//! The state of the links between hosts: one for each direction of each pair, with its rules and counters.
+//!
+//! The controlling thread stores and the switch thread loads; neither waits for the other. One atomic store cuts or mends a link, from the
+//! next packet on. Setting an [`Impairment`] takes several stores, so a packet in between may meet parts of the old and the new one.
+
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, AtomicU64, Ordering};
+use std::time::Duration;
+
+use super::address::HostIndex;
+use super::time::SwitchTime;
+use crate::disturbance::Release;
+
+/// What a link does to its packets, apart from being cut. They overtake each other only if `reorder_ppm` is not 0.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Impairment {
+    /// How long each packet is held.
+    pub delay: Duration,
+    /// Up to this much is added to the delay; the seed decides how much for each packet.
+    pub jitter: Duration,
+    /// How many packets in a million are lost, about; the seed decides which.
+    pub loss_ppm: u32,
+    /// The bandwidth, counted in IP packets; 0 for no limit. A packet that would wait longer than
+    /// [`QUEUE_DELAY_MAX`](crate::lab::QUEUE_DELAY_MAX) for its turn is dropped.
+    pub bytes_per_second: u64,
+    /// How many packets in a million arrive a second time, about, up to `spread` later.
+    pub duplicate_ppm: u32,
+    /// How many packets in a million are up to `spread` later, about, so that others overtake them.
+    pub reorder_ppm: u32,
+    pub spread: Duration,
+    /// How many packets in a million arrive with a wrong bit, about. The receiver's kernel finds it and drops the packet.
+    pub corrupt_ppm: u32,
+    /// The link is down for this long, then up for as long, and so on; zero for a link that stays up.
+    pub flap: Duration,
+    /// No packet arrives until this is `None` again. Then all do, in this order.
+    pub hold: Option<Release>,
+}
+
+impl Impairment {
+    /// Packets pass at once.
+    pub const NONE: Self = Self {
+        delay: Duration::ZERO,
+        jitter: Duration::ZERO,
+        loss_ppm: 0,
+        bytes_per_second: 0,
+        duplicate_ppm: 0,
+        reorder_ppm: 0,
+        spread: Duration::ZERO,
+        corrupt_ppm: 0,
+        flap: Duration::ZERO,
+        hold: None,
+    };
+
+    /// Whether it treats packets one by one, so that segmentation offload must not pass 64 KiB as a single packet.
+    pub(crate) fn counts_packets(&self) -> bool {
+        let shares = [self.loss_ppm, self.duplicate_ppm, self.reorder_ppm, self.corrupt_ppm];
+        self.bytes_per_second > 0 || shares.into_iter().any(|ppm| ppm > 0)
+    }
+
+    /// Whether the link is down at this time.
+    pub(crate) fn is_down(&self, now: SwitchTime) -> bool {
+        now.0.checked_div(nanoseconds(self.flap)).is_some_and(|turn| turn.is_multiple_of(2))
+    }
+}
+
+/// The packets of a link since the lab was opened. With segmentation offload one packet may hold 64 KiB.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Counters {
+    /// Handed to the receiver's kernel.
+    pub forwarded: u64,
+    /// Lost because the link was cut, by its impairment, or because the queue of its limited bandwidth was full.
+    pub dropped: u64,
+}
+
+/// What programs have sent on a link since the lab was opened, whether it arrived or not.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Sent {
+    /// TCP segments with data.
+    pub segments: u64,
+    /// UDP datagrams.
+    pub datagrams: u64,
+}
+
+const HOLDS: [Option<Release>; 3] = [None, Some(Release::InOrder), Some(Release::Reversed)];
+
+/// The state of one link, in cache lines of its own.
+#[derive(Debug, Default)]
+#[repr(align(64))]
+pub(crate) struct LinkState {
+    cut: AtomicBool,
+    impaired: AtomicBool,
+    loss_ppm: AtomicU32,
+    delay_ns: AtomicU64,
+    jitter_ns: AtomicU64,
+    bytes_per_second: AtomicU64,
+    duplicate_ppm: AtomicU32,
+    reorder_ppm: AtomicU32,
+    spread_ns: AtomicU64,
+    corrupt_ppm: AtomicU32,
+    flap_ns: AtomicU64,
+    /// An index of [`HOLDS`].
+    hold: AtomicU8,
+    segments: AtomicU64,
+    datagrams: AtomicU64,
+    forwarded: AtomicU64,
+    dropped: AtomicU64,
+}
+
+impl LinkState {
+    pub(crate) fn cut(&self) {
+        self.cut.store(true, Ordering::Release);
+    }
+
+    pub(crate) fn reconnect(&self) {
+        self.cut.store(false, Ordering::Release);
+    }
+
+    pub(crate) fn is_cut(&self) -> bool {
+        self.cut.load(Ordering::Acquire)
+    }
+
+    /// Applies to the packets that come from now on.
+    pub(crate) fn set_impairment(&self, impairment: &Impairment) {
+        self.delay_ns.store(nanoseconds(impairment.delay), Ordering::Relaxed);
+        self.jitter_ns.store(nanoseconds(impairment.jitter), Ordering::Relaxed);
+        self.loss_ppm.store(impairment.loss_ppm, Ordering::Relaxed);
+        self.bytes_per_second.store(impairment.bytes_per_second, Ordering::Relaxed);
+        self.duplicate_ppm.store(impairment.duplicate_ppm, Ordering::Relaxed);
+        self.reorder_ppm.store(impairment.reorder_ppm, Ordering::Relaxed);
+        self.spread_ns.store(nanoseconds(impairment.spread), Ordering::Relaxed);
+        self.corrupt_ppm.store(impairment.corrupt_ppm, Ordering::Relaxed);
+        self.flap_ns.store(nanoseconds(impairment.flap), Ordering::Relaxed);
+        let hold = (0..).zip(HOLDS).find(|(_, hold)| *hold == impairment.hold);
+        self.hold.store(hold.map_or(0, |(index, _)| index), Ordering::Relaxed);
+        self.impaired.store(*impairment != Impairment::NONE, Ordering::Release);
+    }
+
+    /// The impairment in force. For a link without one this is a single load.
+    pub(crate) fn impairment(&self) -> Option<Impairment> {
+        self.impaired.load(Ordering::Acquire).then(|| Impairment {
+            delay: Duration::from_nanos(self.delay_ns.load(Ordering::Relaxed)),
+            jitter: Duration::from_nanos(self.jitter_ns.load(Ordering::Relaxed)),
+            loss_ppm: self.loss_ppm.load(Ordering::Relaxed),
+            bytes_per_second: self.bytes_per_second.load(Ordering::Relaxed),
+            duplicate_ppm: self.duplicate_ppm.load(Ordering::Relaxed),
+            reorder_ppm: self.reorder_ppm.load(Ordering::Relaxed),
+            spread: Duration::from_nanos(self.spread_ns.load(Ordering::Relaxed)),
+            corrupt_ppm: self.corrupt_ppm.load(Ordering::Relaxed),
+            flap: Duration::from_nanos(self.flap_ns.load(Ordering::Relaxed)),
+            hold: HOLDS[usize::from(self.hold.load(Ordering::Relaxed))],
+        })
+    }
+
+    /// Whether it is neither cut nor holds packets.
+    pub(crate) fn is_open(&self) -> bool {
+        !self.is_cut() && self.impairment().is_none_or(|impairment| impairment.hold.is_none())
+    }
+
+    pub(crate) fn sent(&self) -> Sent {
+        Sent {
+            segments: self.segments.load(Ordering::Acquire),
+            datagrams: self.datagrams.load(Ordering::Acquire),
+        }
+    }
+
+    /// For the switch thread only.
+    pub(crate) fn count_segment(&self) {
+        add_one(&self.segments);
+    }
+
+    /// For the switch thread only.
+    pub(crate) fn count_datagram(&self) {
+        add_one(&self.datagrams);
+    }
+
+    pub(crate) fn counters(&self) -> Counters {
+        Counters {
+            forwarded: self.forwarded.load(Ordering::Acquire),
+            dropped: self.dropped.load(Ordering::Acquire),
+        }
+    }
+
+    /// For the switch thread only.
+    pub(crate) fn count_forwarded(&self) {
+        add_one(&self.forwarded);
+    }
+
+    /// For the switch thread only.
+    pub(crate) fn count_dropped(&self) {
+        add_one(&self.dropped);
+    }
+
+    /// For the switch thread only: the receiver refused the last packet that was counted as forwarded.
+    pub(crate) fn count_forwarded_as_dropped(&self) {
+        self.forwarded.store(self.forwarded.load(Ordering::Relaxed) - 1, Ordering::Release);
+        add_one(&self.dropped);
+    }
+}
+
+/// All links of a lab. Those from a host to itself are unused: a host reaches itself over its loopback interface.
+#[derive(Debug)]
+pub(crate) struct Links {
+    hosts: usize,
+    links: Box<[LinkState]>,
+}
+
+impl Links {
+    /// The links between this many hosts.
+    pub(crate) fn between(hosts: usize) -> Self {
+        Self { hosts, links: (0..hosts * hosts).map(|_| LinkState::default()).collect() }
+    }
+
+    pub(crate) fn hosts(&self) -> usize {
+        self.hosts
+    }
+
+    /// The number of a link, below [`Links::count`].
+    pub(crate) fn number(&self, from: HostIndex, to: HostIndex) -> usize {
+        from.0 * self.hosts + to.0
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.links.len()
+    }
+
+    pub(crate) fn link(&self, number: usize) -> &LinkState {
+        &self.links[number]
+    }
+
+    /// The links that leave a host.
+    pub(crate) fn leaving(&self, from: HostIndex) -> &[LinkState] {
+        &self.links[from.0 * self.hosts..][..self.hosts]
+    }
+}
+
+/// Needs no locked instruction, because each counter has a single writer.
+fn add_one(counter: &AtomicU64) {
+    counter.store(counter.load(Ordering::Relaxed) + 1, Ordering::Release);
+}
+
+fn nanoseconds(duration: Duration) -> u64 {
+    u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::{HostIndex, Impairment, Links, SwitchTime};
+
+    #[test]
+    fn a_link_has_one_direction() {
+        let links = Links::between(3);
+        let there = links.number(HostIndex(0), HostIndex(2));
+        let back = links.number(HostIndex(2), HostIndex(0));
+        links.link(there).cut();
+        assert!(links.link(there).is_cut());
+        assert!(!links.link(back).is_cut());
+        links.link(there).reconnect();
+        assert!(!links.link(there).is_cut());
+    }
+
+    #[test]
+    fn an_impairment_is_set_and_removed() {
+        let links = Links::between(2);
+        let link = links.link(1);
+        assert_eq!(link.impairment(), None);
+        let impairment = Impairment { delay: Duration::from_millis(3), loss_ppm: 7, ..Impairment::NONE };
+        link.set_impairment(&impairment);
+        assert_eq!(link.impairment(), Some(impairment));
+        link.set_impairment(&Impairment::NONE);
+        assert_eq!(link.impairment(), None);
+    }
+
+    #[test]
+    fn a_flapping_link_is_down_half_of_the_time() {
+        let flapping = Impairment { flap: Duration::from_nanos(10), ..Impairment::NONE };
+        let down = |now| flapping.is_down(SwitchTime(now));
+        assert_eq!([0, 9, 10, 19, 20].map(down), [true, true, false, false, true]);
+        assert!(!Impairment::NONE.is_down(SwitchTime(0)));
+    }
+
+    #[test]
+    fn the_links_that_leave_a_host_are_its_own() {
+        let links = Links::between(3);
+        links.link(links.number(HostIndex(1), HostIndex(0))).cut();
+        assert!(links.leaving(HostIndex(1))[0].is_cut());
+        assert!(!links.leaving(HostIndex(0)).iter().any(super::LinkState::is_cut));
+    }
+}

@@ -1,0 +1,157 @@
+//! The pump: carries the bytes of a connection in one direction, by the rules of its link.
+//!
+//! A connection does not see packets, but only what TCP makes of them. So a lost packet is one that comes later, because it was sent again,
+//! a duplicate is none, and nothing overtakes anything.
+
+use std::rc::Rc;
+use std::time::Duration;
+
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::sync::mpsc::{Receiver, Sender, channel};
+use tokio::time::{Instant, sleep_until};
+
+use super::proxy::Proxies;
+use crate::lab::network::links::{Impairment, LinkState};
+use crate::lab::network::random::{PacketRng, Purpose};
+
+/// The most bytes that are read at once.
+const PIECE_BYTES_MAX: usize = 16 << 10;
+
+/// The most pieces on their way. Then the sender has to wait, as for a full window.
+const PIECES_MAX: usize = 64;
+
+/// TCP sends a packet again after this time at the earliest, and then after twice the time before.
+const RETRANSMISSION_DELAY: Duration = Duration::from_millis(200);
+
+/// The most times that a piece is lost.
+const LOSSES_MAX: u32 = 6;
+
+/// Bytes that were read, and when they are due at the other end.
+type Chunk = (Instant, Vec<u8>);
+
+/// Carries bytes over the link of this number until one end is closed.
+pub(super) async fn carry(
+    proxies: Rc<Proxies>,
+    number: usize,
+    from: impl AsyncRead + Unpin,
+    to: impl AsyncWrite + Unpin,
+) {
+    let link = proxies.plan.links.link(number);
+    let pace =
+        Pace { chance: PacketRng::of_link(proxies.plan.seed, number), pieces: 0, free_at: Instant::now() };
+    let (hold, held) = channel(PIECES_MAX);
+    tokio::join!(read(from, link, pace, hold), write(held, to, link, &proxies));
+}
+
+async fn read(mut from: impl AsyncRead + Unpin, link: &LinkState, mut pace: Pace, hold: Sender<Chunk>) {
+    loop {
+        let mut bytes = Vec::with_capacity(PIECE_BYTES_MAX);
+        // A connection that was reset is closed for the other end.
+        if from.read_buf(&mut bytes).await.unwrap_or(0) == 0 {
+            return;
+        }
+        link.count_segment();
+        let due = pace.due(link.impairment().as_ref(), bytes.len(), Instant::now());
+        if hold.send((due, bytes)).await.is_err() {
+            return;
+        }
+    }
+}
+
+async fn write(
+    mut held: Receiver<Chunk>,
+    mut to: impl AsyncWrite + Unpin,
+    link: &LinkState,
+    proxies: &Proxies,
+) {
+    while let Some((due, bytes)) = held.recv().await {
+        if Instant::now() < due {
+            sleep_until(due).await;
+        }
+        pass(link, proxies).await;
+        if to.write_all(&bytes).await.is_err() {
+            return;
+        }
+        link.count_forwarded();
+    }
+    pass(link, proxies).await;
+    // If this fails, the other end is closed already.
+    let _ = to.shutdown().await;
+}
+
+/// Waits until packets pass.
+async fn pass(link: &LinkState, proxies: &Proxies) {
+    if !proxies.passes(link) {
+        link.count_dropped();
+        proxies.until(|| proxies.passes(link)).await;
+    }
+}
+
+/// Decides when the pieces of a connection arrive.
+#[derive(Debug)]
+struct Pace {
+    chance: PacketRng,
+    pieces: u64,
+    /// When all bytes so far have been sent at the bandwidth of the link.
+    free_at: Instant,
+}
+
+impl Pace {
+    fn due(&mut self, impairment: Option<&Impairment>, bytes: usize, now: Instant) -> Instant {
+        self.pieces += 1;
+        let Some(impairment) = impairment else { return now };
+        self.free_at = self.free_at.max(now);
+        if let Some(ns) = (bytes as u64 * 1_000_000_000).checked_div(impairment.bytes_per_second) {
+            self.free_at += Duration::from_nanos(ns);
+        }
+        let jitter = self.up_to(impairment.jitter, Purpose::Jitter);
+        let is_overtaken = self.happens(impairment.reorder_ppm, self.pieces, Purpose::Reorder);
+        let spread = if is_overtaken { impairment.spread } else { Duration::ZERO };
+        let spread = self.up_to(spread, Purpose::Spread);
+        self.free_at + impairment.delay + jitter + spread + self.sent_again(impairment)
+    }
+
+    /// How much later a piece arrives because it was lost, or came with a wrong bit.
+    fn sent_again(&self, impairment: &Impairment) -> Duration {
+        let ppm = impairment.loss_ppm + impairment.corrupt_ppm;
+        // Each time is another packet.
+        let is_lost = |time: &u32| self.happens(ppm, self.pieces + (u64::from(*time) << 40), Purpose::Loss);
+        let losses = (0..LOSSES_MAX).take_while(is_lost).count();
+        RETRANSMISSION_DELAY * ((1 << losses) - 1)
+    }
+
+    fn happens(&self, ppm: u32, piece: u64, question: Purpose) -> bool {
+        self.chance.below(1_000_000, piece, question) < u64::from(ppm)
+    }
+
+    fn up_to(&self, longest: Duration, question: Purpose) -> Duration {
+        let ns = u64::try_from(longest.as_nanos()).unwrap_or(u64::MAX);
+        Duration::from_nanos(self.chance.below(ns.saturating_add(1), self.pieces, question))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn lates(impairment: &Impairment) -> Vec<Duration> {
+        let now = Instant::now();
+        let mut pace = Pace { chance: PacketRng::of_link(7, 1), pieces: 0, free_at: now };
+        (0..1_000).map(|_| pace.due(Some(impairment), 1_000, now) - now).collect()
+    }
+
+    #[test]
+    fn a_lost_piece_comes_when_it_was_sent_again() {
+        let lates = lates(&Impairment { loss_ppm: 100_000, ..Impairment::NONE });
+        let count = |times: u32| lates.iter().filter(|late| **late == RETRANSMISSION_DELAY * times).count();
+        assert!((850..950).contains(&count(0)) && (50..130).contains(&count(1)), "{lates:?}");
+        assert_eq!(count(0) + count(1) + count(3) + count(7) + count(15), 1_000);
+    }
+
+    #[test]
+    fn a_delay_and_a_bandwidth_add_up() {
+        let delay = Duration::from_millis(3);
+        let lates = lates(&Impairment { delay, bytes_per_second: 1_000_000, ..Impairment::NONE });
+        assert_eq!((lates[0], lates[9]), (Duration::from_millis(4), Duration::from_millis(13)));
+    }
+}

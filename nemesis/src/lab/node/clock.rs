@@ -1,0 +1,97 @@
+//! The clock of a node, and a program that reads it to show that it is in force.
+
+use std::io;
+use std::process::Stdio;
+use std::time::Duration;
+
+use clocks::{Ahead, Clock, Shift};
+use nix::sys::time::TimeSpec;
+use nix::sys::wait::waitpid;
+use nix::time::{ClockId, clock_gettime};
+
+use crate::lab::doctor::Attempt;
+use crate::lab::doctor::feature::Feature;
+use crate::lab::doctor::missing::MissingFeature;
+use crate::lab::sandbox::role::Role;
+
+/// How far the time that a program reads may be from the one it should read. It reads two clocks, and may wait for a processor in between.
+const TOLERANCE: Duration = Duration::from_millis(10);
+
+/// How often to look. A clock may jump while it is read.
+const LOOKS_MAX: usize = 10;
+
+/// Checks that the programs of a node that was started with this clock read its time.
+///
+/// # Errors
+/// What was seen instead.
+pub(crate) fn check(clock: &Clock) -> Result<(), String> {
+    match clock.missed() {
+        0 => {}
+        1 => return Err("one of its programs keeps the true time".to_owned()),
+        count => return Err(format!("{count} of its programs keep the true time")),
+    }
+    let mut last = 0;
+    for _ in 0..LOOKS_MAX {
+        let Reading { ahead, at } =
+            read(clock).map_err(|error| format!("its clock cannot be read: {error}"))?;
+        last = ahead - clock.nanos_ahead_at(at);
+        if last.unsigned_abs() < TOLERANCE.as_nanos() as u64 {
+            return Ok(());
+        }
+    }
+    Err(format!("its clock is {} ms ahead of where it was set", last / 1_000_000))
+}
+
+/// Tries on this machine whether a program can have a clock of its own.
+pub(crate) fn check_machine() -> Result<(), MissingFeature> {
+    let missing = |error: &io::Error| MissingFeature::of(Feature::Clocks, error);
+    let clock = Clock::new().map_err(|error| missing(&error))?;
+    clock.set(Shift::Ahead(Ahead::by(Duration::from_secs(3600))));
+    // The first look has errors that say more.
+    read(&clock).map_err(|error| missing(&error))?;
+    check(&clock).map_err(|seen| missing(&io::Error::other(seen)))
+}
+
+/// What a program has read, in nanoseconds.
+struct Reading {
+    /// By how much its clock was ahead.
+    ahead: i64,
+    /// When that was, by the monotonic clock.
+    at: i64,
+}
+
+/// Lets a program that runs by the clock read it.
+fn read(clock: &Clock) -> io::Result<Reading> {
+    let mut probe = Role::Probe.command();
+    let number = clock.pass_to(&mut probe)?;
+    let output = probe.args([Attempt::Clock.name(), &number.to_string()]).stdin(Stdio::null()).output()?;
+    let message = String::from_utf8_lossy(&output.stdout);
+    let reading = message
+        .trim()
+        .split_once(' ')
+        .and_then(|(ahead, at)| Some(Reading { ahead: ahead.parse().ok()?, at: at.parse().ok()? }));
+    reading.ok_or_else(|| io::Error::other(String::from_utf8_lossy(&output.stderr).trim().to_owned()))
+}
+
+/// Runs in the child: starts a program with this clock, which says by how much it is ahead.
+pub(crate) fn start_reader(clock: &Clock) -> io::Result<()> {
+    let mut reader = Role::Probe.command();
+    let [day, since] = read_clocks()?;
+    reader.args([Attempt::Time.name(), &(day - since).to_string()]);
+    waitpid(clocks::spawn(clock, &mut reader)?, None)?;
+    Ok(())
+}
+
+/// Runs in the reader: says by how much its clock is ahead, and when. Its parent knows at what time of day the monotonic clock was 0.
+pub(crate) fn say_ahead(start: i64) -> io::Result<()> {
+    let [day, since] = read_clocks()?;
+    println!("{} {since}", day - since - start);
+    Ok(())
+}
+
+/// The time of day and that of the monotonic clock, in nanoseconds.
+fn read_clocks() -> io::Result<[i64; 2]> {
+    let nanos = |time: TimeSpec| time.tv_sec() * 1_000_000_000 + time.tv_nsec();
+    let day = clock_gettime(ClockId::CLOCK_REALTIME)?;
+    Ok([nanos(day), nanos(clock_gettime(ClockId::CLOCK_MONOTONIC)?)])
+}

@@ -1,0 +1,85 @@
+//! How long threads have waited for a processor, as the kernel counts it.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::time::Duration;
+
+use super::processes;
+use super::state::{numbered_entries, read_process};
+
+/// The time that each thread has waited for a processor although it could run. Time in which it slept or was stopped does not count.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct CpuWaits(BTreeMap<ThreadId, Duration>);
+
+/// A thread of a process.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct ThreadId {
+    process: u32,
+    thread: u32,
+}
+
+impl CpuWaits {
+    /// The threads of this process.
+    #[must_use]
+    pub fn of_this_process() -> Self {
+        Self(threads(0, Path::new("/proc/self")).collect())
+    }
+
+    /// The threads of the node with this supervisor, without the supervisor itself.
+    pub(crate) fn of_node(supervisor: u32) -> Self {
+        Self(
+            processes::of(supervisor)
+                .into_iter()
+                .flat_map(|(process, folder)| threads(process, &folder))
+                .collect(),
+        )
+    }
+
+    /// The longest time that a thread has waited since `earlier`.
+    #[must_use]
+    pub fn longest_since(&self, earlier: &Self) -> Duration {
+        let since = |(thread, wait): (&ThreadId, &Duration)| {
+            wait.saturating_sub(earlier.0.get(thread).copied().unwrap_or_default())
+        };
+        self.0.iter().map(since).max().unwrap_or_default()
+    }
+}
+
+fn threads(process: u32, folder: &Path) -> impl Iterator<Item = (ThreadId, Duration)> + use<> {
+    numbered_entries(&folder.join("task")).filter_map(move |(thread, folder)| {
+        let wait = parse_wait(&read_process(folder.join("schedstat")).ok()?)?;
+        Some((ThreadId { process, thread }, wait))
+    })
+}
+
+/// The second number of a `schedstat` file: nanoseconds in the queue for a processor.
+fn parse_wait(schedstat: &str) -> Option<Duration> {
+    schedstat.split_whitespace().nth(1)?.parse().ok().map(Duration::from_nanos)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn waits(threads: &[(u32, u64)]) -> CpuWaits {
+        let wait = |&(thread, ms)| (ThreadId { process: 7, thread }, Duration::from_millis(ms));
+        CpuWaits(threads.iter().map(wait).collect())
+    }
+
+    #[test]
+    fn the_thread_that_waited_most_counts_and_a_new_one_from_its_start() {
+        let earlier = waits(&[(1, 900), (2, 10)]);
+        let check = |later: &[(u32, u64)], ms| {
+            assert_eq!(waits(later).longest_since(&earlier), Duration::from_millis(ms), "{later:?}");
+        };
+        check(&[(1, 905), (2, 40)], 30);
+        check(&[(1, 900), (3, 50)], 50);
+        check(&[], 0);
+    }
+
+    #[test]
+    fn the_wait_is_the_second_number() {
+        assert_eq!(parse_wait("104135 2000000 17\n"), Some(Duration::from_millis(2)));
+        assert_eq!(parse_wait(""), None);
+    }
+}

@@ -1,0 +1,114 @@
+//! The disk of a node, which loses power and fails when the nemesis says so.
+
+use std::io;
+use std::path::PathBuf;
+
+use disks::{Disk, Evidence, Failure, FileEvent, FileOp, Filter, Loss, Volume};
+use replication::NodeId;
+
+use crate::trigger::{Event, Trigger};
+
+/// More than the data of a test, and little enough for the memory of a small machine.
+const BYTES_MAX: u64 = 4 << 30;
+
+/// A program on a node is about to do something to a file, and is held.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NodeFileEvent {
+    pub node: NodeId,
+    /// Counts the notices of the node.
+    pub number: u64,
+    pub event: Event,
+    /// The last part of the file's path.
+    pub name: String,
+}
+
+/// The triggers that wait for something to happen to a file.
+#[derive(Debug)]
+struct Waiting(Vec<Trigger>);
+
+impl Filter for Waiting {
+    fn selects(&self, op: FileOp, name: &str) -> bool {
+        self.0.iter().any(|trigger| trigger.concerns(event(op), name))
+    }
+}
+
+fn event(op: FileOp) -> Event {
+    match op {
+        FileOp::Write => Event::FileWrite,
+        FileOp::Sync => Event::FileSync,
+        FileOp::Rename => Event::FileRename,
+    }
+}
+
+/// The disk of a node.
+#[derive(Debug)]
+pub(crate) struct NodeDisk {
+    disk: Disk,
+    failures: Vec<Failure>,
+    /// What it was like when it began to forget.
+    earlier: Option<Volume>,
+}
+
+impl NodeDisk {
+    /// Covers these folders.
+    pub(crate) fn mount(folders: &[PathBuf]) -> io::Result<Self> {
+        Ok(Self { disk: Disk::mount(folders, BYTES_MAX)?, failures: Vec::new(), earlier: None })
+    }
+
+    /// Gives up the syncs that wait. Their programs could not be killed otherwise.
+    pub(crate) fn release(&self) {
+        self.disk.release();
+    }
+
+    pub(crate) fn sync(&self) {
+        self.disk.sync();
+    }
+
+    /// The node must be down.
+    pub(crate) fn lose_power(&mut self, loss: Loss) -> io::Result<Evidence> {
+        self.disk.lose_power(loss)
+    }
+
+    /// Replaces all failures. When it no longer forgets, or a truncation ends, the node must be down.
+    pub(crate) fn set_failures(&mut self, failures: Vec<Failure>) -> io::Result<()> {
+        if !failures.contains(&Failure::OldState) {
+            self.earlier.take().map_or(Ok(()), |earlier| self.disk.restore(earlier))?;
+        } else if self.earlier.is_none() {
+            self.earlier = Some(self.disk.remember());
+        }
+        for ended in self.failures.iter().filter(|failure| !failures.contains(failure)) {
+            if let Failure::Truncation { bytes } = ended {
+                self.disk.truncate(*bytes)?;
+            }
+        }
+        self.failures.clone_from(&failures);
+        self.disk.set_failures(failures);
+        Ok(())
+    }
+
+    /// Notices the events of files for which `triggers` wait.
+    pub(crate) fn watch(&self, triggers: &[Trigger]) {
+        let of_files = triggers.iter().filter(|trigger| trigger.event.is_of_file());
+        let waiting = Waiting(of_files.cloned().collect());
+        self.disk.watch(if waiting.0.is_empty() { None } else { Some(Box::new(waiting)) });
+    }
+
+    /// What programs are about to do to files. They are held until [`NodeDisk::pass`].
+    pub(crate) fn notices(&self, node: NodeId) -> impl Iterator<Item = NodeFileEvent> + use<> {
+        let notices = self.disk.notices().into_iter();
+        notices.map(move |FileEvent { number, deed: op, name }| NodeFileEvent {
+            node,
+            number,
+            event: event(op),
+            name,
+        })
+    }
+
+    pub(crate) fn pass(&self, number: u64) {
+        self.disk.pass(number);
+    }
+
+    pub(crate) fn test(&self, failure: Failure) -> Evidence {
+        self.disk.test(failure)
+    }
+}

@@ -1,0 +1,45 @@
+//! The files to which nodes print. Each is opened once, because a node could replace it by a link to a file of the user's.
+
+use std::collections::BTreeMap;
+use std::fs::{File, OpenOptions};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+use super::NodeCommand;
+use crate::lab::error::named;
+use crate::lab::safe_open;
+
+#[derive(Debug, Default)]
+pub(crate) struct Logs(BTreeMap<PathBuf, File>);
+
+impl Logs {
+    /// The files for standard output and standard error of `command`.
+    pub(crate) fn of(&mut self, command: &NodeCommand) -> io::Result<[File; 2]> {
+        Ok([self.open(&command.stdout)?, self.open(&command.stderr)?])
+    }
+
+    fn open(&mut self, path: &Path) -> io::Result<File> {
+        if let Some(file) = self.0.get(path) {
+            return file.try_clone();
+        }
+        let file =
+            safe_open::open_with(path, OpenOptions::new().create(true).append(true)).map_err(named(path))?;
+        let clone = file.try_clone();
+        self.0.insert(path.to_owned(), file);
+        clone
+    }
+
+    /// Empties every log that is longer than `bytes_max`, and returns their paths.
+    pub(crate) fn shorten(&self, bytes_max: u64) -> Vec<PathBuf> {
+        let is_long = |file: &File| file.metadata().is_ok_and(|file| bytes_max < file.len());
+        let long = self.0.iter().filter(|(_, file)| is_long(file));
+        let emptied = long.filter_map(|(path, mut file)| {
+            file.set_len(0).ok()?;
+            // The node goes on to print, so a line that is lost here is no loss.
+            let _ =
+                writeln!(file, "tribunal: this log was longer than {} MiB and was emptied", bytes_max >> 20);
+            Some(path.clone())
+        });
+        emptied.collect()
+    }
+}

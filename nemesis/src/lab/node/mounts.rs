@@ -1,0 +1,268 @@
+//! A node's view of the machine's files: it can read them all, and write only to its own folders.
+//!
+//! A third-party server may write anywhere, and often runs as root. Here it has its own `/tmp`, `/var/tmp`, `/run`, `/dev` and `/dev/shm`;
+//! every other folder is read-only, except those the node was given. The node cannot undo this: it has neither the capability to mount nor
+//! access to the files of processes that have another view.
+
+use std::ffi::{CString, OsStr, OsString};
+use std::fs::{self, File};
+use std::io;
+use std::os::fd::AsRawFd;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use caps::{CapSet, Capability};
+use nix::fcntl::{self, OFlag};
+use nix::mount::{MsFlags, mount};
+use nix::sys::stat::Mode;
+
+use super::private_mount::pass_mount_fd;
+use crate::lab::error::named;
+
+/// Folders that are empty and private in every isolated node.
+const FRESH: [&str; 4] = ["/tmp", "/var/tmp", "/run", "/dev"];
+
+/// The devices that it may use.
+const DEVICES: [&str; 6] = ["null", "zero", "full", "random", "urandom", "tty"];
+
+/// Links that programs expect in `/dev`.
+const DEVICE_LINKS: [(&str, &str); 4] = [
+    ("fd", "/proc/self/fd"),
+    ("stdin", "/proc/self/fd/0"),
+    ("stdout", "/proc/self/fd/1"),
+    ("stderr", "/proc/self/fd/2"),
+];
+
+/// A node's view of the machine's files.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub enum Files {
+    /// The engine's view. The node may write wherever its user may.
+    #[default]
+    Shared,
+    /// The engine's view, but read-only except for these folders.
+    Isolated(Vec<Folder>),
+}
+
+/// A folder that an isolated node is given.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Folder {
+    /// Where the node sees it. Outside of `/tmp` and the like this must exist on the machine.
+    pub path: PathBuf,
+    /// Where it is on the machine.
+    pub source: PathBuf,
+    pub access: Access,
+}
+
+/// Whether a node may write to a folder.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Access {
+    ReadOnly,
+    Writable,
+    /// Writable only for the node's first program. A node has at most one such folder.
+    Entrusted,
+}
+
+impl Files {
+    /// The view as arguments of the supervisor: the number of folders, then the folders.
+    pub(crate) fn to_arguments(&self) -> Vec<OsString> {
+        let Self::Isolated(folders) = self else { return vec!["shared".into()] };
+        let mut arguments = vec![folders.len().to_string().into()];
+        for Folder { path, source, access } in folders {
+            let access = match access {
+                Access::ReadOnly => "ro",
+                Access::Writable => "rw",
+                Access::Entrusted => "first",
+            };
+            arguments.extend([access.into(), path.into(), source.into()]);
+        }
+        arguments
+    }
+
+    /// Reads [`Files::to_arguments`], and returns the arguments behind them.
+    pub(crate) fn of_arguments(arguments: &[OsString]) -> Option<(Self, &[OsString])> {
+        let (first, rest) = arguments.split_first()?;
+        if first == "shared" {
+            return Some((Self::Shared, rest));
+        }
+        let count: usize = first.to_str()?.parse().ok()?;
+        let (folders, rest) = rest.split_at_checked(3 * count)?;
+        let folder = |words: &[OsString]| Folder {
+            access: match words[0].to_str() {
+                Some("rw") => Access::Writable,
+                Some("first") => Access::Entrusted,
+                _ => Access::ReadOnly,
+            },
+            path: PathBuf::from(&words[1]),
+            source: PathBuf::from(&words[2]),
+        };
+        Some((Self::Isolated(folders.chunks_exact(3).map(folder).collect()), rest))
+    }
+
+    /// Whether the first program has a folder that it alone can write to.
+    pub(crate) fn has_entrusted(&self) -> bool {
+        let Self::Isolated(folders) = self else { return false };
+        folders.iter().any(|folder| folder.access == Access::Entrusted)
+    }
+
+    /// Checks that every folder of this view is in its place already: the node sees the files of the machine.
+    pub(crate) fn check_shared(&self) -> io::Result<()> {
+        let Self::Isolated(folders) = self else { return Ok(()) };
+        let moved = folders.iter().find(|folder| folder.path != folder.source);
+        let refused = |folder: &Folder| {
+            named(&folder.path)(io::Error::other("a folder of its own in this place needs user namespaces"))
+        };
+        moved.map_or(Ok(()), |folder| Err(refused(folder)))
+    }
+
+    /// Gives this view to the calling process, which must have its own mount namespace, and starts `program` next. The programs it starts
+    /// cannot change the view.
+    pub(crate) fn apply(&self, program: &mut Command) -> io::Result<()> {
+        let Self::Isolated(folders) = self else { return Ok(()) };
+        for folder in folders.iter().filter(|folder| folder.access == Access::Entrusted) {
+            pass_mount_fd(&folder.source, program)?;
+        }
+        let directory = std::env::current_dir()?;
+        // Opened first, because the next steps may cover the places where the folders lie.
+        let sources: Vec<File> =
+            folders.iter().map(|folder| open(&folder.source)).collect::<io::Result<_>>()?;
+        // A container may lack some devices.
+        let devices = DEVICES.iter().map(|name| Path::new("/dev").join(name)).filter(|path| path.exists());
+        let devices: Vec<(PathBuf, File)> =
+            devices.map(|path| Ok((path.clone(), open(&path)?))).collect::<io::Result<_>>()?;
+        for path in FRESH {
+            cover(Path::new(path))?;
+        }
+        for (path, device) in &devices {
+            File::create(path)?;
+            bind(device, path)?;
+        }
+        for (name, target) in DEVICE_LINKS {
+            symlink(target, Path::new("/dev").join(name))?;
+        }
+        fs::create_dir("/dev/shm")?;
+        for (folder, source) in folders.iter().zip(&sources) {
+            make_folder(&folder.path)?;
+            bind(source, &folder.path)?;
+        }
+        set_writable(Path::new("/"), Depth::Tree, Access::ReadOnly)?;
+        for path in FRESH.map(Path::new) {
+            set_writable(path, Depth::Mount, Access::Writable)?;
+        }
+        // A disk may be mounted in the node's folder.
+        for folder in folders.iter().filter(|folder| folder.access == Access::Writable) {
+            set_writable(&folder.path, Depth::Tree, Access::Writable)?;
+        }
+        for capability in [Capability::CAP_SYS_ADMIN, Capability::CAP_SYS_PTRACE] {
+            caps::drop(None, CapSet::Bounding, capability).map_err(io::Error::other)?;
+        }
+        // The old working directory still belongs to the old view.
+        std::env::set_current_dir(directory)
+    }
+}
+
+/// Opens a path only to bind-mount it elsewhere.
+fn open(path: &Path) -> io::Result<File> {
+    let opened = fcntl::open(path, OFlag::O_PATH | OFlag::O_CLOEXEC, Mode::empty());
+    opened.map(File::from).map_err(|errno| named(path)(errno.into()))
+}
+
+/// Covers a folder with an empty one in memory.
+fn cover(path: &Path) -> io::Result<()> {
+    if !path.is_dir() {
+        return Ok(());
+    }
+    let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV;
+    mount(Some("tmpfs"), path, Some("tmpfs"), flags, Some("mode=1777"))
+        .map_err(|error| named(path)(error.into()))
+}
+
+fn bind(source: &File, path: &Path) -> io::Result<()> {
+    let source = format!("/proc/self/fd/{}", source.as_raw_fd());
+    let flags = MsFlags::MS_BIND | MsFlags::MS_REC;
+    mount(Some(OsStr::new(&source)), path, None::<&str>, flags, None::<&str>)
+        .map_err(|error| named(path)(error.into()))
+}
+
+/// Makes a folder as a mount point. This writes only within the node's own folders.
+fn make_folder(path: &Path) -> io::Result<()> {
+    if path.exists() {
+        return Ok(());
+    }
+    if FRESH.iter().any(|fresh| path.starts_with(fresh)) {
+        return fs::create_dir_all(path).map_err(named(path));
+    }
+    Err(named(path)(io::Error::new(io::ErrorKind::NotFound, "there is no such folder on this machine")))
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Depth {
+    /// One mount.
+    Mount,
+    /// A mount and all below it.
+    Tree,
+}
+
+fn set_writable(path: &Path, depth: Depth, access: Access) -> io::Result<()> {
+    if !path.exists() {
+        return Ok(());
+    }
+    let name = CString::new(path.as_os_str().as_bytes())?;
+    let (set, clear) = match access {
+        Access::ReadOnly | Access::Entrusted => (libc::MOUNT_ATTR_RDONLY, 0),
+        Access::Writable => (0, libc::MOUNT_ATTR_RDONLY),
+    };
+    let attributes = libc::mount_attr { attr_set: set, attr_clr: clear, propagation: 0, userns_fd: 0 };
+    let flags = match depth {
+        Depth::Mount => 0,
+        Depth::Tree => libc::AT_RECURSIVE,
+    };
+    // SAFETY: both pointers are valid for the call, and the size is that of the structure.
+    let done = unsafe {
+        libc::syscall(
+            libc::SYS_mount_setattr,
+            libc::AT_FDCWD,
+            name.as_ptr(),
+            flags,
+            std::ptr::from_ref(&attributes),
+            size_of::<libc::mount_attr>(),
+        )
+    };
+    if done == 0 { Ok(()) } else { Err(named(path)(io::Error::last_os_error())) }
+}
+
+/// Checks that this machine can isolate the files of a node. Linux can since version 5.12.
+///
+/// # Errors
+/// A sentence with the version that runs here.
+pub fn can_isolate() -> Result<(), String> {
+    // SAFETY: with a size of 0 the kernel reads nothing. It refuses the call, unless it does not know it at all.
+    unsafe {
+        libc::syscall(libc::SYS_mount_setattr, -1, std::ptr::null::<u8>(), 0, std::ptr::null::<u8>(), 0)
+    };
+    if io::Error::last_os_error().raw_os_error() != Some(libc::ENOSYS) {
+        return Ok(());
+    }
+    let release = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
+    Err(format!("it needs Linux 5.12 or later, for mount_setattr(2), and this is {}", release.trim()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_view_passes_through_arguments() {
+        let folder = Folder { path: "/a".into(), source: "/b c".into(), access: Access::Writable };
+        let with = |access| Folder { path: "/d".into(), source: "/d".into(), access };
+        let all = vec![folder, with(Access::ReadOnly), with(Access::Entrusted)];
+        for files in [Files::Shared, Files::Isolated(Vec::new()), Files::Isolated(all)] {
+            let mut arguments = files.to_arguments();
+            arguments.push("program".into());
+            let (read, rest) = Files::of_arguments(&arguments).expect("they are well formed");
+            assert_eq!((read, rest), (files, &[OsString::from("program")][..]));
+        }
+        assert_eq!(Files::of_arguments(&["2".into(), "rw".into()]), None);
+    }
+}

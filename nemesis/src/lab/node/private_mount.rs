@@ -1,0 +1,51 @@
+//! A folder that a node sees read-only, while its first program can write to it. So that program can keep records that no other program of
+//! the node changes.
+//!
+//! The first program inherits the descriptor of a mount that lies outside the node's view. Every program that it starts loses the descriptor.
+
+use std::env;
+use std::ffi::CString;
+use std::io;
+use std::os::fd::{BorrowedFd, RawFd};
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use nix::fcntl::{FcntlArg, FdFlag, fcntl};
+
+use crate::lab::error::named;
+
+/// The environment variable with the number of the descriptor.
+const DESCRIPTOR: &str = "TRIBUNAL_ENTRUSTED";
+
+/// For open_tree(2): a mount of its own.
+const OPEN_TREE_CLONE: libc::c_uint = 1;
+
+/// Lets `program` write to `folder`, although its view of the machine's files will not.
+pub(crate) fn pass_mount_fd(folder: &Path, program: &mut Command) -> io::Result<()> {
+    let name = CString::new(folder.as_os_str().as_bytes())?;
+    // SAFETY: `name` is a C string that outlives the call.
+    let number =
+        unsafe { libc::syscall(libc::SYS_open_tree, libc::AT_FDCWD, name.as_ptr(), OPEN_TREE_CLONE) };
+    if number < 0 {
+        return Err(named(folder)(io::Error::last_os_error()));
+    }
+    program.env(DESCRIPTOR, number.to_string());
+    Ok(())
+}
+
+/// A path of the folder that was entrusted to this program, if one was. Only this program can use it.
+///
+/// # Errors
+/// When the descriptor is not open.
+pub fn private_mount() -> io::Result<Option<PathBuf>> {
+    let Some(number) = env::var(DESCRIPTOR).ok().and_then(|number| number.parse::<RawFd>().ok()) else {
+        return Ok(None);
+    };
+    // SAFETY: the supervisor has opened it for this program, which closes it only when it ends.
+    let folder = unsafe { BorrowedFd::borrow_raw(number) };
+    fcntl(folder, FcntlArg::F_SETFD(FdFlag::FD_CLOEXEC))?;
+    // Otherwise other programs of the same user could reach the descriptor through /proc, or change this program.
+    nix::sys::prctl::set_dumpable(false)?;
+    Ok(Some(PathBuf::from(format!("/proc/self/fd/{number}"))))
+}

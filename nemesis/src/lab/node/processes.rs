@@ -1,0 +1,122 @@
+//! The processes of a node.
+//!
+//! With a namespace of its own, they are all processes in there, and signals reach them at once. Otherwise they are all processes below the
+//! supervisor, which becomes the parent of every process that loses its own; signals are sent again until no new process is found.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use nix::sys::signal::{self, Signal};
+use nix::unistd::Pid;
+
+use super::state::{numbered_entries, read_process};
+use crate::lab::sandbox::isolation::{Isolation, is_first_process};
+use crate::lab::sandbox::reaper::reap_all;
+
+/// For process 1: every other process of its namespace.
+const ALL_OTHERS: Pid = Pid::from_raw(-1);
+
+/// A process, with its folder of `/proc`.
+pub(crate) type Process = (u32, PathBuf);
+
+/// The processes of the node with this supervisor, without the supervisor, as the engine sees them.
+pub(crate) fn of(supervisor: u32) -> Vec<Process> {
+    match Isolation::of_engine() {
+        Some(Isolation::Shared(_)) => below(supervisor),
+        // The supervisor's own /proc lists exactly the processes of the node.
+        _ => without_first(Path::new(&format!("/proc/{supervisor}/root/proc"))),
+    }
+}
+
+/// The same for the calling process, which is a supervisor.
+pub(crate) fn others() -> Vec<Process> {
+    if is_first_process() { without_first(Path::new("/proc")) } else { below(std::process::id()) }
+}
+
+/// Sends a signal to all of them.
+pub(crate) fn send(signal: Signal) {
+    if is_first_process() {
+        // This fails only when there is no other process.
+        let _ = signal::kill(ALL_OTHERS, signal);
+        return;
+    }
+    let mut reached = BTreeSet::new();
+    loop {
+        let fresh: Vec<u32> =
+            others().into_iter().map(|(pid, _)| pid).filter(|pid| reached.insert(*pid)).collect();
+        if fresh.is_empty() {
+            return;
+        }
+        // A process that has ended meanwhile needs no signal.
+        for pid in fresh {
+            let _ = signal::kill(Pid::from_raw(pid.cast_signed()), signal);
+        }
+    }
+}
+
+/// Kills all of them, and returns when none is left.
+pub(crate) fn kill() {
+    while !others().is_empty() {
+        send(Signal::SIGKILL);
+        reap_all().for_each(drop);
+    }
+}
+
+fn without_first(folder: &Path) -> Vec<Process> {
+    numbered_entries(folder).filter(|(pid, _)| *pid != 1).collect()
+}
+
+/// The processes that `ancestor` has started, those that they have started, and so on.
+fn below(ancestor: u32) -> Vec<Process> {
+    let parent = |folder: &Path| parse_parent(&read_process(folder.join("stat")).ok()?);
+    let all = numbered_entries(Path::new("/proc"));
+    let mut others: Vec<(Process, u32)> =
+        all.filter_map(|(pid, folder)| parent(&folder).map(|parent| ((pid, folder), parent))).collect();
+    let (mut ancestors, mut found) = (BTreeSet::from([ancestor]), Vec::new());
+    loop {
+        let children: Vec<Process> =
+            others.extract_if(.., |(_, parent)| ancestors.contains(parent)).map(|(child, _)| child).collect();
+        if children.is_empty() {
+            return found;
+        }
+        ancestors.extend(children.iter().map(|(pid, _)| *pid));
+        found.extend(children);
+    }
+}
+
+/// The parent in /proc/pid/stat.
+pub(crate) fn parse_parent(stat: &str) -> Option<u32> {
+    stat.rsplit_once(')')?.1.split_whitespace().nth(1)?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::process::{Command, Stdio};
+
+    use super::{below, parse_parent};
+
+    #[test]
+    fn a_name_with_brackets_does_not_hide_the_parent() {
+        assert_eq!(parse_parent("7 (a) R (b)) T 31 9 7"), Some(31));
+        assert_eq!(parse_parent("7"), None);
+    }
+
+    #[test]
+    fn the_child_of_a_child_is_found() {
+        let mut shell = Command::new("sh");
+        let shell = shell.args(["-c", "sleep 60 & echo $!; wait"]).stdout(Stdio::piped());
+        let mut shell = shell.spawn().unwrap();
+        let mut line = String::new();
+        let mut output = std::io::BufReader::new(shell.stdout.take().unwrap());
+        std::io::BufRead::read_line(&mut output, &mut line).unwrap();
+        let sleeper: u32 = line.trim().parse().unwrap();
+        let found: Vec<u32> = below(std::process::id()).into_iter().map(|(pid, _)| pid).collect();
+        assert!(found.contains(&shell.id()) && found.contains(&sleeper), "{found:?}");
+        nix::sys::signal::kill(
+            nix::unistd::Pid::from_raw(sleeper.cast_signed()),
+            nix::sys::signal::Signal::SIGKILL,
+        )
+        .unwrap();
+        shell.wait().unwrap();
+    }
+}

@@ -1,0 +1,168 @@
+//! How much more memory, and how many more open files, the processes of a node may have than they have now (see `prlimit(2)`).
+//!
+//! Only soft limits are changed, so every user can take a change back. A process inherits the limits of its parent.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::Path;
+
+use libc::rlimit;
+
+use super::processes;
+use super::state::{numbered_entries, read_process};
+
+/// What processes may have a limited amount of.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Resource {
+    /// Bytes of memory that a process can write to and does not share.
+    Memory,
+    /// Open files, connections and the like.
+    Descriptors,
+}
+
+/// The limits that processes had before.
+#[derive(Debug, Default)]
+pub(crate) struct Rlimits(BTreeMap<Resource, BTreeMap<u32, u64>>);
+
+impl Resource {
+    fn id(self) -> libc::__rlimit_resource_t {
+        match self {
+            Self::Memory => libc::RLIMIT_DATA,
+            Self::Descriptors => libc::RLIMIT_NOFILE,
+        }
+    }
+
+    /// Its line in `/proc/pid/limits`.
+    fn line(self) -> &'static str {
+        match self {
+            Self::Memory => "Max data size",
+            Self::Descriptors => "Max open files",
+        }
+    }
+
+    /// The limit with which the process with this folder of `/proc` can have `more` than it has. `None` when it is dead, or may not be
+    /// examined.
+    fn limit(self, process: &Path, more: u64) -> Option<u64> {
+        match self {
+            Self::Memory => {
+                let used = parse_data_bytes(&read_process(process.join("status")).ok()?)?;
+                Some(used.saturating_add(more))
+            }
+            Self::Descriptors => {
+                let open: BTreeSet<u64> =
+                    numbered_entries(&process.join("fd")).map(|(number, _)| u64::from(number)).collect();
+                (!open.is_empty()).then(|| limit_of_descriptors(&open, more))
+            }
+        }
+    }
+}
+
+impl Rlimits {
+    /// Lets every process of the node of this supervisor have `more` than it has now, except for those that `is_spared` names.
+    pub(crate) fn lower(&mut self, resource: Resource, more: u64, is_spared: impl Fn(u32, &Path) -> bool) {
+        self.restore(resource);
+        let former = self.0.entry(resource).or_default();
+        // A process that was started meanwhile may still have the usual limit.
+        while let Some((pid, process)) =
+            processes::others().into_iter().find(|(pid, _)| !former.contains_key(pid))
+        {
+            let lowered = match resource.limit(&process, more) {
+                Some(limit) if !is_spared(pid, &process) => {
+                    replace(pid, resource, |now| now.rlim_cur.min(limit))
+                }
+                Some(_) | None => replace(pid, resource, |now| now.rlim_cur),
+            };
+            // A process that is gone has no limit.
+            former.insert(pid, lowered.unwrap_or(0));
+        }
+    }
+
+    /// Gives every process the limit that it had. One that was started since gets the greatest.
+    pub(crate) fn restore(&mut self, resource: Resource) {
+        let former = self.0.remove(&resource).unwrap_or_default();
+        let Some(&greatest) = former.values().max() else { return };
+        for (pid, _) in processes::others() {
+            let soft = former.get(&pid).copied().unwrap_or(greatest);
+            // Fails only when the process is gone.
+            let _ = replace(pid, resource, |now| soft.max(now.rlim_cur).min(now.rlim_max));
+        }
+    }
+}
+
+/// Whether a process of the node with this supervisor has a lower limit than the supervisor.
+pub(crate) fn is_lowered(supervisor: u32, resource: Resource) -> bool {
+    let limit = |process: &Path| parse_limit(&read_process(process.join("limits")).ok()?, resource);
+    let usual = limit(Path::new(&format!("/proc/{supervisor}")));
+    processes::of(supervisor)
+        .iter()
+        .any(|(_, process)| limit(process).is_some_and(|limit| usual.is_some_and(|usual| limit < usual)))
+}
+
+/// Replaces the soft limit of a process, and returns the former one.
+fn replace(pid: u32, resource: Resource, soft: impl FnOnce(&rlimit) -> u64) -> io::Result<u64> {
+    let mut former = rlimit { rlim_cur: 0, rlim_max: 0 };
+    set(pid, resource, None, Some(&mut former))?;
+    let limit = rlimit { rlim_cur: soft(&former), ..former };
+    set(pid, resource, Some(&limit), None)?;
+    Ok(former.rlim_cur)
+}
+
+fn set(pid: u32, resource: Resource, new: Option<&rlimit>, old: Option<&mut rlimit>) -> io::Result<()> {
+    let new = new.map_or(std::ptr::null(), std::ptr::from_ref);
+    let old = old.map_or(std::ptr::null_mut(), std::ptr::from_mut);
+    // SAFETY: each pointer is null or valid for the call.
+    match unsafe { libc::prlimit(pid.cast_signed(), resource.id(), new, old) } {
+        0 => Ok(()),
+        _ => Err(io::Error::last_os_error()),
+    }
+}
+
+/// The kernel gives out the lowest number that is free and below the limit. It refuses `poll(2)` of more files than the limit.
+fn limit_of_descriptors(open: &BTreeSet<u64>, more: u64) -> u64 {
+    let mut free = (0..).filter(|number| !open.contains(number));
+    let limit = usize::try_from(more).ok().and_then(|more| free.nth(more));
+    limit.unwrap_or(u64::MAX).max(open.len() as u64)
+}
+
+fn parse_data_bytes(status: &str) -> Option<u64> {
+    let line = status.lines().find_map(|line| line.strip_prefix("VmData:"))?;
+    Some(line.trim().strip_suffix(" kB")?.parse::<u64>().ok()? << 10)
+}
+
+/// The soft limit in `/proc/pid/limits`.
+fn parse_limit(limits: &str, resource: Resource) -> Option<u64> {
+    let line = limits.lines().find_map(|line| line.strip_prefix(resource.line()))?;
+    match line.split_whitespace().next()? {
+        "unlimited" => Some(u64::MAX),
+        soft => soft.parse().ok(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Resource, limit_of_descriptors, parse_data_bytes, parse_limit};
+
+    #[test]
+    fn so_many_more_descriptors_can_be_opened() {
+        let check = |open: &[u64], more, limit| {
+            assert_eq!(limit_of_descriptors(&open.iter().copied().collect(), more), limit, "{open:?}");
+        };
+        check(&[0, 1, 2], 0, 3);
+        check(&[0, 1, 2], 2, 5);
+        check(&[0, 1, 4, 9], 1, 4);
+        check(&[0, 7, 8, 9], 0, 4);
+    }
+
+    #[test]
+    fn the_kernels_figures_are_read() {
+        assert_eq!(parse_data_bytes("VmPeak:\t  9 kB\nVmData:\t     368 kB\n"), Some(368 << 10));
+        assert_eq!(parse_data_bytes("Name:\tdead\n"), None);
+        let limits = "\
+Limit                     Soft Limit           Hard Limit           Units
+Max data size             unlimited            unlimited            bytes
+Max open files            1024                 1048576              files
+";
+        assert_eq!(parse_limit(limits, Resource::Memory), Some(u64::MAX));
+        assert_eq!(parse_limit(limits, Resource::Descriptors), Some(1024));
+    }
+}

@@ -1,0 +1,219 @@
+//! The supervisor: process 1 of one node. It starts the server, reaps orphans, and signals all processes of the node when the engine asks.
+//!
+//! Signals reach all processes of the node (see [`processes`]), including daemons that have left every group and session. Without a namespace of
+//! its own the supervisor is not process 1, and does the same for the processes below it. When the server ends, the node ends: the
+//! supervisor kills all processes that the server has left behind.
+
+use std::ffi::OsString;
+use std::fs::{self, File};
+use std::io;
+use std::os::fd::AsFd;
+use std::os::unix::net::UnixStream;
+use std::path::Path;
+use std::process::{Command, ExitStatus, Stdio};
+use std::time::Instant;
+
+use clocks::Clock;
+use nix::errno::Errno;
+use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use nix::sched::{CloneFlags, unshare};
+use nix::sys::prctl::set_child_subreaper;
+use nix::sys::signal::Signal;
+use nix::sys::socket::{AddressFamily, SockaddrLike, UnixAddr, getsockname};
+use nix::unistd::{Pid, dup2_stdin, sethostname, setsid};
+
+use super::cpu_throttle::CpuThrottle;
+use super::messages::{Report, Request, UNLIMITED};
+use super::mounts::Files;
+use super::processes;
+use super::rlimits::{Resource, Rlimits};
+use crate::lab::error::named;
+use crate::lab::sandbox::capabilities;
+use crate::lab::sandbox::init::make_mounts;
+use crate::lab::sandbox::isolation::is_first_process;
+use crate::lab::sandbox::reaper::{reap, reap_all};
+use crate::lab::sandbox::signals::{Signals, expect_children};
+
+/// Runs the supervisor of a node; its standard input is a socket to the engine. `None` when the lab did not start it.
+pub(crate) fn run(args: &[OsString]) -> Option<u8> {
+    let (name, args) = args.split_first()?;
+    let (clock, args) = args.split_first()?;
+    let (files, args) = Files::of_arguments(args)?;
+    let (program, args) = args.split_first()?;
+    let engine = take_engine()?;
+    let mut server = Command::new(program);
+    server.args(args).stdin(Stdio::null());
+    let clock = clock.to_str()?.parse().ok().map(Clock::inherited);
+    let last = match start(name, &files, clock, &mut server) {
+        Ok(mut supervisor) => {
+            let last = supervisor.supervise(&engine);
+            // The kernel kills what is left in a namespace of its own.
+            if !is_first_process() {
+                processes::kill();
+            }
+            last
+        }
+        Err(error) => Some(Report::Failed(error.to_string())),
+    };
+    if let Some(report) = last {
+        // If this fails, the engine has ended, and this process is about to.
+        let _ = report.send(&engine);
+    }
+    Some(0)
+}
+
+/// The socket that is our standard input; `None` when that is something else.
+fn take_engine() -> Option<UnixStream> {
+    let address: UnixAddr = getsockname(libc::STDIN_FILENO).ok()?;
+    if address.family() != Some(AddressFamily::Unix) {
+        return None;
+    }
+    let engine = io::stdin().as_fd().try_clone_to_owned().ok()?;
+    dup2_stdin(File::open("/dev/null").ok()?).ok()?;
+    Some(UnixStream::from(engine))
+}
+
+struct Supervisor {
+    signals: Signals,
+    server: Pid,
+    /// The processes that are part of this program, and not of the server.
+    ours: ProcessScope,
+    is_paused: bool,
+    /// If its processes run for a share of the time only.
+    turns: Option<CpuThrottle>,
+    rlimits: Rlimits,
+}
+
+/// The processes of a node that belong to the lab's own program.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum ProcessScope {
+    None,
+    /// The keeper of its clock, which is our child.
+    Keeper,
+    /// All that run the supervisor's own program.
+    SameProgram,
+}
+
+/// Makes the node's own namespaces, if it has any, and starts its server, with this clock if it has one of its own.
+fn start(
+    name: &OsString,
+    files: &Files,
+    clock: Option<io::Result<Clock>>,
+    server: &mut Command,
+) -> io::Result<Supervisor> {
+    expect_children()?;
+    setsid()?;
+    if is_first_process() {
+        unshare(CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWUTS | CloneFlags::CLONE_NEWIPC)?;
+        make_mounts()?;
+        sethostname(name)?;
+        files.apply(server)?;
+        capabilities::give_up()?;
+    } else {
+        set_child_subreaper(true)?;
+        files.check_shared()?;
+    }
+    let ours = match &clock {
+        _ if files.has_entrusted() => ProcessScope::SameProgram,
+        Some(_) => ProcessScope::Keeper,
+        None => ProcessScope::None,
+    };
+    let started = match clock {
+        // The supervisor's child is the keeper of the clock then. It ends as the server does.
+        Some(clock) => clocks::spawn(&clock?, server),
+        None => server.spawn().map(|server| Pid::from_raw(server.id().cast_signed())),
+    };
+    let server = started.map_err(named(Path::new(server.get_program())))?;
+    let signals = Signals::take(&[Signal::SIGCHLD])?;
+    let rlimits = Rlimits::default();
+    Ok(Supervisor { signals, server, ours, is_paused: false, turns: None, rlimits })
+}
+
+impl Supervisor {
+    /// Supervises the node until its end, and returns the last report.
+    fn supervise(&mut self, engine: &UnixStream) -> Option<Report> {
+        Report::Ready.send(engine).ok()?;
+        loop {
+            if let Some(status) = self.servers_status(reap()) {
+                return Some(Report::Exited(status));
+            }
+            let limit = self.take_turn();
+            let mut sources = [
+                PollFd::new(self.signals.as_fd(), PollFlags::POLLIN),
+                PollFd::new(engine.as_fd(), PollFlags::POLLIN),
+            ];
+            match poll(&mut sources, limit) {
+                Ok(_) | Err(Errno::EINTR) => {}
+                Err(_) => return None,
+            }
+            while self.signals.next().is_some() {}
+            if sources[1].any() == Some(true) {
+                let request = Request::receive(engine).ok()?;
+                self.execute(request);
+                if request == Request::Kill {
+                    return self.servers_status(reap_all()).map(Report::Exited);
+                }
+                Report::Done.send(engine).ok()?;
+            }
+        }
+    }
+
+    fn execute(&mut self, request: Request) {
+        match request {
+            Request::Stop => {
+                self.is_paused = true;
+                processes::send(Signal::SIGSTOP);
+            }
+            Request::Continue => {
+                self.is_paused = false;
+                self.turns = self.turns.map(|turns| turns.again(Instant::now()));
+                processes::send(Signal::SIGCONT);
+            }
+            Request::Terminate => processes::send(Signal::SIGTERM),
+            Request::Kill => processes::send(Signal::SIGKILL),
+            Request::Run(percent) => {
+                let percent = u32::try_from(percent).ok().filter(|percent| *percent < 100);
+                self.turns = percent.map(|percent| CpuThrottle::begin(percent, Instant::now()));
+                if !self.is_paused {
+                    processes::send(Signal::SIGCONT);
+                }
+            }
+            Request::Memory(more) => self.allow(Resource::Memory, more),
+            Request::Descriptors(more) => self.allow(Resource::Descriptors, more),
+        }
+    }
+
+    /// Stops and continues the processes of a node that has a share of the time only. Returns how long to wait for the next turn.
+    fn take_turn(&mut self) -> PollTimeout {
+        let Some(turns) = self.turns.as_mut().filter(|_| !self.is_paused) else { return PollTimeout::NONE };
+        let now = Instant::now();
+        turns.next(now).into_iter().for_each(processes::send);
+        turns.wait(now)
+    }
+
+    fn allow(&mut self, resource: Resource, more: u64) {
+        let (ours, server) = (self.ours, self.server.as_raw().cast_unsigned());
+        match more {
+            UNLIMITED => self.rlimits.restore(resource),
+            more => self.rlimits.lower(resource, more, |pid, process| ours.includes(pid, process, server)),
+        }
+    }
+
+    /// How the server ended, if it is one of these processes. Reads the whole list, so that all of them are reaped.
+    fn servers_status(&self, ended: impl Iterator<Item = (Pid, ExitStatus)>) -> Option<ExitStatus> {
+        ended.filter(|(child, _)| *child == self.server).map(|(_, status)| status).last()
+    }
+}
+
+impl ProcessScope {
+    /// Whether the process with this folder of `/proc` is one of them. `child` is the supervisor's.
+    fn includes(self, pid: u32, process: &Path, child: u32) -> bool {
+        match self {
+            Self::None => false,
+            Self::Keeper => pid == child,
+            Self::SameProgram => {
+                fs::read_link(process.join("exe")).ok() == fs::read_link("/proc/self/exe").ok()
+            }
+        }
+    }
+}

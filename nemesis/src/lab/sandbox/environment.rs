@@ -1,0 +1,60 @@
+//! The environment of the programs in the lab: that of the caller, except for what would lead them out of it.
+
+use std::env;
+use std::path::PathBuf;
+use std::process::Command;
+
+/// Variables that name a proxy. It is outside the lab, so a client that asked it would never reach a node.
+const PROXIES: [&str; 5] = ["http_proxy", "https_proxy", "ftp_proxy", "all_proxy", "no_proxy"];
+
+/// What shells use if there is no `PATH`.
+const PATH_DEFAULT: &str = "/usr/local/bin:/usr/bin:/bin";
+
+/// Folders with servers, which the `PATH` of ordinary users often lacks.
+const OF_SERVERS: [&str; 3] = ["/usr/local/sbin", "/usr/sbin", "/sbin"];
+
+/// Where nodes and clients find their programs: in the folders of `PATH`, then in those of servers.
+#[must_use]
+pub fn program_folders() -> Vec<PathBuf> {
+    let path = env::var_os("PATH").unwrap_or_else(|| PATH_DEFAULT.into());
+    let mut folders: Vec<PathBuf> = env::split_paths(&path).collect();
+    for folder in OF_SERVERS.map(PathBuf::from) {
+        if !folders.contains(&folder) {
+            folders.push(folder);
+        }
+    }
+    folders
+}
+
+/// Whether nodes and clients find the program called `name`.
+#[must_use]
+pub fn is_installed(name: &str) -> bool {
+    program_folders().iter().any(|folder| folder.join(name).is_file())
+}
+
+/// Sets the environment of the lab's first process, from which all others have theirs.
+pub(crate) fn set(command: &mut Command) {
+    for name in PROXIES {
+        command.env_remove(name).env_remove(name.to_uppercase());
+    }
+    command.env("PATH", env::join_paths(program_folders()).expect("the folders are from PATH"));
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+    use std::ffi::OsStr;
+
+    use super::*;
+
+    #[test]
+    fn no_program_asks_a_proxy_and_servers_are_found() {
+        let mut command = Command::new("true");
+        set(&mut command);
+        let set: BTreeMap<&OsStr, Option<&OsStr>> = command.get_envs().collect();
+        assert!(["http_proxy", "HTTPS_PROXY", "no_proxy"].iter().all(|name| set[OsStr::new(name)].is_none()));
+        let folders = env::split_paths(set[OsStr::new("PATH")].expect("it is set")).collect::<Vec<_>>();
+        let own: Vec<PathBuf> = env::split_paths(&env::var_os("PATH").expect("cargo has one")).collect();
+        assert!(folders.starts_with(&own) && folders.contains(&PathBuf::from("/usr/sbin")), "{folders:?}");
+    }
+}

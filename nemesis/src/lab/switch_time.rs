@@ -1,5 +1,0 @@
-//! The clock of the switch.
-
-/// Nanoseconds since the switch was started.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
-pub(super) struct SwitchTime(pub(super) u64);

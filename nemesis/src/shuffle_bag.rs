@@ -1,0 +1,30 @@
+//! Random choices without repetition.
+
+use rand::seq::SliceRandom;
+use rand_chacha::ChaCha8Rng;
+
+/// Values that are drawn in random order, each once before any comes again.
+#[derive(Debug, Clone)]
+pub(crate) struct ShuffleBag<T> {
+    cards: Vec<T>,
+    undealt: Vec<T>,
+}
+
+impl<T: Clone> ShuffleBag<T> {
+    pub(crate) fn new(cards: Vec<T>) -> Self {
+        assert!(!cards.is_empty(), "an empty deck has no card to draw");
+        Self { cards, undealt: Vec::new() }
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.cards.len()
+    }
+
+    pub(crate) fn deal(&mut self, rng: &mut ChaCha8Rng) -> T {
+        if self.undealt.is_empty() {
+            self.undealt.clone_from(&self.cards);
+            self.undealt.shuffle(rng);
+        }
+        self.undealt.pop().expect("the deck was just filled")
+    }
+}
