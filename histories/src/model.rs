@@ -47,7 +47,7 @@ pub enum ModelName {
     Counter,
     /// First-in-first-out: `enqueue`, `dequeue`.
     FifoQueue,
-    /// A queue that does not keep its order: `enqueue`, `dequeue`, `drain`.
+    /// An unordered queue: `enqueue`, `dequeue`, `drain`.
     Queue,
     /// `push`, `pop`.
     Stack,

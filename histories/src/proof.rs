@@ -31,7 +31,7 @@ enum Form {
     Orders(Certified, certificate::Starts),
     Commits {
         certificate: transactions::Certificate,
-        /// `None` if values that nobody wrote may have been there.
+        /// `None` if values that were never written may have been there.
         initial: Option<Initial>,
         /// The writes that reads saw, where values repeat.
         sources: Choices,

@@ -34,7 +34,7 @@ impl Symbol {
     /// JSON's null, in every [`Values`].
     pub const NULL: Self = Self(0);
 
-    /// A value that nobody knows: a client chose it and lost the answer. Its JSON is null, too.
+    /// An unknown value: a client chose it and lost the answer. Its JSON is null, too.
     pub const UNKNOWN: Self = Self(1);
 
     /// Different symbols have different numbers.

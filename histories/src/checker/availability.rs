@@ -67,7 +67,7 @@ pub fn longest_outage(history: &History) -> Option<Outage> {
     outages(history, |_| true).into_iter().reduce(longer)
 }
 
-/// All outages of the operations for which `counts` holds, in the order of time. They touch at most at their ends.
+/// All outages of the operations for which `counts` holds, in time order. They touch at most at their ends.
 #[must_use]
 pub fn outages(history: &History, counts: impl Fn(&Operation) -> bool) -> Vec<Outage> {
     let operations = history.operations().iter().filter(counts);

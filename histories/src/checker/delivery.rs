@@ -111,13 +111,23 @@ struct Element {
     deliveries: u64,
 }
 
+/// The first delivery of an element.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct FirstDelivery {
+    /// When it returned.
+    ret: u32,
+    /// When the enqueue of its element was called.
+    call: u32,
+    first: OperationId,
+}
+
 struct Queue<'a> {
     history: &'a History,
     narrator: Narrator<'a>,
     elements: BTreeMap<Symbol, Element>,
     /// The last call that found the queue empty.
     empty: Option<OperationId>,
-    /// Number of enqueues whose value nobody knows.
+    /// Number of enqueues whose value is unknown.
     unnamed: usize,
     /// Calls of unknown outcome that may have taken elements.
     unknown: Vec<OperationId>,
@@ -168,7 +178,7 @@ impl<'a> Queue<'a> {
     }
 
     fn judge(&self, sequence: Sequence) -> Verdict {
-        // An enqueue whose value nobody knows explains one element.
+        // An enqueue whose value is unknown explains one element.
         let mut anomalies: Vec<Anomaly> = self.invented().skip(self.unnamed).take(ANOMALIES_MAX).collect();
         anomalies.extend(self.lost());
         if sequence == Sequence::Kept {
@@ -241,16 +251,16 @@ impl<'a> Queue<'a> {
     /// before.
     fn overtaken(&self) -> impl Iterator<Item = (OperationId, OperationId)> {
         let order = |id: OperationId| self.history.operation(id).order;
-        let mut delivered: Vec<(u32, u32, OperationId)> = self
+        let mut delivered: Vec<FirstDelivery> = self
             .elements
             .values()
             .filter_map(|element| Some((element.first?, element.enqueue?)))
-            .map(|(first, enqueue)| (order(first).ret, order(enqueue).call, first))
+            .map(|(first, enqueue)| FirstDelivery { ret: order(first).ret, call: order(enqueue).call, first })
             .collect();
         delivered.sort_unstable();
         // Of the deliveries up to each place, the one whose element was enqueued last.
         let mut latest: Vec<(u32, OperationId)> = Vec::with_capacity(delivered.len());
-        for &(_, call, first) in &delivered {
+        for &FirstDelivery { call, first, .. } in &delivered {
             let before = latest.last().copied();
             latest.push(before.filter(|before| call < before.0).unwrap_or((call, first)));
         }
@@ -258,7 +268,7 @@ impl<'a> Queue<'a> {
         self.elements.values().filter_map(move |element| {
             let first = element.first?;
             let enqueue = element.enqueue?;
-            let before = delivered.partition_point(|(ret, ..)| *ret < order(first).call);
+            let before = delivered.partition_point(|delivery| delivery.ret < order(first).call);
             let (call, other) = *latest.get(before.checked_sub(1)?)?;
             (order(enqueue).ret < call && order(other).ret < first_unknown).then_some((first, other))
         })

@@ -82,11 +82,11 @@ impl Checker for ExactlyOnce {
 fn judge(history: &History, ids: &[OperationId], limits: &Limits<'_>) -> Result<Verdict, String> {
     let deadline = Deadline::of(limits);
     limits.allow::<[Added; 4]>(ids.len())?;
-    let book = AppendIndex::of_list(history, ids, &deadline).map_err(|mismatch| mismatch.to_string())?;
+    let appends = AppendIndex::of_list(history, ids, &deadline).map_err(|mismatch| mismatch.to_string())?;
     if deadline.has_passed() {
         return Err("time ran out while its operations were gathered".to_owned());
     }
-    match examine(&book, &deadline) {
+    match examine(&appends, &deadline) {
         Verdict::Valid if deadline.has_passed() => {
             Err("time ran out before all its reads were compared".to_owned())
         }
@@ -94,18 +94,18 @@ fn judge(history: &History, ids: &[OperationId], limits: &Limits<'_>) -> Result<
     }
 }
 
-fn examine(book: &AppendIndex<'_>, deadline: &Deadline<'_>) -> Verdict {
-    if let Some((first, second)) = book.reused {
+fn examine(appends: &AppendIndex<'_>, deadline: &Deadline<'_>) -> Verdict {
+    if let Some((first, second)) = appends.reused {
         return Verdict::Unknown(format!(
             "{} and {} add the same token; it cannot be decided whether it was applied once",
-            book.narrator.describe(first),
-            book.narrator.describe(second)
+            appends.narrator.describe(first),
+            appends.narrator.describe(second)
         ));
     }
     let mut findings = Findings::default();
-    findings.inconsistent_reads(book, deadline);
-    findings.times(book, deadline);
-    findings.order(book, deadline);
+    findings.inconsistent_reads(appends, deadline);
+    findings.times(appends, deadline);
+    findings.order(appends, deadline);
     findings.verdict()
 }
 
@@ -134,23 +134,23 @@ impl Findings {
     }
 
     /// Finds reads that are wrong in themselves, or not a prefix of the longest one.
-    fn inconsistent_reads(&mut self, book: &AppendIndex<'_>, deadline: &Deadline<'_>) {
-        let Some(reference) = book.reference.map(|place| book.reads[place]) else {
+    fn inconsistent_reads(&mut self, appends: &AppendIndex<'_>, deadline: &Deadline<'_>) {
+        let Some(reference) = appends.reference.map(|place| appends.reads[place]) else {
             return;
         };
-        self.defects(book, reference);
-        let odd = deadline.limit(&book.reads).filter(|read| !reference.tokens.starts_with(read.tokens));
+        self.defects(appends, reference);
+        let odd = deadline.limit(&appends.reads).filter(|read| !reference.tokens.starts_with(read.tokens));
         for &read in odd.take(ODD_READS_MAX) {
-            self.defects(book, read);
+            self.defects(appends, read);
             let parting = read.tokens.iter().zip(reference.tokens).find(|(mine, theirs)| mine != theirs);
-            if let Some((anomaly, (&token, _))) = book.diverged(read, reference).zip(parting) {
+            if let Some((anomaly, (&token, _))) = appends.diverged(read, reference).zip(parting) {
                 self.add(token, anomaly);
             }
         }
     }
 
-    fn defects(&mut self, book: &AppendIndex<'_>, read: Read<'_>) {
-        for (token, defect) in book.defects(read) {
+    fn defects(&mut self, appends: &AppendIndex<'_>, read: Read<'_>) {
+        for (token, defect) in appends.defects(read) {
             if self.is_full() {
                 return;
             }
@@ -159,14 +159,15 @@ impl Findings {
     }
 
     /// Tokens in another order than their appends. Missing ones would have to come last.
-    fn order(&mut self, book: &AppendIndex<'_>, deadline: &Deadline<'_>) {
+    fn order(&mut self, appends: &AppendIndex<'_>, deadline: &Deadline<'_>) {
         let mut latest: Option<Added> = None;
-        let is_first = |&(position, token): &(usize, &Symbol)| book.token(*token).position == Some(position);
+        let is_first =
+            |&(position, token): &(usize, &Symbol)| appends.token(*token).position == Some(position);
         let there =
-            book.order().iter().enumerate().filter(is_first).filter_map(|(_, &token)| book.add(token));
-        for append in deadline.limit(there.chain(book.unseen())) {
+            appends.order().iter().enumerate().filter(is_first).filter_map(|(_, &token)| appends.add(token));
+        for append in deadline.limit(there.chain(appends.unseen())) {
             if let Some(other) = latest.filter(|other| append.ret < other.call) {
-                self.add(append.token, book.overtaken(append, other));
+                self.add(append.token, appends.overtaken(append, other));
             }
             if latest.is_none_or(|latest| append.call > latest.call) {
                 latest = Some(append);
@@ -175,78 +176,79 @@ impl Findings {
     }
 
     /// Compares each read with real time: it must not contain later tokens, nor lack earlier ones.
-    fn times(&mut self, book: &AppendIndex<'_>, deadline: &Deadline<'_>) {
-        let sightings = ReadIndex::of(book);
-        for &read in deadline.limit(&book.reads) {
+    fn times(&mut self, appends: &AppendIndex<'_>, deadline: &Deadline<'_>) {
+        let sightings = ReadIndex::of(appends);
+        for &read in deadline.limit(&appends.reads) {
             if self.is_full() {
                 return;
             }
-            if book.order().starts_with(read.tokens) {
-                self.beginning(book, &sightings, read);
+            if appends.order().starts_with(read.tokens) {
+                self.beginning(appends, &sightings, read);
             }
         }
-        let odd = deadline.limit(&book.reads).filter(|read| !book.order().starts_with(read.tokens));
+        let odd = deadline.limit(&appends.reads).filter(|read| !appends.order().starts_with(read.tokens));
         for &read in odd.take(ODD_READS_MAX) {
-            self.inconsistent_read(book, read);
+            self.inconsistent_read(appends, read);
         }
-        self.unseen(book, deadline);
+        self.unseen(appends, deadline);
     }
 
     /// A read that is a prefix of the longest one.
-    fn beginning(&mut self, book: &AppendIndex<'_>, sightings: &ReadIndex, read: Read<'_>) {
+    fn beginning(&mut self, appends: &AppendIndex<'_>, sightings: &ReadIndex, read: Read<'_>) {
         if let Some(append) = sightings.called_after(read) {
-            self.add(append.token, book.foreseen(read, append));
+            self.add(append.token, appends.foreseen(read, append));
         }
-        if let Some(before) = sightings.longer_before(book, read) {
-            self.vanished(book, before, read);
+        if let Some(before) = sightings.longer_before(appends, read) {
+            self.vanished(appends, before, read);
         } else if let Some(append) = sightings.acknowledged_before(read) {
-            self.missing(book, append, read);
+            self.missing(appends, append, read);
         }
     }
 
     /// A read that lacks a token of an earlier one. If the token returns, it was resurrected.
-    fn vanished(&mut self, book: &AppendIndex<'_>, before: Read<'_>, read: Read<'_>) {
+    fn vanished(&mut self, appends: &AppendIndex<'_>, before: Read<'_>, read: Read<'_>) {
         let token = before.tokens[read.tokens.len()];
         if self.is_full() || !self.missed.insert(token) {
             return;
         }
-        let mut anomaly = book.vanished(before, read);
+        let mut anomaly = appends.vanished(before, read);
         if anomaly.kind == AnomalyKind::StaleRead {
             anomaly.kind = AnomalyKind::Resurrected;
         }
         self.add(token, anomaly);
     }
 
-    fn missing(&mut self, book: &AppendIndex<'_>, append: Added, read: Read<'_>) {
+    fn missing(&mut self, appends: &AppendIndex<'_>, append: Added, read: Read<'_>) {
         if !self.is_full() && self.missed.insert(append.token) {
-            self.add(append.token, book.missing(append, read));
+            self.add(append.token, appends.missing(append, read));
         }
     }
 
     /// Acknowledged appends that no read called after them contains.
-    fn unseen(&mut self, book: &AppendIndex<'_>, deadline: &Deadline<'_>) {
-        for append in deadline.limit(book.unseen()) {
-            let later = &book.reads[book.reads.partition_point(|read| read.call < append.ret)..];
+    fn unseen(&mut self, appends: &AppendIndex<'_>, deadline: &Deadline<'_>) {
+        for append in deadline.limit(appends.unseen()) {
+            let later = &appends.reads[appends.reads.partition_point(|read| read.call < append.ret)..];
             if self.is_full() {
                 return;
             }
             if let Some(&read) = later.iter().find(|read| !read.tokens.contains(&append.token)) {
-                self.missing(book, append, read);
+                self.missing(appends, append, read);
             }
         }
     }
 
     /// A read that is not a prefix of the longest one.
-    fn inconsistent_read(&mut self, book: &AppendIndex<'_>, read: Read<'_>) {
-        let latest = read.tokens.iter().filter_map(|&token| book.add(token)).max_by_key(|append| append.call);
+    fn inconsistent_read(&mut self, appends: &AppendIndex<'_>, read: Read<'_>) {
+        let latest =
+            read.tokens.iter().filter_map(|&token| appends.add(token)).max_by_key(|append| append.call);
         if let Some(append) = latest.filter(|append| read.ret < append.call) {
-            self.add(append.token, book.foreseen(read, append));
+            self.add(append.token, appends.foreseen(read, append));
         }
         let tokens: BTreeSet<Symbol> = read.tokens.iter().copied().collect();
         let due = |append: &&Added| append.ret != FOREVER && append.ret < read.call;
-        for &append in book.adds.iter().filter(due) {
+        for &append in appends.adds.iter().filter(due) {
             if !tokens.contains(&append.token) {
-                self.missing(book, append, read);
+                self.missing(appends, append, read);
             }
         }
     }

@@ -67,7 +67,7 @@ impl Progress {
     }
 }
 
-/// The windows with overlapping and touching ones joined, in the order of time.
+/// The windows with overlapping and touching ones joined, in time order.
 fn merged(windows: &[Window]) -> Vec<Window> {
     let mut sorted = windows.to_vec();
     sorted.sort_unstable();

@@ -1,11 +1,11 @@
-//! Reduces the proof of a violation.
+//! Minimises a counterexample.
 //!
 //! Deleting an operation would prove nothing about the whole history, because the deleted one might have explained the others. Three steps
 //! are sound, because each makes the history easier to explain:
 //!
 //! * cut off the beginning: *any* state may be the first, and operations that are open at the cut become optional;
 //! * drop an operation that changes nothing;
-//! * *loosen* an operation: it may take effect at any time after its call, or never.
+//! * *relax* an operation: it may take effect at any time after its call, or never.
 //!
 //! The operations that cannot be relaxed are the proof.
 

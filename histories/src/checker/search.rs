@@ -1,15 +1,15 @@
 //! The general search: is there an order of the operations of one object that explains all answers?
 //!
-//! It goes through the events in the order of time, and lets an operation take effect only when a return forces it (just-in-time
-//! linearization, Lowe 2017, after Wing and Gong 1993). It remembers a place by the event, the state, and two bits for each operation that
+//! It walks the events in time order, and lets an operation take effect only when a return forces it (just-in-time
+//! linearization, Lowe 2017, after Wing and Gong 1993). It identifies a configuration by the event, the state, and two bits for each operation that
 //! is *open there*; earlier operations no longer matter.
 //!
 //! * **May be skipped, may be used.** A mandatory operation is (no, yes), one that took effect (yes, no), an optional one (yes, yes).
 //! * **Reads at once.** A read-only operation takes effect as soon as its answer is correct: that restricts no other operation.
 //! * **Hiding behind overwrites.** When an overwrite takes effect, every open operation that is always possible becomes (yes, yes): it may
-//!   have taken effect just before, where no other operation could see it. This turns the k! orders of k concurrent writes into one place.
+//!   have taken effect just before, where no other operation could see it. This turns the k! orders of k concurrent writes into one configuration.
 //!   When such an operation returns, both ways are tried: it was hidden, or it takes effect now.
-//! * **Dominance.** A place is skipped if the search has been at one that allows at least as much ([`memo`]).
+//! * **Dominance.** A configuration is skipped if the search has visited one that allows at least as much ([`memo`]).
 //! * **Looking ahead.** If states only grow until the next overwrite, a state that is not a prefix of what the next read returns leads
 //!   nowhere. And if no operation can see the state before it is overwritten, the order of the operations before that does not matter.
 //! * **Order.** The operation that returns now is tried first, then by the next return. Of equal operations
@@ -41,6 +41,13 @@ use plan::{Plan, plan};
 
 pub(crate) use budget::{Budget, Eviction, Lookahead, Stalled};
 pub(crate) use found::{Found, GaveUp, Stuck};
+
+/// How often the memo was evicted while the search was stuck at the event `at`.
+#[derive(Debug, Clone, Copy)]
+struct Evictions {
+    at: usize,
+    count: u32,
+}
 
 /// Looks for an order of `spans` that explains them from one of the states `starts`.
 pub(crate) fn search<M: Searchable>(
@@ -82,7 +89,7 @@ struct Config<S, const W: usize> {
     usable: Mask<W>,
 }
 
-/// A place with several ways to continue. Its choices are on the common stack from `choices` on.
+/// A configuration with several branches. Its choices are on the common stack from `choices` on.
 #[derive(Debug)]
 struct Frame<S, const W: usize> {
     position: usize,
@@ -106,11 +113,11 @@ struct Search<'a, M: Searchable, const W: usize> {
     choices: Vec<Choice>,
     /// Reused by [`Self::offer`].
     candidates: Vec<u16>,
-    /// The choices that led to the current place.
+    /// The choices that led to the current configuration.
     taken: Vec<Taken>,
     /// How many times they use each operation, if uses are counted.
     uses: Vec<u32>,
-    /// Whether a way was rejected only because an operation had no uses left.
+    /// Whether a branch was rejected only because an operation had no uses left.
     used_up: bool,
     /// The next event.
     position: usize,
@@ -126,8 +133,7 @@ struct Search<'a, M: Searchable, const W: usize> {
     offered: Vec<u64>,
     offers: u64,
     furthest: Option<(usize, Stuck<M::State>)>,
-    /// The furthest event when the memo last dropped places, and how many times it did so there.
-    forgot: Option<(usize, u32)>,
+    evictions: Option<Evictions>,
 }
 
 impl<'a, M: Searchable, const W: usize> Search<'a, M, W>
@@ -160,7 +166,7 @@ where
             offered: vec![0; plan.kinds.len() * 2],
             offers: 0,
             furthest: None,
-            forgot: None,
+            evictions: None,
         }
     }
 

@@ -7,7 +7,7 @@
 //! 1. A linearizable history is sequentially consistent. This settles most histories, with a certificate.
 //! 2. `constraints` derives from the answers which operation came before which other one.
 //! 3. `rules` adds what follows from that, until nothing new follows. A contradiction proves a violation.
-//! 4. For sets and lists, the absence of a contradiction is a proof: every order that respects the facts explains all answers. For
+//! 4. For sets and lists, the absence of a contradiction is a proof: every order that respects the constraints explains all answers. For
 //!    registers `order` looks for an order, and the result is unknown if it finds none in time.
 //!
 //! Queues, counters and locks are judged by step 1 only; if they are not linearizable, the result is unknown.

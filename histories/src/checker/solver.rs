@@ -16,7 +16,7 @@ const COUNTED_STEPS_MAX: u64 = 1 << 16;
 /// How an object is decided. All methods but the first exist to test the search.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Method {
-    /// With the special algorithm for such objects if there is one, otherwise with the search.
+    /// With the specialised algorithm for such objects if there is one, otherwise with the search.
     Fitting,
     /// Always with the search.
     Search,

@@ -1,4 +1,4 @@
-//! Operations in the form of the search.
+//! Operations as the search sees them: an interval, and whether the operation must take effect.
 
 use super::deadline::Deadline;
 use crate::history::{FOREVER, History, OperationId, Order};

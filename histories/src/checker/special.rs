@@ -14,7 +14,7 @@ pub(super) mod strings;
 use crate::history::OperationId;
 use crate::verdict::Anomaly;
 
-/// The answer of a special algorithm.
+/// The answer of a specialised algorithm.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Special {
     /// Linearizable, in this order.

@@ -1,4 +1,4 @@
-//! The calls and returns of an object's operations in the order of time.
+//! The calls and returns of an object's operations in time order.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;

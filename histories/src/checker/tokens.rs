@@ -76,13 +76,13 @@ impl<'a> AppendIndex<'a> {
         ids: &[OperationId],
         deadline: &Deadline<'_>,
     ) -> Result<Self, Mismatch> {
-        let mut book = Self::new(history, Kind::List);
+        let mut appends = Self::new(history, Kind::List);
         for &id in deadline.limit(ids) {
             let operation = history.operation(id);
-            book.enter(id, &operation, Append::interpret(&operation)?);
+            appends.enter(id, &operation, Append::interpret(&operation)?);
         }
-        book.choose_reference();
-        Ok(book)
+        appends.choose_reference();
+        Ok(appends)
     }
 
     /// The operations `ids` of a set; none if it does more than grow.
@@ -91,7 +91,7 @@ impl<'a> AppendIndex<'a> {
         ids: &[OperationId],
         deadline: &Deadline<'_>,
     ) -> Result<Option<Self>, Mismatch> {
-        let mut book = Self::new(history, Kind::Set);
+        let mut appends = Self::new(history, Kind::Set);
         for &id in deadline.limit(ids) {
             let operation = history.operation(id);
             let recorded = Set::interpret(&operation, history.values())?.try_map(|recorded| match recorded {
@@ -103,10 +103,10 @@ impl<'a> AppendIndex<'a> {
                 set::RecordedOp::One(..) => None,
             });
             let Some(recorded) = recorded else { return Ok(None) };
-            book.enter(id, &operation, recorded);
+            appends.enter(id, &operation, recorded);
         }
-        book.choose_reference();
-        Ok(Some(book))
+        appends.choose_reference();
+        Ok(Some(appends))
     }
 
     fn new(history: &'a History, kind: Kind) -> Self {

@@ -166,7 +166,7 @@ impl<'a> Store<'a> {
         is_there.then(|| format!("at revision {revision} it did not find {key}, which was written at {at}"))
     }
 
-    /// `None` if nobody knows.
+    /// `None` if it is unknown.
     fn holds(&self, condition: &Condition, view: View) -> Option<bool> {
         let revision = view.revision;
         let (at, value) = self.last(&condition.key, revision);

@@ -18,6 +18,13 @@ use crate::history::{Defect, HistoryError, Parsed, Warning};
 use crate::journal::reader::LINE_BYTES_MAX;
 use event::{Dialect, Event, Line};
 
+/// The lines that are not events.
+#[derive(Debug, Clone, Copy)]
+struct Ignored {
+    first_line: u64,
+    count: u64,
+}
+
 /// Reads the history in `input`; `file_name` is used in errors.
 ///
 /// # Errors
@@ -70,8 +77,7 @@ struct Log<'a> {
     may_continue: bool,
     /// Whether the last line with a logger's prefix is a message, which may print maps over many lines.
     is_in_message: bool,
-    /// The first line that belongs to nothing, and the number of such lines.
-    ignored: Option<(u64, u64)>,
+    ignored: Option<Ignored>,
     /// The first line with another message of a log.
     message: Option<u64>,
     /// The line of an event within which the file ends.
@@ -129,8 +135,8 @@ impl<'a> Log<'a> {
             Line::Other if self.open.is_some() => self.continue_event(bytes),
             Line::Other if self.is_expected(bytes) => Ok(()),
             Line::Other => {
-                let (first, count) = self.ignored.unwrap_or((self.line, 0));
-                self.ignored = Some((first, count + 1));
+                let ignored = self.ignored.get_or_insert(Ignored { first_line: self.line, count: 0 });
+                ignored.count += 1;
                 Ok(())
             }
         }
@@ -177,7 +183,7 @@ impl<'a> Log<'a> {
         let is_torn = |open: &mut Open| !self.has_end && Event::is_cut(&open.text);
         self.torn = self.open.take_if(is_torn).map(|open| open.line);
         self.close()?;
-        let first = self.ignored.map(|(line, _)| line).or(self.message);
+        let first = self.ignored.map(|ignored| ignored.first_line).or(self.message);
         if let Some(first) = first
             && self.events.is_empty()
             && self.torn.is_none()
@@ -190,7 +196,7 @@ impl<'a> Log<'a> {
     }
 
     fn warnings(&self) -> Vec<Warning> {
-        let ignored = self.ignored.map(|(line, count)| match count {
+        let ignored = self.ignored.map(|Ignored { first_line: line, count }| match count {
             1 => (line, "ignored, because it is not an event".to_owned()),
             _ => (line, format!("ignored, because it is not an event; {count} such lines in total")),
         });

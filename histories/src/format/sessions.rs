@@ -11,8 +11,13 @@ const END_OF_SESSION: &str = "===";
 /// Plume's number of all transactions that were rolled back.
 const ROLLED_BACK: &str = "-1";
 
-/// An access: whether it writes, its key and its value.
-type Line<'a> = (bool, &'a str, &'a str);
+/// One access.
+#[derive(Debug, Clone, Copy)]
+struct Line<'a> {
+    writes: bool,
+    key: &'a str,
+    value: &'a str,
+}
 
 /// A line that cannot be read.
 struct ReadError {
@@ -51,7 +56,7 @@ fn clean(line: &str) -> &str {
 /// `r 3 7`.
 fn spaced(line: &str) -> Option<Line<'_>> {
     let mut words = line.split_ascii_whitespace();
-    let line = (writes(words.next()?)?, words.next()?, words.next()?);
+    let line = Line { writes: writes(words.next()?)?, key: words.next()?, value: words.next()? };
     words.next().is_none().then_some(line)
 }
 
@@ -60,7 +65,7 @@ fn numbered(line: &str) -> Option<(Line<'_>, &str, &str)> {
     let (f, rest) = line.split_once('(')?;
     let mut words = rest.strip_suffix(')')?.split(',').map(str::trim);
     let mut word = || words.next().filter(|word| !word.is_empty());
-    let line = (writes(f.trim())?, word()?, word()?);
+    let line = Line { writes: writes(f.trim())?, key: word()?, value: word()? };
     Some((line, word()?, word()?))
 }
 
@@ -72,7 +77,7 @@ fn writes(f: &str) -> Option<bool> {
     }
 }
 
-fn add(builder: &mut Builder, (writes, key, value): Line<'_>) {
+fn add(builder: &mut Builder, Line { writes, key, value }: Line<'_>) {
     let key = builder.key(key);
     let version = builder.version(key, value);
     builder.access(if writes { Access::Write(key, version) } else { Access::Read(key, version) });
@@ -86,7 +91,10 @@ fn read_spaced(text: &str) -> Result<History, ReadError> {
         let line = clean(line);
         let is_end = line.starts_with(END_OF_SESSION);
         if is_end || line.starts_with(END_OF_TRANSACTION) {
-            open.take().into_iter().for_each(|txn| builder.end(txn, Status::Committed));
+            if let Some(txn) = open {
+                builder.end(txn, Status::Committed);
+            }
+            open = None;
             session += u32::from(is_end);
         } else if let Some(line) = spaced(line) {
             open.get_or_insert_with(|| builder.call(session, number));
@@ -97,7 +105,9 @@ fn read_spaced(text: &str) -> Result<History, ReadError> {
             return Err(ReadError { line: number, message });
         }
     }
-    open.into_iter().for_each(|txn| builder.end(txn, Status::Committed));
+    if let Some(txn) = open {
+        builder.end(txn, Status::Committed);
+    }
     Ok(builder.finish())
 }
 
@@ -125,7 +135,7 @@ fn read_numbered(text: &str) -> Result<History, ReadError> {
         for same in of_session.chunk_by(|one, other| one.1 == other.1) {
             let txn = builder.call(session, same[0].2);
             let status = if same[0].1.is_some() { Status::Committed } else { Status::Aborted };
-            let known = same.iter().filter(|(.., (writes, ..))| *writes || status == Status::Committed);
+            let known = same.iter().filter(|(.., access)| access.writes || status == Status::Committed);
             known.for_each(|(.., access)| add(&mut builder, *access));
             builder.end(txn, status);
         }

@@ -258,7 +258,7 @@ impl Builder {
         Ok(())
     }
 
-    /// Goes on to the time of the next event.
+    /// Advances to the time of the next event.
     fn advance(&mut self, t: Time) -> Result<(), Defect> {
         if self.last.is_some_and(|last| t < last) {
             return Err(Defect::Backwards { before: self.last.unwrap_or_default().0, after: t.0 });

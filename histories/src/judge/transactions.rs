@@ -21,7 +21,7 @@ use crate::{History, Key, Limits, ModelName, Verdict};
 /// A history with at most this many transactions is judged for every level, a longer one for the promised level only.
 const WHOLLY_JUDGED_MAX: usize = 100_000;
 
-/// The question about a history of transactions.
+/// What to decide about a history of transactions.
 #[derive(Clone, Copy)]
 struct Query<'a> {
     promise: &'a Promise,

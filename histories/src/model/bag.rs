@@ -1,4 +1,4 @@
-//! A queue that does not keep its order. It starts empty.
+//! An unordered queue. It starts empty.
 //!
 //! A `dequeue` that returns null, or is refused with `precondition-failed`, found the queue empty. A `drain` is a series of dequeues between
 //! its call and its return. It returns their values, and the last one found the queue empty.
@@ -13,7 +13,7 @@ use crate::values::{Datum, Symbol};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum BagOp<'a> {
     Enqueue(Symbol),
-    /// An `enqueue` of unknown outcome whose value nobody knows.
+    /// An `enqueue` of unknown outcome whose value is unknown.
     EnqueueAny,
     Dequeue(Symbol),
     /// A `dequeue` found the queue empty.

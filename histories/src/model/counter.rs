@@ -15,7 +15,7 @@ pub(crate) struct Counter;
 pub(crate) enum CounterOp {
     Inc(i64),
     Read(i64),
-    /// An addition of an amount that nobody knows.
+    /// An addition of an unknown amount.
     IncUnknown,
 }
 

@@ -19,23 +19,23 @@ pub(crate) struct MultiRegister {
     /// The initial value of each register that is not named in `starts`. With `None` the first read decides it.
     initial: Option<Value>,
     starts: BTreeMap<String, Value>,
-    /// Whether no transaction has written a value that nobody knows.
+    /// Whether no transaction has written an unknown value.
     is_known: bool,
 }
 
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Access {
     Read(String),
-    /// Nobody knows the value if it is `None`.
+    /// The value is unknown if it is `None`.
     Write(String, Option<Value>),
     Append(String, Value),
-    /// A transaction whose writes nobody knows.
+    /// A transaction whose writes are unknown.
     Anything,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Registers {
-    /// The registers that were written, or whose value was decided. Nobody knows the value if it is `None`.
+    /// The registers that were written, or whose value was decided. The value is unknown if it is `None`.
     held: BTreeMap<String, Option<Value>>,
     /// Whether the value is unknown of the others.
     is_open: bool,

@@ -88,7 +88,7 @@ pub(crate) struct Row {
 /// What a history tells of the order of its transactions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Clock {
-    /// Calls and ends are in the order of time.
+    /// Calls and ends are in time order.
     #[default]
     Time,
     /// Only the order within each session is known, and every level has to keep it.

@@ -5,7 +5,7 @@ use std::fmt;
 /// A kind of anomaly.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Phenomenon {
-    /// An element that nobody appended, or a value that nobody wrote.
+    /// An element that nobody appended, or a value that was never written.
     Phantom,
     /// A list contains an element twice.
     Duplicate,

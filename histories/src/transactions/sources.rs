@@ -237,7 +237,7 @@ impl<'a> Sources<'a> {
 }
 
 impl Choices {
-    /// Goes on to the next of all choices among `options`. Returns false after the last one.
+    /// Advances to the next of all choices among `options`. Returns false after the last one.
     pub(crate) fn advance(&mut self, options: &[u32]) -> bool {
         for (choice, options) in self.0.iter_mut().zip(options) {
             *choice = (*choice + 1) % options;

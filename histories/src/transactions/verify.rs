@@ -1,7 +1,7 @@
 //! Checks a certificate against the definition of its level. This knows nothing of the judge.
 //!
 //! Commits are numbered from 1, and 0 is the state at the start. A read shows the state that one commit left. What a transaction must not have
-//! missed depends on the level: nothing, the other writes of those it read from, everything that had led to them, or its snapshot.
+//! missed depends on the level: nothing, the other writes of those it read from, their causal past, or its snapshot.
 
 mod happens_before;
 mod reads;
@@ -44,7 +44,7 @@ enum Visibility {
     Commits,
     /// All writes of those it read from.
     Transactions,
-    /// Also everything that had led to them.
+    /// Also their causal past.
     HappensBefore,
     /// All commits up to a point, and nobody else changes the same key from there on.
     Snapshot,

@@ -1,4 +1,4 @@
-//! Replays orders of queues that do not keep their order.
+//! Replays orders of unordered queues.
 //!
 //! A drain stands where it found the queue empty. Its dequeues may have come earlier, but not before its call. So when an operation finds
 //! the queue empty, each value that is left must be returned by a drain that had been called and stands later, or an operation of unknown
@@ -18,7 +18,7 @@ use crate::values::{Datum, Symbol, Values};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Observation<'a> {
     PutIn(Symbol),
-    /// It put in a value that nobody knows, or nothing.
+    /// It put in an unknown value, or nothing.
     MayHavePutIn,
     Got(Symbol),
     FoundNothing,

@@ -48,7 +48,7 @@ struct Elements<'a> {
     read: LastRead<'a>,
     content: Content,
     fates: BTreeMap<Symbol, ElementStatus>,
-    /// The operations whose element nobody knows. Each explains one copy.
+    /// The operations whose element is unknown. Each explains one copy.
     unnamed: ElementStatus,
 }
 

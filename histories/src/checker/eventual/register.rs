@@ -30,7 +30,7 @@ pub(super) fn judge(object: &Object<'_>, read: LastRead<'_>, value: Symbol) -> F
             Ok(vec![replaced(object, read, value, (same.last_possible(), lost))])
         }
         None if value == start && start != Symbol::NULL => Ok(Vec::new()),
-        // Nobody said how it started.
+        // Its initial value is unknown.
         None if start == Symbol::NULL => Ok(unexplained(object, read, value)?.into_iter().collect()),
         _ => Ok(vec![never_written(object, read, value)]),
     }

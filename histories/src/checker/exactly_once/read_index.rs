@@ -9,24 +9,31 @@ pub(super) struct ReadIndex {
     latest_call: Vec<Option<Added>>,
     /// For each position, the append from there on that was acknowledged first.
     earliest_acknowledged: Vec<Option<Added>>,
-    /// For each return of a read, in the order of time, the longest read that had returned by then.
-    longest: Vec<(u32, usize)>,
+    /// For each return of a read, in time order, the longest read that had returned by then.
+    longest: Vec<LongestRead>,
+}
+
+/// The longest read among those that had returned by `ret`.
+#[derive(Debug, Clone, Copy)]
+struct LongestRead {
+    ret: u32,
+    read: usize,
 }
 
 impl ReadIndex {
-    pub(super) fn of(book: &AppendIndex<'_>) -> Self {
+    pub(super) fn of(appends: &AppendIndex<'_>) -> Self {
         Self {
-            latest_call: latest_call(book),
-            earliest_acknowledged: earliest_acknowledged(book),
-            longest: longest(book),
+            latest_call: latest_call(appends),
+            earliest_acknowledged: earliest_acknowledged(appends),
+            longest: longest(appends),
         }
     }
 
     /// The longest read that returned before `read` was called, if it is longer.
-    pub(super) fn longer_before<'a>(&self, book: &AppendIndex<'a>, read: Read<'a>) -> Option<Read<'a>> {
-        let after = self.longest.partition_point(|&(ret, _)| ret < read.call);
-        let (_, place) = *self.longest[..after].last()?;
-        Some(book.reads[place]).filter(|before| before.tokens.len() > read.tokens.len())
+    pub(super) fn longer_before<'a>(&self, appends: &AppendIndex<'a>, read: Read<'a>) -> Option<Read<'a>> {
+        let after = self.longest.partition_point(|longest| longest.ret < read.call);
+        let place = self.longest[..after].last()?.read;
+        Some(appends.reads[place]).filter(|before| before.tokens.len() > read.tokens.len())
     }
 
     /// The first acknowledged append that `read` lacks, if it was acknowledged before `read` was called.
@@ -40,21 +47,21 @@ impl ReadIndex {
     }
 }
 
-fn latest_call(book: &AppendIndex<'_>) -> Vec<Option<Added>> {
+fn latest_call(appends: &AppendIndex<'_>) -> Vec<Option<Added>> {
     let mut latest: Option<Added> = None;
     let mut all = vec![None];
-    for &token in book.order() {
-        latest = latest.into_iter().chain(book.add(token)).max_by_key(|append| append.call);
+    for &token in appends.order() {
+        latest = latest.into_iter().chain(appends.add(token)).max_by_key(|append| append.call);
         all.push(latest);
     }
     all
 }
 
-fn earliest_acknowledged(book: &AppendIndex<'_>) -> Vec<Option<Added>> {
+fn earliest_acknowledged(appends: &AppendIndex<'_>) -> Vec<Option<Added>> {
     let mut earliest: Option<Added> = None;
     let mut all = vec![None];
-    for &token in book.order().iter().rev() {
-        let acknowledged = book.add(token).filter(|append| append.ret != FOREVER);
+    for &token in appends.order().iter().rev() {
+        let acknowledged = appends.add(token).filter(|append| append.ret != FOREVER);
         earliest = earliest.into_iter().chain(acknowledged).min_by_key(|append| append.ret);
         all.push(earliest);
     }
@@ -62,17 +69,17 @@ fn earliest_acknowledged(book: &AppendIndex<'_>) -> Vec<Option<Added>> {
     all
 }
 
-fn longest(book: &AppendIndex<'_>) -> Vec<(u32, usize)> {
-    let is_beginning = |&place: &usize| book.order().starts_with(book.reads[place].tokens);
-    let mut places: Vec<usize> = (0..book.reads.len()).filter(is_beginning).collect();
-    places.sort_by_key(|&place| book.reads[place].ret);
+fn longest(appends: &AppendIndex<'_>) -> Vec<LongestRead> {
+    let is_prefix = |&place: &usize| appends.order().starts_with(appends.reads[place].tokens);
+    let mut places: Vec<usize> = (0..appends.reads.len()).filter(is_prefix).collect();
+    places.sort_by_key(|&place| appends.reads[place].ret);
     let mut longest: Option<usize> = None;
-    let longer = |place: usize| book.reads[place].tokens.len();
+    let longer = |place: usize| appends.reads[place].tokens.len();
     let mut all = Vec::with_capacity(places.len());
     for place in places {
         let best = longest.filter(|&longest| longer(longest) >= longer(place)).unwrap_or(place);
         longest = Some(best);
-        all.push((book.reads[place].ret, best));
+        all.push(LongestRead { ret: appends.reads[place].ret, read: best });
     }
     all
 }

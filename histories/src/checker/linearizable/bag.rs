@@ -1,4 +1,4 @@
-//! A queue that does not keep its order.
+//! An unordered queue.
 
 use super::case::{Case, Decided};
 use crate::checker::deadline::Deadline;

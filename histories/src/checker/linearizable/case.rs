@@ -34,7 +34,7 @@ impl<'a> Case<'a> {
         Narrator::new(self.history)
     }
 
-    /// The result of a special algorithm, or of the search if the algorithm does not apply.
+    /// The result of a specialised algorithm, or of the search if the algorithm does not apply.
     pub(super) fn or_search<M: Searchable>(
         self,
         found: Special,

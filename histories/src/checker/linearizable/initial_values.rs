@@ -1,4 +1,4 @@
-//! The values that a register may have held at first, when nobody said which one.
+//! The possible initial values of a register, when the caller did not specify one.
 //!
 //! If a register is not linearizable from null, an operation can have seen another initial value only before every write: it was called
 //! before the first acknowledged write returned.
@@ -20,13 +20,13 @@ const TRIED_MAX: usize = 32;
 /// Whether the initial values are known.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum InitialValues {
-    /// The history says them.
+    /// The history specifies them.
     Known,
     /// Any value that explains the answers.
     Any,
 }
 
-/// Decides a register from every value that it may have held at first. `broken` is the result from the value that the history says.
+/// Decides a register from every value that it may have held at first. `broken` is the result from the value that the history specifies.
 pub(super) fn decide(
     case: Case<'_>,
     (key, ids): (Option<&Key>, &[OperationId]),

@@ -60,7 +60,7 @@ pub(super) fn searched<M: ReadsHistory>(case: Case<'_>, model: M, ids: &[Operati
     special(case, model, ids, |_, _, _| Special::NotApplicable)
 }
 
-/// Decides with the special algorithm `decide` if it applies, otherwise with the search.
+/// Decides with the specialised algorithm `decide` if it applies, otherwise with the search.
 fn special<'a, M: ReadsHistory>(
     case: Case<'a>,
     mut model: M,
@@ -102,8 +102,9 @@ fn append(case: Case<'_>, ids: &[OperationId]) -> Answer {
         return search();
     }
     let deadline = Deadline::of(case.solver.limits);
-    let book = AppendIndex::of_list(case.history, ids, &deadline)?;
-    let found = if deadline.has_passed() { Special::NotApplicable } else { lists::decide(&book, &deadline) };
+    let appends = AppendIndex::of_list(case.history, ids, &deadline)?;
+    let found =
+        if deadline.has_passed() { Special::NotApplicable } else { lists::decide(&appends, &deadline) };
     decided(case, found, &deadline).map_or_else(search, Ok)
 }
 
@@ -117,7 +118,7 @@ fn set(case: Case<'_>, ids: &[OperationId]) -> Answer {
     }
     let deadline = Deadline::of(case.solver.limits);
     let found = match AppendIndex::of_set(case.history, ids, &deadline)? {
-        Some(book) if !deadline.has_passed() => sets::decide(&book, &deadline),
+        Some(appends) if !deadline.has_passed() => sets::decide(&appends, &deadline),
         _ => Special::NotApplicable,
     };
     decided(case, found, &deadline).map_or_else(search, Ok)
@@ -148,7 +149,7 @@ fn fenced_lock(case: Case<'_>, ids: &[OperationId]) -> Answer {
     decided(case, found, &deadline).map_or_else(search, Ok)
 }
 
-/// Converts the result of a special algorithm; `None` if it does not apply.
+/// Converts the result of a specialised algorithm; `None` if it does not apply.
 fn decided(case: Case<'_>, found: Special, deadline: &Deadline<'_>) -> Option<Decided> {
     match found {
         _ if deadline.has_passed() => Some(case.out_of_time()),
@@ -163,7 +164,7 @@ pub(super) fn unsure(case: Case<'_>, model: ModelName, start: Symbol, ids: &[Ope
     stepwise(case, &UnknownValueModel { model, initial: start }, ids)
 }
 
-/// Decides transactions on registers whose initial values nobody said. `broken` is the result from the values that the history says.
+/// Decides transactions on registers whose initial values are unknown. `broken` is the result from the values that the history specifies.
 pub(super) fn from_any_start(case: Case<'_>, ids: &[OperationId], broken: Decided) -> Answer {
     let registers = MultiRegister::of(case.history).starting_as_read();
     let values = case.history.values();

@@ -1,5 +1,5 @@
-//! Judges the proof of a violation again, with the general search: the operations that it names must have no order, even if every other
-//! operation may have taken effect in its time or not.
+//! Checks a counterexample again with the general search. Its operations must have no linearization even if all other operations are
+//! optional.
 
 mod queue;
 
@@ -66,7 +66,7 @@ impl Recheck<'_> {
             ModelName::FifoQueue => self.search(Queue::default(), &kept, &named),
             ModelName::FencedLock => self.step(&Permits::of(self.model, history), &kept, &named),
             ModelName::Queue => self.take_apart(&kept, &named),
-            // No special algorithm judges these, or it has a recheck of its own.
+            // No specialised algorithm judges these, or it has a recheck of its own.
             ModelName::Stack | ModelName::ReentrantLock | ModelName::Semaphore | ModelName::MultiRegister => {
                 Ok(false)
             }

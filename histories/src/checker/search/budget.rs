@@ -21,7 +21,7 @@ pub(crate) struct Budget<'a> {
     pub(crate) may_go_on: &'a (dyn Fn() -> bool + Sync),
 }
 
-/// When the memo drops places.
+/// When the memo drops configurations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Eviction {
     WhenFull,
@@ -44,7 +44,7 @@ pub(crate) type Stalled<'a, M> = dyn FnMut(&mut M, &Stuck<<M as Searchable>::Sta
 const STALL_FACTOR: u64 = 4;
 
 /// The search gives up when the memo was full this many times without progress.
-const FORGET_MAX: u32 = 2;
+const EVICTIONS_MAX: u32 = 2;
 
 const STEPS_BETWEEN_FORGETTING: u64 = 4;
 
@@ -79,7 +79,7 @@ where
         self.check_memory()
     }
 
-    /// Drops the earliest places of the memo if it would exceed the remaining memory. That only repeats work. If the search still makes no
+    /// Drops the earliest configurations of the memo if it would exceed the remaining memory. That only repeats work. If the search still makes no
     /// progress, it gives up.
     fn check_memory(&mut self) -> Result<(), GaveUp> {
         let stacks = self.frames.capacity() * size_of::<Frame<M::State, W>>()
@@ -91,11 +91,12 @@ where
             return Ok(());
         }
         let at = self.furthest.as_ref().map_or(0, |&(position, _)| position);
-        self.forgot = match self.forgot {
-            Some((before, times)) if before == at => Some((at, times + 1)),
-            Some(_) | None => Some((at, 1)),
+        let count = match self.evictions {
+            Some(last) if last.at == at => last.count + 1,
+            Some(_) | None => 1,
         };
-        if self.forgot.is_some_and(|(_, times)| times > FORGET_MAX) {
+        self.evictions = Some(super::Evictions { at, count });
+        if count > EVICTIONS_MAX {
             return Err(GaveUp::Memory);
         }
         self.memo.forget();

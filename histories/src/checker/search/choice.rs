@@ -1,4 +1,4 @@
-//! The ways to continue from a place.
+//! The branches of the search at a configuration.
 
 use std::hash::Hash;
 
@@ -29,7 +29,7 @@ impl<M: Searchable, const W: usize> Search<'_, M, W>
 where
     M::State: Hash,
 {
-    /// Pushes the ways to continue onto the stack, the best one last.
+    /// Pushes the branches onto the stack, the best one last.
     pub(super) fn offer(&mut self, config: &Config<M::State, W>) {
         let returning = self.returning();
         let due = |slot: &u16| self.spans[self.occupants[*slot as usize] as usize].ret;
@@ -86,7 +86,7 @@ where
         self.take(config, choice)
     }
 
-    /// Whether the only way to continue is that the returning operation takes effect. Such a place needs no choice and is not remembered.
+    /// Whether the only way to continue is that the returning operation takes effect. Such a configuration needs no choice and is not remembered.
     pub(super) fn is_forced(&self, config: &Config<M::State, W>) -> bool {
         let returning = self.returning();
         !config.skip.has(returning) && config.usable.without(&self.pure).is_only(returning)

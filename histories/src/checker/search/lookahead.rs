@@ -1,4 +1,4 @@
-//! Recognises in advance states that lead nowhere, and orders that do not matter.
+//! Prunes states that lead nowhere, and orders that do not matter.
 
 use std::hash::Hash;
 

@@ -1,4 +1,4 @@
-//! The places where the search has been.
+//! The configurations that the search has visited.
 //!
 //! For each event and state, the memo stores the statuses of the open operations, except those that another status dominates: if everything
 //! allowed at B was allowed at A, continuing from B is pointless after A.

@@ -1,10 +1,10 @@
 //! Analyses which operations can lead to the states that other operations need.
 //!
-//! An operation that needs a certain state must find it, or another operation, a *giver*, must lead to it. So
+//! An operation that needs a certain state must find it, or another operation, a *producer*, must lead to it. So
 //!
-//! * when the last giver that can serve an operation has returned, the object must hold the needed state until that operation is called:
+//! * when the last producer that can serve an operation has returned, the object must hold the needed state until that operation is called:
 //!   the state is *required*;
-//! * an open operation whose state is missing can no longer take effect if no usable giver is open and none is called before it returns.
+//! * an open operation whose state is missing can no longer take effect if no usable producer is open and none is called before it returns.
 
 use std::hash::{BuildHasher, BuildHasherDefault, Hash};
 
@@ -32,7 +32,7 @@ pub(super) struct Kind {
 pub(super) struct Supply<S> {
     /// The states that are needed or given; their places are their numbers.
     pub(super) states: Vec<S>,
-    /// For each operation the last event before its return at which a giver of its state is called, plus one;
+    /// For each operation the last event before its return at which a producer of its state is called, plus one;
     /// 0 for none.
     pub(super) called_until: Vec<u32>,
     /// For each event the operation that requires a state just before it, or [`NONE`].
@@ -48,6 +48,14 @@ struct Producers {
     gone_from: u32,
     /// The last event at which one of them was called, plus one; 0 for none.
     called_until: u32,
+}
+
+/// A state must be held from event `from` to event `until`, because the operation `span` needs it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Requirement {
+    from: u32,
+    until: u32,
+    span: u32,
 }
 
 impl<S: Copy + Eq + Hash> Supply<S> {
@@ -112,28 +120,32 @@ impl<S: Copy + Eq + Hash> Supply<S> {
         kind: impl Fn(usize) -> &'a Kind,
     ) {
         let none = Producers { gone_from: 0, called_until: 0 };
-        let mut givers = vec![none; self.states.len()];
+        let mut producers = vec![none; self.states.len()];
         let mut call_of = vec![0_u32; spans.len()];
         self.called_until = vec![0; spans.len()];
-        // The first and last event at which a state is required, and the operation that requires it.
-        let mut required: Vec<(u32, u32, u32)> = Vec::new();
+        let mut required: Vec<Requirement> = Vec::new();
         for (position, &Event { span, edge, .. }) in (0_u32..).zip(events) {
             let number = span as usize;
             match edge {
                 Edge::Call => {
                     call_of[number] = position;
-                    if let Some(givers) = givers.get_mut(kind(number).gives as usize) {
-                        givers.called_until = position + 1;
-                        givers.gone_from = givers.gone_from.max(self.return_of[number].saturating_add(1));
+                    if let Some(producers) = producers.get_mut(kind(number).gives as usize) {
+                        producers.called_until = position + 1;
+                        producers.gone_from =
+                            producers.gone_from.max(self.return_of[number].saturating_add(1));
                     }
                 }
                 Edge::Return => {
-                    let Some(givers) = givers.get(kind(number).needs as usize) else {
+                    let Some(producers) = producers.get(kind(number).needs as usize) else {
                         continue;
                     };
-                    self.called_until[number] = givers.called_until;
-                    if !spans[number].is_optional() && givers.gone_from <= call_of[number] {
-                        required.push((givers.gone_from, call_of[number], span));
+                    self.called_until[number] = producers.called_until;
+                    if !spans[number].is_optional() && producers.gone_from <= call_of[number] {
+                        required.push(Requirement {
+                            from: producers.gone_from,
+                            until: call_of[number],
+                            span,
+                        });
                     }
                 }
             }
@@ -141,11 +153,11 @@ impl<S: Copy + Eq + Hash> Supply<S> {
         self.require(required, events.len());
     }
 
-    fn require(&mut self, mut required: Vec<(u32, u32, u32)>, events: usize) {
+    fn require(&mut self, mut required: Vec<Requirement>, events: usize) {
         required.sort_unstable();
         self.required_by = vec![NONE; events];
         let mut next = 0;
-        for (from, until, span) in required {
+        for Requirement { from, until, span } in required {
             for position in from.max(next)..=until {
                 self.required_by[position as usize] = span;
             }

@@ -18,8 +18,14 @@ struct Witness<'a, M: Searchable> {
     hides: Vec<usize>,
     /// The operations so far, with their ranks: 2p + 1 for the one that took effect as number p, 2p for those
     /// hidden behind it.
-    ranked: Vec<(usize, usize)>,
+    ranked: Vec<Ranked>,
     places: usize,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Ranked {
+    rank: usize,
+    span: usize,
 }
 
 /// The order of `spans` that results from the choices `taken` from the state `start`.
@@ -47,10 +53,10 @@ pub(super) fn order<M: Searchable>(
         witness.pass(*event);
     }
     let mut ranked = witness.ranked;
-    if !ranked.is_sorted_by_key(|&(rank, _)| rank) {
-        ranked.sort_by_key(|&(rank, _)| rank);
+    if !ranked.is_sorted_by_key(|entry| entry.rank) {
+        ranked.sort_by_key(|entry| entry.rank);
     }
-    ranked.into_iter().map(|(_, span)| span).collect()
+    ranked.into_iter().map(|entry| entry.span).collect()
 }
 
 impl<M: Searchable> Witness<'_, M> {
@@ -72,7 +78,7 @@ impl<M: Searchable> Witness<'_, M> {
                 if let Some(span) = self.open[slot].take()
                     && !self.spans[span].is_optional()
                 {
-                    self.ranked.push((self.hides[slot] * 2, span));
+                    self.ranked.push(Ranked { rank: self.hides[slot] * 2, span });
                 }
             }
             Choice::Use(slot) => self.use_now(slot as usize),
@@ -108,7 +114,7 @@ impl<M: Searchable> Witness<'_, M> {
     }
 
     fn give_place(&mut self, span: usize) {
-        self.ranked.push((self.places * 2 + 1, span));
+        self.ranked.push(Ranked { rank: self.places * 2 + 1, span });
         self.places += 1;
     }
 }

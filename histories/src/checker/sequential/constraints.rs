@@ -232,7 +232,7 @@ impl Versions {
                     versions.seen.push(Seen { by: id, write });
                     sure.extend(write.and_then(|write| possible.remove_entry(&write)));
                 }
-                // A value that nobody wrote always differs.
+                // A value that was never written always differs.
                 RegisterOp::Differs(value) => {
                     versions.differs.extend(source(value).map(|write| Seen { by: id, write }));
                 }

@@ -32,7 +32,7 @@ struct Role {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Version(usize);
 
-/// A place where the search can go another way.
+/// A place where the search can branch.
 struct Choice {
     /// The number of operations before it.
     done: usize,
@@ -217,7 +217,7 @@ impl<'a> Search<'a> {
         self.state.done[self.precedence.place(id).client] += 1;
     }
 
-    /// Takes back the last operations, until `left` are left.
+    /// Undoes the last operations, until `left` are left.
     fn undo(&mut self, left: usize) {
         for Done { id, before } in self.order.drain(left..).rev() {
             let role = self.roles[id.0 as usize];

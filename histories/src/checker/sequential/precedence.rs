@@ -130,7 +130,7 @@ impl Precedence {
         self.known[id.0 as usize * self.chains.len() + client]
     }
 
-    /// The operations between `from` and `to` on a shortest way. It can be the same operation.
+    /// The operations between `from` and `to` on a shortest path. It can be the same operation.
     pub(super) fn between(&self, from: OperationId, to: OperationId) -> Vec<OperationId> {
         let mut came_from: BTreeMap<OperationId, OperationId> = BTreeMap::new();
         let mut queue = VecDeque::from([from]);
@@ -158,7 +158,7 @@ impl Precedence {
         for id in self.ids().filter(is_left) {
             earlier.extend(self.next(id).map(|next| (next, id)));
         }
-        // Each of them waits for another one, so the way back enters a cycle within this number of steps.
+        // Each of them waits for another one, so following predecessors enters a cycle within this number of steps.
         let start = self.ids().find(is_left).expect("some operation waits");
         let inside = (0..=waits.len()).fold(start, |id, _| earlier[&id]);
         std::iter::once(inside).chain(self.between(inside, inside)).collect()

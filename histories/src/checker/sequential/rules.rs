@@ -1,4 +1,4 @@
-//! What follows from the facts:
+//! What follows from the constraints:
 //!
 //! * A read that does not show a write comes before it.
 //! * If an operation saw the version of write `a`, then another write before the operation also comes before `a`, and another write after

@@ -1,4 +1,4 @@
-//! Queues that do not keep their order.
+//! Unordered queues.
 //!
 //! Once it is known at which instants the queue was found empty, [`arrangement`] decides whether an order explains all answers. [`vacancy`]
 //! chooses the last possible instants. If no value was enqueued twice, any possible instants will do. With repeated values the choice can
@@ -108,7 +108,7 @@ impl BagChecker<'_> {
         self.searched(spans, &latest.map_err(Obstacle::NotEmpty)?)
     }
 
-    /// The order in which the queue is found empty as late as possible, if there is one. Other enqueues whose value nobody knows than those
+    /// The order in which the queue is found empty as late as possible, if there is one. Other enqueues whose value is unknown than those
     /// in `guessed` are ignored.
     fn arranged_late(self, spans: &[Span<BagOp<'_>>], guessed: &[Guess]) -> Option<Vec<OperationId>> {
         let mut named = spans.to_vec();

@@ -1,6 +1,6 @@
 //! Counters that are only incremented by one.
 //!
-//! A read of v shows that exactly v increments had taken effect at some instant of the read. Going through the events in the order of time,
+//! A read of v shows that exactly v increments had taken effect at some instant of the read. Going through the events in time order,
 //! an increment takes effect only when it returns, or when a read returns that saw more. So at each event the counter is as low as
 //! possible, and a read takes effect as soon as the counter has its value. A read has no explanation if the counter was higher when the
 //! read was called, or if too few increments were called before it returned.

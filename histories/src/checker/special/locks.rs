@@ -75,15 +75,15 @@ pub(in crate::checker) fn decide(
     narrator: Narrator<'_>,
     deadline: &Deadline<'_>,
 ) -> Special {
-    let book = LockOps::of(spans, deadline, |_, name| Holder::Named(name));
+    let ops = LockOps::of(spans, deadline, |_, name| Holder::Named(name));
     let has_refusals = spans.iter().any(|span| matches!(span.op, LockOp::Busy | LockOp::NotHeldBy(_)));
-    if deadline.check() || has_refusals && book.by_holder.len() <= 1 {
+    if deadline.check() || has_refusals && ops.by_holder.len() <= 1 {
         return Special::NotApplicable;
     }
-    if book.by_holder.len() <= 1 {
+    if ops.by_holder.len() <= 1 {
         return anonymous::decide(spans, narrator, deadline);
     }
-    book.decide(spans, narrator, |_| None)
+    ops.decide(spans, narrator, |_| None)
 }
 
 /// Decides a lock. `fence` gives the fence that an acquire returned.
@@ -93,8 +93,8 @@ pub(in crate::checker) fn decide_fenced(
     deadline: &Deadline<'_>,
     fence: impl Fn(OperationId) -> Option<i64>,
 ) -> Special {
-    let book = LockOps::of(spans, deadline, |_, name| Holder::Named(name));
-    if deadline.check() { Special::NotApplicable } else { book.decide(spans, narrator, fence) }
+    let ops = LockOps::of(spans, deadline, |_, name| Holder::Named(name));
+    if deadline.check() { Special::NotApplicable } else { ops.decide(spans, narrator, fence) }
 }
 
 impl LockOps {
@@ -104,19 +104,19 @@ impl LockOps {
         deadline: &Deadline<'_>,
         holder: impl Fn(OperationId, Symbol) -> Holder,
     ) -> Self {
-        let mut book = Self::default();
+        let mut ops = Self::default();
         for (place, span) in deadline.limit(spans.iter().enumerate()) {
             match span.op {
-                LockOp::Busy => book.refused_acquires.push(place),
+                LockOp::Busy => ops.refused_acquires.push(place),
                 LockOp::Acquire(name) | LockOp::Release(name) | LockOp::NotHeldBy(name) => {
-                    book.by_holder.entry(holder(span.id, name)).or_default().push(place);
+                    ops.by_holder.entry(holder(span.id, name)).or_default().push(place);
                 }
             }
             if matches!(span.op, LockOp::Acquire(_)) && span.is_optional() {
-                book.unknown.get_or_insert(place);
+                ops.unknown.get_or_insert(place);
             }
         }
-        book
+        ops
     }
 
     fn decide(
@@ -148,7 +148,7 @@ impl LockOps {
         proves.then(|| conflict.explain(spans, narrator))
     }
 
-    /// All holds in the order of time.
+    /// All holds in time order.
     fn holds(
         &mut self,
         spans: &[Span<LockOp>],

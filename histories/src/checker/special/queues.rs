@@ -81,17 +81,17 @@ pub(in crate::checker) fn decide(
     narrator: Narrator<'_>,
     deadline: &Deadline<'_>,
 ) -> Special {
-    let book = match QueueOps::of(spans, deadline) {
+    let ops = match QueueOps::of(spans, deadline) {
         _ if deadline.has_passed() => return Special::NotApplicable,
         None => return Special::NotApplicable,
         Some(Err(conflict)) => return Special::Broken(explain(spans, narrator, &conflict)),
-        Some(Ok(book)) => book,
+        Some(Ok(ops)) => ops,
     };
-    let found = match arrange(&book.items, &book.nothings, deadline) {
-        Err(conflict) if book.takes.is_empty() => Err(conflict),
-        Err(_) => match book.without_leftovers(deadline) {
+    let found = match arrange(&ops.items, &ops.nothings, deadline) {
+        Err(conflict) if ops.takes.is_empty() => Err(conflict),
+        Err(_) => match ops.without_leftovers(deadline) {
             Err(conflict) => Err(conflict),
-            Ok(_) => match book.matched().map(|items| arrange(&items, &book.nothings, deadline)) {
+            Ok(_) => match ops.matched().map(|items| arrange(&items, &ops.nothings, deadline)) {
                 Some(Ok(order)) => Ok(order),
                 Some(Err(_)) | None => return Special::NotApplicable,
             },
@@ -113,31 +113,31 @@ fn instant(rank: u32) -> Instant {
 impl QueueOps {
     /// `None` if a value was enqueued twice.
     fn of(spans: &[Span<QueueOp>], deadline: &Deadline<'_>) -> Option<Result<Self, Conflict>> {
-        let mut book = Self { items: Vec::new(), nothings: Vec::new(), takes: Vec::new() };
+        let mut ops = Self { items: Vec::new(), nothings: Vec::new(), takes: Vec::new() };
         let mut by_value: HashMap<Symbol, usize, FxBuildHasher> = HashMap::default();
         for (place, span) in deadline.limit(spans.iter().enumerate()) {
             let edges = [instant(span.call), instant(span.ret)];
             match span.op {
                 QueueOp::Enqueue(value) => {
-                    if by_value.insert(value, book.items.len()).is_some() {
+                    if by_value.insert(value, ops.items.len()).is_some() {
                         return None;
                     }
-                    book.items.push(Item {
+                    ops.items.push(Item {
                         enqueue: place,
                         dequeue: None,
                         enter: edges,
                         leave: [NEVER, NEVER],
                     });
                 }
-                QueueOp::Empty => book.nothings.push(EmptyDequeue { place, call: edges[0], ret: edges[1] }),
-                QueueOp::Take => book.takes.push((edges[0], place)),
+                QueueOp::Empty => ops.nothings.push(EmptyDequeue { place, call: edges[0], ret: edges[1] }),
+                QueueOp::Take => ops.takes.push((edges[0], place)),
                 QueueOp::Dequeue(_) => {}
             }
         }
         if deadline.check() {
             return None;
         }
-        Some(book.take_dequeues(spans, &by_value).map(|()| book))
+        Some(ops.take_dequeues(spans, &by_value).map(|()| ops))
     }
 
     fn take_dequeues(

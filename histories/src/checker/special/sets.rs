@@ -8,12 +8,12 @@ use crate::history::{FOREVER, OperationId};
 use crate::verdict::{Anomaly, AnomalyKind};
 
 /// Decides a set if no value was added twice.
-pub(in crate::checker) fn decide(book: &AppendIndex<'_>, deadline: &Deadline<'_>) -> Special {
-    if book.reused.is_some() {
+pub(in crate::checker) fn decide(appends: &AppendIndex<'_>, deadline: &Deadline<'_>) -> Special {
+    if appends.reused.is_some() {
         return Special::NotApplicable;
     }
     let mut growth =
-        Growth { book, seen: vec![false; book.adds.len()], last_in: vec![None; book.adds.len()] };
+        Growth { appends, seen: vec![false; appends.adds.len()], last_in: vec![None; appends.adds.len()] };
     match growth.sorted(deadline) {
         Ok(order) => Special::Order(order),
         Err(anomaly) => Special::Broken(anomaly),
@@ -21,7 +21,7 @@ pub(in crate::checker) fn decide(book: &AppendIndex<'_>, deadline: &Deadline<'_>
 }
 
 struct Growth<'a> {
-    book: &'a AppendIndex<'a>,
+    appends: &'a AppendIndex<'a>,
     /// Whether a read contained each addition.
     seen: Vec<bool>,
     /// The last read that contained each addition.
@@ -30,22 +30,24 @@ struct Growth<'a> {
 
 impl<'a> Growth<'a> {
     fn sorted(&mut self, deadline: &Deadline<'_>) -> Result<Vec<OperationId>, Anomaly> {
-        let book = self.book;
-        let mut reads = book.reads.clone();
+        let appends = self.appends;
+        let mut reads = appends.reads.clone();
         reads.sort_by_key(|read| (read.tokens.len(), read.call));
-        let mut sweep = Sweep::new(reads.len() + book.adds.len());
+        let mut sweep = Sweep::new(reads.len() + appends.adds.len());
         let mut smaller: Option<Read<'a>> = None;
         for read in deadline.limit(reads) {
             let mut more = self.new_additions(smaller, read)?;
             more.sort_unstable();
             for place in more {
-                sweep.pass(Step::Add(book.adds[place])).map_err(|pair| book.out_of_order(pair))?;
+                sweep.pass(Step::Add(appends.adds[place])).map_err(|pair| appends.out_of_order(pair))?;
             }
-            sweep.pass(Step::Read(read)).map_err(|pair| book.out_of_order(pair))?;
+            sweep.pass(Step::Read(read)).map_err(|pair| appends.out_of_order(pair))?;
             smaller = Some(read);
         }
-        for (add, _) in book.adds.iter().zip(&self.seen).filter(|&(add, &seen)| !seen && add.ret != FOREVER) {
-            sweep.pass(Step::Add(*add)).map_err(|pair| book.out_of_order(pair))?;
+        for (add, _) in
+            appends.adds.iter().zip(&self.seen).filter(|&(add, &seen)| !seen && add.ret != FOREVER)
+        {
+            sweep.pass(Step::Add(*add)).map_err(|pair| appends.out_of_order(pair))?;
         }
         Ok(sweep.order)
     }
@@ -54,12 +56,12 @@ impl<'a> Growth<'a> {
     fn new_additions(&mut self, smaller: Option<Read<'a>>, read: Read<'a>) -> Result<Vec<usize>, Anomaly> {
         let mut more = Vec::new();
         for &value in read.tokens {
-            let place = self.book.token(value).add;
+            let place = self.appends.token(value).add;
             let is_new = |place: usize, last_in: &mut [Option<OperationId>]| {
                 last_in[place].replace(read.id) != Some(read.id)
             };
             let Some(place) = place.filter(|&place| is_new(place, &mut self.last_in)) else {
-                let defect = self.book.defects(read).next();
+                let defect = self.appends.defects(read).next();
                 return Err(defect.expect("a value is there twice, or was not added").1);
             };
             if !self.seen[place] {
@@ -76,7 +78,7 @@ impl<'a> Growth<'a> {
     }
 
     fn incomparable(&self, one: Read<'_>, other: Read<'_>) -> Anomaly {
-        let narrator = self.book.narrator;
+        let narrator = self.appends.narrator;
         let only_in = |one: Read<'_>, other: Read<'_>| {
             let value = one.tokens.iter().find(|value| !other.tokens.contains(value));
             value.map_or_else(String::new, |&value| narrator.value(value))
@@ -90,7 +92,7 @@ impl<'a> Growth<'a> {
                     narrator.describe(earlier.id)
                 );
                 let ops = [Some(earlier.id), Some(later.id)];
-                return self.book.anomaly(AnomalyKind::LostElement, &ops, sentence);
+                return self.appends.anomaly(AnomalyKind::LostElement, &ops, sentence);
             }
         }
         let sentence = format!(
@@ -102,6 +104,6 @@ impl<'a> Growth<'a> {
             only_in(other, one),
             only_in(one, other),
         );
-        self.book.anomaly(AnomalyKind::Reordered, &[Some(one.id), Some(other.id)], sentence)
+        self.appends.anomaly(AnomalyKind::Reordered, &[Some(one.id), Some(other.id)], sentence)
     }
 }

@@ -255,7 +255,7 @@ impl Completion<'_> {
         })
     }
 
-    /// Whether the client may have chosen a value that nobody knows.
+    /// Whether the client may have chosen an unknown value.
     fn is_lost(&self, place: usize) -> bool {
         let row = &self.rows[place];
         let takes = row.f.takes_value() && row.f != Function::Contains

@@ -15,7 +15,7 @@ const BAD_TRANSACTION: Defect = Defect::BadField {
     expected: "a list of operations such as [:append 3 1], [:w 3 1] or [:r 3 nil], in a transaction",
 };
 
-/// What was met so far.
+/// The irregularities seen so far.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Irregularities {
     /// The places of the operations without an invocation, and the line and process of the first one.

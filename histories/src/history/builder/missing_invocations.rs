@@ -1,4 +1,4 @@
-//! Operations whose invocations were not recorded. Nobody knows when they began, so each is called as early as possible: right after the
+//! Operations whose invocations were not recorded. Their start is unknown, so each is called as early as possible: right after the
 //! previous operation of its process, or before everything else.
 
 use hashbrown::HashMap;

@@ -26,7 +26,7 @@ impl Order {
         }
     }
 
-    /// The same, and goes on to this event.
+    /// The same, and advances to this event.
     pub(super) fn advance(&mut self, stamp: Stamp) -> Result<(Index, Time), Defect> {
         let place = self.check(stamp)?;
         self.0 = Some(place);

@@ -7,7 +7,7 @@ use crate::transactions::history::{Access, History, Key, TxnId};
 /// Transactions of which each comes before the next, and the last before the first.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Drawing {
-    /// What is assumed, if nobody knows which of two writes was first.
+    /// What is assumed, if it is unknown which of two writes was first.
     pub given: Option<String>,
     pub parties: Vec<DrawnTxn>,
 }

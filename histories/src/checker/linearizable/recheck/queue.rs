@@ -1,4 +1,4 @@
-//! A queue that does not keep its order, for the recheck. A drain is taken apart: its dequeues take effect one by one, and at its end the
+//! An unordered queue, for the recheck. A drain is taken apart: its dequeues take effect one by one, and at its end the
 //! queue is empty.
 
 use std::collections::BTreeMap;
@@ -15,7 +15,7 @@ pub(super) struct Parts;
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Part {
     Put(Symbol),
-    /// Of a value that nobody knows.
+    /// Of an unknown value.
     PutAny,
     Take(Symbol),
     /// The same by a drain.

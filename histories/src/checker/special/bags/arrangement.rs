@@ -23,7 +23,7 @@ pub(super) enum Conflict {
     Full,
 }
 
-/// An enqueue whose value nobody knows must have been this one.
+/// An enqueue whose value is unknown must have been this one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Guess {
     pub(super) by: Place,
@@ -50,7 +50,7 @@ pub(super) struct Arrangement<'a> {
     reserved: BTreeSet<Reserved>,
     /// Operations that must still find the queue empty.
     waiting: BTreeSet<Place>,
-    /// Enqueues of unknown outcome whose value nobody knows.
+    /// Enqueues of unknown outcome whose value is unknown.
     unnamed: VecDeque<Place>,
     guessed: Vec<Guess>,
     /// Dequeues of unknown outcome.

@@ -20,7 +20,7 @@ pub(super) struct RequiredContents {
     takers: i64,
     /// If the queue is empty, later dequeues lack this many values.
     lacking: i64,
-    /// The number of enqueues of unknown outcome whose value nobody knows.
+    /// The number of enqueues of unknown outcome whose value is unknown.
     unnamed: i64,
 }
 

@@ -23,7 +23,7 @@ pub(super) enum Found {
     GaveUp(GaveUp),
 }
 
-/// A way that was not tried: the operation `by` finds the queue empty before the event at `position`.
+/// A branch that was not tried: the operation `by` finds the queue empty before the event at `position`.
 struct Choice<'a> {
     position: usize,
     by: Place,

@@ -34,8 +34,8 @@ fn by_process(
     deadline: &Deadline<'_>,
     crowd: Anomaly,
 ) -> Anomaly {
-    let book = LockOps::of(spans, deadline, |id, _| Holder::Process(narrator.operation(id).process));
-    match book.conflict(spans, narrator) {
+    let ops = LockOps::of(spans, deadline, |id, _| Holder::Process(narrator.operation(id).process));
+    match ops.conflict(spans, narrator) {
         Some(few) => {
             let sentence =
                 format!("{}. If clients release only what they acquired: {}", crowd.sentence, few.sentence);

@@ -26,20 +26,39 @@ struct Held {
     until: u32,
 }
 
+/// An operation with the instant at which it takes effect. Ties are broken by critical section, and then by rank.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Placed {
+    instant: u32,
+    section: usize,
+    rank: Rank,
+    place: Place,
+}
+
 impl LockOps {
-    /// The order of all operations, given the holds in the order of time.
+    /// The order of all operations, given the holds in time order.
     pub(super) fn arrange(
         &self,
         spans: &[Span<LockOp>],
         holds: &[CriticalSection],
     ) -> Result<Vec<OperationId>, Conflict> {
-        let mut steps: Vec<(u32, usize, Rank, Place)> = Vec::with_capacity(spans.len());
+        let mut steps: Vec<Placed> = Vec::with_capacity(spans.len());
         let mut times: Vec<Held> = Vec::with_capacity(holds.len() + 1);
         for (number, hold) in holds.iter().enumerate() {
             let held = held(spans, times.last(), hold, holds.get(number + 1));
             times.push(held);
-            steps.push((held.from, number, Rank::Acquire, hold.acquire));
-            steps.extend(hold.release.map(|release| (held.until, number, Rank::Release, release)));
+            steps.push(Placed {
+                instant: held.from,
+                section: number,
+                rank: Rank::Acquire,
+                place: hold.acquire,
+            });
+            steps.extend(hold.release.map(|release| Placed {
+                instant: held.until,
+                section: number,
+                rank: Rank::Release,
+                place: release,
+            }));
         }
         let free_from = times.last().map_or(0, |last| last.until);
         if let Some(acquire) = self.unknown
@@ -48,13 +67,18 @@ impl LockOps {
         {
             let from = free_from.max(spans[acquire].call);
             times.push(Held { from, until: FOREVER });
-            steps.push((from, holds.len(), Rank::Acquire, acquire));
+            steps.push(Placed { instant: from, section: holds.len(), rank: Rank::Acquire, place: acquire });
         }
         for &place in &self.refused_acquires {
             let span = &spans[place];
             let next = times.partition_point(|held| held.until < span.call);
             match times.get(next).filter(|held| held.from < span.ret) {
-                Some(held) => steps.push((held.from.max(span.call), next, Rank::Refused, place)),
+                Some(held) => steps.push(Placed {
+                    instant: held.from.max(span.call),
+                    section: next,
+                    rank: Rank::Refused,
+                    place,
+                }),
                 None => {
                     let before = next.checked_sub(1).and_then(|before| holds.get(before));
                     let after = holds.get(next).copied();
@@ -66,10 +90,11 @@ impl LockOps {
             let call = spans[place].call;
             let next = times.partition_point(|held| held.until < call);
             let is_held = times.get(next).is_some_and(|held| held.from < call);
-            steps.push((call, next, if is_held { Rank::Refused } else { Rank::Before }, place));
+            let rank = if is_held { Rank::Refused } else { Rank::Before };
+            steps.push(Placed { instant: call, section: next, rank, place });
         }
         steps.sort_unstable();
-        Ok(steps.into_iter().map(|(_, _, _, place)| spans[place].id).collect())
+        Ok(steps.into_iter().map(|step| spans[step.place].id).collect())
     }
 }
 

@@ -48,7 +48,7 @@ fn overtaking(items: &[Item]) -> Result<(), Conflict> {
     Ok(())
 }
 
-/// For each dequeue of an empty queue, an instant at which no value was definitely in the queue, in the order of time.
+/// For each dequeue of an empty queue, an instant at which no value was definitely in the queue, in time order.
 fn empties(items: &[Item], nothings: &[EmptyDequeue]) -> Result<Vec<(Instant, Place)>, Conflict> {
     if nothings.is_empty() {
         return Ok(Vec::new());

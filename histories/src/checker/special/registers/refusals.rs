@@ -5,6 +5,14 @@ use crate::checker::span::Span;
 use crate::model::register::RegisterOp;
 use crate::values::Symbol;
 
+/// A refusal, and the position in the order before which it is inserted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Insertion {
+    before: usize,
+    call: u32,
+    refusal: Place,
+}
+
 impl Clusters<'_> {
     /// Searches for one that failed while the register definitely held the expected value.
     pub(super) fn refusals_fit(&self) -> Result<(), Conflict> {
@@ -58,21 +66,22 @@ impl Clusters<'_> {
         let order: Vec<(Place, usize)> =
             order.iter().map(|&place| (place as Place, self.cluster_of(place as Place))).collect();
         let points = self.points(&order);
-        let mut refusals: Vec<(usize, u32, Place)> = Vec::new();
+        let mut refusals: Vec<Insertion> = Vec::new();
         for (place, span, value) in self.refused() {
-            refusals.push((self.place_for(&order, &points, span, value)?, span.call, place));
+            let before = self.place_for(&order, &points, span, value)?;
+            refusals.push(Insertion { before, call: span.call, refusal: place });
         }
         refusals.sort_unstable();
         let mut all = Vec::with_capacity(self.spans.len());
         let number = |place: Place| u32::try_from(place).expect("events are limited to EVENTS_MAX");
         let mut refusals = refusals.into_iter().peekable();
         for (at, (place, _)) in order.into_iter().enumerate() {
-            while let Some((_, _, refusal)) = refusals.next_if(|&(before, ..)| before == at) {
+            while let Some(Insertion { refusal, .. }) = refusals.next_if(|insertion| insertion.before == at) {
                 all.push(number(refusal));
             }
             all.push(number(place));
         }
-        all.extend(refusals.map(|(_, _, refusal)| number(refusal)));
+        all.extend(refusals.map(|insertion| number(insertion.refusal)));
         self.is_in_time(&all).then_some(all)
     }
 
