@@ -1,11 +1,15 @@
-//! The one way in which a test of this workspace may not run: it names what the machine lacks.
+//! What a run of the tests leaves out: long tests and most seeds, unless it is the full suite, and tests that the machine cannot run.
 //!
-//! A plain `cargo test` prints that, and passes. `.ci/run` sets `TRIBUNAL_MAY_SKIP` to the names of what its machine is expected to lack, and
-//! then everything else fails.
+//! A test that cannot run names what the machine lacks. A plain `cargo test` prints that, and passes. `.ci/run` sets
+//! `TRIBUNAL_MAY_SKIP` to the names of what its machine is expected to lack, and then everything else fails.
+
+mod size;
 
 use std::env;
 use std::fmt::Display;
 use std::io::{self, Write};
+
+pub use size::{by_size, is_full_suite, seeds};
 
 /// The variable with the names of what may be missing, separated by spaces. If it is not set, anything may.
 const MAY_SKIP: &str = "TRIBUNAL_MAY_SKIP";

@@ -25,6 +25,11 @@ time-limit = "3s"
 runs = 24
 "#;
 
+/// [`FLAWED`], by default with a quarter of its runs.
+fn flawed() -> String {
+    FLAWED.replace("24", skipped::by_size("6", "24"))
+}
+
 /// What must be the same however the runs were done: all counts but times, and the failing seeds of each signature.
 #[derive(Debug, PartialEq)]
 struct Runs {
@@ -57,7 +62,8 @@ fn a_campaign_of_a_correct_system_is_valid() {
 
 #[test]
 fn a_bug_is_one_signature_with_a_smaller_case_that_fails_again() {
-    let home = Home::with(&[("ci.toml", FLAWED)]);
+    let flawed = flawed();
+    let home = Home::with(&[("ci.toml", &flawed)]);
     let mut command = home.command("campaign ci.toml --seed 1");
     command.env("GITHUB_ACTIONS", "true").env("GITHUB_STEP_SUMMARY", home.path().join("step.md"));
     Ended::of(&mut command).prints(1, &["::error title=pb/"]);
@@ -82,13 +88,14 @@ fn a_bug_is_one_signature_with_a_smaller_case_that_fails_again() {
     fs::rename(home.path().join(smallest), home.path().join("regressions/lost")).unwrap();
     let signature = &failures[0]["signature"];
     let known = format!("[[known]]\nsignature = {signature}\nuntil = \"2999-12-31\"\nissue = \"#12\"\n");
-    home.write("known.toml", &format!("{FLAWED}{known}"));
+    home.write("known.toml", &format!("{flawed}{known}"));
     home.run("campaign known.toml --seed 1").prints(0, &["known until 2999-12-31, #12"]);
-    home.write("regressions.toml", &format!("regressions = \"regressions\"{FLAWED}{known}"));
+    home.write("regressions.toml", &format!("regressions = \"regressions\"{flawed}{known}"));
     home.run("campaign regressions.toml --seed 1").prints(1, &["1 regression", "lost: pb/"]);
 }
 
 #[test]
+#[ignore = "long"]
 fn a_killed_campaign_goes_on_and_counts_every_run_once() {
     let [whole, killed] = [(); 2].map(|()| Home::with(&[("ci.toml", &FLAWED.replace("24", "60"))]));
     let line = "campaign ci.toml --seed 7 --progress plain";
@@ -104,7 +111,7 @@ fn a_killed_campaign_goes_on_and_counts_every_run_once() {
 
 #[test]
 fn shards_come_to_the_same_as_one_machine() {
-    let home = Home::with(&[("ci.toml", FLAWED)]);
+    let home = Home::with(&[("ci.toml", &flawed().replace("4s", skipped::by_size("100ms", "4s")))]);
     home.run("campaign ci.toml --seed 3");
     home.run("campaign plan ci.toml --seed 3 --shards 3 --folder parts");
     home.run("campaign merge parts").prints(2, &["3 unfinished shards"]);

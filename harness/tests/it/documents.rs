@@ -84,6 +84,7 @@ fn simulated_runs_print_the_screens_of_the_documents() {
     let is_simulated = |command: &str| command.starts_with("tribunal run --world sim ");
     examples.retain(|example| is_simulated(&example.command) && !example.screen.trim().is_empty());
     assert!(5 <= examples.len(), "only {} screens were found", examples.len());
+    examples.truncate(skipped::by_size(2, examples.len()));
     for Example { page, command, screen } in examples {
         let Ended { out, .. } = Home::new().run(command.trim_start_matches("tribunal "));
         // Documents break long lines as terminals do.

@@ -44,8 +44,11 @@ fn pack(home: &Home, name: &str) {
 #[test]
 fn a_record_has_the_verdict_of_its_run_in_every_format() {
     let home = Home::new();
-    for system in SystemUnderTest::all() {
-        for workload in Workload::offered_by(&*system) {
+    let systems = SystemUnderTest::all();
+    // By default the systems take turns with the workloads.
+    let step = skipped::by_size(systems.len(), 1);
+    for (index, system) in systems.into_iter().enumerate() {
+        for workload in Workload::offered_by(&*system).skip(index % step).step_by(step) {
             let what = format!("--system {} --workload {}", system.name(), workload.name());
             let Expected { of_run, of_checkers, of_journal } =
                 run(&home, &format!("{what} --nemesis kill --rate 100"));
@@ -61,6 +64,7 @@ fn a_record_has_the_verdict_of_its_run_in_every_format() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_record_of_many_megabytes_has_the_verdict_of_its_run() {
     let home = Home::new();
     let expected = run(&home, "--system paxos --workload log-high --nemesis kill").of_run;

@@ -7,14 +7,20 @@ use rustix::process::{Pid, Signal, kill_process};
 use crate::home::{Ended, Home, contains, items, text};
 
 /// A known bug that about one run in three shows.
-const SERIES: &str = "run --world sim --system pb --workload append --nemesis all --flaw vs-volatile --time-limit 3s --seed 1 --test-count 40 --progress none";
+const SERIES: &str = "run --world sim --system pb --workload append --nemesis all --flaw vs-volatile --time-limit 3s --seed 1 --progress none";
+
+/// The command that makes a series of this many runs.
+fn series(runs: usize) -> String {
+    format!("{SERIES} --test-count {runs}")
+}
 
 #[test]
 fn a_series_names_every_run_that_is_not_valid_and_keeps_some_of_each_kind() {
     let home = Home::new();
-    let summary = home.run(&format!("{SERIES} --json")).prints(1, &[]).json();
+    let runs = skipped::by_size(12, 40);
+    let summary = home.run(&format!("{} --json", series(runs))).prints(1, &[]).json();
     let failure: Vec<_> = items(&summary["not_valid"]).collect();
-    assert!(summary["runs"] == 40 && summary["valid"] == 40 - failure.len(), "{summary}");
+    assert!(summary["runs"] == runs && summary["valid"] == runs - failure.len(), "{summary}");
     assert!(items(&summary["results"]).any(|run| run["verdict"] == "invalid" && run["ops"]["invoked"] != 0));
     let kinds: BTreeSet<&str> = failure.iter().map(|run| text(&run["failure"])).collect();
     for kind in kinds {
@@ -27,7 +33,7 @@ fn a_series_names_every_run_that_is_not_valid_and_keeps_some_of_each_kind() {
         }
     }
 
-    let Ended { out: text, .. } = home.run(SERIES);
+    let Ended { out: text, .. } = home.run(&series(runs));
     let last = text.rsplit("\n\n").find(|part| part.contains("not valid")).expect("there is a summary");
     for run in failure {
         let seed = run["seed"].to_string();
@@ -37,7 +43,7 @@ fn a_series_names_every_run_that_is_not_valid_and_keeps_some_of_each_kind() {
 
 #[test]
 fn fail_fast_ends_a_series_with_its_first_invalid_run() {
-    let summary = Home::new().run(&format!("{SERIES} --json --fail-fast")).prints(1, &[]).json();
+    let summary = Home::new().run(&format!("{} --json --fail-fast", series(40))).prints(1, &[]).json();
     let last = items(&summary["not_valid"]).last().expect("a run was invalid");
     assert!(summary["invalid"] == 1 && summary["runs"] == last["seed"], "{summary}");
 }

@@ -99,7 +99,7 @@ fn a_fault_that_stops_all_replicas_is_judged_by_what_succeeds_after_it() {
 
 #[test]
 fn the_same_seed_gives_the_same_bytes() {
-    for seed in 0..20 {
+    for seed in skipped::seeds(0..20) {
         let case = drawn(seed, None);
         assert_eq!(case, drawn(seed, None));
         let [one, other] = [(); 2].map(|()| hold(&case, Recording::Events));
@@ -151,17 +151,24 @@ fn every_drawn_cluster_can_lose_a_server() {
 
 #[test]
 fn correct_systems_are_never_invalid() {
+    let seeds = skipped::by_size(100..101, 100..130);
     for system in SystemUnderTest::all() {
+        let mut runs_of_system = 0;
+let mut valid_of_system = 0;
         for workload in Workload::WITH_READS.into_iter().chain([Workload::Lock]) {
             let mut valid = 0;
-            for seed in 100..130 {
+            for seed in seeds.clone() {
                 let Results { verdict, cause, reason, .. } = judged(&drawn_of(&system, workload, seed));
                 let is_wrong = verdict == VerdictKind::Invalid || cause == Some(Cause::Harness);
                 assert!(!is_wrong, "{system} {workload} seed {seed}: {reason:?}");
                 valid += usize::from(verdict == VerdictKind::Valid);
             }
-            assert!(20 <= valid, "{system} {workload}: only {valid} of 30 runs are valid");
+            let runs = seeds.clone().count();
+            assert!(runs * 2 / 3 <= valid, "{system} {workload}: only {valid} of {runs} runs are valid");
+            runs_of_system += runs;
+            valid_of_system += valid;
         }
+        assert!(runs_of_system / 2 <= valid_of_system, "{system}: only {valid_of_system} runs are valid");
     }
 }
 
@@ -174,7 +181,7 @@ fn keep_locks(seed: u64, flaw: Option<&str>) -> Results {
 
 #[test]
 fn clients_that_keep_their_locks_exclude_each_other() {
-    for seed in 0..30 {
+    for seed in skipped::seeds(0..30) {
         let results = keep_locks(seed, None);
         assert_ne!(results.verdict, VerdictKind::Invalid, "seed {seed}: {:?}", results.reason);
         assert!(0 < results.ops.ok, "seed {seed}");
@@ -211,7 +218,9 @@ fn changing(nemeses: &str, nodes: u64, seed: u64) -> Case {
 
 #[test]
 fn a_group_whose_members_change_is_valid_and_its_changes_are_verified() {
-    for (nodes, seed) in [3, 5].into_iter().flat_map(|nodes| (0..10).map(move |seed| (nodes, seed))) {
+    for (nodes, seed) in
+        [3, 5].into_iter().flat_map(|nodes| skipped::seeds(0..10).map(move |seed| (nodes, seed)))
+    {
         let trial = hold(&changing("membership", nodes, seed), Recording::Events);
         let results = &trial.judgement.results;
         assert_eq!(results.verdict, VerdictKind::Valid, "seed {seed}: {:?}", results.reason);
@@ -284,13 +293,15 @@ fn one_follower_after_another_is_killed_and_cut_off_and_a_recorded_schedule_repe
 fn groups_change_members_under_all_other_faults_and_impossible_changes_are_skipped() {
     let nemeses = "membership,partition,pause,kill,packet";
     let mut seen = 0;
-    for (nodes, seed) in [3, 5].into_iter().flat_map(|nodes| (0..10).map(move |seed| (nodes, seed))) {
+    for (nodes, seed) in
+        [3, 5].into_iter().flat_map(|nodes| skipped::seeds(0..10).map(move |seed| (nodes, seed)))
+    {
         let results = judged(&changing(nemeses, nodes, seed));
         assert_eq!(results.verdict, VerdictKind::Valid, "{nodes} nodes, seed {seed}: {:?}", results.reason);
         let changes = results.faults.iter().filter(|fault| fault.family == "membership");
         seen += changes.filter(|fault| fault.verified).count();
     }
-    assert!(seen > 20, "{seen}");
+    assert!(seen > skipped::by_size(1, 20), "{seen}");
 }
 
 #[test]
@@ -314,7 +325,8 @@ fn pressed(workload: Workload, flaw: Option<&str>) -> Results {
 
 #[test]
 fn all_five_nodes_catch_up_under_the_low_and_the_high_rate() {
-    for (workload, instances_min) in [(Workload::LogLow, 400), (Workload::LogHigh, 2_520)] {
+    let rates = [(Workload::LogLow, 400), (Workload::LogHigh, 2_520)];
+    for (workload, instances_min) in rates.into_iter().take(skipped::by_size(1, rates.len())) {
         let results = pressed(workload, None);
         assert_ne!(results.verdict, VerdictKind::Invalid, "{:?}", results.reason);
         assert_eq!(results.applied.len(), 5);
@@ -356,7 +368,7 @@ fn files(folder: &Path) -> Vec<(PathBuf, String)> {
 fn a_new_process_in_another_environment_and_under_load_writes_the_same_files() {
     let homes = [Home::new(), Home::new()];
     let environment = [("TZ", "Asia/Tokyo"), ("LANG", "C"), ("PADDING", &"x".repeat(10_000))];
-    for seed in [7, 8] {
+    for seed in skipped::seeds(7..9) {
         // Another size of the environment moves the stack; another process has other hash seeds and addresses.
         let one = files(&run_program(&homes[0], &[], seed));
         let other = under_load(4, || run_program(&homes[1], &environment, seed));
@@ -437,6 +449,7 @@ fn an_invalid_run_replays_byte_for_byte_from_its_folder_in_a_new_process() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_failing_run_is_shrunk_to_at_most_three_faults_and_fails_in_the_same_way() {
     let home = red_run("pb-handler-lock-deadlock");
     home.run("shrink latest").prints(1, &[]);
@@ -450,7 +463,7 @@ fn correct_systems_survive_what_seeds_draw_of_power_disks_clocks_and_resources()
     for system in SystemUnderTest::all() {
         let template = template(test(&system, Workload::Append, 0), "power,disk,clock,resource");
         let template = CaseTemplate { free: Some(Randomized::ALL), ..template };
-        for seed in 0..25 {
+        for seed in skipped::by_size(0..2, 0..25) {
             let run = template.run(seed, &SimRunOptions::recording(Recording::Nothing), &mut NoProgress);
             let Results { verdict, nemesis, reason, .. } = run.expect("it is a case").trial.judgement.results;
             assert_eq!(verdict, VerdictKind::Valid, "{system}, seed {seed}, {nemesis:?}: {reason:?}");

@@ -1,4 +1,4 @@
-//! Runs two tests at a time. Those that this machine cannot run are reported as ignored, with the reason.
+//! Runs several tests at a time. Those that this machine cannot run are reported as ignored, with the reason.
 
 use std::process::{Command, ExitCode};
 use std::sync::{LockResult, Mutex, PoisonError, RwLock};
@@ -15,7 +15,19 @@ use crate::{
 pub(crate) type Test = (&'static str, fn());
 
 /// Each test starts a cluster, and waits for it most of the time.
-const AT_A_TIME: usize = 2;
+const AT_A_TIME: usize = 5;
+
+/// The tests that only the full suite runs, in addition to those on a cluster. Shorter tests cover the same features.
+const LONG: &[&str] = &[
+    "a_campaign_reduces_a_failing_run_of_real_processes",
+    "a_sole_primary_that_serves_after_its_restart_is_found",
+    "a_system_that_never_accepts_a_write_again_is_unavailable",
+    "a_view_service_that_forgets_is_found",
+    "clients_return_to_nodes_that_were_down",
+    "pb12_clients_read_their_own_writes_while_servers_die_and_restart",
+    "the_error_of_the_bank_in_the_tutorial_is_found_and_its_fix_is_valid",
+    "what_fails_on_the_base_branch_too_does_not_count",
+];
 
 /// Tests that kill the program look for processes, mounts and devices that it left behind, so nothing else may run.
 static MACHINE: RwLock<()> = RwLock::new(());
@@ -45,6 +57,8 @@ fn in_turn<Guard>(wait: impl FnOnce() -> LockResult<Guard>) -> Guard {
 
 pub(crate) fn run() -> ExitCode {
     let mut arguments = Arguments::from_args();
+    // Tests that this machine cannot run stay ignored in the full suite.
+    arguments.include_ignored = false;
     arguments.test_threads = Some(AT_A_TIME);
     set_child_subreaper(Some(getpid())).expect("any process may adopt orphans");
     let possible = arguments.list || is_possible();
@@ -66,10 +80,15 @@ pub(crate) fn run() -> ExitCode {
     let (name, test) = runs::UNPRIVILEGED;
     let unprivileged = beside_others(name, test).with_ignored_flag(!possible || !has_other_users);
     let on_cluster = cluster::TESTS.map(|it| {
-        beside_others(it.name, it.test)
-            .with_ignored_flag(!arguments.list && skipped::unless((it.is_possible)(), it.needs, it.name))
+        let is_ignored = !skipped::is_full_suite()
+            || !arguments.list && skipped::unless((it.is_possible)(), it.needs, it.name);
+        beside_others(it.name, it.test).with_ignored_flag(is_ignored)
     });
-    let trials = everywhere.map(|trial| trial.with_ignored_flag(!possible)).chain([unprivileged]);
+    let everywhere = everywhere.map(|trial| {
+        let is_left_out = LONG.contains(&trial.name()) && !skipped::is_full_suite();
+        trial.with_ignored_flag(!possible || is_left_out)
+    });
+    let trials = everywhere.chain([unprivileged]);
     libtest_mimic::run(&arguments, trials.chain(on_cluster).collect()).exit_code()
 }
 

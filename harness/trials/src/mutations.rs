@@ -34,6 +34,7 @@ fn a_correct_store_is_valid_in_every_spelling_and_exercises_everything() {
 }
 
 #[test]
+#[ignore = "long"]
 fn lies_to_client_programs_are_noticed_or_explained() {
     check_misbehaviors(Protocol::Client);
 }

@@ -72,7 +72,8 @@ pub(crate) fn check(
     read: impl Fn(&[u8], usize, &dyn Executor) -> Result<Parsed, HistoryError>,
 ) {
     let mut accepted = 0;
-    for seed in 0..FILES {
+    let files = skipped::by_size(FILES / 10, FILES);
+    for seed in 0..files {
         let mut rng = Rng::with_seed(seed);
         let text = file(&mut rng, syntax);
         let expected = general(&text);
@@ -85,7 +86,7 @@ pub(crate) fn check(
             assert_eq!(found, expected, "seed {seed}, parts of {cut} bytes, {threads:?}\n{text}");
         }
     }
-    assert!((FILES / 4..FILES * 3 / 4).contains(&accepted), "{accepted} of {FILES} files were accepted");
+    assert!((files / 4..files * 3 / 4).contains(&accepted), "{accepted} of {files} files were accepted");
 }
 
 #[derive(Debug)]

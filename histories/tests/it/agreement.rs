@@ -16,7 +16,7 @@ use crate::generate::{Sort, random};
 use crate::oracle;
 use crate::tally::Tally;
 
-/// Histories of each kind in the test suite; the environment variable `HISTORIES_FUZZ` sets another number.
+/// Histories of each kind in the full suite; the environment variable `HISTORIES_FUZZ` sets another number.
 const HISTORIES: u64 = 4_000;
 
 /// The same for re-entrant locks, which take 30 ms each.
@@ -52,7 +52,7 @@ fn the_reader_and_the_judge_agree_with_the_oracle_in_every_form() {
         let initial = Some(Initial { all, ..Initial::default() });
         let promise =
             Promise { subject: Some(Subject::Objects(sort.model())), initial, ..Promise::default() };
-        for seed in 0..WRITTEN_HISTORIES {
+        for seed in skipped::seeds(0..WRITTEN_HISTORIES) {
             let history = random(&mut Rng::with_seed(seed), sort);
             let is_linearizable = oracle::is_linearizable(&history, sort.model(), |_| true);
             let is_vacuous = history.operations().iter().all(|operation| operation.answer().is_none());
@@ -82,7 +82,7 @@ fn agree(sort: Sort) {
     let usual = if sort.model() == ModelName::ReentrantLock { REENTRANT_HISTORIES } else { HISTORIES };
     let asked = std::env::var("HISTORIES_FUZZ").ok().and_then(|text| text.parse().ok());
     let mut tally = Tally::default();
-    for seed in 0..asked.unwrap_or(usual) {
+    for seed in 0..asked.unwrap_or(skipped::by_size(usual / 20, usual)) {
         let history = random(&mut Rng::with_seed(seed), sort);
         match judge(&history, sort) {
             Ok(found) => tally.add(&history, &found),

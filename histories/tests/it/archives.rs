@@ -122,6 +122,7 @@ fn an_archive_past_the_limits_is_refused() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_archive_that_explodes_is_refused() {
     let text = EDN.to_owned() + &"\n".repeat(150 << 20);
     let expected = "it expands to more than 250 times its size, so it is not a history";

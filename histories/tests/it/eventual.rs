@@ -65,7 +65,7 @@ fn shows_changes(history: &History, last: &Operation<'_>) -> bool {
 
 fn for_each(sort: Sort, check: impl Fn(&History, bool, [bool; 2])) {
     let asked = std::env::var("HISTORIES_FUZZ").ok().and_then(|text| text.parse().ok());
-    for seed in 0..asked.unwrap_or(HISTORIES) {
+    for seed in 0..asked.unwrap_or(skipped::by_size(HISTORIES / 10, HISTORIES)) {
         let history = random(&mut Rng::with_seed(seed), sort);
         let Some(expected) = expected(&history, sort) else { continue };
         let is_valid = match Eventual.check(&history, &Limits::default()).verdict {

@@ -96,7 +96,8 @@ fn agrees(history: &History, model: ModelName) -> Result<bool, String> {
 #[test]
 fn a_model_of_the_caller_agrees_with_the_oracle() {
     let mut valid = 0;
-    for seed in 0..4_800 {
+    let histories = skipped::by_size(240, 4_800);
+    for seed in 0..histories {
         // A drain does not take effect at one instant.
         let sorts: Vec<Sort> =
             Sort::ALL.into_iter().filter(|sort| sort.model() != ModelName::Queue).collect();
@@ -110,12 +111,15 @@ fn a_model_of_the_caller_agrees_with_the_oracle() {
                     "{sort:?} seed {seed}\n{}",
                     show(&history)
                 );
-                valid += u32::from(is_linearizable);
+                valid += u64::from(is_linearizable);
             }
             Err(problem) => panic!("{sort:?} seed {seed}: {problem}\n{}", show(&history)),
         }
     }
-    assert!((1_600..3_200).contains(&valid), "{valid} of 4800 histories are linearizable");
+    assert!(
+        (histories / 3..histories * 2 / 3).contains(&valid),
+        "{valid} of {histories} histories are linearizable"
+    );
 }
 
 #[test]

@@ -109,7 +109,7 @@ fn expected(history: &History, sort: Sort) -> &'static str {
 
 fn seeds() -> std::ops::Range<u64> {
     let asked = std::env::var("HISTORIES_FUZZ").ok().and_then(|text| text.parse().ok());
-    0..asked.unwrap_or(HISTORIES)
+    0..asked.unwrap_or(skipped::by_size(HISTORIES / 20, HISTORIES))
 }
 
 /// Kinds of which each call has a value that the answer repeats.

@@ -1,4 +1,4 @@
-//! Runs each test in an outer process of its own; as root, runs all of them a second time as a user without privileges.
+//! Runs each test in an outer process of its own; as root, the full suite runs all of them a second time without privileges.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -36,14 +36,18 @@ impl User {
 
 pub(crate) fn run() -> ExitCode {
     let mut arguments = Arguments::from_args();
+    // Tests that this machine cannot run stay ignored in the full suite.
+    arguments.include_ignored = false;
     // Tests measure times, and would disturb each other.
     arguments.test_threads = Some(1);
     set_child_subreaper(true).expect("any process may adopt orphans");
     let mut trials = trials(User::Caller);
-    if geteuid().is_root() {
-        trials.extend(self::trials(User::Unprivileged));
-    } else {
-        skipped::because("root", "the lab's tests run only as this user");
+    if skipped::is_full_suite() {
+        if geteuid().is_root() {
+            trials.extend(self::trials(User::Unprivileged));
+        } else {
+            skipped::because("root", "the lab's tests run only as this user");
+        }
     }
     libtest_mimic::run(&arguments, trials).exit_code()
 }

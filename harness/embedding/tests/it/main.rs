@@ -68,8 +68,12 @@ impl<const MISTAKE: u8> Protocol for OneLeader<MISTAKE> {
 
 #[test]
 fn a_correct_protocol_passes() {
-    Trial { runs: 100, nemesis: "all,power,clock,resource,flipped-bits", ..Trial::DEFAULT }
-        .check::<OneLeader<NONE>>();
+    Trial {
+        runs: skipped::by_size(10, 100),
+        nemesis: "all,power,clock,resource,flipped-bits",
+        ..Trial::DEFAULT
+    }
+    .check::<OneLeader<NONE>>();
 }
 
 #[test]
@@ -97,6 +101,7 @@ fn a_node_that_trusts_the_time_of_day_contradicts_itself_only_when_clocks_move()
 }
 
 #[test]
+#[ignore = "long"]
 fn a_node_that_lets_no_time_pass_is_ended_with_the_reason() {
     let trial = Trial { nemesis: "none", nodes: Some(1), runs: 1, ..Trial::DEFAULT };
     let panicked = catch_unwind(|| trial.check::<OneLeader<RESTLESS>>()).expect_err("it never rests");

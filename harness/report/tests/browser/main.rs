@@ -73,7 +73,8 @@ seen.campaigns = text("campaigns");
 "#;
 
 fn main() -> ExitCode {
-    let arguments = Arguments::from_args();
+    // Tests that this machine cannot run stay ignored in the full suite.
+    let arguments = Arguments { include_ignored: false, ..Arguments::from_args() };
     let browser = Browser::find();
     let is_ignored = skipped::unless(browser.is_some(), "chromium", "the tests of pages in a browser");
     // All pages are opened at once, unless the tests are only listed.

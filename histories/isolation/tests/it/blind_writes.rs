@@ -67,6 +67,7 @@ fn one_write_skew_among_them_is_found_and_keeps_snapshots() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_long_history_that_ends_with_a_read_of_every_old_key_is_decided() {
     let mut values = vec![None; 12_000];
     let mut text = events(1, 10 * TXNS, &mut values);

@@ -54,7 +54,8 @@ fn any_order(txns: &mut Vec<TxnId>, from: usize, test: &mut impl FnMut(&[TxnId])
 
 #[test]
 fn every_level_that_is_kept_has_a_certificate_and_no_other_has_one() {
-    let count: u64 = std::env::var("HISTORIES").map_or(1_500, |count| count.parse().expect("a number"));
+    let count: u64 = std::env::var("HISTORIES")
+        .map_or(skipped::by_size(150, 1_500), |count| count.parse().expect("a number"));
     let mut refused = 0;
     for seed in 0..count {
         let rng = || Rng::with_seed(seed);

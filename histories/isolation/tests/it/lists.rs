@@ -85,7 +85,8 @@ fn beginning(list: &[u32], number: u32, rng: &mut Rng) -> Vec<u32> {
 
 #[test]
 fn every_level_is_decided_as_by_trying_every_schedule() {
-    let count: u64 = std::env::var("HISTORIES").map_or(20_000, |count| count.parse().expect("a number"));
+    let count: u64 = std::env::var("HISTORIES")
+        .map_or(skipped::by_size(2_000, 20_000), |count| count.parse().expect("a number"));
     let mut kept = [0_u64; Level::ALL.len()];
     for seed in 0..count {
         let txns = random(&mut Rng::with_seed(seed));

@@ -84,7 +84,8 @@ fn usually_one_of<'a, T>(values: &'a [T], rng: &mut fastrand::Rng) -> Option<&'a
 
 #[test]
 fn the_strong_levels_are_decided_as_by_trying_every_schedule() {
-    let count: u64 = std::env::var("HISTORIES").map_or(20_000, |count| count.parse().expect("a number"));
+    let count: u64 = std::env::var("HISTORIES")
+        .map_or(skipped::by_size(2_000, 20_000), |count| count.parse().expect("a number"));
     let mut kept = [0_u64; Level::ALL.len()];
     for seed in 0..count {
         let txns = random(&mut Rng::with_seed(seed));
@@ -125,7 +126,8 @@ fn the_strong_levels_are_decided_as_by_trying_every_schedule() {
 
 #[test]
 fn the_weak_levels_are_decided_by_their_axioms() {
-    let count: u64 = std::env::var("HISTORIES").map_or(20_000, |count| count.parse().expect("a number"));
+    let count: u64 = std::env::var("HISTORIES")
+        .map_or(skipped::by_size(2_000, 20_000), |count| count.parse().expect("a number"));
     for seed in 0..count {
         let txns = random(&mut Rng::with_seed(seed));
         for (clock, level, sees) in [

@@ -1,7 +1,8 @@
 //! Tests with real programs that run by a clock of their own.
 //!
 //! This binary has several roles, which its first argument selects: the test runner, the keeper of the programs under test, and one of
-//! these programs. As root all tests run a second time as a user without privileges. Tests whose compiler is missing are ignored.
+//! these programs. As root, the full suite runs all tests a second time as a user without privileges. Tests whose compiler is missing
+//! are ignored.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #![expect(clippy::disallowed_methods, reason = "tests of clocks read clocks, and wait for real processes")]
 #![expect(clippy::unwrap_used, reason = "a test that cannot continue has failed")]
@@ -41,7 +42,11 @@ fn main() -> ExitCode {
     match args.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         [KEEPER, clock, program, ref args @ ..] => keep(clock, Command::new(program).args(args)),
         [READER] => reader::run(),
-        _ => libtest_mimic::run(&Arguments::from_args(), trials()).exit_code(),
+        _ => {
+            // Tests that this machine cannot run stay ignored in the full suite.
+            let arguments = Arguments { include_ignored: false, ..Arguments::from_args() };
+            libtest_mimic::run(&arguments, trials()).exit_code()
+        }
     }
 }
 

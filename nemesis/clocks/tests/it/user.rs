@@ -22,8 +22,11 @@ pub(crate) enum User {
 }
 
 impl User {
-    /// Only root can become somebody else.
+    /// Only root can become somebody else, and only the full suite does.
     pub(crate) fn all() -> Vec<Self> {
+        if !skipped::is_full_suite() {
+            return vec![Self::Caller];
+        }
         if geteuid().is_root() {
             return vec![Self::Caller, Self::Unprivileged];
         }

@@ -87,6 +87,8 @@ fn main() -> ExitCode {
         })
     };
     let mut arguments = Arguments::from_args();
+    // Tests that this machine cannot run stay ignored in the full suite.
+    arguments.include_ignored = false;
     arguments.test_threads.get_or_insert(1);
     let conclusion = libtest_mimic::run(&arguments, tests.iter().map(trial).collect());
     let others = if arguments.list { Ok(true) } else { as_nobody() };

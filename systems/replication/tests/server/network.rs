@@ -40,6 +40,7 @@ fn messages_flow_within_a_second_after_a_cut_that_ended_connections() {
 }
 
 #[test]
+#[ignore = "long"]
 fn messages_flow_within_a_second_after_a_cut_with_long_tcp_retransmission_times() {
     cut_and_heal(450);
 }
@@ -90,6 +91,7 @@ fn cut_and_heal(ticks: u64) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_node_that_reads_nothing_does_not_delay_the_others() {
     with_stopped(2, async |mut cluster| {
         // It accepts connections, but reads nothing.
@@ -110,6 +112,7 @@ fn a_node_that_reads_nothing_does_not_delay_the_others() {
 }
 
 #[test]
+#[ignore = "long"]
 fn long_messages_do_not_delay_pings() {
     with_running(2, async |cluster| {
         let mut client = cluster.client(1);

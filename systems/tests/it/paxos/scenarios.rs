@@ -179,6 +179,7 @@ fn dslabs_17_and_18_no_client_waits_two_seconds_under_partitions_that_change_eve
 }
 
 #[test]
+#[ignore = "long"]
 fn dslabs_19_new_clients_are_served_after_partitions_of_all_lengths() {
     let (mut world, clients) = five_nodes_and(3);
     for _ in 0..5 {

@@ -1,0 +1,28 @@
+//! The two sizes of the test suite.
+//!
+//! `cargo test` tries every feature, with few seeds. `cargo test -- --include-ignored` is the full suite: it adds the long tests, and runs
+//! every sweep at its full size.
+
+use std::env;
+use std::ops::Range;
+
+/// By default a sweep runs one of this many seeds.
+const SEED_DIVISOR: u64 = 10;
+
+/// Whether this process runs the full suite.
+#[must_use]
+pub fn is_full_suite() -> bool {
+    env::args_os().any(|argument| argument == "--include-ignored" || argument == "--ignored")
+}
+
+/// `full` in the full suite, and otherwise `small`.
+pub fn by_size<T>(small: T, full: T) -> T {
+    if is_full_suite() { full } else { small }
+}
+
+/// `all` in the full suite, and otherwise its first tenth, rounded up.
+#[must_use]
+pub fn seeds(all: Range<u64>) -> Range<u64> {
+    let count = (all.end - all.start).div_ceil(SEED_DIVISOR);
+    by_size(all.start..all.start + count, all)
+}
