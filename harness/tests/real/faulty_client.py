@@ -27,5 +27,5 @@ for line in sys.stdin:
     if f == "release": mine.pop(key, None)
     answer = ask(f=f, key=key, value=value)
     if f == "acquire" and "ok" in answer: mine[key] = answer["ok"]
-    if habit == "chatty" and 50 < question["id"] and random.random() < 0.05: print("reconnecting", flush=True)
+    if habit == "chatty" and 20 < question["id"] and random.random() < 0.2: print("reconnecting", flush=True)
     print(json.dumps(answer), flush=True)
