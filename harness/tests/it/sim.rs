@@ -154,7 +154,7 @@ fn correct_systems_are_never_invalid() {
     let seeds = skipped::by_size(100..101, 100..130);
     for system in SystemUnderTest::all() {
         let mut runs_of_system = 0;
-let mut valid_of_system = 0;
+        let mut valid_of_system = 0;
         for workload in Workload::WITH_READS.into_iter().chain([Workload::Lock]) {
             let mut valid = 0;
             for seed in seeds.clone() {

@@ -123,8 +123,8 @@ fn random(rng: &mut Rng, model: ModelName) -> History {
 fn agree(model: ModelName) {
     let asked = std::env::var("HISTORIES_FUZZ").ok().and_then(|text| text.parse().ok());
     let mut valid = 0;
-let mut invalid = 0;
-let mut unknown = 0;
+    let mut invalid = 0;
+    let mut unknown = 0;
     for seed in 0..asked.unwrap_or(skipped::by_size(HISTORIES / 10, HISTORIES)) {
         let history = random(&mut Rng::with_seed(seed), model);
         let expected = is_sequential(&history, model);
