@@ -1,6 +1,9 @@
 //! Worker processes, each with one job at a time. One is started only when there is a job for it.
 //!
 //! The pool knows nothing about campaigns: a [`Scheduler`] chooses the jobs and receives their results.
+//!
+//! Workers are processes, not threads. A run that crashes or exhausts memory ends only its worker, and its seed is known. Also, a real run
+//! can enter the lab only from a single-threaded process.
 
 use std::num::NonZero;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,4 +1,7 @@
 //! The runs of `tribunal run`: one cell, one seed after another.
+//!
+//! A series uses the same workers as a campaign. Its seeds are consecutive and it names every failing one, because scripts rely on both.
+//! Its real runs go one at a time, and each prints its verdict.
 
 mod sweep;
 

@@ -1,4 +1,7 @@
 //! The result of a campaign: the verdict, every signature, and how to run it again. Screens and reports show this and nothing else.
+//!
+//! Final reports come from the merged summary, not from progress events, because no process sees the events of other machines. The run with
+//! the lowest seed represents each signature, so shards can be merged in any order.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;

@@ -1,4 +1,6 @@
 //! Judges the event logs of a finished run by the alarms and invariants of the manifest, and by the program's assertions.
+//!
+//! A violation of an invariant is always a pair of reports whose order is known or irrelevant, so a lost or late line cannot cause one.
 
 mod assertions;
 mod data_loss;

@@ -3,6 +3,9 @@
 //! On each node a [`relay`] runs such a program and carries its messages to the other nodes, over connections that the nemesis can cut.
 //! The [`router`] does the same for the clients and for the [`services`] that Maelstrom offers to programs. [`translation`] says how the
 //! operations of a workload are called in messages.
+//!
+//! Programs rely on behaviour that Maelstrom's protocol does not specify, so we keep it: nodes are numbered from `n0`, a client stays with
+//! its node, and partitions spare the clients.
 #![cfg_attr(
     feature = "maelstrom",
     expect(

@@ -1,6 +1,6 @@
 //! Unordered queues.
 //!
-//! Once it is known at which instants the queue was found empty, [`arrangement`] decides whether an order explains all answers. [`vacancy`]
+//! Once it is known at which instants the queue was found empty, [`arrangement`] decides whether an order explains all answers. [`empty_instants`]
 //! chooses the last possible instants. If no value was enqueued twice, any possible instants will do. With repeated values the choice can
 //! matter; then [`search`] tries others. histories/docs/checker-proofs.md proves all this.
 
