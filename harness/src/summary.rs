@@ -89,7 +89,10 @@ fn system(test: &Test) -> String {
 
 /// Says with which workload the injected bug shows, if that is another one.
 fn hidden_flaw(test: &Test, results: &Results) -> Option<String> {
-    let name = test.flaw.as_ref().filter(|_| results.verdict == VerdictKind::Valid)?;
+    if results.verdict != VerdictKind::Valid {
+        return None;
+    }
+    let name = test.flaw.as_ref()?;
     let trial = test.system.flaws().into_iter().find(|flaw| flaw.name == name)?.settings?;
     let workload = trial.workload;
     if workload == test.workload.name() {

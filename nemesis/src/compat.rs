@@ -2,6 +2,10 @@
 
 /// Re-exported by `nemesis`.
 pub(crate) mod in_root {
+    #[doc(hidden)]
+    #[deprecated(note = "it has no effect")]
+    pub use super::Overlap;
+
     /// The former name of [`crate::TomlError`].
     #[doc(hidden)]
     #[deprecated(note = "use `nemesis::TomlError`")]
@@ -82,6 +86,10 @@ pub(crate) mod in_lab {
 /// Re-exported by `nemesis::profile`.
 pub(crate) mod in_profile {
     #[doc(hidden)]
+    #[deprecated(note = "it has no effect")]
+    pub use super::Overlap;
+
+    #[doc(hidden)]
     #[deprecated(note = "use `nemesis::profile::Cadence`")]
     pub use crate::profile::Cadence as Rhythm;
 }
@@ -91,4 +99,32 @@ pub(crate) mod in_trigger {
     #[doc(hidden)]
     #[deprecated(note = "use `nemesis::trigger::Visibility`")]
     pub use crate::trigger::Visibility as Sight;
+}
+
+/// How often faults overlap. It has no effect: the nemesis of a real run [measures](crate::reactive) how long the system needs to recover.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Overlap {
+    /// By chance and on purpose.
+    Usual,
+    /// Seldom: the system needs seconds to recover from a fault, and would hardly answer if they overlapped.
+    Rare,
+}
+
+impl crate::Profile {
+    /// The same profile with another overlap.
+    #[doc(hidden)]
+    #[deprecated(note = "it has no effect")]
+    #[must_use]
+    pub fn with_overlap(mut self, overlap: Overlap) -> Self {
+        self.overlap = overlap;
+        self
+    }
+
+    /// The overlap that was set.
+    #[doc(hidden)]
+    #[deprecated(note = "it has no effect")]
+    #[must_use]
+    pub fn overlap(&self) -> Overlap {
+        self.overlap
+    }
 }

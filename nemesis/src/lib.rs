@@ -47,8 +47,8 @@ pub use grudge::Grudge;
 pub use limit::{Limit, Limits};
 pub use link::Link;
 pub use profile::{
-    COMMON_NODE, KILL_ONE, LATE_VOTES, Nemesis, Overlap, PAUSE_CLIENTS, PAUSE_ONE, Profile, ROUND, SPLITS,
-    STOP, Selection, TURNS, catalogue,
+    COMMON_NODE, KILL_ONE, LATE_VOTES, Nemesis, PAUSE_CLIENTS, PAUSE_ONE, Profile, ROUND, SPLITS, STOP,
+    Selection, TURNS, catalogue,
 };
 pub use reactive::Reactive;
 pub use renaming::Renaming;

@@ -28,16 +28,8 @@ pub struct Profile {
     time_limit: Duration,
     detector: Duration,
     sight: Visibility,
-    overlap: Overlap,
-}
-
-/// How often faults overlap. It has no effect: the nemesis of a real run [measures](crate::reactive) how long the system needs to recover.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Overlap {
-    /// By chance and on purpose.
-    Usual,
-    /// Seldom: the system needs seconds to recover from a fault, and would hardly answer if they overlapped.
-    Rare,
+    /// Only for the deprecated accessors in `compat`.
+    pub(crate) overlap: Overlap,
 }
 
 /// Why the settings of a profile are refused.
@@ -80,18 +72,6 @@ impl Profile {
         Ok(Self { nemeses, interval, time_limit, detector, sight: visibility, overlap: Overlap::Usual })
     }
 
-    /// The same profile with another overlap.
-    #[must_use]
-    pub fn with_overlap(self, overlap: Overlap) -> Self {
-        Self { overlap, ..self }
-    }
-
-    /// How often faults overlap.
-    #[must_use]
-    pub fn overlap(&self) -> Overlap {
-        self.overlap
-    }
-
     /// The nemeses.
     #[must_use]
     pub fn nemeses(&self) -> &Selection {
@@ -121,6 +101,11 @@ impl Profile {
     pub fn detector(&self) -> Duration {
         self.detector
     }
+}
+
+/// The time without faults at the beginning and the end of a run: a second, or a fifth of the run if that is less.
+pub(crate) fn quiet_period(time_limit: Duration) -> Duration {
+    Duration::from_secs(1).min(time_limit / 5)
 }
 
 fn within(what: &'static str, is: Duration, min: Duration) -> Result<(), ProfileError> {

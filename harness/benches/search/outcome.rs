@@ -35,7 +35,11 @@ impl Outcome {
             .flat_map(|node| fs::read_to_string(node.path().join("events.jsonl")));
         let primaries: usize = logs.map(|log| log.matches("\"became-primary\"").count()).sum();
         Ok(Self {
-            found_s: times.min_by(f64::total_cmp).filter(|_| results.verdict == VerdictKind::Invalid),
+            found_s: if results.verdict == VerdictKind::Invalid {
+                times.min_by(f64::total_cmp)
+            } else {
+                None
+            },
             reason: results.reason.clone(),
             minutes: load_s / 60.0,
             faults: results.faults.iter().filter(|fault| fault.skipped.is_none() && !fault.is_final()).count()

@@ -62,6 +62,10 @@ impl Disk {
     }
 
     pub(crate) fn sync(&mut self) -> io::Result<()> {
-        if std::mem::replace(&mut self.is_synced, true) { Ok(()) } else { self.file.sync_data() }
+        if self.is_synced {
+            return Ok(());
+        }
+        self.is_synced = true;
+        self.file.sync_data()
     }
 }

@@ -141,11 +141,13 @@ impl Node {
     }
 
     fn apply(&mut self) {
-        while let Some(entry) = self.log.get(self.applied).filter(|_| self.applied < self.committed) {
+        while self.applied < self.committed
+            && let Some(entry) = self.log.get(self.applied)
+        {
             let answer = entry.request.as_ref().map(|request| self.store.apply(request));
             let index = self.applied;
             for ((_, term), client) in self.writers.extract_if((index, 0)..=(index, u64::MAX), |_, _| true) {
-                let answer = answer.clone().filter(|_| term == entry.term);
+                let answer = if term == entry.term { answer.clone() } else { None };
                 self.output.replies.push((client, answer.map_or(Reply::NotLeader(None), Reply::Done)));
             }
             self.applied += 1;

@@ -28,6 +28,13 @@ pub(crate) struct FlawStats {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Runs(Vec<u64>);
 
+/// How many flaws were searched for, and how many of them were caught.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct FlawCount {
+    pub(crate) all: usize,
+    pub(crate) caught: usize,
+}
+
 impl FlawStats {
     /// The bugs that `plan` searches for, in its order, with the `findings` so far. These are numbered like the searches of the plan.
     pub(crate) fn all(plan: &Plan, findings: &BTreeMap<usize, Finding>) -> Vec<Self> {
@@ -46,9 +53,9 @@ impl FlawStats {
     }
 
     /// Number of different ones among `bugs`, and how many of these were caught.
-    pub(crate) fn count<'a>(bugs: impl IntoIterator<Item = &'a Self>) -> (usize, usize) {
+    pub(crate) fn count<'a>(bugs: impl IntoIterator<Item = &'a Self>) -> FlawCount {
         let different: Vec<&Self> = bugs.into_iter().filter(|bug| bug.counted_as.is_none()).collect();
-        (different.len(), different.iter().filter(|bug| bug.is_caught()).count())
+        FlawCount { all: different.len(), caught: different.iter().filter(|bug| bug.is_caught()).count() }
     }
 
     fn add(&mut self, finding: &Finding) {

@@ -39,6 +39,7 @@ struct Entry {
 /// When a file cannot be read or written.
 pub fn add(parent: &Path, folder: &CampaignFolder, summary: &Summary) -> io::Result<()> {
     let Summary { total, bugs, failures, .. } = summary;
+    let flaws = FlawStats::count(bugs);
     let entry = Entry {
         folder: folder.path().file_name().unwrap_or_default().into(),
         commit: summary.plan.commit_under_test(),
@@ -47,7 +48,7 @@ pub fn add(parent: &Path, folder: &CampaignFolder, summary: &Summary) -> io::Res
         cpu_s: total.cells.iter().map(|counts| counts.cpu_s).sum(),
         seconds: total.seconds,
         failures: failures.iter().map(|failure| (failure.signature.to_string(), failure.runs)).collect(),
-        canaries: FlawStats::count(bugs),
+        canaries: (flaws.all, flaws.caught),
         runs_until_found: bugs.iter().filter_map(|bug| bug.found.median()).sum(),
     };
     append(parent, &entry)

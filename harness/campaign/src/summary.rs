@@ -229,7 +229,7 @@ impl Summary {
         if self.total.cells.is_empty() {
             return format!(
                 "{} in {seconds:.0} s",
-                counted(FlawStats::count(&self.bugs).0 as u64, "known bug")
+                counted(FlawStats::count(&self.bugs).all as u64, "known bug")
             );
         }
         let (rate, runs) = (runs as f64 / seconds.max(1e-9), counted(runs, "run"));

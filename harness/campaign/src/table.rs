@@ -44,8 +44,8 @@ impl Table {
         let table = |system: String| {
             let mut bugs: Vec<&FlawStats> = bugs.iter().filter(|bug| bug.system == system).collect();
             bugs.sort_by_key(|bug| bug.ease());
-            let (all, caught) = FlawStats::count(bugs.iter().copied());
-            let name = format!("{system}: {caught} of {all} known bugs caught");
+            let count = FlawStats::count(bugs.iter().copied());
+            let name = format!("{system}: {} of {} known bugs caught", count.caught, count.all);
             let head = [&name, "found", "runs", "seen by clients", "runs"].map(str::to_owned).to_vec();
             Self(once(head).chain(bugs.into_iter().map(row)).collect())
         };

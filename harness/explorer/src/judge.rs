@@ -106,7 +106,8 @@ impl<S: Explored> Judge<S> {
 
     /// What is wrong after `oracle` and `story`, if they were not judged before.
     pub(crate) fn judge(&mut self, oracle: OracleId, story: HistoryId) -> Vec<String> {
-        if !self.judged.insert((oracle, story)) {
+        let is_new = self.judged.insert((oracle, story));
+        if !is_new {
             return Vec::new();
         }
         let story = self.stories.get(story.0);

@@ -143,7 +143,9 @@ impl<S: Explored> Search<S> {
     /// Finds all states that can follow `cluster`.
     fn expand(&mut self, cluster: &Cluster) {
         let urgent = cluster.packets.iter().find(|packet| self.states.is_urgent(**packet));
-        if let Some(&urgent) = urgent.filter(|_| self.bounds.hurries_clients()) {
+        if self.bounds.hurries_clients()
+            && let Some(&urgent) = urgent
+        {
             return self.deliver(cluster, urgent);
         }
         for equal in cluster.packets.chunk_by(PartialEq::eq) {
@@ -154,9 +156,12 @@ impl<S: Explored> Search<S> {
         for (place, &actor) in cluster.actors.iter().enumerate() {
             // Clients that append are alike, so they begin in the order of their names.
             let is_later = Some(actor) != waiting && self.states.is_planned_append(actor);
+            if is_later {
+                continue;
+            }
             let may_wait = self.deaf.is_none_or(|deaf| deaf == place);
             let spent = if may_wait { spent } else { Spent { timeouts: self.bounds.timeouts, ..spent } };
-            for cause in self.local_stimuli(actor, spent).filter(|_| !is_later) {
+            for cause in self.local_stimuli(actor, spent) {
                 for step in self.states.steps(actor, cause) {
                     self.reach(cluster, Delivery { actor, cause, step, again: false }, None);
                 }
@@ -226,12 +231,14 @@ impl<S: Explored> Search<S> {
             return;
         }
         let copies = cluster.copies + u32::from(passage.again);
-        let sent = step.sent.iter().copied().chain(arrived.filter(|_| passage.again).map(PacketId::late));
+        let duplicate = if passage.again { arrived.map(PacketId::late) } else { None };
+        let sent = step.sent.iter().copied().chain(duplicate);
         let sum = cluster.sum.wrapping_sub(arrived.map_or(0, |packet| states.packet_hash(packet)));
         let sum = sent.clone().fold(sum, |sum, packet| sum.wrapping_add(states.packet_hash(packet)));
         let sum = sum.wrapping_sub(states.actor_hash(former)).wrapping_add(states.actor_hash(step.actor));
         let hash = sum.wrapping_add(judge.hash(oracle, story)).wrapping_add(u64::from(copies));
-        if !self.known.insert(hash) {
+        let is_new = self.known.insert(hash);
+        if !is_new {
             return;
         }
         let (actors, packets) = (actors.collect(), packets_after(&cluster.packets, arrived, sent));
@@ -248,7 +255,10 @@ impl<S: Explored> Search<S> {
             Actor::Host(host) if host.leads() => Some(host.node),
             Actor::Host(_) | Actor::Caller(_) => None,
         };
-        let stopped = leads(before).filter(|_| self.deaf.is_some() && leads(after).is_none())?;
+        if self.deaf.is_none() || leads(after).is_some() {
+            return None;
+        }
+        let stopped = leads(before)?;
         Some(format!("{stopped} no longer leads, although only one node does not hear it"))
     }
 

@@ -4,6 +4,7 @@
 //! clusters in which it is in that state, and a state of the cluster is a few numbers.
 
 use std::any::Any;
+use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use hashbrown::HashMap;
@@ -91,7 +92,7 @@ pub(crate) struct StateTable<S: Explored> {
     receivers: Vec<u8>,
     seen: Interner<Vec<Observation<S>>>,
     steps: Vec<Step>,
-    caused: HashMap<(ActorId, Stimulus<PacketId>), (u32, u32), FxBuildHasher>,
+    caused: HashMap<(ActorId, Stimulus<PacketId>), Range<u32>, FxBuildHasher>,
 }
 
 impl<S: Explored> StateTable<S> {
@@ -170,14 +171,14 @@ impl<S: Explored> StateTable<S> {
         actor: ActorId,
         cause: Stimulus<PacketId>,
     ) -> impl Iterator<Item = StepId> + use<S> {
-        let (from, to) = match self.caused.get(&(actor, cause)) {
-            Some(&range) => range,
+        let range = match self.caused.get(&(actor, cause)) {
+            Some(range) => range.clone(),
             None => self.find(actor, cause),
         };
-        (from..to).map(StepId)
+        range.map(StepId)
     }
 
-    fn find(&mut self, id: ActorId, cause: Stimulus<PacketId>) -> (u32, u32) {
+    fn find(&mut self, id: ActorId, cause: Stimulus<PacketId>) -> Range<u32> {
         let from = self.steps.len() as u32;
         let text = cause.map(|packet| self.packet(packet).clone());
         match self.actor(id).clone() {
@@ -192,8 +193,8 @@ impl<S: Explored> StateTable<S> {
                 self.intern_step(Actor::Caller(caller), reaction);
             }
         }
-        let range = (from, self.steps.len() as u32);
-        self.caused.insert((id, cause), range);
+        let range = from..self.steps.len() as u32;
+        self.caused.insert((id, cause), range.clone());
         range
     }
 

@@ -237,9 +237,11 @@ impl ExternalClient {
 
     /// How long a transaction is to stay open by itself.
     fn waits_in(&self, invocation: &Invocation) -> Duration {
-        let accesses = invocation.value.as_array().filter(|_| self.all.config.object == Object::Database);
-        let wait = |access: &serde_json::Value| access[1].as_u64().filter(|_| access[0] == "wait");
-        Duration::from_millis(accesses.into_iter().flatten().filter_map(wait).sum())
+        if self.all.config.object != Object::Database {
+            return Duration::ZERO;
+        }
+        let waits = invocation.value.as_array().into_iter().flatten().filter(|access| access[0] == "wait");
+        Duration::from_millis(waits.filter_map(|wait| wait[1].as_u64()).sum())
     }
 
     /// The next line of `program`, or none after the time-out. Time in which the program was stopped does not count.

@@ -175,7 +175,10 @@ pub fn stdout_of_while(
     let mut child = shell(command, folder).stdin(given).stdout(output).spawn().map_err(failed)?;
     let give_up = Instant::now() + JUDGE_TIME_MAX;
     let status = loop {
-        if let Some(status) = child.try_wait().map_err(failed)?.filter(|_| !has_too_much(&printed)) {
+        let exit = child.try_wait().map_err(failed)?;
+        if let Some(status) = exit
+            && !has_too_much(&printed)
+        {
             break status;
         }
         if give_up < Instant::now() || has_too_much(&printed) {

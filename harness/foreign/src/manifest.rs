@@ -340,7 +340,7 @@ fn explain(file: &str, text: &str, error: &toml::de::Error) -> ManifestError {
     } else {
         problem.message
     };
-    let line = problem.line.filter(|_| !output.starts_with("missing field"));
+    let line = if output.starts_with("missing field") { None } else { problem.line };
     ManifestError { file: file.to_owned(), line, message }
 }
 

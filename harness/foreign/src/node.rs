@@ -110,14 +110,15 @@ pub fn run(manifest: &Path, node: NodeId, place: &NodeConfig) -> io::Result<u8> 
     });
     // The first node sets the cluster up.
     let is_first = place.addresses.0.keys().next() == Some(&node);
-    let setup = manifest.setup.as_ref().filter(|_| is_first && !home.join(SETUP_DONE).exists());
+    let needs_setup = is_first && !home.join(SETUP_DONE).exists();
+    let setup = if needs_setup { manifest.setup.as_ref() } else { None };
     let watch = Watch {
         #[cfg(feature = "maelstrom")]
         relay: relay.transpose()?,
         setup: probe(setup, "setup.log", Pace { every: SETUP_INTERVAL, limit: manifest.starts_within.0 }),
         ready: probe(manifest.ready.as_ref(), "ready.log", READY),
         primary: probe(manifest.primary_command(), "primary.log", PRIMARY),
-        version: probe(manifest.version.as_ref().filter(|_| is_first), VERSION, READY),
+        version: probe(if is_first { manifest.version.as_ref() } else { None }, VERSION, READY),
         queries: queries.collect::<io::Result<_>>()?,
         records: &records,
         output,

@@ -86,7 +86,7 @@ fn of_node(node: NodeId, addresses: &Addresses) -> BTreeMap<String, String> {
 
 /// The word in braces, unless it belongs to the shell.
 fn name_in<'a>(braced: &Captures<'a>) -> Option<&'a str> {
-    braced.get(2).filter(|_| braced[1].is_empty()).map(|word| word.as_str())
+    if braced[1].is_empty() { braced.get(2).map(|word| word.as_str()) } else { None }
 }
 
 #[cfg(test)]

@@ -161,7 +161,8 @@ impl<V: Copy + Ord + Display> AppliedLog<V> {
         let Some(first) = self.first(applied) else { return true };
         let other_value = matches!((first.value, value), (Some(first), Some(value)) if first != value);
         let agrees = first.state == state && !other_value;
-        if !agrees && !std::mem::replace(&mut self.progress(by).has_diverged, true) {
+        if !agrees && !self.progress(by).has_diverged {
+            self.progress(by).has_diverged = true;
             let (node, other) = (by.node, by.refer_to(first.by));
             let sentence = if other_value {
                 format!("{node} applied another command in slot {slot} than {other}")

@@ -190,7 +190,8 @@ impl VrOracle {
 
     /// An instance has finished its recovery with the answers to the attempt `nonce`.
     fn finish_recovery(&mut self, Instance { node, incarnation }: Instance, nonce: Nonce) {
-        if self.recovering.remove(&node) != Some(nonce) || nonce.incarnation != incarnation {
+        let expected = self.recovering.remove(&node);
+        if expected != Some(nonce) || nonce.incarnation != incarnation {
             let sentence = format!("{node} recovered with answers that belong to an earlier attempt");
             self.findings.add(AnomalyKind::OutOfTurn, [node], sentence);
         }
@@ -228,7 +229,7 @@ impl VrOracle {
     /// `node` starts `view` as its primary. The first view of a later epoch follows from the change of members and needs no reports.
     fn start_view(&mut self, node: NodeId, view: View) {
         let is_elected = view == View::FIRST || view != View::first_of(view.epoch);
-        if let Some(epoch) = self.epochs.get(&view.epoch).filter(|_| is_elected) {
+        if is_elected && let Some(epoch) = self.epochs.get(&view.epoch) {
             self.elections.lead(view, node, &epoch.members, &mut self.findings);
         }
     }

@@ -71,9 +71,11 @@ fn exception(lines: &[&str]) -> Option<String> {
         let error = after.next()?;
         return (after.count() <= LINES_AFTER_MAX).then(|| (*error).to_owned());
     }
-    let is_last = after.count() <= LINES_AFTER_MAX;
+    if LINES_AFTER_MAX < after.count() {
+        return None;
+    }
     let before = &lines[..last_frame];
-    let message_end = before.iter().rposition(|line| !is_of_backtrace(line)).filter(|_| is_last)?;
+    let message_end = before.iter().rposition(|line| !is_of_backtrace(line))?;
     let mut message = before[..=message_end].iter().rev().take(MESSAGE_LINES_MAX);
     let names_error =
         |line: &&&str| !is_of_backtrace(line) && (line.contains("Error") || line.contains("Exception"));

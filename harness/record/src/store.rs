@@ -219,7 +219,10 @@ impl RunFolder {
 /// The journal of the run in the folder `path`, or `path` itself if it is a file.
 #[must_use]
 pub fn journal_of(path: &Path) -> PathBuf {
-    let run = path.to_str().filter(|_| !path.is_file()).and_then(|name| Store::at("store").find(name));
+    if path.is_file() {
+        return path.to_owned();
+    }
+    let run = path.to_str().and_then(|name| Store::at("store").find(name));
     run.as_ref().map_or_else(|| path.to_owned(), RunFolder::journal)
 }
 

@@ -147,7 +147,7 @@ fn row(folder: &str, verdict: &str, results: &Results) -> Value {
     json!({
         "folder": folder, "system": system, "workload": workload, "nemesis": nemesis, "world": world, "seed": seed, "flaw": flaw,
         "commit": results.system_commit.as_ref().unwrap_or(&results.commit),
-        "verdict": verdict, "reason": results.reason.as_ref().filter(|_| story.is_none()), "ops": ops,
+        "verdict": verdict, "reason": if story.is_none() { results.reason.as_ref() } else { None }, "ops": ops,
         "story": story.as_ref().map(|story| json!({"headline": story.headline})),
         "p99_ms": speeds.map(|speed| speed.p99_ms).reduce(f64::max),
     })

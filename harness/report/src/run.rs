@@ -73,7 +73,7 @@ impl Run {
     pub fn new(results: Results, history: History, concurrency: u64, traces: NodeOutput) -> Self {
         let NodeOutput { logs, stderr, messages } = traces;
         let is_real = results.world == "real";
-        let estimated = || legacy_clock::began_ns(&history, &logs).filter(|_| is_real);
+        let estimated = || if is_real { legacy_clock::began_ns(&history, &logs) } else { None };
         let began_ns = results.began_ns.or_else(estimated).unwrap_or(0);
         let logs = logs.into_iter().map(|(name, text)| NodeLog::new(name, text, began_ns));
         let mut logs: Vec<NodeLog> = logs.collect();

@@ -87,10 +87,10 @@ fn story_of(run: &Run, incident: &Incident<'_>) -> Story {
         promise: Some(meaning.rule.to_owned()),
         advice: Some(advice::on(run, &cause.finding, &faults)),
         at: cause.at(),
-        lost_between: cause
-            .loss
-            .filter(|_| is_permanent(cause.finding.kind))
-            .map(|loss| [loss.from, loss.until]),
+        lost_between: match cause.loss {
+            Some(loss) if is_permanent(cause.finding.kind) => Some([loss.from, loss.until]),
+            _ => None,
+        },
         findings: incident.all().map(|found| found.finding.clone()).collect(),
         faults: faults.iter().map(|fault| fault.sentence()).collect(),
         fault_ids: scheduled.clone().map(|fault| fault.id).collect(),

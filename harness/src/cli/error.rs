@@ -42,7 +42,10 @@ impl CliError {
         let (option, value) = (word(ContextKind::InvalidArg)?, word(ContextKind::InvalidValue)?);
         // Without the placeholder of the value.
         let option = option.split_whitespace().next()?;
-        let reason = error.source().filter(|_| error.kind() == ErrorKind::ValueValidation)?.to_string();
+        if error.kind() != ErrorKind::ValueValidation {
+            return None;
+        }
+        let reason = error.source()?.to_string();
         Some(Self::arguments(format!("{option} {value}: {reason}")))
     }
 

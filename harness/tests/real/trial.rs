@@ -129,7 +129,10 @@ impl Trial {
     /// Waits for a pair for which `is` returns true. `text` describes it.
     pub(crate) fn await_pair_that(&mut self, text: &str, is: impl Fn(Pair) -> bool) -> Pair {
         self.await_logs(&format!("a pair: {text}"), |observer| {
-            let view = observer.newest().filter(|_| observer.formed())?;
+            if !observer.formed() {
+                return None;
+            }
+            let view = observer.newest()?;
             Some(Pair { primary: view.primary.node, backup: view.backup?.node }).filter(|pair| is(*pair))
         })
     }

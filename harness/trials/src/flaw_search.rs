@@ -99,7 +99,8 @@ impl FlawSearch<'_> {
     /// The case of the `number`-th seed from `start` on. It is the same for every bug.
     fn case(&self, start: u64, number: u64) -> Result<Case, TemplateError> {
         let template = &self.templates[(number % self.templates.len() as u64) as usize];
-        let Some(name) = ORDERED[number as usize % ORDERED.len()].filter(|_| ORDERED_FROM <= number) else {
+        let ordered = if ORDERED_FROM <= number { ORDERED[number as usize % ORDERED.len()] } else { None };
+        let Some(name) = ordered else {
             return template.case(start.wrapping_add(number), 0);
         };
         let nemeses = name.parse().expect("it is the name of a nemesis");

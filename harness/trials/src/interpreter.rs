@@ -192,8 +192,8 @@ impl<'run> Interpreter<'run> {
     fn wait(&mut self, until: Duration, learn: impl FnMut(&Invocation, &Completion)) -> io::Result<()> {
         self.stage.recorder.flush()?;
         self.progress.tick(self.phase, self.now(), self.tally, &self.faults);
-        let glance = self.now() + TICK;
-        let due = self.faults.next_due().map_or(glance, |due| due.min(glance));
+        let next_tick = self.now() + TICK;
+        let due = self.faults.next_due().map_or(next_tick, |due| due.min(next_tick));
         self.take(until.min(due), learn)
     }
 
@@ -208,7 +208,8 @@ impl<'run> Interpreter<'run> {
         if let Some(anomalies) = &mut self.anomalies
             && anomalies.says_stop(self.stage.world, &self.observations.departures, self.faults.so_far())
         {
-            (self.anomalies, self.observations.stopped_early) = (None, Some(self.now()));
+            self.anomalies = None;
+            self.observations.stopped_early = Some(self.now());
         }
         self.observations.was_cut_short()
     }
@@ -358,7 +359,7 @@ impl<'run> Interpreter<'run> {
         self.phase = Phase::LastReads;
         let definition = self.test.workload.definition();
         // Simulated runs stay as they were recorded.
-        let write = definition.last_write.filter(|_| self.test.world == WorldKind::Real);
+        let write = if self.test.world == WorldKind::Real { definition.last_write } else { None };
         let written = write.map(|attempt| self.write_once(attempt)).transpose()?;
         let keys = std::mem::take(&mut self.touched).keys;
         let reads = match definition.recovered {
@@ -464,7 +465,10 @@ impl<'run> Interpreter<'run> {
         let learn =
             |_: &_, end: &Completion| accepted.set(accepted.get() || matches!(end.outcome, Outcome::Ok(_)));
         while !accepted.get() && self.keeps_asking(begin) {
-            if let Some(process) = self.processes.free(self.now()).filter(|_| self.processes.busy() == 0) {
+            let free = self.processes.free(self.now());
+            if let Some(process) = free
+                && self.processes.busy() == 0
+            {
                 tries += 1;
                 self.invoke(Op { f, key: LAST_KEY.into(), value: value(LAST_KEY, tries) }.by(process))?;
             }

@@ -231,7 +231,8 @@ fn in_order(anomalies: impl Iterator<Item = Anomaly>) -> Vec<Anomaly> {
     let mut placed: Vec<(usize, Anomaly)> = Vec::new();
     for anomaly in anomalies {
         let alike = sentences.entry(anomaly.kind).or_default();
-        if alike.insert((anomaly.key.clone(), anomaly.sentence.clone())) {
+        let is_new = alike.insert((anomaly.key.clone(), anomaly.sentence.clone()));
+        if is_new {
             placed.push((alike.len(), anomaly));
         }
     }

@@ -44,7 +44,8 @@ impl MemberChanges {
 
     /// Fault `id` ends at `now`.
     pub(crate) fn remove(&mut self, now: Duration, id: FaultId) {
-        if self.others.remove(&id) {
+        let was_other = self.others.remove(&id);
+        if was_other {
             self.healed = Some(now);
         }
         self.demanded.remove(&id);

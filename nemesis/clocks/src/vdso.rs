@@ -37,6 +37,12 @@ enum Reading {
     BySystemCall,
 }
 
+/// The offsets of the symbol table and the string table in an image.
+struct DynamicTables {
+    symbols: usize,
+    names: usize,
+}
+
 impl Vdso {
     /// Copies the vDSO of this process. It is the same in all 64-bit processes.
     pub(crate) fn copy() -> io::Result<Self> {
@@ -82,7 +88,7 @@ fn mapped_at(line: &str, address: usize) -> Option<usize> {
 
 /// Gives the functions of the vDSO other addresses, and returns the true ones in the order of the table.
 fn redirect(image: &mut [u8]) -> Option<Vec<u64>> {
-    let (symbols, names) = dynamic_tables(image)?;
+    let DynamicTables { symbols, names } = dynamic_tables(image)?;
     let ours = code::functions();
     let mut others: BTreeMap<u64, usize> = BTreeMap::new();
     let mut functions = vec![0; 2];
@@ -119,7 +125,7 @@ fn redirect(image: &mut [u8]) -> Option<Vec<u64>> {
 }
 
 /// Where the tables of symbols and of their names begin. Lets the image end after the code.
-fn dynamic_tables(image: &mut [u8]) -> Option<(usize, usize)> {
+fn dynamic_tables(image: &mut [u8]) -> Option<DynamicTables> {
     let headers = usize::try_from(read(image, elf::PROGRAM_HEADERS)?).ok()?;
     let count = usize::from(*image.get(elf::PROGRAM_HEADER_COUNT)?);
     let mut dynamic = None;
@@ -141,7 +147,7 @@ fn dynamic_tables(image: &mut [u8]) -> Option<(usize, usize)> {
             entries.by_ref().take_while(|(found, _)| *found != 0).find(|(found, _)| *found == tag)?;
         usize::try_from(read(image, value)?).ok()
     };
-    Some((entry(elf::SYMBOL_TABLE)?, entry(elf::STRING_TABLE)?))
+    Some(DynamicTables { symbols: entry(elf::SYMBOL_TABLE)?, names: entry(elf::STRING_TABLE)? })
 }
 
 fn read(image: &[u8], at: usize) -> Option<u64> {

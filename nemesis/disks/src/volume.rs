@@ -253,7 +253,7 @@ impl Volume {
             (RenameMode::Replace, Some(other)) => self.check_replaceable(file, other)?,
             (RenameMode::Exchange, Some(_)) | (RenameMode::Replace | RenameMode::Refuse, None) => {}
         }
-        let exchanged = other.filter(|_| taken == RenameMode::Exchange);
+        let exchanged = if taken == RenameMode::Exchange { other } else { None };
         let slots = vec![slot(from, exchanged), slot(to, Some(file))];
         self.change(Change {
             cause: Cause::Other,

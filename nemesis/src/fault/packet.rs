@@ -172,7 +172,9 @@ fn one_kind(fault: PacketFault, now: &mut ChoiceContext<'_>) -> Option<&'static 
         return None;
     }
     let is_one = now.rng.random_range(0..ONE_KIND_ONE_IN) == 0 || fault == PacketFault::HoldKind;
-    now.standing.kinds.choose(now.rng).copied().filter(|_| is_one)
+    // Drawn even if it is not used, so that the later draws of a seed stay the same.
+    let kind = now.standing.kinds.choose(now.rng).copied();
+    if is_one { kind } else { None }
 }
 
 fn one_link(nodes: &[NodeId], all: &[NodeId], rng: &mut ChaCha8Rng) -> Reach {

@@ -11,9 +11,10 @@ use crate::trigger::{Event, Trigger};
 /// primary's disk cannot make up for theirs.
 pub(super) async fn total_crash(script: &Script) -> Option<()> {
     script.writes(script.number(1..=5)).await;
-    let late = script.primary().filter(|_| script.can_fail_over() && script.one_in(2));
+    let primary = script.primary();
+    let restarts_late = primary.is_some() && script.can_fail_over() && script.one_in(2);
     let crash = script.crash(&script.replicas()).await?;
-    if let Some(primary) = late {
+    if restarts_late && let Some(primary) = primary {
         script.crash(&[primary]).await;
         script.end([crash]).await;
         // A start takes time of its own, so this says nothing about the time of a failover.

@@ -3,6 +3,7 @@
 //! Scenarios share the time of a run by weight: the next one is that which will then have used the least of its share. So a system with slow
 //! failovers gets few scenarios that wait for one, and as many of the others as a fast system.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use rand::seq::SliceRandom;
@@ -98,7 +99,7 @@ impl Scheduler {
     /// Returns when a schedule could not hold further faults. Usually the run ends before.
     pub(super) async fn run(mut self) {
         let script = self.script.clone();
-        let (begin, end) = script.window();
+        let Range { start: begin, end } = script.window();
         script.sleep(begin.saturating_sub(script.now())).await;
         self.usual_success_rate = script.observed().success_rate();
         for scenario in self.first_round() {
@@ -108,7 +109,8 @@ impl Scheduler {
         let is_risked = script.config().last_copy == LastCopy::Risked && script.allows(Family::Kill);
         let mut last_copy_at = (is_risked && !script.one_in(3)).then(|| end - (end - begin) / 5);
         while script.fault_count() + SCENARIO_FAULTS_MAX < Episode::COUNT_MAX {
-            match (last_copy_at.take_if(|at| *at <= script.now()), self.next()) {
+            let last_copy_due = last_copy_at.take_if(|at| *at <= script.now());
+            match (last_copy_due, self.next()) {
                 (Some(_), _) => self.play(Scenario::LastCopy).await,
                 (None, Some(scenario)) => self.play(scenario).await,
                 (None, None) => return,
@@ -118,7 +120,7 @@ impl Scheduler {
 
     /// One fault of each name, so that even a short run has all of them.
     fn first_round(&self) -> Vec<Scenario> {
-        let (begin, end) = self.script.window();
+        let Range { start: begin, end } = self.script.window();
         let names = u32::try_from(self.attacks.len()).unwrap_or(u32::MAX);
         let has_time = self.script.config().detector * 4 * names <= end - begin;
         let length = if names == 1 || (has_time && names <= 3) { Length::Noticed } else { Length::Brief };
@@ -229,12 +231,12 @@ impl Scheduler {
     fn next_begin(&self, begin: Duration) -> Duration {
         let share_of_faults = self.script.fault_count() as f64 / Episode::COUNT_MAX as f64;
         let spaced = begin + self.script.scaled(self.spacing(), 0.6..=1.4);
-        spaced.max(self.script.window().1.mul_f64(share_of_faults))
+        spaced.max(self.script.window().end.mul_f64(share_of_faults))
     }
 
     /// The mean time between two scenarios that the user has asked for; less if the run is too short for two faults of each name.
     fn spacing(&self) -> Duration {
-        let (begin, end) = self.script.window();
+        let Range { start: begin, end } = self.script.window();
         let interval = self.script.config().interval.min((end - begin).div_f64(2.2));
         interval.div_f64(self.attacks.len() as f64)
     }

@@ -3,6 +3,7 @@
 use std::cell::{Ref, RefCell, RefMut};
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::poll_fn;
+use std::ops::Range;
 use std::rc::Rc;
 use std::task::Poll;
 use std::time::Duration;
@@ -18,13 +19,11 @@ use super::{Command, ReactiveConfig, Snapshot};
 use crate::action::{Action, Plan};
 use crate::episode::FaultId;
 use crate::fault::Fault;
+use crate::profile::quiet_period;
 use crate::resolution::resolve;
 use crate::schedule::Schedule;
 use crate::target::Target;
 use crate::trigger::{Occurrence, Trigger};
-
-/// The time without faults at the beginning and the end of a run; a fifth of the run if that is less.
-const QUIET: Duration = Duration::from_secs(1);
 
 /// Time between two checks of a condition that no event announces.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -97,7 +96,7 @@ impl Script {
     }
 
     /// When the first fault may begin, and when the last one has to end.
-    pub(super) fn window(&self) -> (Duration, Duration) {
+    pub(super) fn window(&self) -> Range<Duration> {
         window(self.config().time_limit)
     }
 
@@ -232,7 +231,7 @@ impl Script {
 /// The interface of [`super::Reactive`].
 impl Script {
     pub(super) fn new(config: ReactiveConfig) -> Self {
-        let (begin, end) = window(config.time_limit);
+        let Range { start: begin, end } = window(config.time_limit);
         Self(Rc::new(Shared {
             rng: RefCell::new(ChaCha8Rng::seed_from_u64(config.seed)),
             observed: RefCell::default(),
@@ -277,12 +276,12 @@ impl Script {
     }
 
     pub(super) fn wakes_at(&self) -> Duration {
-        self.0.control.borrow().wakes_at.min(self.window().1)
+        self.0.control.borrow().wakes_at.min(self.window().end)
     }
 
     /// Whether the time for faults is over.
     pub(super) fn is_over(&self) -> bool {
-        self.window().1 <= self.now()
+        self.window().end <= self.now()
     }
 
     pub(super) fn take_command(&self) -> Option<Command> {
@@ -311,9 +310,9 @@ impl Control {
     }
 }
 
-fn window(time_limit: Duration) -> (Duration, Duration) {
-    let quiet = QUIET.min(time_limit / 5);
-    (quiet, time_limit - quiet)
+fn window(time_limit: Duration) -> Range<Duration> {
+    let quiet = quiet_period(time_limit);
+    quiet..time_limit - quiet
 }
 
 /// The nodes that are started again when `action` is undone.

@@ -103,7 +103,9 @@ impl Attacks {
 
     /// Waits for an acknowledgement, or until a program is about to change a file. Returns the node of the event.
     async fn await_moment(&self, script: &Script) -> Option<NodeId> {
-        let file_event = script.pick(&self.file_events.borrow()).filter(|_| script.one_in(2));
+        let candidate = script.pick(&self.file_events.borrow());
+        let awaits_file = candidate.is_some() && script.one_in(2);
+        let file_event = if awaits_file { candidate } else { None };
         let Some(event) = file_event else {
             script.writes(script.number(1..=5)).await;
             return None;

@@ -115,8 +115,8 @@ impl Model {
         reactive.note_failure();
         self.without_primary += STEP;
         let winner = self.config.roster.replicas.iter().copied().find(|node| self.has_majority(*node));
-        if let Some(winner) =
-            winner.filter(|_| self.failover.is_some_and(|time| time <= self.without_primary))
+        if let Some(winner) = winner
+            && self.failover.is_some_and(|time| time <= self.without_primary)
         {
             (self.primary, self.elections) = (winner, self.elections + 1);
             self.without_primary = Duration::ZERO;

@@ -14,6 +14,7 @@ use rand_chacha::ChaCha8Rng;
 use super::Schedule;
 use crate::episode::{Episode, FaultId, Triggers};
 use crate::fault::{Family, Fault};
+use crate::profile::quiet_period;
 use crate::profile::{Cadence, Nemesis, Profile};
 use crate::roster::Roster;
 use crate::shuffle_bag::ShuffleBag;
@@ -34,9 +35,6 @@ use staged::staged;
 
 /// One run in N with several nemeses has a staged fault.
 const STAGED_ONE_IN: u32 = 3;
-
-/// The time without faults at the beginning and the end of a run; a fifth of the run if that is less.
-const QUIET_MS: u64 = 1_000;
 
 /// If there is at least this much time for faults, every nemesis begins at least two, otherwise at least one.
 const TWICE_FROM_MS: u64 = 8_000;
@@ -138,7 +136,7 @@ impl Pace {
     /// of the window / 2.2 leaves room for two faults, one of the window / 1.4 for one of full length.
     fn of(profile: &Profile) -> Self {
         let limit_ms = millis(profile.time_limit());
-        let quiet_ms = QUIET_MS.min(limit_ms / 5);
+        let quiet_ms = millis(quiet_period(profile.time_limit()));
         let window_ms = limit_ms - 2 * quiet_ms;
         let interval_ms_max =
             if window_ms < TWICE_FROM_MS { window_ms * 10 / 14 } else { window_ms * 10 / 22 };

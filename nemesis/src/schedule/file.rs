@@ -274,7 +274,7 @@ fn entry(
         seed: seed.unwrap_or(id.0),
         triggers: Triggers {
             on: trigger("on", on)?,
-            lasts: lasts.filter(|_| repetition.is_none()),
+            lasts: if repetition.is_none() { lasts } else { None },
             off: trigger("off", off)?,
         },
     };

@@ -30,7 +30,7 @@ fn daemons() -> Vec<(String, char)> {
         let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
         let state = stat.rsplit_once(") ")?.1.chars().next()?;
         let name = arguments.strip_prefix("/proc/self/exe\0test-server\0")?.trim_end_matches('\0');
-        Some((name.to_owned(), state)).filter(|_| state != 'Z')
+        (state != 'Z').then(|| (name.to_owned(), state))
     };
     pids.filter_map(daemon).collect()
 }

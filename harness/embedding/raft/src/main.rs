@@ -90,7 +90,8 @@ impl<const MISTAKE: u8> Node<MISTAKE> {
         }
         self.shorten(io);
         let leads = self.raft.raft.state == StateRole::Leader;
-        if std::mem::replace(&mut self.leads, leads) != leads {
+        if self.leads != leads {
+self.leads = leads;
             if leads { io.lead() } else { io.follow() }
         }
     }

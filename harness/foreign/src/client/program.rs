@@ -123,7 +123,8 @@ impl Program {
         let room = (ANSWER_BYTES_MAX + 1 - self.line.len()) as u64;
         // After an error the line is incomplete, as at the end of the output.
         let _ = (&mut self.answers).take(room).read_until(b'\n', &mut self.line).await;
-        if self.line.pop_if(|last| *last == b'\n').is_some() {
+        if self.line.last() == Some(&b'\n') {
+            self.line.pop();
             Ok(std::mem::take(&mut self.line))
         } else if ANSWER_BYTES_MAX < self.line.len() {
             Err(format!("the client's answer is longer than {ANSWER_BYTES_MAX} bytes"))

@@ -106,7 +106,8 @@ impl<'a> InvariantChecker<'a> {
         let mut claims = BTreeSet::new();
         for sample in by_time(samples) {
             let first = *firsts.entry(self.key(sample)).or_insert(sample);
-            if claims.insert((self.key(sample), sample.node)) && first.node != sample.node {
+            let is_new = claims.insert((self.key(sample), sample.node));
+            if is_new && first.node != sample.node {
                 self.violations.push([first, sample]);
             }
         }
@@ -119,8 +120,8 @@ impl<'a> InvariantChecker<'a> {
         for sample in by_time(samples) {
             let first = *firsts.entry(self.key(sample)).or_insert(sample);
             self.comparisons += u64::from(first.node != sample.node);
-            if seen.insert((self.key(sample), self.value(sample))) && self.value(first) != self.value(sample)
-            {
+            let is_new = seen.insert((self.key(sample), self.value(sample)));
+            if is_new && self.value(first) != self.value(sample) {
                 self.violations.push([first, sample]);
             }
         }

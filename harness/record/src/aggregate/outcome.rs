@@ -123,7 +123,8 @@ impl Outcome {
 fn not_exercised(results: &Results) -> BTreeSet<String> {
     let mut situations: BTreeSet<String> = results.gaps().iter().map(|gap| gap.situation.clone()).collect();
     for property in &results.properties {
-        if situations.remove(&property.situation()) {
+        let was_listed = situations.remove(&property.situation());
+        if was_listed {
             situations.insert(situation(property, results));
         }
     }

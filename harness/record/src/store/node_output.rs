@@ -59,8 +59,10 @@ fn end_of(path: &Path) -> Option<String> {
         Some(String::from_utf8_lossy(&safe_open::read_end(path, bytes_max).ok()?).trim().to_owned())
     };
     let end = read(STDERR_BYTES_MAX).filter(|end| !end.is_empty())?;
-    let earlier = error_line(&read(CRASH_BYTES_MAX)?).filter(|_| error_line(&end).is_none());
-    Some(earlier.map_or_else(|| end.clone(), |error| format!("{error}\n  ...\n{end}")))
+    match error_line(&read(CRASH_BYTES_MAX)?) {
+        Some(error) if error_line(&end).is_none() => Some(format!("{error}\n  ...\n{end}")),
+        _ => Some(end),
+    }
 }
 
 #[cfg(test)]

@@ -70,7 +70,10 @@ impl Story {
     }
 
     fn nodes(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Some(at) = self.at.filter(|_| !self.nodes.is_empty()) else { return Ok(()) };
+        let Some(at) = self.at else { return Ok(()) };
+        if self.nodes.is_empty() {
+            return Ok(());
+        }
         writeln!(f, "\nWhat each node believed at {at}")?;
         for node in &self.nodes {
             writeln!(f, "  {:<4} {}", node.node, node.state)?;

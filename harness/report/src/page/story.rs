@@ -56,7 +56,10 @@ fn list(heading: &str, items: impl Iterator<Item = String>) -> String {
 }
 
 fn nodes(story: &Story) -> String {
-    let Some(at) = story.at.filter(|_| !story.nodes.is_empty()) else { return String::new() };
+    let Some(at) = story.at else { return String::new() };
+    if story.nodes.is_empty() {
+        return String::new();
+    }
     let row = |NodeState { node, state, events }: &NodeState| {
         let events: Vec<String> = events.iter().map(|event| escaped(event)).collect();
         let (node, state, events) = (escaped(node), escaped(state), events.join("<br>"));

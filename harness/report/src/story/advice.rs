@@ -84,10 +84,12 @@ fn may_have_failed_over(run: &Run, finding: &Finding) -> bool {
 
 /// Why a client lost its lock while it was paused.
 fn paused_holder(run: &Run, finding: &Finding) -> Option<String> {
-    let is_of_locks = matches!(finding.kind, AnomalyKind::MutualExclusion | AnomalyKind::LostLock);
+    if !matches!(finding.kind, AnomalyKind::MutualExclusion | AnomalyKind::LostLock) {
+        return None;
+    }
     let (from, to) = (run.calls(&finding.ops).min()?, run.calls(&finding.ops).max()?);
     let is_pause = |fault: &&FaultRecord| fault.hits(CLIENTS) && from <= fault.end() && fault.begin() <= to;
-    let pause = run.results.applied_faults().find(is_pause).filter(|_| is_of_locks)?;
+    let pause = run.results.applied_faults().find(is_pause)?;
     let (begin, end) = (pause.begin(), pause.end());
     Some(format!(
         "It seems that its lease ended while its client was paused from {begin} to {end}. No lock service can prevent that: what the lock protects has to refuse clients with an old fence."
@@ -96,7 +98,10 @@ fn paused_holder(run: &Run, finding: &Finding) -> Option<String> {
 
 /// Where to look when clients got contradicting answers while several nodes took themselves for primary.
 fn split_brain(run: &Run, finding: &Finding) -> Option<String> {
-    let answered = run.completions(&finding.ops).filter(|_| finding.seen == EvidenceSource::ByClients);
+    if finding.seen != EvidenceSource::ByClients {
+        return None;
+    }
+    let answered = run.completions(&finding.ops);
     // A sharded system has several from the start.
     let usual = nodes::primaries(run, Moment(0)).len().max(1);
     let (at, primaries) =

@@ -47,7 +47,10 @@ impl<'a> Reads<'a> {
 
     /// The loss that `anomaly` proves. `None` unless its proof has an acknowledged write, and a later read without it.
     pub(super) fn loss(&self, anomaly: &Anomaly) -> Option<Loss> {
-        let reads = self.by_key.get(anomaly.key.as_deref()?).filter(|_| lacks_a_write(anomaly.kind))?;
+        if !lacks_a_write(anomaly.kind) {
+            return None;
+        }
+        let reads = self.by_key.get(anomaly.key.as_deref()?)?;
         let proof = || anomaly.ops.iter().filter_map(|index| self.run.operation(*index));
         let last = proof().filter(is_read).max_by_key(|read| read.call)?;
         let writes =

@@ -148,7 +148,9 @@ impl ReplayArgs {
             (false, true) => FailFast::Never,
             (false, false) => FailFast::AllOf(before.anomalies.iter().map(|anomaly| anomaly.kind).collect()),
         };
-        if let Some(stop) = before.stopped_early_ns.map(Duration::from_nanos).filter(|_| !self.no_fail_fast) {
+        if !self.no_fail_fast
+            && let Some(stop) = before.stopped_early_ns.map(Duration::from_nanos)
+        {
             case.test.time_limit = case.test.time_limit.min(stop.max(case.schedule.ends()) + AFTER_STOP);
         }
         let mut endings = Outcomes::new(Some(&before));

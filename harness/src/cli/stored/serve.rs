@@ -208,8 +208,11 @@ fn decoded(path: &str) -> String {
     let mut bytes = Vec::new();
     let mut rest = path.as_bytes();
     while let Some((&first, others)) = rest.split_first() {
-        let digits =
-            others.get(..2).filter(|_| first == b'%').and_then(|code| std::str::from_utf8(code).ok());
+        let digits = if first == b'%' {
+            others.get(..2).and_then(|code| std::str::from_utf8(code).ok())
+        } else {
+            None
+        };
         let coded = digits.and_then(|digits| u8::from_str_radix(digits, 16).ok());
         bytes.push(coded.unwrap_or(first));
         rest = if coded.is_some() { &others[2..] } else { others };

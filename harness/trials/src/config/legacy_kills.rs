@@ -36,7 +36,7 @@ impl KilledNodes {
 
     /// `None` if the fault was skipped.
     fn in_episode(&self, episode: &Episode) -> Option<Episode> {
-        let hit = self.0.get(&episode.id).filter(|_| episode.fault == Fault::KillExpendable);
+        let hit = if episode.fault == Fault::KillExpendable { self.0.get(&episode.id) } else { None };
         match hit.map(Vec::as_slice) {
             None => Some(episode.clone()),
             Some([]) => None,

@@ -140,8 +140,13 @@ pub fn reserve(selection: &Selection) -> usize {
 /// About half of `selection`, at least one nemesis. Some families are narrowed down to a single fault.
 fn nemeses(selection: &Selection, roster: &Roster, rng: &mut ChaCha12Rng) -> Selection {
     let all = selection.nemeses();
-    let mut chosen: Vec<&'static Nemesis> =
-        all.iter().copied().filter(|_| rng.random_range(0..2) == 0).collect();
+    let mut chosen: Vec<&'static Nemesis> = Vec::new();
+    for &nemesis in all {
+        let is_chosen = rng.random_range(0..2) == 0;
+        if is_chosen {
+            chosen.push(nemesis);
+        }
+    }
     if chosen.is_empty() {
         chosen.extend(all.choose(rng).copied());
     }
@@ -171,7 +176,7 @@ fn narrowed(nemesis: &'static Nemesis, roster: &Roster, rng: &mut ChaCha12Rng) -
         .filter(|single| !NEVER_DRAWN.contains(&single.name))
         .collect();
     let single = singles.choose(rng).copied();
-    single.filter(|_| narrow && nemesis.is_family()).unwrap_or(nemesis)
+    if narrow && nemesis.is_family() { single.unwrap_or(nemesis) } else { nemesis }
 }
 
 /// About the system's default number of nodes, and enough for one of them to fail.

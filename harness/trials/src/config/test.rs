@@ -263,8 +263,8 @@ impl Test {
     pub fn check(&self) -> Result<(), TestError> {
         let Self { system, workload, consistency, reserve, .. } = self;
         let (flaws, paths) = (system.flaws().into_iter().map(|flaw| flaw.name), system.claims().reads);
-        let (option, message) = if let Some(flaw) =
-            self.flaw.as_deref().filter(|_| self.setting().clients.flaw.is_none())
+        let (option, message) = if let Some(flaw) = self.flaw.as_deref()
+            && self.setting().clients.flaw.is_none()
         {
             ("flaw", UnknownName::new("flaw", flaw, flaws).to_string())
         } else if let Some(name) =
@@ -277,7 +277,9 @@ impl Test {
             ("consistency", format!("a {workload} history cannot be judged for {consistency} consistency"))
         } else if self.own.is_some() != (*workload == Workload::Own) {
             ("workload", "the workload own needs a workload-file, and no other workload has one".to_owned())
-        } else if let Some(custom) = self.own.as_ref().filter(|_| !system.is_external()) {
+        } else if let Some(custom) = &self.own
+            && !system.is_external()
+        {
             let message = format!(
                 "{system} knows only the workloads of this program: the operations of {custom} need a system with a manifest"
             );
@@ -320,7 +322,9 @@ impl Test {
         };
         let is_possible =
             self.world == WorldKind::Real && schedule.families().iter().all(|it| possible.contains(it));
-        if let Some(nemeses) = schedule.reactive_nemeses().filter(|_| !is_possible) {
+        if let Some(nemeses) = schedule.reactive_nemeses()
+            && !is_possible
+        {
             return Err(refuse(format!(
                 "{name}: the {world} world cannot draw {nemeses} for {system} during a run"
             )));

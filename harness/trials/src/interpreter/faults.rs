@@ -125,7 +125,7 @@ impl Faults {
 
     /// What is known of the primary in a real run with faults.
     pub(crate) fn primary(&mut self) -> Option<&mut LatestPrimary> {
-        self.primary.as_mut().filter(|_| self.world == WorldKind::Real)
+        if self.world == WorldKind::Real { self.primary.as_mut() } else { None }
     }
 
     /// The records of the faults that have begun.
@@ -170,7 +170,7 @@ impl Faults {
     /// Records that a client's operation has succeeded at `now`. Faults may wait for that.
     pub(crate) fn acknowledged(&mut self, f: Function, now: Duration) {
         let is_write = !matches!(f, Function::Read | Function::Get | Function::Contains);
-        if let Some(primary) = self.primary.as_mut().filter(|_| is_write) {
+        if is_write && let Some(primary) = &mut self.primary {
             primary.note_write(now);
         }
         let is_awaited = self.waiting.iter().any(|waiting| waiting.trigger.event == Event::Acknowledgement);
@@ -240,7 +240,9 @@ impl Faults {
 
     /// Begins and ends the faults whose event has happened.
     fn react(&mut self, occurrence: &Occurrence, context: &mut FaultContext<'_>) -> io::Result<()> {
-        if let Some(primary) = self.primary.as_mut().filter(|_| occurrence.event == Event::NewPrimary) {
+        if occurrence.event == Event::NewPrimary
+            && let Some(primary) = &mut self.primary
+        {
             primary.note_election(occurrence.node);
         }
         if let Some(reactive) = &mut self.reactive {
@@ -401,7 +403,8 @@ impl Faults {
         let primary = self.primary.as_mut().and_then(|primary| primary.node(&state));
         let episode = Episode { target: self.renaming.apply(&episode.target, primary), ..episode.clone() };
         self.begin_in(&episode, &state, that_node, context)?;
-        if let Some(trigger) = episode.triggers.off.clone().filter(|_| self.active.contains_key(&episode.id))
+        if self.active.contains_key(&episode.id)
+            && let Some(trigger) = episode.triggers.off.clone()
         {
             self.wait_for(trigger, Phase::End, episode, context);
         }
@@ -475,7 +478,10 @@ impl Faults {
         match place.verify(id, &action, context) {
             // The check at its beginning may have been too early to say.
             Verification::Holds => record.verified = record.seen_instead.is_none(),
-            Verification::DoesNot(seen) => (record.verified, record.seen_instead) = (false, Some(seen)),
+            Verification::DoesNot(seen) => {
+                record.verified = false;
+                record.seen_instead = Some(seen);
+            }
             Verification::NotYet(reason) => record.skipped = Some(reason),
         }
         match place {

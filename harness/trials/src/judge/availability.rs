@@ -194,7 +194,8 @@ pub(super) fn measure(
     let all_writes = || availability::outages(history, |operation| Kind::Write.includes(operation.f));
     let writes =
         if observations.aftermath.written.is_some() { longest(&all_writes()) } else { longest(writes) };
-    (results.longest_unavailable_ns, results.longest_unavailable_of) = (longest(any), None);
+    results.longest_unavailable_ns = longest(any);
+    results.longest_unavailable_of = None;
     // A system that answers only reads seems to be available.
     for (kind, ns) in [(Kind::Read, longest(reads)), (Kind::Write, writes)] {
         if results.longest_unavailable_ns.saturating_add(NOTABLE_NS) < ns {
@@ -215,7 +216,7 @@ fn measure_groups(test: &Test<SystemFacts>, history: &History, results: &mut Res
         others(operation).then(|| operation.process.0 % test.concurrency.get())
     });
     let key = availability::longest_outage_of_a_group(history, |operation| {
-        operation.key.filter(|_| others(operation))
+        if others(operation) { operation.key } else { None }
     });
     let client = client.map(|(client, outage)| (format!("client {client}"), outage));
     let noun = if test.own.is_some() { "operation" } else { "key" };

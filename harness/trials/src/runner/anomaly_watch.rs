@@ -111,7 +111,8 @@ impl AnomalyWatch {
             self.found.extend(found);
             self.due = Some(next_due);
         }
-        if self.due.take_if(|due| *due <= machine_time()).is_some() {
+        if self.due.is_some_and(|due| due <= machine_time()) {
+            self.due = None;
             // If the thread has ended, the run goes on to its end and is judged then.
             drop(self.requests.send(self.prefix(world, faults)));
         }

@@ -75,7 +75,9 @@ impl Engine {
             }
         };
         analyzed.write(&folder).map_err(|error| not_kept(&analyzed.results, &error))?;
-        if let Some(network) = network.filter(|_| self.options.pcap) {
+        if self.options.pcap
+            && let Some(network) = network
+        {
             files::write_with(&folder.packets(), |out| network.write_pcap(out))?;
         }
         Ok(analyzed.results.exit_code())

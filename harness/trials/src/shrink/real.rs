@@ -120,8 +120,9 @@ impl Step {
             Self::LowRate => {
                 Some(with_test(case, |test| test.rate = Rate::new(test.rate.get().min(RATE_MIN))))
             }
-            Self::SteadyLoad => Some(with_test(case, |test| test.load = Load::Steady))
-                .filter(|_| case.test.load == Load::Varied),
+            Self::SteadyLoad => {
+                (case.test.load == Load::Varied).then(|| with_test(case, |test| test.load = Load::Steady))
+            }
         }
     }
 }

@@ -83,7 +83,8 @@ pub(super) fn of_model(criteria: &Criteria, also: Option<Box<dyn Checker>>) -> V
     let second = match criteria.consistency {
         // Alone, it would allow a system to hide acknowledged writes for ever from clients that have not seen them.
         Consistency::Sequential => Some(Consistency::Eventual.checker(criteria.model())),
-        consistency => also.filter(|_| consistency.is_usual()),
+        consistency if consistency.is_usual() => also,
+        _ => None,
     };
     [criteria.consistency.checker(criteria.model())].into_iter().chain(second).collect()
 }

@@ -101,10 +101,19 @@ struct Section {
 
 impl LockGenerator {
     fn new(test: &Test, rng: ChaCha12Rng) -> Self {
-        let (sections, breaks, waiting, counters) = Default::default();
         let Test { lease, hold, .. } = *test;
         let seeks_contention = test.generator.seeks_coverage() && 1 < test.concurrency.get();
-        Self { keys: Keys::of(test), rng, sections, breaks, waiting, lease, hold, counters, seeks_contention }
+        Self {
+            keys: Keys::of(test),
+            rng,
+            sections: Default::default(),
+            breaks: Default::default(),
+            waiting: Default::default(),
+            lease,
+            hold,
+            counters: Default::default(),
+            seeks_contention,
+        }
     }
 
     fn section(&mut self, lock: Key, fence: Value) -> Section {

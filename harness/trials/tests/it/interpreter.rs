@@ -268,7 +268,9 @@ fn a_final_read_is_repeated_until_it_is_answered() {
     // For three seconds, half of the reads surely fail, and the outcome of the others is unknown.
     let mut failures =
         [unknown(), Outcome::Fail { error: "never-sent".to_owned(), saw: None }].into_iter().cycle();
-    let outcome = move |now| failures.next().filter(|_| now < ms(3_000)).unwrap_or(Outcome::Ok(json!([])));
+    let outcome = move |now| {
+        if now < ms(3_000) { failures.next().expect("a cycle has no end") } else { Outcome::Ok(json!([])) }
+    };
     let healed = reads_of_k2(outcome, None).healed;
     assert_eq!(healed.unread, []);
     assert!((ms(2_800)..ms(3_300)).contains(&healed.took), "it took {:?}", healed.took);

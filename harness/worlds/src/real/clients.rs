@@ -212,7 +212,8 @@ fn run_client(
         } {
             let outcome = unless_paused(client.invoke(&invocation), process, &mut paused).await;
             let node = client.answered_by().map(|node| node.as_str().into());
-            if done.send(Completion { process: invocation.process, outcome, node }).is_err() {
+            let sent = done.send(Completion { process: invocation.process, outcome, node });
+            if sent.is_err() {
                 break;
             }
         }

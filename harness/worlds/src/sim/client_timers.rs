@@ -32,7 +32,10 @@ impl<T: Copy + Eq> ClientTimers<T> {
 
     /// The timer that runs out at `moment`, if there is one.
     pub(super) fn ring(&mut self, moment: Moment) -> Option<T> {
-        self.rings.take_if(|rings| *rings == moment)?;
+        if self.rings != Some(moment) {
+            return None;
+        }
+        self.rings = None;
         let place = self.armed.iter().position(|(_, armed)| *armed == moment)?;
         Some(self.armed.swap_remove(place).0)
     }

@@ -87,9 +87,17 @@ pub(super) enum Arrival<R: Replica> {
 
 impl<R: Replica> Host<R> {
     pub(super) fn new(node: NodeId) -> Self {
-        let (failures, shortage, livelock, time_of_day) = Default::default();
         let name = node.as_str().into();
-        Self { node, name, disk: Disk::new(), failures, shortage, livelock, time_of_day, instance: None }
+        Self {
+            node,
+            name,
+            disk: Disk::new(),
+            failures: Default::default(),
+            shortage: Default::default(),
+            livelock: Default::default(),
+            time_of_day: Default::default(),
+            instance: None,
+        }
     }
 
     /// The records with which the node starts, unless their checksums show a wrong bit. A real server refuses to start then.

@@ -99,8 +99,15 @@ enum Treatment {
 
 impl<C: Payload> Network<C> {
     pub(super) fn new(conditions: Conditions, seed: u64) -> Self {
-        let (lines, cuts, disturbances, slow, sent) = Default::default();
-        Self { conditions, seed, lines, cuts, disturbances, slow, sent }
+        Self {
+            conditions,
+            seed,
+            lines: Default::default(),
+            cuts: Default::default(),
+            disturbances: Default::default(),
+            slow: Default::default(),
+            sent: Default::default(),
+        }
     }
 
     /// Sends `payload` at `now`. Calls `deliver` for each copy that arrives or waits on a slow link.
@@ -288,7 +295,7 @@ impl<C: Payload> Network<C> {
                 }
             }
         }
-        let behind = before.filter(|_| transit.order == Order::Kept);
+        let behind = if transit.order == Order::Kept { before } else { None };
         match through.max(behind) {
             Some(through) => Treatment::Slowed(through, transit),
             None => Treatment::Carried(transit),

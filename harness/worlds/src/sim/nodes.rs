@@ -113,7 +113,9 @@ impl<P: BuiltinSystem> SimWorld<P> {
         for effect in effects.by_ref().take(at_once) {
             self.perform(host_id, effect);
         }
-        if let Some(instance) = self.hosts[host_id.0].instance.as_mut().filter(|_| 0 < effects.len()) {
+        if 0 < effects.len()
+            && let Some(instance) = &mut self.hosts[host_id.0].instance
+        {
             instance.pending.extend(effects);
         }
     }

@@ -40,7 +40,10 @@ pub(crate) fn run() -> Option<ExitCode> {
 fn fill(path: &Path, from: usize, length: usize, byte: u8, after: After) -> io::Result<()> {
     let file = File::options().read(true).write(true).open(path)?;
     let end = usize::try_from(file.metadata()?.len()).unwrap().min(from + length);
-    let Some(room) = std::num::NonZero::new(end).filter(|_| from < end) else { return Ok(()) };
+    if end <= from {
+        return Ok(());
+    }
+    let room = std::num::NonZero::new(end).expect("it is above `from`");
     let access = ProtFlags::PROT_READ | ProtFlags::PROT_WRITE;
     // SAFETY: the file has these bytes, nobody else uses it, and the mapping ends here.
     unsafe {

@@ -67,7 +67,10 @@ fn transport(frame: &[u8]) -> Option<(u8, &[u8])> {
     destination(frame)?;
     let packet = &frame[VNET_HEADER_BYTES..];
     let offset = u16::from_be_bytes(packet[IPV4_FRAGMENT_OFFSET].try_into().ok()?) & 0x1fff;
-    let rest = packet.get(4 * usize::from(packet[0] & 0x0f)..).filter(|_| offset == 0)?;
+    if offset != 0 {
+        return None;
+    }
+    let rest = packet.get(4 * usize::from(packet[0] & 0x0f)..)?;
     Some((packet[IPV4_PROTOCOL], rest))
 }
 

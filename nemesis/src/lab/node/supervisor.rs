@@ -185,7 +185,10 @@ impl Supervisor {
 
     /// Stops and continues the processes of a node that has a share of the time only. Returns how long to wait for the next turn.
     fn take_turn(&mut self) -> PollTimeout {
-        let Some(turns) = self.turns.as_mut().filter(|_| !self.is_paused) else { return PollTimeout::NONE };
+        if self.is_paused {
+            return PollTimeout::NONE;
+        }
+        let Some(turns) = &mut self.turns else { return PollTimeout::NONE };
         let now = Instant::now();
         turns.next(now).into_iter().for_each(processes::send);
         turns.wait(now)

@@ -41,6 +41,8 @@ fn find() -> Option<Isolation> {
     }
     // The warden is the engine's parent. Its arguments say why it is there.
     let parent = words(getppid());
-    let missing = parent.get(3).filter(|_| has_role(&parent, Role::Subreaper));
-    missing.and_then(|text| MissingFeature::parse(text)).map(Isolation::Shared)
+    if !has_role(&parent, Role::Subreaper) {
+        return None;
+    }
+    MissingFeature::parse(parent.get(3)?).map(Isolation::Shared)
 }

@@ -32,9 +32,10 @@ pub(super) fn common_node(pace: &Pace, roster: &Roster, rng: &mut ChaCha8Rng) ->
     let mut from_ms = pace.begin_ms;
     let length_ms = (CUT_DETECTORS * pace.detector_ms).min(pace.room_ms(from_ms));
     for _ in 0..CUTS_MAX {
-        let Some(&node) = roster.replicas.choose(rng).filter(|_| length_ms <= pace.room_ms(from_ms)) else {
+        let Some(&node) = roster.replicas.choose(rng) else { break };
+        if pace.room_ms(from_ms) < length_ms {
             break;
-        };
+        }
         let (target, until_ms) = (Target::Named(vec![node]), from_ms + length_ms);
         let cut = (Fault::Partition(Shape::Bridge), from_ms, Triggers::default());
         let kill = |number: u64, rng: &mut ChaCha8Rng| {

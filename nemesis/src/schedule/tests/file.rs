@@ -53,7 +53,7 @@ fn any_triggers() -> impl Strategy<Value = Triggers> {
     let trigger = || prop::option::of(select(texts.clone()).prop_map(|text| text.parse().unwrap()));
     (trigger(), trigger(), prop::option::of(1..60_000_u64)).prop_map(
         |(on, off, lasts_ms): (Option<Trigger>, _, _)| {
-            let lasts = lasts_ms.filter(|_| on.is_some()).map(Duration::from_millis);
+            let lasts = if on.is_some() { lasts_ms.map(Duration::from_millis) } else { None };
             Triggers { on, lasts, off }
         },
     )

@@ -227,7 +227,10 @@ impl<'a> CheckRequest<'a> {
             && results.checkers.iter().all(|checker| {
                 checker.verdict == VerdictKind::Valid || checker.name == record::results::ORACLES
             });
-        let reason = results.reason.filter(|_| is_beyond_history)?;
+        if !is_beyond_history {
+            return None;
+        }
+        let reason = results.reason?;
         Some(format!(
             "only what clients saw was checked, and the run itself was {}: {reason}",
             results.verdict.name()
@@ -236,7 +239,10 @@ impl<'a> CheckRequest<'a> {
 
     /// Writes the certificate of a valid history. It `took` this time to verify it.
     fn certified(&self, judged: &Judged, took: Duration) -> Option<Certified> {
-        let proof = judged.proof.as_ref().filter(|_| judged.verdict == Verdict::Valid)?;
+        if judged.verdict != Verdict::Valid {
+            return None;
+        }
+        let proof = judged.proof.as_ref()?;
         let write = |file: &Path| files::write_with(file, |out| proof.write(out));
         let file = self.args.certificate(&self.found.path);
         let written = file.as_deref().map(write);

@@ -48,8 +48,13 @@ impl Channel {
     pub(super) fn new(seed: u64, link: Link) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         rng.set_stream(stream_of(link));
-        let (last, busy_until, stalls, calm_until) = Default::default();
-        Self { rng, last, busy_until, stalls, calm_until }
+        Self {
+            rng,
+            last: Default::default(),
+            busy_until: Default::default(),
+            stalls: Default::default(),
+            calm_until: Default::default(),
+        }
     }
 
     /// How a message travels that no fault affects.

@@ -52,7 +52,8 @@ async fn read(mut from: impl AsyncRead + Unpin, link: &LinkState, mut pace: Pace
         }
         link.count_segment();
         let due = pace.due(link.impairment().as_ref(), bytes.len(), Instant::now());
-        if hold.send((due, bytes)).await.is_err() {
+        let sent = hold.send((due, bytes)).await;
+        if sent.is_err() {
             return;
         }
     }

@@ -62,7 +62,8 @@ impl Proxies {
         let way = (from, to, port);
         let address = self.plan.area.link(from, to);
         let refused = |error: io::Error| error.raw_os_error().unwrap_or(libc::ECONNREFUSED);
-        if self.made.borrow_mut().insert(way) {
+        let is_new = self.made.borrow_mut().insert(way);
+        if is_new {
             let listener = TcpListener::bind((address, port)).await.map_err(refused)?;
             tokio::task::spawn_local(Rc::clone(self).serve(way, listener));
         }

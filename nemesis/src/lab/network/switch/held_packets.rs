@@ -62,9 +62,10 @@ impl HeldPackets {
 
     /// Parks a frame that a cut link has dropped, if it is a TCP segment. It replaces the last one of its connection.
     pub(crate) fn keep_last_segment(&mut self, link: usize, to: HostIndex, frame: &[u8]) {
-        let Some(ports) = tcp_ports(frame).filter(|_| self.bytes + frame.len() <= PARKED_BYTES_MAX) else {
+        if PARKED_BYTES_MAX < self.bytes + frame.len() {
             return;
-        };
+        }
+        let Some(ports) = tcp_ports(frame) else { return };
         self.bytes += frame.len();
         let parked = HeldPacket { to, entry: None, frame: frame.to_vec() };
         if let Some(replaced) = self.links.entry(link).or_default().last_segments.insert(ports, parked) {
