@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use contract::rng::{Purpose, stream};
 use histories::{Completion, Function, Invocation, Key, Process};
+use record::text::quantity::Rate;
 use serde_json::Value;
 
 use self::pace::Pace;
@@ -18,7 +19,6 @@ pub use self::phases::Load;
 use self::phases::Phases;
 pub use self::until::Until;
 pub use self::version::{GeneratorVersion, UnknownVersion};
-use crate::Test;
 
 /// An operation for a free process.
 #[derive(Debug, Clone, PartialEq)]
@@ -63,6 +63,16 @@ pub trait Generator {
     }
 }
 
+/// When the operations of a run are drawn.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Pacing {
+    pub(crate) load: Load,
+    pub(crate) rate: Rate,
+    pub(crate) time_limit: Duration,
+    pub(crate) grace: Duration,
+    pub(crate) seed: u64,
+}
+
 impl Op {
     /// The operation as an invocation by `process`.
     #[must_use]
@@ -87,13 +97,22 @@ impl Generator for Idle {
     }
 }
 
-/// The operations of the workload of `test`, at its rate, until its time limit.
-pub(crate) fn of(test: &Test) -> Until {
-    if test.load == Load::Idle {
-        return Until::new(Box::new(Idle), test.time_limit);
-    }
-    let operations = (test.workload.definition().generator)(test, stream(test.seed, Purpose::Operations));
-    let phases = (test.load == Load::Varied).then(|| Phases::new(stream(test.seed, Purpose::Phases)));
-    let pace = Pace::new(operations, test.rate, phases, stream(test.seed, Purpose::Pace));
-    Until::new(Box::new(pace), test.time_limit).with_grace(test.recovery)
+/// Whether `f` leaves its object unchanged.
+pub(crate) const fn is_read(f: Function) -> bool {
+    matches!(f, Function::Read | Function::Get | Function::Contains)
+}
+
+/// The operations of a workload, at `rate` and until `time_limit`. After that, processes have the time `grace` to finish what they began.
+pub(crate) fn paced(
+    operations: Box<dyn Generator>,
+    Pacing { load, rate, time_limit, grace, seed }: Pacing,
+) -> Until {
+    let phases = (load == Load::Varied).then(|| Phases::new(stream(seed, Purpose::Phases)));
+    let pace = Pace::new(operations, rate, phases, stream(seed, Purpose::Pace));
+    Until::new(Box::new(pace), time_limit).with_grace(grace)
+}
+
+/// No operations until `time_limit`.
+pub(crate) fn idle(time_limit: Duration) -> Until {
+    Until::new(Box::new(Idle), time_limit)
 }

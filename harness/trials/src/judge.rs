@@ -153,7 +153,7 @@ fn analyze_run(
     // A run that stopped at a malformed reply has no final reads, and weaker promises are judged by those.
     let needs_final_reads = matches!(test.consistency, Consistency::Sequential | Consistency::Eventual);
     if !(observations.has_malformed_reply && needs_final_reads) {
-        let criteria = Criteria::of(test);
+        let criteria = test.criteria();
         checks.extend(checkers::check(
             &criteria,
             criteria.workload_checkers(),

@@ -10,6 +10,7 @@ mod elements;
 mod keys;
 pub mod lock;
 mod log;
+mod params;
 mod protected;
 mod queue;
 mod readers;
@@ -27,6 +28,7 @@ use strum::{Display, IntoStaticStr, VariantArray};
 
 pub use definition::{Attempt, Defaults, Definition, Recovered};
 use keys::Keys;
+pub use params::{Params, WorkloadSettings};
 
 macro_rules! workloads {
     ($($name:ident: $definition:path,)*) => {

@@ -1,5 +1,7 @@
 //! A test: the settings of a trial, as `test.toml` keeps them.
 
+mod workload;
+
 use std::fmt;
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
@@ -27,7 +29,6 @@ use crate::config::fail_fast::FailFast;
 use crate::config::field_names;
 use crate::generator::{GeneratorVersion, Load};
 use crate::workload::Workload;
-use crate::workload::criteria::Criteria;
 use crate::workload::custom::CustomWorkload;
 
 /// The version of this program, as recorded in every run.
@@ -456,13 +457,13 @@ impl<S: fmt::Display> Test<S> {
     /// The kind of the objects in its history.
     #[must_use]
     pub fn model(&self) -> ModelName {
-        Criteria::of(self).model()
+        self.criteria().model()
     }
 
     /// The isolation level that its transactions keep, if it has any.
     #[must_use]
     pub fn level(&self) -> Option<Level> {
-        Criteria::of(self).level()
+        self.criteria().level()
     }
 
     /// The name of its workload.

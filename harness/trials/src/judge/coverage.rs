@@ -12,7 +12,6 @@ use report::wording::CoverageGap;
 
 use super::{Check, Facts};
 use crate::generator::Load;
-use crate::workload::criteria::Criteria;
 
 /// A run is too small if it has less than a `share` of the planned operations, and also fewer than `enough`.
 struct Minimum {
@@ -32,7 +31,7 @@ pub(super) fn check(facts: Facts<'_>, results: &mut Results) -> Option<Check> {
     if test.load == Load::Idle {
         return None;
     }
-    let mut gaps = Criteria::of(test).gaps(history);
+    let mut gaps = test.criteria().gaps(history);
     gaps.extend(too_few_operations(facts));
     gaps.extend(silent_nodes(facts));
     gaps.extend(refusing_nodes(facts));

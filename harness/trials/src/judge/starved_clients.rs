@@ -16,6 +16,7 @@ use record::text::duration::nanos;
 use report::wording::Violation;
 
 use super::{Check, Facts, busy};
+use crate::generator::is_read;
 
 /// A client that gives up earlier may just have had bad luck.
 const WAIT_MIN: Duration = Duration::from_secs(2);
@@ -36,10 +37,7 @@ pub(super) enum Kind {
 
 impl Kind {
     const fn of(f: Function) -> Self {
-        match f {
-            Function::Read | Function::Get | Function::Contains => Self::Read,
-            _ => Self::Write,
-        }
+        if is_read(f) { Self::Read } else { Self::Write }
     }
 
     pub(super) fn includes(self, f: Function) -> bool {

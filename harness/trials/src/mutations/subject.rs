@@ -31,7 +31,7 @@ use crate::runner::execute;
 use crate::runner::progress::NoProgress;
 use crate::workload::Workload;
 use crate::workload::custom::{CustomWorkload, SHIPPED};
-use crate::{Case, Test, generator};
+use crate::{Case, Test};
 
 const CLIENT: &str = "client = 'none'\noffers = ['read', 'write', 'cas', 'append', 'add', 'enqueue', 'dequeue', 'inc', \
                       'acquire', 'release', 'get', 'put', 'txn']";
@@ -123,7 +123,7 @@ impl Subject {
         let mut cluster = FaultyCluster::new(self, mutation, spelling);
         let mut history = History::builder();
         let context = FaultContext { world: &mut cluster, recorder: &mut &mut history };
-        let observations = execute(&case, &mut generator::of(&self.test), context, &mut NoProgress, None);
+        let observations = execute(&case, &mut self.test.operations(), context, &mut NoProgress, None);
         (history.finish(), observations.expect("the harness works"))
     }
 }

@@ -28,7 +28,6 @@ use worlds::real::machine_time;
 use crate::Test;
 use crate::config::fail_fast::FailFast;
 use crate::runner::artifacts::log_checker_of;
-use crate::workload::criteria::Criteria;
 
 /// The shortest pause between two checks.
 const PAUSE_MIN: Duration = Duration::from_millis(200);
@@ -175,7 +174,7 @@ impl Worker {
         let is_over = &*self.is_over;
         let may_go_on = || machine_time() < deadline && !is_over.load(Ordering::Relaxed);
         let limits = Limits { may_go_on: &may_go_on, ..Limits::default() };
-        let checkers = Criteria::of(&self.test).workload_checkers();
+        let checkers = self.test.criteria().workload_checkers();
         let anomalies = checkers.iter().flat_map(|checker| match checker.check(history, &limits).verdict {
             Verdict::Invalid(anomalies) => anomalies,
             Verdict::Valid | Verdict::Unknown(_) => Vec::new(),

@@ -31,7 +31,7 @@ use crate::runner::artifacts::{NodeArtifacts, log_checker_of};
 use crate::runner::interrupt;
 use crate::runner::progress::ProgressLine;
 use crate::runner::{execute, finish};
-use crate::{AnalyzedRun, Case, Registry, RunOptions, Test, generator};
+use crate::{AnalyzedRun, Case, Registry, RunOptions, Test};
 
 /// The arguments of `tribunal engine`.
 #[derive(Debug, Args)]
@@ -86,7 +86,7 @@ impl Engine {
     fn attempt(&self, case: &Case, folder: &RunFolder) -> io::Result<(AnalyzedRun, NetworkLog)> {
         let (test, interrupted, journal) = (&case.test, interrupt::flag()?, folder.create_journal()?);
         // Before the world's clock runs, because a program that draws operations may be slow to start.
-        let mut load = generator::of(test);
+        let mut load = test.operations();
         load.prepare(&interrupted);
         if interrupted.load(Ordering::Relaxed) {
             return Err(io::ErrorKind::Interrupted.into());

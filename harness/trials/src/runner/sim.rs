@@ -18,7 +18,6 @@ use record::store::{files, layout};
 use replication::NodeId;
 
 use crate::config::case::Case;
-use crate::generator;
 use crate::interpreter::faults::FaultContext;
 use crate::judge::analyzed_run::{AnalyzedRun, RunRecord};
 use crate::runner::artifacts::NodeArtifacts;
@@ -70,7 +69,7 @@ impl SimRun {
         let header = test.header(world.began_ns());
         let mut run = |recorder: &mut dyn Recorder| {
             let context = FaultContext { world: &mut *world, recorder: &mut SizeLimited::new(recorder) };
-            execute(case, &mut generator::of(test), context, progress, None)
+            execute(case, &mut test.operations(), context, progress, None)
         };
         // A journal is written only if the run may be kept, because writing and reading it takes longer than judging.
         let observations = if recording == Recording::Events {

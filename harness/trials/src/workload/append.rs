@@ -16,7 +16,7 @@ pub(super) const APPEND: Definition = Definition {
     functions: &[Function::Read, Function::Append],
     situations: &[Situation::ReadBack],
     checkers: |criteria| of_model(criteria, Some(Box::new(ExactlyOnce))),
-    generator: |test, rng| OPERATIONS.load(test, rng),
+    generator: |settings, rng| OPERATIONS.load(&settings.params(), rng),
     last_write: Attempt::text(Function::Append),
     ..REGISTER
 };

@@ -17,7 +17,7 @@ pub(super) const COUNTER: Definition = Definition {
     functions: &[Function::Read, Function::Inc],
     situations: &[Situation::ReadBack],
     can_show: |consistency| matches!(consistency, Consistency::Linearizable | Consistency::Eventual),
-    generator: |test, rng| OPERATIONS.load(test, rng),
+    generator: |settings, rng| OPERATIONS.load(&settings.params(), rng),
     last_write: Attempt::number(Function::Inc),
     ..REGISTER
 };

@@ -1,7 +1,6 @@
 //! What the history of a run is judged by. `run` takes it from its test and `check` from the header of the journal, so both use the same
 //! checkers. Reading it neither looks up the system on trial nor executes a command.
 
-use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
 use contract::{Delivery, Object};
@@ -15,7 +14,7 @@ use record::store::RunFolder;
 use serde::Deserialize;
 
 use crate::config::consistency::Consistency;
-use crate::config::test::Test;
+
 use crate::generator::GeneratorVersion;
 use crate::workload::Workload;
 use crate::workload::coverage::{self, Coverage};
@@ -29,7 +28,7 @@ pub struct Criteria {
     pub own: Option<CustomWorkload>,
     pub consistency: Consistency,
     pub delivery: Delivery,
-    /// See [`Test::needs_coverage`].
+    /// Whether a valid run must have exercised its workload.
     pub needs_coverage: bool,
 }
 
@@ -74,18 +73,6 @@ struct Recorded {
 }
 
 impl Criteria {
-    /// The criteria of `test`.
-    #[must_use]
-    pub fn of<S: Display>(test: &Test<S>) -> Self {
-        Self {
-            workload: test.workload,
-            own: test.own.clone(),
-            consistency: test.consistency,
-            delivery: test.delivery,
-            needs_coverage: test.needs_coverage(),
-        }
-    }
-
     /// The criteria of the run that wrote `header`. The journal is in `directory`, which may lead into an archive. `None`
     /// if the header names no workload, as in converted histories.
     ///

@@ -24,7 +24,7 @@ use histories::ModelName;
 use nemesis::{UnknownName, toml_error};
 use serde::{Deserialize, Serialize};
 
-use crate::Test;
+use crate::workload::Params;
 use crate::workload::register::REGISTER;
 use crate::workload::{Definition, Recovered, Workload};
 
@@ -40,17 +40,17 @@ pub(crate) const CUSTOM: Definition = Definition {
     functions: &[],
     can_show: |consistency| consistency.is_usual(),
     checkers: |criteria| vec![Box::new(Rules(criteria.own.clone().expect("this workload has a file")))],
-    generator: |test, rng| Box::new(CustomGenerator::new(of(test).clone(), test.seed, rng)),
+    generator: |settings, rng| {
+        let Params { custom, seed, .. } = settings.params();
+        let workload = custom.expect("a test that was checked has the file of its workload");
+        Box::new(CustomGenerator::new(workload, seed, rng))
+    },
     situations: &[],
     last_write: None,
     recovered: Recovered::Settled,
     operation_bytes: 128,
     ..REGISTER
 };
-
-pub(crate) fn of(test: &Test) -> &CustomWorkload {
-    test.own.as_ref().expect("a test that was checked has the file of its workload")
-}
 
 /// A workload and the files beside it that its commands name.
 #[derive(Debug, Clone, Serialize, Deserialize)]

@@ -8,8 +8,8 @@ use rand_chacha::ChaCha12Rng;
 use serde_json::{Value, json};
 
 use crate::config::consistency::Consistency;
-use crate::config::test::Test;
 use crate::generator::Generator;
+use crate::workload::WorkloadSettings;
 use crate::workload::coverage::Situation;
 use crate::workload::criteria::Criteria;
 
@@ -28,7 +28,7 @@ pub struct Definition {
     /// Whether its history can be judged for a consistency.
     pub can_show: fn(Consistency) -> bool,
     pub checkers: fn(&Criteria) -> Vec<Box<dyn Checker>>,
-    pub generator: fn(&Test, ChaCha12Rng) -> Box<dyn Generator>,
+    pub generator: fn(&dyn WorkloadSettings, ChaCha12Rng) -> Box<dyn Generator>,
     /// The write that the system has to accept after the last fault.
     pub last_write: Option<Attempt>,
     /// When a system counts as recovered after everything was healed.

@@ -7,8 +7,8 @@ use serde_json::Value;
 
 use super::Keys;
 use super::readers::Readers;
-use crate::Test;
 use crate::generator::{Generator, Op};
+use crate::workload::Params;
 
 /// The operations of a kind of object.
 pub(super) struct Elements {
@@ -27,10 +27,10 @@ pub(super) struct ReadOp {
 }
 
 impl Elements {
-    /// Draws these operations for the keys of `test`.
-    pub(super) fn load(self, test: &Test, mut rng: ChaCha12Rng) -> Box<dyn Generator> {
-        let (mut keys, mut added) = (Keys::of(test), 0);
-        let readers = Readers::of(test);
+    /// Draws these operations.
+    pub(super) fn load(self, params: &Params, mut rng: ChaCha12Rng) -> Box<dyn Generator> {
+        let (mut keys, mut added) = (Keys::of(params), 0);
+        let readers = Readers::of(params);
         Box::new(move |process| {
             let key = keys.draw(&mut rng);
             // A process that only takes elements from a queue would empty it.

@@ -7,7 +7,7 @@ use histories::Key;
 use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
 
-use crate::Test;
+use crate::workload::Params;
 
 /// The keys in use, each with the number of operations on it.
 #[derive(Debug)]
@@ -19,9 +19,9 @@ pub(super) struct Keys {
 }
 
 impl Keys {
-    pub(super) fn of(test: &Test) -> Self {
-        let mut keys = Self { in_use: Vec::new(), ops_per_key: test.ops_per_key.get(), born: 0 };
-        keys.in_use = (0..test.keys.get()).map(|_| (keys.fresh(), 0)).collect();
+    pub(super) fn of(params: &Params) -> Self {
+        let mut keys = Self { in_use: Vec::new(), ops_per_key: params.ops_per_key, born: 0 };
+        keys.in_use = (0..params.keys).map(|_| (keys.fresh(), 0)).collect();
         keys
     }
 

@@ -22,8 +22,8 @@ use super::Keys;
 use super::definition::{Definition, Recovered, of_model};
 use super::protected::Counter;
 use super::register::REGISTER;
-use crate::Test;
 use crate::generator::{Generator, Next, Op};
+use crate::workload::Params;
 use crate::workload::coverage::Situation;
 
 pub(super) const LOCK: Definition = Definition {
@@ -34,7 +34,7 @@ pub(super) const LOCK: Definition = Definition {
     situations: &[Situation::ContendedLock, Situation::Fences],
     can_show: |consistency| consistency.is_usual(),
     checkers: |criteria| of_model(criteria, Some(Box::new(ProtectedCounter))),
-    generator: |test, rng| Box::new(LockGenerator::new(test, rng)),
+    generator: |settings, rng| Box::new(LockGenerator::new(&settings.params(), rng)),
     // Locks are taken and given back then.
     last_write: None,
     recovered: Recovered::Answers(Function::Acquire),
@@ -100,11 +100,11 @@ struct Section {
 }
 
 impl LockGenerator {
-    fn new(test: &Test, rng: ChaCha12Rng) -> Self {
-        let Test { lease, hold, .. } = *test;
-        let seeks_contention = test.generator.seeks_coverage() && 1 < test.concurrency.get();
+    fn new(params: &Params, rng: ChaCha12Rng) -> Self {
+        let Params { lease, hold, .. } = *params;
+        let seeks_contention = params.version.seeks_coverage() && 1 < params.clients;
         Self {
-            keys: Keys::of(test),
+            keys: Keys::of(params),
             rng,
             sections: Default::default(),
             breaks: Default::default(),
@@ -245,14 +245,16 @@ mod tests {
     use record::text::quantity::Count;
 
     use super::*;
+    use crate::Test;
     use crate::fixtures;
+    use crate::workload::WorkloadSettings;
 
     const ONE: Process = Process(1);
     const SECOND: Duration = Duration::from_secs(1);
 
     fn load(lease: Option<Duration>, hold: Option<Duration>) -> LockGenerator {
         let test = Test { keys: Count::new(1), lease, hold, ..fixtures::test("rsm") };
-        LockGenerator::new(&test, ChaCha12Rng::seed_from_u64(1))
+        LockGenerator::new(&test.params(), ChaCha12Rng::seed_from_u64(1))
     }
 
     /// The function and the argument of the `next` operation, which ends with `outcome`.

@@ -12,7 +12,7 @@ use super::elements::Elements;
 
 pub(super) const LOG: Definition = Definition {
     description: "unique tokens of 1000 bytes appended and read at the end only; then all nodes must have applied the same number of log positions",
-    generator: |test, rng| OPERATIONS.load(test, rng),
+    generator: |settings, rng| OPERATIONS.load(&settings.params(), rng),
     // The run would wait for the nodes to catch up with this write, too.
     last_write: None,
     recovered: Recovered::Level,

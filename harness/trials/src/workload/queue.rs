@@ -18,7 +18,7 @@ pub(super) const QUEUE: Definition = Definition {
     situations: &[Situation::ReadBack],
     can_show: |consistency| consistency.is_usual(),
     checkers: |criteria| vec![queue_checker(criteria.delivery)],
-    generator: |test, rng| OPERATIONS.load(test, rng),
+    generator: |settings, rng| OPERATIONS.load(&settings.params(), rng),
     last_write: Attempt::number(Function::Enqueue),
     recovered: Recovered::Answers(Function::Dequeue),
     ..REGISTER

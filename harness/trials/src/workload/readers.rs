@@ -3,8 +3,7 @@
 
 use histories::Process;
 
-use crate::Test;
-use crate::config::test::WorldKind;
+use crate::workload::Params;
 
 /// One process in N only reads.
 const READER_ONE_IN: u64 = 3;
@@ -19,11 +18,8 @@ pub(super) enum Readers {
 }
 
 impl Readers {
-    pub(super) fn of(test: &Test) -> Self {
-        match test.world {
-            WorldKind::Real => Self::ByPlace { clients: test.concurrency.get() },
-            WorldKind::Sim => Self::ByNumber,
-        }
+    pub(super) fn of(params: &Params) -> Self {
+        if params.is_simulated { Self::ByNumber } else { Self::ByPlace { clients: params.clients } }
     }
 
     pub(super) const fn includes(self, Process(number): Process) -> bool {

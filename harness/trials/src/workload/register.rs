@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 use super::Keys;
 use super::definition::{Attempt, Defaults, Definition, Recovered, of_model};
 use super::readers::Readers;
-use crate::Test;
 use crate::generator::{Generator, Next, Op};
+use crate::workload::Params;
 use crate::workload::coverage::Situation;
 
 pub(crate) const REGISTER: Definition = Definition {
@@ -24,7 +24,7 @@ pub(crate) const REGISTER: Definition = Definition {
     situations: &[Situation::SuccessIfOffered(Function::Cas), Situation::RefusedCas, Situation::ReadBack],
     can_show: |consistency| consistency.level().is_none(),
     checkers: |criteria| of_model(criteria, None),
-    generator: |test, rng| Box::new(RegisterGenerator::new(test, rng)),
+    generator: |settings, rng| Box::new(RegisterGenerator::new(&settings.params(), rng)),
     last_write: Attempt::number(Function::Write),
     recovered: Recovered::Answers(Function::Read),
     operation_bytes: 64,
@@ -53,17 +53,17 @@ struct RegisterGenerator {
 }
 
 impl RegisterGenerator {
-    fn new(test: &Test, rng: ChaCha12Rng) -> Self {
-        let offers_cas = test.system.offers(Function::Cas);
+    fn new(params: &Params, rng: ChaCha12Rng) -> Self {
+        let offers_cas = params.offers_cas;
         Self {
-            keys: Keys::of(test),
-            readers: Readers::of(test),
+            keys: Keys::of(params),
+            readers: Readers::of(params),
             offers_cas,
             rng,
             written: 0,
             seen: BTreeMap::new(),
             replaced: BTreeMap::new(),
-            compared: test.generator.seeks_coverage().then_some(0),
+            compared: params.version.seeks_coverage().then_some(0),
         }
     }
 
@@ -136,10 +136,11 @@ mod tests {
 
     use super::*;
     use crate::fixtures;
+    use crate::workload::WorkloadSettings;
 
     #[test]
     fn no_value_is_written_twice_and_all_three_operations_occur() {
-        let mut load = RegisterGenerator::new(&fixtures::test("vr"), ChaCha12Rng::seed_from_u64(3));
+        let mut load = RegisterGenerator::new(&fixtures::test("vr").params(), ChaCha12Rng::seed_from_u64(3));
         let (mut values, mut kinds) = (BTreeSet::new(), BTreeSet::new());
         for _ in 0..1_000 {
             let op = load.draw(Process(0));

@@ -15,7 +15,7 @@ pub(super) const SET: Definition = Definition {
     model: ModelName::Set,
     functions: &[Function::Read, Function::Add],
     situations: &[Situation::ReadBack],
-    generator: |test, rng| OPERATIONS.load(test, rng),
+    generator: |settings, rng| OPERATIONS.load(&settings.params(), rng),
     last_write: Attempt::number(Function::Add),
     ..REGISTER
 };

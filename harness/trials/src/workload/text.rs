@@ -10,8 +10,8 @@ use super::Keys;
 use super::definition::{Attempt, Definition, Recovered};
 use super::readers::Readers;
 use super::register::REGISTER;
-use crate::Test;
 use crate::generator::{Generator, Op};
+use crate::workload::Params;
 use crate::workload::coverage::Situation;
 
 pub(super) const KV: Definition = Definition {
@@ -21,7 +21,7 @@ pub(super) const KV: Definition = Definition {
     functions: &[Function::Get, Function::Put, Function::Append],
     situations: &[Situation::ReadBack],
     can_show: |consistency| consistency.is_usual(),
-    generator: load,
+    generator: |settings, rng| load(&settings.params(), rng),
     last_write: Attempt::text(Function::Put),
     recovered: Recovered::Answers(Function::Get),
     ..REGISTER
@@ -32,9 +32,9 @@ const GETS_PERCENT: u32 = 20;
 const PUTS_PERCENT: u32 = 10;
 
 /// Draws gets, puts of unique texts, and appends of unique texts.
-fn load(test: &Test, mut rng: ChaCha12Rng) -> Box<dyn Generator> {
-    let (mut keys, mut written) = (Keys::of(test), 0_u64);
-    let readers = Readers::of(test);
+fn load(params: &Params, mut rng: ChaCha12Rng) -> Box<dyn Generator> {
+    let (mut keys, mut written) = (Keys::of(params), 0_u64);
+    let readers = Readers::of(params);
     Box::new(move |process| {
         let (key, die) = (keys.draw(&mut rng), rng.random_range(0..100));
         if readers.includes(process) || die < GETS_PERCENT {

@@ -12,16 +12,15 @@ use histories::{Completion, Function, Invocation, Key, ModelName, Outcome, Proce
 use isolation::{Start, WAIT};
 use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
-use record::text::quantity::Count;
 use serde_json::{Value, json};
 
 use super::Keys;
 use super::definition::{Attempt, Defaults, Definition, Recovered};
 use super::readers::Readers;
 use super::register::REGISTER;
-use crate::Test;
 use crate::generator::{Generator, Next, Op};
 use crate::judge::transactions::Transactions;
+use crate::workload::Params;
 use crate::workload::coverage::Situation;
 
 pub(super) const TXN: Definition = Definition {
@@ -35,7 +34,7 @@ pub(super) const TXN: Definition = Definition {
         let level = criteria.level().expect("transactions have a level");
         vec![Box::new(Transactions { level, start: Start::Empty })]
     },
-    generator: |test, rng| load(test, Length::Mixed, "append", rng),
+    generator: |settings, rng| load(&settings.params(), Length::Mixed, "append", rng),
     last_write: Some(Attempt { f: Function::Txn, value: |key, tried| json!([["append", key, tried]]) }),
     recovered: Recovered::Answers(Function::Txn),
     operation_bytes: 128,
@@ -45,13 +44,13 @@ pub(super) const TXN: Definition = Definition {
 
 pub(super) const TXN_SHORT: Definition = Definition {
     description: "txn without transactions that stay open",
-    generator: |test, rng| load(test, Length::Short, "append", rng),
+    generator: |settings, rng| load(&settings.params(), Length::Short, "append", rng),
     ..TXN
 };
 
 pub(super) const TXN_REGISTER: Definition = Definition {
     description: "txn-short on registers with unique values instead of lists",
-    generator: |test, rng| load(test, Length::Short, "w", rng),
+    generator: |settings, rng| load(&settings.params(), Length::Short, "w", rng),
     last_write: Some(Attempt { f: Function::Txn, value: |key, tried| json!([["w", key, tried]]) }),
     ..TXN
 };
@@ -103,12 +102,12 @@ struct ConflictingTxn {
     due: Duration,
 }
 
-fn load(test: &Test, length: Length, change: &'static str, rng: ChaCha12Rng) -> Box<dyn Generator> {
+fn load(params: &Params, length: Length, change: &'static str, rng: ChaCha12Rng) -> Box<dyn Generator> {
     Box::new(TxnGenerator {
-        keys: Keys::of(test),
-        readers: Readers::of(test),
+        keys: Keys::of(params),
+        readers: Readers::of(params),
         length,
-        accesses_max: test.max_txn_length.map_or(ACCESSES_MAX, Count::size),
+        accesses_max: params.max_txn_length.unwrap_or(ACCESSES_MAX),
         change,
         rng,
         last: 0,

@@ -1,0 +1,33 @@
+//! The keys that the operations of a run have used.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use histories::Key;
+
+/// Number of keys that are read after a change of primary.
+const RECENT_KEYS: usize = 5;
+
+/// All keys that were used, in the order of their first use.
+#[derive(Debug, Default)]
+pub(super) struct UsedKeys {
+    pub(super) keys: Vec<Key>,
+    known: BTreeSet<Key>,
+}
+
+impl UsedKeys {
+    pub(super) fn note(&mut self, key: &Key) {
+        let is_recent =
+            self.keys.iter().rev().take(2 * RECENT_KEYS).any(|recent| Arc::ptr_eq(&recent.0, &key.0));
+        if !is_recent && !self.known.contains(key) {
+            self.known.insert(key.clone());
+            self.keys.push(key.clone());
+        }
+    }
+
+    /// One of the last keys, another one for each of the next clients.
+    pub(super) fn recent(&self, place: u64) -> Option<&Key> {
+        let first = self.keys.len().saturating_sub(RECENT_KEYS);
+        self.keys[first..].iter().cycle().nth(place as usize % RECENT_KEYS)
+    }
+}
