@@ -57,7 +57,9 @@ fn measure(system: &str, locks: Locks, after_use: &str, use_locks: fn(&Group, Lo
     let group = Group::open(system, NODES, None);
     let counts = use_locks(&group, locks, Count { begin: Instant::now() + WARM_UP, pairs: 0 });
     let per_second = counts.iter().map(|count| f64::from(count.pairs)).sum::<f64>() / MEASURED.as_secs_f64();
-    let (locks, memory, disk) = (format!("{locks:?}").to_lowercase(), group.memory_mib(), group.disk_mib());
+    let locks = format!("{locks:?}").to_lowercase();
+    let memory = group.memory_mib();
+    let disk = group.disk_mib();
     println!("{system:<8}{locks:<10}{after_use:<16}{per_second:>10.0}{memory:>8.1} MiB{disk:>8.1} MiB");
 }
 
@@ -110,7 +112,8 @@ fn keep(group: &Group, locks: Locks, mut count: Count) -> Vec<Count> {
         persistence: RetryPolicy::Retry,
     };
     group::all((0..CLIENTS).map(|process| {
-        let (me, lock) = (ClientId(process), locks.name(process));
+        let me = ClientId(process);
+        let lock = locks.name(process);
         let finder: LeaderFinder<Node<KeyValue>> = LeaderFinder::new(group.roster.replicas.clone());
         let session = LockClient::new(me, finder, timeout, Duration::from_millis(100));
         let mut client = Connection::new(session, me, group.addresses.0.clone());

@@ -110,7 +110,8 @@ impl World for EmptyWorld {
 fn main() {
     for workload in Workload::ALL.iter().copied() {
         let recorded = record(workload).expect("a temporary journal can be written");
-        let (name, per_second) = (workload.name(), recorded / LOAD.as_secs_f64());
+        let name = workload.name();
+        let per_second = recorded / LOAD.as_secs_f64();
         println!("{name:<9} {per_second:>9.0} operations a second generated, sent and recorded");
     }
 }

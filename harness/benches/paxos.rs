@@ -105,7 +105,8 @@ fn measure(rate: u64, port: u64) -> io::Result<Measured> {
     let before = machine()?;
     let processor_s = watch(&mut nodes)?;
     let after = machine()?;
-    let (mut committed, mut most_frames) = (u64::MAX, (0, 0));
+    let mut committed = u64::MAX;
+    let mut most_frames = (0, 0);
     for rank in 0..RANKS {
         let log = fs::read_to_string(folder.path().join(format!("instancelog{rank}.log")))?;
         committed = committed.min(log.lines().filter(|line| line.starts_with("commit ")).count() as u64);
@@ -176,7 +177,8 @@ fn machine() -> io::Result<Machine> {
 /// Number of frames and of bytes in a write-ahead file.
 fn frames(log: &Path) -> io::Result<(u64, u64)> {
     let bytes = fs::read(log)?;
-    let (mut count, mut at) = (0, 0);
+    let mut count = 0;
+    let mut at = 0;
     while let Ok(Parsed::Whole(payload)) = codec::parse(&bytes[at..], Position(at as u64), FRAME_PAYLOAD_MAX)
     {
         at += payload.end;

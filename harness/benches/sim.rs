@@ -36,7 +36,10 @@ fn measure(workload: Workload, rate: f64, free: Option<Randomized>) {
     let nemeses = Selection::within("all", &families).expect("all is a selection");
     let template = CaseTemplate { test, nemeses, free, schedule: None };
     let options = SimRunOptions::recording(Recording::Nothing);
-    let (begin, mut runs, mut operations, mut simulated_s) = (Instant::now(), 0_u32, 0, 0.0);
+    let begin = Instant::now();
+    let mut runs = 0_u32;
+    let mut operations = 0;
+    let mut simulated_s = 0.0;
     while begin.elapsed() < RUN_FOR {
         let run =
             template.run(u64::from(runs), &options, &mut NoProgress).expect("the template makes a case");

@@ -102,10 +102,13 @@ fn measure(replicas: usize, batching: &str, clients: u64) -> Figures {
 fn endure(count: u64) {
     let group = Rc::new(Group::open("vr", REPLICAS, None));
     println!("   writes   writes/s   memory of a replica, most   disk of a replica, most");
-    let (done, begin) = (Rc::new(Cell::new(0)), Instant::now());
+    let done = Rc::new(Cell::new(0));
+    let begin = Instant::now();
     let last = Rc::new(Cell::new(begin));
     group::all(group.clients(LONG_CLIENTS, Object::Register).map(|(process, mut client)| {
-        let (done, last, group) = (Rc::clone(&done), Rc::clone(&last), Rc::clone(&group));
+        let done = Rc::clone(&done);
+        let last = Rc::clone(&last);
+        let group = Rc::clone(&group);
         async move {
             for number in 0..count / LONG_CLIENTS {
                 write(&mut *client, process, (process.0 + number * LONG_CLIENTS) % LONG_KEYS, number).await;
@@ -113,7 +116,9 @@ fn endure(count: u64) {
                 if done.get() % (count / LONG_STEPS).max(1) == 0 {
                     let step = last.replace(Instant::now()).elapsed().as_secs_f64();
                     let per_second = (count / LONG_STEPS) as f64 / step;
-                    let (done, memory, disk) = (done.get(), group.memory_mib(), group.disk_mib());
+                    let done = done.get();
+                    let memory = group.memory_mib();
+                    let disk = group.disk_mib();
                     println!("{done:>9} {per_second:>10.0} {memory:>23.1} MiB {disk:>21.1} MiB");
                 }
             }

@@ -108,9 +108,10 @@ fn operations(test: &Test, results: &Results) -> String {
     if test.load == Load::Idle {
         return format!("no load for {:.1} s", results.durations_ms.load / 1_000.0);
     }
-    let (OpCounts { invoked, ok, fail, info, .. }, load_s) =
-        (results.ops, results.durations_ms.load / 1_000.0);
-    let (operations, clients) = (counted(invoked, "operation"), counted(test.concurrency.get(), "client"));
+    let OpCounts { invoked, ok, fail, info, .. } = results.ops;
+    let load_s = results.durations_ms.load / 1_000.0;
+    let operations = counted(invoked, "operation");
+    let clients = counted(test.concurrency.get(), "client");
     let rate = format!("{:.0} of {} operations per second", results.called_per_s, test.rate);
     format!("{operations} by {clients}: {ok} ok, {fail} fail, {info} info; {rate} for {load_s:.1} s")
 }
@@ -123,7 +124,8 @@ fn faults(results: &Results) -> String {
         0 => "no faults".to_owned(),
         injected => {
             let under: u64 = results.under_fault.values().map(|count| count.ok).sum();
-            let (injected, under) = (counted(injected as u64, "fault"), counted(under, "operation"));
+            let injected = counted(injected as u64, "fault");
+            let under = counted(under, "operation");
             format!("{injected}, {verified} verified, {under} succeeded under them")
         }
     };

@@ -87,7 +87,8 @@ struct Figures {
 impl std::fmt::Display for Figures {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let micros = |duration: Duration| duration.as_secs_f64() * 1e6;
-        let (p50, p99) = (micros(self.p50), micros(self.p99));
+        let p50 = micros(self.p50);
+        let p99 = micros(self.p99);
         write!(f, "{p50:>11.1} us {p99:>5.1} us {:>4.2} GB/s", self.gb_per_second)
     }
 }

@@ -38,7 +38,8 @@ impl Change {
     #[must_use]
     pub fn together<'a>(changes: impl IntoIterator<Item = &'a Self>, roster: &Roster) -> BTreeSet<NodeId> {
         let replicas: BTreeSet<NodeId> = roster.replicas.iter().copied().collect();
-        let (mut members, mut leaves) = (replicas.clone(), BTreeSet::<NodeId>::new());
+        let mut members = replicas.clone();
+        let mut leaves = BTreeSet::<NodeId>::new();
         for change in changes {
             members.extend(&change.joins);
             leaves.extend(&change.leaves);
@@ -83,7 +84,8 @@ mod tests {
 
     #[test]
     fn overlapping_changes_can_end_in_any_order() {
-        let (grow, replace) = (change(&[8], &[]), change(&[9], &[2]));
+        let grow = change(&[8], &[]);
+        let replace = change(&[9], &[2]);
         let roster = roster(3);
         assert_eq!(Change::together([&grow, &replace], &roster), nodes(&[1, 3, 8, 9]));
         assert_eq!(Change::together([&replace], &roster), nodes(&[1, 3, 9]));
@@ -93,7 +95,8 @@ mod tests {
 
     #[test]
     fn a_group_never_shrinks_below_its_minimum() {
-        let (one, other) = (change(&[], &[1, 2]), change(&[], &[4, 5]));
+        let one = change(&[], &[1, 2]);
+        let other = change(&[], &[4, 5]);
         assert_eq!(Change::together([&one, &other], &roster(5)), nodes(&[1, 2, 3]));
         assert_eq!(Change::together([&change(&[], &[1])], &roster(2)), nodes(&[1, 2]));
     }

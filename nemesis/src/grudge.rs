@@ -62,7 +62,8 @@ impl Grudge {
     /// node in the middle of each hears that window.
     #[must_use]
     pub fn ring(circle: &[NodeId]) -> Self {
-        let (count, heard) = (circle.len(), majority(circle.len()));
+        let count = circle.len();
+        let heard = majority(circle.len());
         let mut grudge = Self::default();
         for start in 0..count {
             let middle = circle[(start + heard / 2) % count];

@@ -481,7 +481,8 @@ impl Lab {
     /// When there is no such link, or the datagram cannot be sent.
     pub fn probe(&mut self, link: Link) -> Result<ProbeResult, LabError> {
         self.probes_sent += 1;
-        let (from, to) = (self.index(link.from)?, self.index(link.to)?);
+        let from = self.index(link.from)?;
+        let to = self.index(link.to)?;
         let result = self.network.probe(from, to, &self.links, self.probes_sent);
         result.map_err(LabError::os("send a probe"))
     }

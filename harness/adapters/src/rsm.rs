@@ -108,7 +108,8 @@ impl BuiltinSystem for Rsm {
         match config.locks {
             Locks::Returned => RsmClient::Usual(Client::new(nodes, timeout, flaw)),
             Locks::Kept => {
-                let (me, finder) = (ClientId(process.0), LeaderFinder::new(nodes));
+                let me = ClientId(process.0);
+                let finder = LeaderFinder::new(nodes);
                 let client = LockClient::new(me, finder, timeout, timeout.resend_after / 4);
                 RsmClient::Keeper(LockCachingClient::new(client, flaw))
             }

@@ -61,7 +61,8 @@ impl BuiltinSystem for Vr {
 
     /// Every bug of recovery needs replicas without a disk, and the missing disk is what runs find first.
     fn variant_of(flaw: &str) -> Option<&'static str> {
-        let (flaw, diskless) = (flaw.parse::<Flaw>().ok()?, Flaw::RecoveryForgetsView);
+        let flaw = flaw.parse::<Flaw>().ok()?;
+        let diskless = Flaw::RecoveryForgetsView;
         (flaw.is_diskless() && flaw != diskless).then_some(diskless.description().name)
     }
 

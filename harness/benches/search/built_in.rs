@@ -44,7 +44,8 @@ pub(crate) fn flaws() -> Vec<Flaw> {
 }
 
 pub(crate) fn manifest(benchmark: &Path, tribunal: &Path, Flaw { system, name }: Flaw) -> String {
-    let (benchmark, tribunal) = (benchmark.display(), tribunal.display());
+    let benchmark = benchmark.display();
+    let tribunal = tribunal.display();
     let (gained, lost, election) = match system {
         "vr" => ("normal.*primary", "view-entered|normal.*backup", "view-entered"),
         _ => ("took-over", "stepped-down", "preparing"),

@@ -37,7 +37,8 @@ impl Disk {
         let mut file = OpenOptions::new().read(true).append(true).create(true).open(FILE)?;
         let mut bytes = Vec::new();
         file.read_to_end(&mut bytes)?;
-        let (mut records, mut length) = (Vec::new(), 0);
+        let mut records = Vec::new();
+        let mut length = 0;
         for line in bytes.split_inclusive(|byte| *byte == b'\n') {
             match serde_json::from_slice(line) {
                 Ok(record) if line.ends_with(b"\n") => records.push(record),

@@ -49,7 +49,8 @@ pub fn entry() -> Option<ExitCode> {
 /// The manifest of a cluster with `bug`. The `main` of `program` begins with [`entry`].
 #[must_use]
 pub fn manifest(program: &Path, bug: Option<Bug>) -> String {
-    let (program, nodes) = (program.display(), bug.map_or(3, Bug::nodes));
+    let program = program.display();
+    let nodes = bug.map_or(3, Bug::nodes);
     let bug = bug.map_or(CORRECT, Into::into);
     format!(
         r#"nodes = {nodes}

@@ -43,7 +43,8 @@ impl Network {
 
     pub(crate) fn udp(names: &[&str], inputs: &Sender<Input>) -> io::Result<Self> {
         let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, PEER_PORT))?;
-        let (receiver, inputs) = (socket.try_clone()?, inputs.clone());
+        let receiver = socket.try_clone()?;
+        let inputs = inputs.clone();
         thread::spawn(move || {
             let mut bytes = vec![0; DATAGRAM_BYTES_MAX];
             loop {

@@ -39,7 +39,8 @@ mod tests {
     fn run(seed: u64, kinds: &[&str]) -> Outcome {
         let shows: Vec<Signature> = kinds.iter().map(|kind| Signature::new("vr", kind)).collect();
         let failed = Outcome::failed("vr", seed, String::new());
-        let (signature, shows) = (shows[0].clone(), shows.into_iter().collect());
+        let signature = shows[0].clone();
+        let shows = shows.into_iter().collect();
         let failure =
             failed.red.map(|failure| FailureInfo { signature, shows, cause: Cause::Violation, ..failure });
         Outcome { verdict: VerdictKind::Invalid, red: failure, ..failed }
@@ -58,13 +59,15 @@ mod tests {
 
     #[test]
     fn a_bug_that_shows_only_in_part_in_some_runs_is_one_failure() {
-        let (whole, part): (&[&str], &[&str]) = (&["forgotten", "not-replicated"], &["not-replicated"]);
+        let whole: &[&str] = &["forgotten", "not-replicated"];
+        let part: &[&str] = &["not-replicated"];
         check(&[part, whole, part], &[&["not-replicated", "forgotten"]]);
     }
 
     #[test]
     fn two_bugs_stay_apart_even_if_one_run_shows_both() {
-        let (one, other): (&[&str], &[&str]) = (&["hole"], &["stale-read", "unavailable"]);
+        let one: &[&str] = &["hole"];
+        let other: &[&str] = &["stale-read", "unavailable"];
         check(&[one, other, &["hole", "stale-read"]], &[&["hole"], &["stale-read"]]);
     }
 }

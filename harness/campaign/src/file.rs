@@ -222,7 +222,9 @@ impl CampaignFile {
 
 impl Default for CellEntry {
     fn default() -> Self {
-        let (world, options, all) = (WorldKind::Sim, Table::new(), || Names::parse(ALL));
+        let world = WorldKind::Sim;
+        let options = Table::new();
+        let all = || Names::parse(ALL);
         Self { system: all(), workload: all(), nemesis: all(), world, weight: 1.0, runs: None, options }
     }
 }

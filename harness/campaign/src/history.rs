@@ -90,7 +90,9 @@ fn row(entry: Entry) -> String {
     let Entry { folder, commit, verdict, runs, cpu_s, failures, canaries, runs_until_found, .. } = entry;
     let failures: Vec<String> =
         failures.iter().map(|(signature, runs)| format!("{} ({runs})", html(signature))).collect();
-    let (folder, commit, failures) = (html(&folder.to_string_lossy()), html(&commit), failures.join("<br>"));
+    let folder = html(&folder.to_string_lossy());
+    let commit = html(&commit);
+    let failures = failures.join("<br>");
     let canaries = match canaries {
         (0, _) => "<td>".to_owned(),
         (all, found) => format!("{found} of {all}<td class=\"number\">{runs_until_found}"),

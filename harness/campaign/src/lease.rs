@@ -66,7 +66,8 @@ impl Drop for Lease {
 
 /// Whether the file changes within `timeout`.
 fn is_renewed(path: &Path, timeout: Duration) -> io::Result<bool> {
-    let (began, before) = (Instant::now(), fs_err::read(path)?);
+    let began = Instant::now();
+    let before = fs_err::read(path)?;
     while began.elapsed() < timeout {
         thread::sleep(CHECK_INTERVAL);
         // It is gone if its owner has just ended.

@@ -245,7 +245,8 @@ mod tests {
     fn plan(shards: u64) -> Plan {
         let goals = Goals::default();
         let program = Program { commit: "c".to_owned(), digest: "d".to_owned() };
-        let (regressions, commits) = (Vec::new(), BTreeMap::new());
+        let regressions = Vec::new();
+        let commits = BTreeMap::new();
         Plan { goals, regressions, first_seed: u64::MAX - 100, shards, program, commits }
     }
 
@@ -263,7 +264,8 @@ mod tests {
 
     #[test]
     fn shards_share_the_runs_of_a_cell_between_them() {
-        let (whole, parts) = (plan(1), plan(3));
+        let whole = plan(1);
+        let parts = plan(3);
         let cell = Cell::new("pb".to_owned(), "append".to_owned(), 1.0, Some(100), Settings::default());
         let seeds = |plan: &Plan, shard: u64| -> BTreeSet<u64> {
             let runs = plan.runs(&cell, shard).unwrap();

@@ -64,7 +64,8 @@ pub(crate) fn run<S: Scheduler>(
     interrupted: &AtomicBool,
     scheduler: &mut S,
 ) -> io::Result<End> {
-    let (mut idle, mut tasks) = (Vec::new(), Vec::new());
+    let mut idle = Vec::new();
+    let mut tasks = Vec::new();
     let mut ticked = machine_time();
     loop {
         while tasks.len() < workers

@@ -16,7 +16,8 @@ const SIGNATURES_MAX: usize = 8;
 #[must_use]
 pub fn of_series(totals: &Totals, took: Duration) -> String {
     let Counts { runs, valid, unknown, invalid, .. } = totals.counts;
-    let (asked, rate) = (totals.asked, runs as f64 / took.as_secs_f64().max(1e-9));
+    let asked = totals.asked;
+    let rate = runs as f64 / took.as_secs_f64().max(1e-9);
     format!("{runs} of {asked} runs  {rate:.1} runs/s  {valid} valid  {unknown} unknown  {invalid} invalid")
 }
 
@@ -61,8 +62,9 @@ fn failures(shard: &Shard) -> String {
     let mut groups: Vec<&Group> = shard.failures.values().collect();
     groups.sort_by_key(|group| std::cmp::Reverse(group.count()));
     let line = |group: &&Group| {
-        let (signature, runs, seed) =
-            (plain(&group.red.signature.to_string()), group.count(), group.first().seed);
+        let signature = plain(&group.red.signature.to_string());
+        let runs = group.count();
+        let seed = group.first().seed;
         format!("  {signature:<28}{runs:>7} runs, such as seed {seed}\n")
     };
     let mut text: String = groups.iter().take(SIGNATURES_MAX).map(line).collect();

@@ -59,7 +59,8 @@ impl Series {
             }
             match trials::run(case, &self.store, self.options) {
                 Ok(StoredRun { folder, results }) => {
-                    let (test, kept) = (&case.test, Some(&folder));
+                    let test = &case.test;
+                    let kept = Some(&folder);
                     reporter.report(Event::Ran { test, results: &results, folder: kept })?;
                     totals.add(&Outcome::of(&results, None));
                     totals.kept.insert(results.seed, folder.path().to_owned());
@@ -86,7 +87,8 @@ impl Series {
         let progress =
             || ProgressLine::new(self.options.progress.on_terminals(), self.template.test.time_limit);
         let trial = self.template.run(totals.seed(0), &options, &mut progress())?.trial;
-        let (test, results) = (&trial.judgement.case.test, &trial.judgement.results);
+        let test = &trial.judgement.case.test;
+        let results = &trial.judgement.results;
         totals.add(&Outcome::of(results, None));
         let kept = (results.cause != Some(Cause::Interrupted)).then(|| trial.keep(&self.store));
         reporter.report(Event::Ran { test, results, folder: kept.iter().flatten().next() })?;

@@ -224,15 +224,16 @@ impl Summary {
 
     /// Number and rate of the runs, in a sentence.
     pub(crate) fn runs(&self) -> String {
-        let (Counts { runs, valid, unknown, invalid, cpu_s, .. }, seconds) =
-            (self.total.sum(), self.total.seconds);
+        let Counts { runs, valid, unknown, invalid, cpu_s, .. } = self.total.sum();
+        let seconds = self.total.seconds;
         if self.total.cells.is_empty() {
             return format!(
                 "{} in {seconds:.0} s",
                 counted(FlawStats::count(&self.bugs).all as u64, "known bug")
             );
         }
-        let (rate, runs) = (runs as f64 / seconds.max(1e-9), counted(runs, "run"));
+        let rate = runs as f64 / seconds.max(1e-9);
+        let runs = counted(runs, "run");
         format!(
             "{runs} in {seconds:.0} s: {valid} valid, {unknown} unknown, {invalid} invalid; {rate:.1} runs per second, {cpu_s:.0} s of processor time"
         )

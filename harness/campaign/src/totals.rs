@@ -68,7 +68,8 @@ impl Totals {
     pub fn text(&self, took: Duration) -> String {
         let Counts { runs, valid, unknown, invalid, operations, faults, length_s, .. } = self.counts;
         let Self { asked, first_seed, not_judged, redrawn, .. } = self;
-        let (last_seed, took_s) = (self.last_seed(), took.as_secs_f64().max(1e-9));
+        let last_seed = self.last_seed();
+        let took_s = took.as_secs_f64().max(1e-9);
         let only = |is_so: bool, text: String| if is_so { text } else { String::new() };
         [
             format!("\n{}\n\n", banner(VerdictKind::of_exit_code(self.exit_code()))),
@@ -125,7 +126,8 @@ impl Totals {
         self.redrawn += u64::from(outcome.redrawn);
         self.tally.add(outcome.verdict, outcome.red.as_ref().map(|failure| failure.cause));
         self.code = self.exit_code();
-        let (seed, failure) = (outcome.seed, outcome.red.clone());
+        let seed = outcome.seed;
+        let failure = outcome.red.clone();
         self.not_valid.extend(failure.map(|failure| NotValid {
             seed,
             failure: failure.failure,

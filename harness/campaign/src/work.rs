@@ -73,7 +73,9 @@ pub fn execute(
         return Ok(true);
     }
     let began = machine_time().saturating_sub(Duration::from_secs_f64(shard.seconds));
-    let (unneeded, written, renewed) = (Vec::new(), Duration::ZERO, Duration::ZERO);
+    let unneeded = Vec::new();
+    let written = Duration::ZERO;
+    let renewed = Duration::ZERO;
     let mut work = Work { folder, plan, number, lock, shard, unneeded, began, written, renewed, reporter };
     work.shard.finished = work.all_phases(workers, &interrupted)?;
     work.write()?;

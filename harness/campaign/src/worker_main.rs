@@ -161,7 +161,8 @@ impl Worker<'_> {
         folder.link_shrunk(&smaller)?;
         rewrite_page(&smaller)?;
         rewrite_page(folder)?;
-        let (faults, clients) = (shrunk.case.schedule.episodes().len(), shrunk.case.test.concurrency);
+        let faults = shrunk.case.schedule.episodes().len();
+        let clients = shrunk.case.test.concurrency;
         let size = format!("faults {faults}, clients {clients}, operations {}", results.ops.invoked);
         Ok(Shrunk { record: smaller.path().to_owned(), size })
     }

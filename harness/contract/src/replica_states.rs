@@ -68,7 +68,9 @@ mod tests {
 
     #[test]
     fn copies_agree_when_all_were_read_and_are_the_same() {
-        let (one, two, key) = (NodeId::replica(1), NodeId::replica(2), Key::from("k"));
+        let one = NodeId::replica(1);
+        let two = NodeId::replica(2);
+        let key = Key::from("k");
         let mut copies = ReplicaStates::default();
         copies.note(one, &key, json!([1]));
         copies.note(two, &key, json!([1]));

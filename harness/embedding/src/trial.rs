@@ -133,7 +133,8 @@ struct Series {
 
 /// Runs the cases of `runs` seeds on all processors. Ends when one has failed.
 fn run(template: &CaseTemplate, first: u64, runs: u64) -> Series {
-    let (next, has_failed) = (AtomicU64::new(0), AtomicBool::new(false));
+    let next = AtomicU64::new(0);
+    let has_failed = AtomicBool::new(false);
     let series = Mutex::new(Series::default());
     let work = || {
         while !has_failed.load(Ordering::Relaxed) {

@@ -75,7 +75,8 @@ impl<S: Explored> Client<S> {
     fn perform(&mut self, effect: SessionEffect<S::Session>, reaction: &mut Reaction<S>) {
         match effect {
             SessionEffect::Send { to, request } => {
-                let (from, to) = (Endpoint::Client(self.client), Endpoint::Node(to));
+                let from = Endpoint::Client(self.client);
+                let to = Endpoint::Node(to);
                 reaction.sent.push(Packet { from, to, body: Body::Request(request) });
             }
             SessionEffect::Arm { timer, after } => self.clock.arm(timer, after),

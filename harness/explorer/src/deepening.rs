@@ -39,7 +39,8 @@ struct Stage {
 /// # Errors
 /// If the system has no such bug.
 pub fn detect<S: Explored>(flaw: &str, states: usize) -> Result<Option<Found>, UnknownFlaw> {
-    let (flaw, mut examined) = (Some(flaw), 0);
+    let flaw = Some(flaw);
+    let mut examined = 0;
     for Stage { operations, past, timeouts, crashes, resends, copies } in STAGES {
         let bounds = Bounds { timeouts, crashes, resends, copies, states };
         let plan =

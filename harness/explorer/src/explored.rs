@@ -105,7 +105,9 @@ impl Explored for paxos::Node {
         ("nodes", "patience=100ms patience-max=400ms resend-after=100ms");
 
     fn config(replicas: Vec<NodeId>, flaw: Option<paxos::Flaw>) -> paxos::Config {
-        let (timeout, patience_max, resend_after) = (2 * SHORT, 8 * SHORT, 2 * SHORT);
+        let timeout = 2 * SHORT;
+        let patience_max = 8 * SHORT;
+        let resend_after = 2 * SHORT;
         paxos::Config { patience: timeout, patience_max, resend_after, flaw, ..paxos::Config::new(replicas) }
     }
 
@@ -162,7 +164,9 @@ impl Explored for rsm::Node<KeyValue> {
         ("nodes", "patience=100ms stall-after=200ms resend-after=100ms");
 
     fn config(replicas: Vec<NodeId>, flaw: Option<rsm::Flaw>) -> rsm::Config {
-        let (timeout, stall_after, resend_after) = (2 * SHORT, 4 * SHORT, 2 * SHORT);
+        let timeout = 2 * SHORT;
+        let stall_after = 4 * SHORT;
+        let resend_after = 2 * SHORT;
         rsm::Config { patience: timeout, stall_after, resend_after, flaw, ..rsm::Config::new(replicas) }
     }
 

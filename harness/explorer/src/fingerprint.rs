@@ -45,7 +45,8 @@ impl Filter {
     fn hide(&mut self, hidden: Hidden, number: &str) {
         if let (Hidden::Moment, Ok(ns)) = (hidden, number.parse()) {
             let at = Time::from_nanos(ns);
-            let (ago, ahead) = (rounded(self.now - at), rounded(at - self.now));
+            let ago = rounded(self.now - at);
+            let ahead = rounded(at - self.now);
             self.text.push_str(&format!("{}-{}", ago.as_nanos(), ahead.as_nanos()));
         }
     }

@@ -112,7 +112,8 @@ impl<S: Explored> Host<S> {
 
     /// Carries out `effects`, and adds to `reaction` what they do to others.
     pub(crate) fn perform(&mut self, effects: Vec<Effect<S>>, mut reaction: Reaction<S>) -> Reaction<S> {
-        let (node, incarnation) = (self.node, self.incarnation());
+        let node = self.node;
+        let incarnation = self.incarnation();
         let mut send = |to, body| reaction.sent.push(Packet { from: Endpoint::Node(node), to, body });
         for effect in effects {
             match effect {

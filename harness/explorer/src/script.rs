@@ -20,10 +20,12 @@ pub(crate) struct Delivery {
 
 /// The commands for the steps of `path`.
 pub(crate) fn commands<S: Explored>(states: &StateTable<S>, path: &[Delivery]) -> Vec<String> {
-    let (mut wire, mut commands) = (Vec::new(), Vec::new());
+    let mut wire = Vec::new();
+    let mut commands = Vec::new();
     for passage in path {
         let actor = states.actor(passage.actor);
-        let (name, step) = (name(actor.place()), states.step(passage.step));
+        let name = name(actor.place());
+        let step = states.step(passage.step);
         commands.extend(step.death.as_ref().map(|effect| format!("kill {name} before {effect}")));
         commands.push(match (passage.cause, actor) {
             (Stimulus::Packet(packet), _) => deliver(&mut wire, states, packet, passage),

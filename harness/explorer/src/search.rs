@@ -107,7 +107,8 @@ impl<S: Explored> Search<S> {
         let beginnings = if late.is_empty() { vec![late] } else { late.chunks(1).collect() };
         for (number, packets) in (0..).zip(beginnings) {
             let sum = packets.first().map_or(0, |packet| self.states.packet_hash(*packet));
-            let (actors, packets) = (actors.clone(), packets.into());
+            let actors = actors.clone();
+            let packets = packets.into();
             self.next.push(Cluster { number, actors, packets, copies: 0, sum, oracle, story });
             self.links.push(None);
         }
@@ -171,8 +172,8 @@ impl<S: Explored> Search<S> {
 
     /// `packet` arrives, and perhaps once more later.
     fn deliver(&mut self, cluster: &Cluster, packet: PacketId) {
-        let (actor, cause) =
-            (cluster.actors[self.states.receiver(packet)], Stimulus::Packet(packet.original()));
+        let actor = cluster.actors[self.states.receiver(packet)];
+        let cause = Stimulus::Packet(packet.original());
         for step in self.states.steps(actor, cause) {
             self.reach(cluster, Delivery { actor, cause, step, again: false }, Some(packet));
             if cluster.copies < self.bounds.copies && packet == packet.original() {
@@ -214,7 +215,8 @@ impl<S: Explored> Search<S> {
             return;
         }
         let Self { states, judge, bounds, .. } = self;
-        let (step, former) = (states.step(passage.step), passage.actor);
+        let step = states.step(passage.step);
+        let former = passage.actor;
         let link = Some(Link { before: cluster.number, passage });
         if let Some(broken) = &step.broken {
             self.wrong.push(broken.clone());
@@ -241,7 +243,8 @@ impl<S: Explored> Search<S> {
         if !is_new {
             return;
         }
-        let (actors, packets) = (actors.collect(), packets_after(&cluster.packets, arrived, sent));
+        let actors = actors.collect();
+        let packets = packets_after(&cluster.packets, arrived, sent);
         let number = self.links.len() as u32;
         self.links.push(link);
         self.next.push(Cluster { number, actors, packets, copies, sum, oracle, story });

@@ -99,7 +99,8 @@ pub(crate) fn parse(line: &str) -> impl Iterator<Item = serde_json::Result<Evalu
 
 impl Entry {
     fn evaluation(self) -> Evaluation {
-        let (kind, outcome) = (self.kind(), self.outcome());
+        let kind = self.kind();
+        let outcome = self.outcome();
         let file = self.location["file"].as_str().filter(|file| !file.is_empty());
         let location = file.map(|file| match self.location["begin_line"].as_u64() {
             Some(line) => format!("{}:{line}", shortened(file)),

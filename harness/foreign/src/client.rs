@@ -115,7 +115,8 @@ impl ExternalClients {
 /// takes over tries the next node, as a real client would.
 pub(crate) fn node_of(nodes: &[NodeId], concurrency: u64, process: Process) -> NodeId {
     let count = nodes.len() as u64;
-    let (thread, life) = (process.0 % concurrency, process.0 / concurrency);
+    let thread = process.0 % concurrency;
+    let life = process.0 / concurrency;
     // In workloads, every third process only reads. Writers are assigned to nodes from the first one on, readers from the last one on.
     // So a node with fewer writers has a reader. That reader stays when the node is cut off, and its reads show which writes the node
     // has missed.

@@ -326,7 +326,8 @@ fn keys() -> Vec<String> {
 
 /// Turns an error of the TOML parser into a sentence that says what to write.
 fn explain(file: &str, text: &str, error: &toml::de::Error) -> ManifestError {
-    let (output, problem) = (error.message(), TomlError::of(text, error));
+    let output = error.message();
+    let problem = TomlError::of(text, error);
     let name = output.split('`').nth(1).unwrap_or_default();
     let is_key = keys().iter().any(|key| key == name);
     let message = if output.starts_with("unknown field") && output.contains("`run`") && !is_key {

@@ -66,7 +66,8 @@ const PROTOCOL_ERROR: u8 = 76;
 /// When the manifest or a file cannot be read, or the command cannot be started.
 pub fn run(manifest: &Path, node: NodeId, place: &NodeConfig) -> io::Result<u8> {
     let package = Package::load(manifest).map_err(io::Error::other)?;
-    let (manifest, data) = (&package.manifest, &place.data);
+    let manifest = &package.manifest;
+    let data = &place.data;
     let home = data.parent().unwrap_or(data);
     // The servers can only read it.
     let records = private_mount()?.unwrap_or_else(|| home.to_owned());
@@ -310,7 +311,8 @@ fn is_adopted(pid: u32) -> bool {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     // The name stands in parentheses and may contain any character; state and parent follow it.
     let mut fields = stat.rsplit(')').next().unwrap_or_default().split_whitespace();
-    let (state, parent) = (fields.next(), fields.next());
+    let state = fields.next();
+    let parent = fields.next();
     state != Some("Z") && parent == Some("1")
 }
 

@@ -215,7 +215,8 @@ mod tests {
 
     #[test]
     fn faults_can_wait_for_an_election_and_for_a_value_of_a_running_node_to_change() {
-        let (mut witness, node) = (witness(Leadership::Known, Durability::Durable), NodeId::replica(1));
+        let mut witness = witness(Leadership::Known, Durability::Durable);
+        let node = NodeId::replica(1);
         witness.note(node, &line(node, "\"started\""));
         assert_eq!(
             witness.note(node, &line(node, "\"stood-for-election\"")),

@@ -224,7 +224,8 @@ mod tests {
         let text =
             "run = 'exec ./bin/server --conf=kv.conf'\nclient = \"python3 'client.py'\"\ninclude = ['lib']";
         for (file, name) in [("kv.toml", "kv"), ("kv-1.2.toml", "kv-1.2"), ("KV.TOML", "KV")] {
-            let (source, target) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+            let source = tempfile::tempdir().unwrap();
+            let target = tempfile::tempdir().unwrap();
             for name in ["bin/server", "kv.conf", "client.py", "lib/a/b.py", "secret.txt"] {
                 write(source.path(), name, name);
             }

@@ -53,7 +53,8 @@ pub(crate) fn transaction(transaction: &Value, request: &Value, reply: &Value) -
         && accesses(request).count() == accesses(reply).count()
         && accesses(request).zip(accesses(reply)).all(is_same);
     if !fits {
-        let (request, reply) = (shown(request), shown(reply));
+        let request = shown(request);
+        let reply = shown(reply);
         return malformed(&format!("has other accesses than the transaction: {reply} instead of {request}"));
     }
     let completed = accesses(transaction).zip(accesses(reply)).map(|(asked, answered)| {

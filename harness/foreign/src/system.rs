@@ -237,7 +237,8 @@ impl System for ExternalSystem {
     }
 
     fn clients(&self, roster: &Roster, addresses: &Addresses, config: ClientsConfig) -> Box<dyn Clients> {
-        let (manifest, nodes) = (&self.package.manifest, roster.replicas.clone());
+        let manifest = &self.package.manifest;
+        let nodes = roster.replicas.clone();
         #[cfg(feature = "maelstrom")]
         if let Some(router) = self.router.get().cloned() {
             return Box::new(MaelstromClients { router, nodes, config, timeout: manifest.timeout.0 });

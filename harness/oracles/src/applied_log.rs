@@ -72,7 +72,8 @@ impl<V: Copy + Ord + Display> AppliedLog<V> {
 
     /// An instance started with the state after `slot`.
     pub(super) fn start(&mut self, by: Instance, slot: Slot, state: Digest, findings: &mut Findings) {
-        let (node, durable) = (by.node, self.progress(by).durable);
+        let node = by.node;
+        let durable = self.progress(by).durable;
         if slot < durable {
             let sentence = format!(
                 "{node} restarted with its state after slot {slot} although everything through slot {durable} had been durable"
@@ -85,7 +86,8 @@ impl<V: Copy + Ord + Display> AppliedLog<V> {
 
     /// An instance replaced its state by a snapshot of another node, taken after `slot`.
     pub(super) fn install(&mut self, by: Instance, slot: Slot, state: Digest, findings: &mut Findings) {
-        let (node, before) = (by.node, self.progress(by).applied);
+        let node = by.node;
+        let before = self.progress(by).applied;
         if slot < before {
             let sentence = format!(
                 "{node} installed a snapshot through slot {slot} although it had applied slot {before} already"
@@ -104,7 +106,9 @@ impl<V: Copy + Ord + Display> AppliedLog<V> {
     }
 
     pub(super) fn apply(&mut self, applied: Applied, findings: &mut Findings) {
-        let (node, slot, before) = (applied.by.node, applied.slot, self.progress(applied.by).applied);
+        let node = applied.by.node;
+        let slot = applied.slot;
+        let before = self.progress(applied.by).applied;
         if before.next() < slot {
             let sentence = format!(
                 "{node} applied slot {slot} directly after slot {before} and skipped a part of the log"
@@ -163,7 +167,8 @@ impl<V: Copy + Ord + Display> AppliedLog<V> {
         let agrees = first.state == state && !other_value;
         if !agrees && !self.progress(by).has_diverged {
             self.progress(by).has_diverged = true;
-            let (node, other) = (by.node, by.refer_to(first.by));
+            let node = by.node;
+            let other = by.refer_to(first.by);
             let sentence = if other_value {
                 format!("{node} applied another command in slot {slot} than {other}")
             } else {
@@ -203,7 +208,8 @@ mod tests {
     /// Nodes 1 to `active` of three have applied everything through `last`.
     fn log(active: usize, last: u64) -> AppliedLog<u64> {
         let members = Members::new((1..=3).map(NodeId::replica));
-        let (mut log, mut findings) = (AppliedLog::new("view", &members), Findings::default());
+        let mut log = AppliedLog::new("view", &members);
+        let mut findings = Findings::default();
         log.votes.choose_through(Slot(last));
         for slot in 1..=last {
             (1..=active).for_each(|node| log.apply(applied(node, slot), &mut findings));

@@ -77,7 +77,8 @@ impl CatchUp {
     /// The nodes that were running but stayed behind.
     pub(super) fn conclude(&self, run_facts: &RunFacts<'_>) -> Vec<Anomaly> {
         let Some(quiet) = run_facts.quiet else { return Vec::new() };
-        let (from, to) = (run_facts.began_ns + quiet.from.0, run_facts.began_ns + quiet.to.0);
+        let from = run_facts.began_ns + quiet.from.0;
+        let to = run_facts.began_ns + quiet.to.0;
         let deadline = to.saturating_sub(CATCH_UP_NS_MAX);
         if deadline < from {
             return Vec::new();
@@ -87,7 +88,8 @@ impl CatchUp {
             let applied = watched.applied.at(to / INTERVAL_NS);
             let lags = from <= watched.last_event && watched.joined <= deadline && applied < goal;
             lags.then(|| {
-                let (deadline, to) = (time(deadline, run_facts), time(to, run_facts));
+                let deadline = time(deadline, run_facts);
+                let to = time(to, run_facts);
                 let sentence = format!(
                     "at {to}, {node} had applied the log only through slot {applied}, but slot {goal} had been applied elsewhere before {deadline} and there was no fault since"
                 );

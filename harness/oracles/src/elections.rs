@@ -48,7 +48,8 @@ impl<V: Copy + Ord + Display> Elections<V> {
 
     /// `node` acts as leader of `view`. The first time it does, a quorum must have voted for it.
     pub(super) fn lead(&mut self, view: V, node: NodeId, voters: &Members, findings: &mut Findings) {
-        let (noun, voted) = (self.noun, self.voted);
+        let noun = self.noun;
+        let voted = self.voted;
         let Some(election) = self.election(view).filter(|election| !election.is_over) else {
             return;
         };
@@ -65,7 +66,8 @@ impl<V: Copy + Ord + Display> Elections<V> {
 
     /// `node` says that it leads `view` by the votes of `claimed`. Each of them must have voted for this very view.
     pub(super) fn claim(&mut self, view: V, node: NodeId, claimed: &[NodeId], findings: &mut Findings) {
-        let (noun, voted) = (self.noun, self.voted);
+        let noun = self.noun;
+        let voted = self.voted;
         let Some(election) = self.election(view) else { return };
         let voters: BTreeSet<NodeId> = claimed.iter().copied().collect();
         let invented: Vec<&NodeId> = voters.difference(&election.votes).collect();

@@ -25,7 +25,9 @@ impl<V: Copy + Ord + Display> Leaders<V> {
     pub(super) fn act(&mut self, view: V, instance: Instance, findings: &mut Findings) {
         let first = *self.leaders.entry(view).or_insert(instance);
         if first != instance {
-            let (node, role, other) = (instance.node, self.role, instance.refer_to(first));
+            let node = instance.node;
+            let role = self.role;
+            let other = instance.refer_to(first);
             let sentence = format!("{node} acted as {role} {view} although {other} had done so before");
             findings.add(AnomalyKind::TwoPrimaries, [node, first.node], sentence);
         }

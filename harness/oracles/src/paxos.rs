@@ -87,7 +87,9 @@ impl PaxosOracle {
     }
 
     fn observe(&mut self, line: &EventLine<Event>) {
-        let (t, node, instance) = (line.t, line.node, Instance::of(line));
+        let t = line.t;
+        let node = line.node;
+        let instance = Instance::of(line);
         match &line.event {
             Event::Started { promised, committed, digest, .. } => {
                 self.rounds.forget(node);

@@ -108,7 +108,8 @@ impl Oracle<Node> for PbOracle {
     fn note(&mut self, line: &EventLine<Event>) {
         self.findings.advance_to(line.t);
         self.instances.insert(Instance::of(line));
-        let (findings, instance) = (&mut self.findings, Instance::of(line));
+        let findings = &mut self.findings;
+        let instance = Instance::of(line);
         match &line.event {
             Event::ViewAnnounced { view } => self.succession.announce(view, findings),
             Event::ViewRecovered { view, acknowledgement } => {

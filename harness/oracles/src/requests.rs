@@ -75,7 +75,8 @@ impl<P: Copy + PartialEq + Display> Requests<P> {
         }
         let (other, first) = self.answers.entry(id).or_insert_with(|| (node, answer.clone()));
         if first != answer {
-            let (first, answer) = (describe(first), describe(answer));
+            let first = describe(first);
+            let answer = describe(answer);
             let sentence =
                 format!("{node} answered {id} with {answer}, but {other} had answered with {first}");
             findings.add(AnomalyKind::AnswersDiffer, [node, *other], sentence);
@@ -108,7 +109,8 @@ impl<P: Copy + PartialEq + Display> Requests<P> {
             Some(Execution { t, node, .. }) => format!("{node} was the first, at {}", time(t, run_facts)),
             None => "no node ever did".to_owned(),
         };
-        let (operation_name, answered) = (name(op), time(answered, run_facts));
+        let operation_name = name(op);
+        let answered = time(answered, run_facts);
         let by = op.node.map_or_else(String::new, |node| format!(" by {node}"));
         let sentence = format!(
             "{operation_name} was answered{by} at {answered} before any node had executed it: {executed}"
@@ -124,7 +126,9 @@ impl<P: Copy + PartialEq + Display> Requests<P> {
         };
         let writes = !matches!(op.f, Function::Read | Function::Get);
         writes.then(|| {
-            let (operation_name, first, second) = (name(op), effect(first), effect(second));
+            let operation_name = name(op);
+            let first = effect(first);
+            let second = effect(second);
             let sentence = format!("{operation_name} took effect twice, as {first} and as {second}");
             evidence(AnomalyKind::AppliedTwice, op, sentence)
         })

@@ -49,7 +49,8 @@ impl<V: Ord> ViewChanges<V> {
     /// Whether too many views started after the last fault had ended.
     pub(super) fn conclude(&self, run_facts: &RunFacts<'_>) -> Option<Anomaly> {
         let quiet = run_facts.quiet?;
-        let (from, to) = (run_facts.began_ns + quiet.from.0, run_facts.began_ns + quiet.to.0);
+        let from = run_facts.began_ns + quiet.from.0;
+        let to = run_facts.began_ns + quiet.to.0;
         let count = self.started.values().filter(|t| (from..to).contains(*t)).count() as u64;
         let seconds = (to - from) / 1_000_000_000;
         let stalls = run_facts.traffic.as_ref().map_or(0, |traffic| traffic.stalls);
@@ -58,7 +59,9 @@ impl<V: Ord> ViewChanges<V> {
             + seconds * VIEWS_PER_SECOND_MAX
             + stalls * VIEWS_PER_STALL_MAX;
         (max < count).then(|| {
-            let (nouns, from, to) = (self.nouns, time(from, run_facts), time(to, run_facts));
+            let nouns = self.nouns;
+            let from = time(from, run_facts);
+            let to = time(to, run_facts);
             let sentence = format!(
                 "{count} {nouns} started between {from} and {to} although there was no fault; at most {max} are normal"
             );

@@ -183,7 +183,8 @@ impl<V: Copy + Ord + Display> Votes<V> {
         new: Proposal<V>,
         findings: &mut Findings,
     ) -> Option<&mut Candidate<V>> {
-        let (noun, Proposal { view, slot, value }) = (self.noun, new);
+        let noun = self.noun;
+        let Proposal { view, slot, value } = new;
         if slot <= self.forgotten {
             return None;
         }
@@ -213,7 +214,8 @@ impl<V: Copy + Ord + Display> Votes<V> {
     }
 
     fn choose(&mut self, proposal: Proposal<V>, findings: &mut Findings) {
-        let (noun, Proposal { view, slot, value }) = (self.noun, proposal);
+        let noun = self.noun;
+        let Proposal { view, slot, value } = proposal;
         let contents = self.slots.get_mut(&slot).expect("a quorum has just accepted it");
         let first = *contents.chosen.get_or_insert(proposal);
         if view < first.view {
@@ -257,7 +259,8 @@ mod tests {
     #[test]
     fn slots_that_all_nodes_have_applied_are_removed() {
         let voters = Members::new((1..=3).map(NodeId::replica));
-        let (mut votes, mut findings) = (Votes::new("ballot"), Findings::default());
+        let mut votes = Votes::new("ballot");
+        let mut findings = Findings::default();
         for slot in 1..=1_000 {
             let proposal = Proposal { view: 1, slot: Slot(slot), value: Digest::of(b"a") };
             votes.accept(NodeId::replica(1), proposal, &voters, &mut findings);

@@ -101,7 +101,8 @@ impl VrOracle {
     }
 
     fn observe(&mut self, line: &EventLine<Event>) {
-        let (node, instance) = (line.node, Instance::of(line));
+        let node = line.node;
+        let instance = Instance::of(line);
         match &line.event {
             Event::Started { view, log_view, op, prefix, snapshot, digest, .. } => {
                 self.restart(node, *view, *log_view, Entry { slot: *op, prefix: *prefix });

@@ -112,7 +112,9 @@ impl FaultRecord {
     /// What was done, when, and to which nodes, in a sentence.
     #[must_use]
     pub fn sentence(&self) -> String {
-        let (nodes, begin, end) = (listed(&self.names()), self.begin(), self.end());
+        let nodes = listed(&self.names());
+        let begin = self.begin();
+        let end = self.end();
         let were = if self.nodes.len() == 1 { "was" } else { "were" };
         match self.family.as_str() {
             "kill" if self.fault == "stop" => {

@@ -36,7 +36,8 @@ fn main() -> Result<(), Box<dyn Error + Send + Sync>> {
 fn measure(run: &Run) -> Result<(), Box<dyn Error + Send + Sync>> {
     let begin = Instant::now();
     let page = runs::page(run);
-    let (ms, mb) = (begin.elapsed().as_secs_f64() * 1e3, page.len() as f64 / 1e6);
+    let ms = begin.elapsed().as_secs_f64() * 1e3;
+    let mb = page.len() as f64 / 1e6;
     println!("{} operations: written in {ms:.0} ms, {mb:.1} MB", run.history.operations().len());
     if let Some(browser) = Browser::find() {
         let seen = browser.open(&[Visit { name: "large", page, scripts: &[CLICK, ANSWERED] }])?;

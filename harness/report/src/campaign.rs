@@ -38,8 +38,8 @@ impl Campaign {
         let mut shards = names(folder)?;
         shards.retain(|name| name.starts_with("shard-"));
         shards.sort_unstable();
-        let (mut sum, mut state) =
-            (Counts::default(), if shards.is_empty() { "planned" } else { "finished" });
+        let mut sum = Counts::default();
+        let mut state = if shards.is_empty() { "planned" } else { "finished" };
         for file in shards.iter().map(|shard| folder.join(shard).join("shard.json")) {
             // A shard that has no file yet has no results.
             let Ok(shard) = read_json::<Shard>(&file) else { continue };

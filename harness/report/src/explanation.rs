@@ -28,7 +28,8 @@ impl Explanation {
     pub(crate) fn of(history: &History, model: ModelName, key: &str) -> Option<Self> {
         let edges = edges(history, key);
         // Whatever explains a history explains each of its beginnings.
-        let (mut good, mut bad) = (0, edges.len() + 1);
+        let mut good = 0;
+        let mut bad = edges.len() + 1;
         let mut order = Vec::new();
         while good + 1 < bad {
             let middle = usize::midpoint(good, bad);

@@ -150,7 +150,8 @@ fn unusual(lines: &[Line]) -> impl DoubleEndedIterator<Item = &Line> {
 /// The whole lines of `text` that have an event.
 fn lines(text: &[u8]) -> Vec<Line> {
     let finder = memmem::Finder::new(b"\"event\":");
-    let (mut named, mut counts) = (Vec::new(), BTreeMap::new());
+    let mut named = Vec::new();
+    let mut counts = BTreeMap::new();
     let mut begin = 0;
     for end in memchr_iter(b'\n', text) {
         let line = &text[begin..end];

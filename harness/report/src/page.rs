@@ -71,7 +71,9 @@ pub fn page(run: &Run, story: &Story, again: &str) -> String {
     // Within a script only `</script` and `<!--` could end it.
     let data = data.replace('<', "\\u003c");
     let story = story::html(story, &cycles::html(&results.cycles));
-    let (facts, latencies, scripts) = (facts(results, again), latencies(results), SCRIPTS.concat());
+    let facts = facts(results, again);
+    let latencies = latencies(results);
+    let scripts = SCRIPTS.concat();
     let properties = properties::html(&results.properties);
     format!(
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
@@ -119,7 +121,8 @@ fn definitions(texts: &[(&str, Option<String>)]) -> String {
 fn faults(results: &Results) -> String {
     let last = results.applied_faults().filter(|fault| fault.is_final());
     let last: String = last.map(|last| format!("; {}", last.label())).collect();
-    let (injected, longest) = (results.injected().count(), results.longest_unavailable_ns as f64 / 1e9);
+    let injected = results.injected().count();
+    let longest = results.longest_unavailable_ns as f64 / 1e9;
     format!("{injected}{last}; longest time without an answer {longest:.2} s")
 }
 

@@ -78,7 +78,8 @@ impl Run {
         let logs = logs.into_iter().map(|(name, text)| NodeLog::new(name, text, began_ns));
         let mut logs: Vec<NodeLog> = logs.collect();
         logs.sort_by_key(|log| numbered(&log.name));
-        let (title, clients) = (title(&results), clients(concurrency, &history));
+        let title = title(&results);
+        let clients = clients(concurrency, &history);
         Self { title, results, history, clients, logs, messages, stderr, goes_on: false }
     }
 
@@ -118,7 +119,8 @@ impl Run {
     pub fn operation(&self, index: Index) -> Option<Operation<'_>> {
         // Operations are in the order of their invocations.
         let operations = self.history.operations();
-        let (mut from, mut to) = (0, operations.len());
+        let mut from = 0;
+        let mut to = operations.len();
         while from < to {
             let middle = usize::midpoint(from, to);
             if operations.get(middle)?.index < index { from = middle + 1 } else { to = middle }

@@ -79,7 +79,8 @@ impl Run {
 /// The story of one incident. It does not tell what the nodes believed.
 fn story_of(run: &Run, incident: &Incident<'_>) -> Story {
     let cause = incident.cause;
-    let (meaning, faults) = (cause.finding.kind.meaning(), suspects::of(run, cause));
+    let meaning = cause.finding.kind.meaning();
+    let faults = suspects::of(run, cause);
     let scene = incident.all().find_map(|found| scene(run, found, &faults));
     let scheduled = faults.iter().filter(|fault| !fault.is_final());
     Story {

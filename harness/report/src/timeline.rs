@@ -108,13 +108,15 @@ fn asked(run: &Run, at: Moment, id: OperationId) -> Line {
         (_, None) => "never answered".to_owned(),
     };
     let by = operation.node.map_or_else(String::new, |node| format!(" by {node}"));
-    let (text, line) = (describe(&run.history, id), Run::journal_line(operation.index));
+    let text = describe(&run.history, id);
+    let line = Run::journal_line(operation.index);
     let what = format!("{key}{text}  ({took}{by}, journal line {line})");
     Line { at, who: format!("client {}", operation.process), what }
 }
 
 fn nodes(run: &Run, selection: &Selection, around: Moment) -> Vec<Line> {
-    let (from, to) = (around.minus(NODE_WINDOW_NS), around.plus(NODE_WINDOW_NS));
+    let from = around.minus(NODE_WINDOW_NS);
+    let to = around.plus(NODE_WINDOW_NS);
     let mut lines = Vec::new();
     for log in &run.logs {
         let line = |event: Event| Line { at: event.at, who: log.name.clone(), what: event.words() };

@@ -39,7 +39,8 @@ impl CliError {
     #[must_use]
     pub fn of_value(error: &clap::Error) -> Option<Self> {
         let word = |kind| error.get(kind).map(ToString::to_string);
-        let (option, value) = (word(ContextKind::InvalidArg)?, word(ContextKind::InvalidValue)?);
+        let option = word(ContextKind::InvalidArg)?;
+        let value = word(ContextKind::InvalidValue)?;
         // Without the placeholder of the value.
         let option = option.split_whitespace().next()?;
         if error.kind() != ErrorKind::ValueValidation {

@@ -15,7 +15,9 @@ const REFUSED_MAX: f64 = 0.5;
 /// `2233 of 2340 operations were refused (95 %)` with the most frequent reason, if there were that many.
 pub(super) fn refusals(results: &Results) -> Option<String> {
     let refused = results.refused.as_ref()?;
-    let (count, all, reason) = (refused.operations, results.ops.invoked, &refused.reason);
+    let count = refused.operations;
+    let all = results.ops.invoked;
+    let reason = &refused.reason;
     let percent = 100.0 * Some(count as f64 / all as f64).filter(|share| REFUSED_MAX <= *share)?;
     Some(format!(
         "{count} of {all} operations were refused ({percent:.0} %), most often with {reason:?}: the run shows little"
@@ -25,14 +27,16 @@ pub(super) fn refusals(results: &Results) -> Option<String> {
 /// `only 2828 of the wanted 100000 operations per second (3 %): ..` with the reason. `None` if the rate was reached, or changed during the
 /// run.
 pub(super) fn shortfall(test: &Test, results: &Results) -> Option<String> {
-    let (called, wanted) = (results.called_per_s, test.rate.get());
+    let called = results.called_per_s;
+    let wanted = test.rate.get();
     let load_s = results.durations_ms.load / 1_000.0;
     if (wanted - called) * load_s < DEVIATIONS_MAX * (wanted * load_s).sqrt() {
         return None;
     }
     let share =
         Some(called / wanted).filter(|share| 0.0 < *share && *share < REACHED && test.load.is_steady())?;
-    let (percent, reason) = (100.0 * share, reason(test, results, 1.0 - share));
+    let percent = 100.0 * share;
+    let reason = reason(test, results, 1.0 - share);
     Some(format!(
         "only {called:.0} of the wanted {wanted:.0} operations per second ({percent:.0} %): {reason}"
     ))

@@ -72,7 +72,8 @@ fn a_bug_is_one_signature_with_a_smaller_case_that_fails_again() {
 
     let failures = &home.json(&format!("{LATEST}/summary.json"))["failures"];
     assert_eq!(items(failures).count(), 1, "{failures:#?}");
-    let (first, smallest) = (text(&failures[0]["record"]), text(&failures[0]["shrunk"]["record"]));
+    let first = text(&failures[0]["record"]);
+    let smallest = text(&failures[0]["shrunk"]["record"]);
     let faults = |run: &str| {
         assert!(home.path().join(run).join("report.html").is_file(), "{run}");
         home.read(&format!("{run}/schedule.toml")).matches("[[").count()
@@ -146,7 +147,8 @@ fn the_time_is_shared_between_entries_whatever_they_contain() {
 
 #[test]
 fn the_folder_of_a_planned_campaign_has_the_systems_on_trial() {
-    let (manifest, script) = ("run = \"./server\"\nclient = \"./client\"\n", "#!/bin/sh\n");
+    let manifest = "run = \"./server\"\nclient = \"./client\"\n";
+    let script = "#!/bin/sh\n";
     let home = Home::with(&[("kv.toml", manifest), ("server", script), ("client", script)]);
     home.write("ci.toml", "cells = [{ system = \"kv.toml\", workload = \"append\", runs = 1 }]\n");
     home.run("campaign plan ci.toml --shards 2 --folder planned").prints(0, &[]);

@@ -220,7 +220,8 @@ fn with_history() -> Home {
 
 #[test]
 fn a_valid_history_gets_a_certificate_that_is_verified_without_the_checker() {
-    let (home, what) = (with_history(), "history.jsonl: 2 operations on 1 key as register");
+    let home = with_history();
+    let what = "history.jsonl: 2 operations on 1 key as register";
     let checked = home.run("check history.jsonl");
     checked.begins(0, &format!("VALID  {what}")).prints(0, &["history.jsonl.certificate"]);
     assert_eq!(checked.err, "");

@@ -199,7 +199,8 @@ impl Leftovers {
         if gone {
             return Ok(());
         }
-        let (left, inside) = (self.mark.processes(), still_inside());
+        let left = self.mark.processes();
+        let inside = still_inside();
         Err(format!("after {LEFTOVER_LIMIT:?} there was left: {left:?}, in its namespaces: {inside:?}"))
     }
 }

@@ -133,7 +133,8 @@ runs = 1
 ";
 
 fn travelled() {
-    let (home, elsewhere) = (Place::new(), Place::new());
+    let home = Place::new();
+    let elsewhere = Place::new();
     home.write("server", "#!/bin/sh\necho own; exec sleep 1000\n");
     home.write("client", "#!/bin/sh\nwhile read -r line; do echo '{\"ok\": null}'; done\n");
     home.set_mode("server", 0o755);
@@ -154,7 +155,8 @@ fn travelled() {
 fn unpack(from: &Path, to: &Path) {
     fs::create_dir_all(to).expect("it is new");
     for entry in fs::read_dir(from).expect("it is a folder").map(|entry| entry.expect("an entry")) {
-        let (path, target) = (entry.path(), to.join(entry.file_name()));
+        let path = entry.path();
+        let target = to.join(entry.file_name());
         match entry.file_type().expect("it has a type") {
             kind if kind.is_dir() => unpack(&path, &target),
             kind if kind.is_file() => {

@@ -64,7 +64,8 @@ fn reduced() {
             .expect("a run can be repeated");
         (case.test.time_limit, case.schedule.episodes().len())
     };
-    let (smaller, original) = (size(&failure["shrunk"]["record"]), size(&failure["record"]));
+    let smaller = size(&failure["shrunk"]["record"]);
+    let original = size(&failure["record"]);
     assert!(smaller.0 < original.0 && smaller.1 <= original.1, "{smaller:?} {original:?} {failure:#}");
 }
 

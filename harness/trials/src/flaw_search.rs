@@ -142,11 +142,13 @@ mod tests {
     fn clients_see_a_silence_even_if_an_oracle_found_the_cause() {
         let mut results = Results::default();
         assert_eq!(noticed_by(&results), None);
-        let (name, verdict) = (ORACLES.to_owned(), VerdictKind::Invalid);
+        let name = ORACLES.to_owned();
+        let verdict = VerdictKind::Invalid;
         results.checkers.push(CheckerResult { name, verdict, ..CheckerResult::default() });
         results.cause = Some(Cause::Violation);
         assert_eq!(noticed_by(&results), Some(DetectedBy::Oracles));
-        let (kind, sentence) = (AnomalyKind::Unavailable, "nobody answered".to_owned());
+        let kind = AnomalyKind::Unavailable;
+        let sentence = "nobody answered".to_owned();
         results.anomalies.push(Anomaly { kind, key: None, ops: Vec::new(), sentence, at_ns: None });
         assert_eq!(noticed_by(&results), Some(DetectedBy::Clients));
     }

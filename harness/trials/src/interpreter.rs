@@ -249,8 +249,9 @@ impl<'run> Interpreter<'run> {
     }
 
     fn returns_to_its_node(&mut self, process: Process) -> bool {
-        let (place, now, active_faults) =
-            (self.processes.place(process), self.now(), self.faults.active_count());
+        let place = self.processes.place(process);
+        let now = self.now();
+        let active_faults = self.faults.active_count();
         !self.lock_holders.contains(&process)
             && self.displaced.as_mut().is_some_and(|displaced| displaced.returns(place, now, active_faults))
     }
@@ -331,7 +332,8 @@ impl<'run> Interpreter<'run> {
     }
 
     fn note_move(&mut self, process: Process) {
-        let (place, now) = (self.processes.place(process), self.now());
+        let place = self.processes.place(process);
+        let now = self.now();
         self.displaced.iter_mut().for_each(|displaced| displaced.note_move(place, now));
     }
 

@@ -79,7 +79,9 @@ pub(crate) trait Machine: Cluster {
 
 /// The current primaries, members and expendable nodes.
 pub(crate) fn standing<M: Machine>(machine: &mut M) -> ClusterState {
-    let (running, now, roster) = (machine.running(), machine.time(), machine.roster().clone());
+    let running = machine.running();
+    let now = machine.time();
+    let roster = machine.roster().clone();
     let faults = &machine.demands().faults;
     let sound = running.iter().copied().filter(|node| faults.is_sound(*node, now, roster.clients)).collect();
     let health = Health { running, sound };
@@ -210,7 +212,8 @@ pub(crate) fn verify(machine: &mut impl Machine, id: FaultId, action: &Action) -
             return late.map_or(Verification::Holds, Verification::NotYet);
         }
         Action::Change(_) => {
-            let (now, group) = (machine.time(), machine.witness().group().unwrap_or_default());
+            let now = machine.time();
+            let group = machine.witness().group().unwrap_or_default();
             return machine.demands().members.check(now, id, &group);
         }
     };

@@ -135,7 +135,8 @@ impl RealWorld {
         let clients = ClientThread::start(clients)?;
         cluster.start_administrator(system)?;
         let processors = StarvationMonitor::start(&cluster);
-        let (start, notes) = (Instant::now(), cluster.replaced().into_iter().collect());
+        let start = Instant::now();
+        let notes = cluster.replaced().into_iter().collect();
         Ok(Self { start, clients, cluster, processors, notes, interrupted })
     }
 

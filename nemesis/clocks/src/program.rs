@@ -95,14 +95,16 @@ fn become_program(program: &mut Command, mask: &SigSet, tracer: &UnixStream) -> 
 }
 
 fn send_listener(tracer: &UnixStream, listener: OwnedFd) -> io::Result<()> {
-    let (text, file) = ([IoSlice::new(&[0])], [listener.as_raw_fd()]);
+    let text = [IoSlice::new(&[0])];
+    let file = [listener.as_raw_fd()];
     let message = [ControlMessage::ScmRights(&file)];
     sendmsg::<()>(tracer.as_raw_fd(), &text, &message, MsgFlags::empty(), None)?;
     Ok(())
 }
 
 fn receive_listener(program: &UnixStream) -> io::Result<OwnedFd> {
-    let (mut byte, mut space) = ([0], cmsg_space!(RawFd));
+    let mut byte = [0];
+    let mut space = cmsg_space!(RawFd);
     let mut text = [IoSliceMut::new(&mut byte)];
     let flags = MsgFlags::MSG_CMSG_CLOEXEC;
     let message = recvmsg::<()>(program.as_raw_fd(), &mut text, Some(&mut space), flags)?;

@@ -20,7 +20,8 @@ pub(crate) fn read(call: Call, ahead: i64) -> Result<i64, Errno> {
     };
     let time = clock_gettime(clock)?;
     let nanos = time.tv_sec() * SECOND + time.tv_nsec() + ahead;
-    let (seconds, nanos) = (nanos.div_euclid(SECOND), nanos.rem_euclid(SECOND));
+    let seconds = nanos.div_euclid(SECOND);
+    let nanos = nanos.rem_euclid(SECOND);
     let write = |address, words: &[i64]| write(call.thread, address, words);
     match i64::from(call.number) {
         libc::SYS_clock_gettime => write(second, &[seconds, nanos])?,

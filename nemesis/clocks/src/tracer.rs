@@ -55,7 +55,9 @@ enum Activity {
 impl<'a> Tracer<'a> {
     /// The keeper of a child that becomes the program.
     pub(crate) fn of(program: i32, clock: &'a Clock, vdso: Vdso, image: OwnedFd, listener: OwnedFd) -> Self {
-        let (listener, threads, waits) = (Listener(listener), BTreeMap::new(), Waits::default());
+        let listener = Listener(listener);
+        let threads = BTreeMap::new();
+        let waits = Waits::default();
         Self { clock, vdso, image, listener, program, has_begun: false, threads, waits }
     }
 
@@ -160,7 +162,8 @@ impl<'a> Tracer<'a> {
             self.threads.remove(&thread);
             return Some(ExitStatus::from_raw(status));
         }
-        let (signal, event) = (libc::WSTOPSIG(status), status >> 16);
+        let signal = libc::WSTOPSIG(status);
+        let event = status >> 16;
         if event == libc::PTRACE_EVENT_EXEC {
             // Any thread may execute a program, and takes the id of the process.
             thread.former_id().map(|former| self.threads.remove(&Tracee(former))).ok();

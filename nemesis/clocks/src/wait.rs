@@ -132,7 +132,8 @@ fn before(thread: Tracee, registers: user_regs_struct) -> io::Result<user_regs_s
 /// Changes the time of a clock that is ahead to that of the kernel's clock. A time that is not valid stays as it is, and so does 0, which
 /// stops a timer.
 fn shift(time: &mut [u64], ahead: i64) {
-    let (seconds, nanos) = (time[0].cast_signed(), time[1].cast_signed());
+    let seconds = time[0].cast_signed();
+    let nanos = time[1].cast_signed();
     if (seconds, nanos) == (0, 0) || !(0..SECOND).contains(&nanos) || seconds < 0 {
         return;
     }
@@ -144,7 +145,8 @@ fn shift(time: &mut [u64], ahead: i64) {
 
 /// Whether the timer of this call follows the time of day.
 fn shows_time_of_day(call: Call) -> bool {
-    let (thread, file) = (call.thread, call.args[0]);
+    let thread = call.thread;
+    let file = call.args[0];
     let info = fs::read_to_string(format!("/proc/{thread}/fdinfo/{file}")).unwrap_or_default();
     let clock = info.lines().find_map(|line| line.strip_prefix("clockid:")?.trim().parse().ok());
     clock.is_some_and(|clock| TIMES_OF_DAY.contains(&clock) || clock == libc::CLOCK_REALTIME_ALARM)

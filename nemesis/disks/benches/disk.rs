@@ -64,7 +64,8 @@ fn file(place: Where) -> File {
 
 #[divan::bench(args = PLACES, sample_count = 1000)]
 fn write_4_kib_and_fdatasync(bencher: Bencher, place: Where) {
-    let (file, bytes) = (file(place), [7; 4096]);
+    let file = file(place);
+    let bytes = [7; 4096];
     let mut offset = 0;
     bencher.bench_local(|| {
         file.write_all_at(&bytes, offset).expect("there is room");

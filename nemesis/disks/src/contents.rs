@@ -107,7 +107,8 @@ impl Contents {
     /// Writes zeros, as a hole where that is possible.
     pub(crate) fn clear(&mut self, offset: u64, length: u64) {
         let end = offset.saturating_add(length);
-        let (first, last) = (offset / PAGE_BYTES as u64, end / PAGE_BYTES as u64);
+        let first = offset / PAGE_BYTES as u64;
+        let last = end / PAGE_BYTES as u64;
         let touched: Vec<u64> = self.pages.range(first..=last).map(|(number, _)| *number).collect();
         for number in touched {
             let start = number * PAGE_BYTES as u64;
@@ -237,11 +238,13 @@ fn within_page(distance: u64) -> usize {
 
 /// The pieces of pages from `offset` on.
 fn pieces(offset: u64, length: u64) -> impl Iterator<Item = Piece> {
-    let (page, end) = (PAGE_BYTES as u64, offset + length);
+    let page = PAGE_BYTES as u64;
+    let end = offset + length;
     let last = end.div_ceil(page);
     (offset / page..last.max(offset / page)).filter(move |_| 0 < length).map(move |number| {
         let start = number * page;
-        let (from, to) = (within_page(offset.saturating_sub(start)), within_page(end - start));
+        let from = within_page(offset.saturating_sub(start));
+        let to = within_page(end - start);
         Piece { number, from, to }
     })
 }
@@ -300,7 +303,8 @@ mod tests {
 
     /// Does something random to both.
     fn step(contents: &mut Contents, lists: &mut Lists, rng: &mut fastrand::Rng) {
-        let (from, length) = (rng.usize(..3 * PAGE_BYTES), rng.usize(1..2 * PAGE_BYTES));
+        let from = rng.usize(..3 * PAGE_BYTES);
+        let length = rng.usize(1..2 * PAGE_BYTES);
         match rng.u8(..8) {
             0 => {
                 contents.sync();
@@ -330,7 +334,8 @@ mod tests {
     fn a_file_is_like_a_list_of_bytes_whatever_is_done_to_it() {
         for seed in 0..200 {
             let mut rng = fastrand::Rng::with_seed(seed);
-            let (mut contents, mut lists) = (Contents::default(), Lists::default());
+            let mut contents = Contents::default();
+            let mut lists = Lists::default();
             for number in 0..40 {
                 step(&mut contents, &mut lists, &mut rng);
                 assert!(contents.read(0, 1 << 20) == lists.now, "seed {seed}, step {number}");

@@ -331,9 +331,11 @@ impl Filesystem for FuseAdapter {
             _ => return reply.error(Refusal::EINVAL),
         };
         let event = self.shared.lock().notices.add(FileOp::Rename, &newname.to_string_lossy());
-        let (name, newname) = (name.to_owned(), newname.to_owned());
+        let name = name.to_owned();
+        let newname = newname.to_owned();
         self.after(event, move |disk| {
-            let (from, to) = (place(parent, &name), place(newparent, &newname));
+            let from = place(parent, &name);
+            let to = place(newparent, &newname);
             disk.finish(reply, |state| {
                 state.change_entries(&[from, to], |volume| volume.rename(from, to, taken))
             });
@@ -342,7 +344,8 @@ impl Filesystem for FuseAdapter {
 
     fn link(&self, _: &Request, ino: INodeNo, newparent: INodeNo, newname: &OsStr, reply: ReplyEntry) {
         self.enter(reply, |state| {
-            let (file, place) = (FileId(ino.0), place(newparent, newname));
+            let file = FileId(ino.0);
+            let place = place(newparent, newname);
             state.writable()?.link(file, place)?;
             state.note_change(&[place.folder], &[file])?;
             state.volume.hold(file);
@@ -517,7 +520,8 @@ impl Filesystem for FuseAdapter {
         mode: i32,
         reply: ReplyEmpty,
     ) {
-        let (file, end) = (FileId(ino.0), offset + length);
+        let file = FileId(ino.0);
+        let end = offset + length;
         self.finish(reply, |state| {
             state.check_room()?;
             let keeps_length = mode & libc::FALLOC_FL_KEEP_SIZE != 0;

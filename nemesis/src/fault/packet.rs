@@ -117,7 +117,8 @@ struct Reach {
 }
 
 fn reach(fault: PacketFault, aim: &Target, nodes: &[NodeId], now: &mut ChoiceContext<'_>) -> Reach {
-    let (clients, members) = (now.roster.clients, now.members());
+    let clients = now.roster.clients;
+    let members = now.members();
     let target = if nodes.len() == 1 { "it" } else { "them" };
     match (fault, aim.nodes()) {
         (PacketFault::ReplyLoss, _) => {

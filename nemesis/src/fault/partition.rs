@@ -79,7 +79,8 @@ impl Shape {
     }
 
     pub(super) fn plan(self, target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
-        let (members, members_min) = (now.members().len(), self.spec().members_min);
+        let members = now.members().len();
+        let members_min = self.spec().members_min;
         if members < members_min {
             let name: &str = self.into();
             return Err(format!(

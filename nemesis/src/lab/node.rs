@@ -123,7 +123,8 @@ impl Node {
         let (requests, theirs) = UnixStream::pair().map_err(refused)?;
         let supervisor = supervisor_command(name, command, theirs, &around).map_err(refused)?;
         let (report, reports) = channel();
-        let (end_sent, gone) = (Arc::<AtomicBool>::default(), Arc::<AtomicBool>::default());
+        let end_sent = Arc::<AtomicBool>::default();
+        let gone = Arc::<AtomicBool>::default();
         let watcher = Watcher {
             name,
             reports: requests.try_clone().map_err(refused)?,
@@ -133,7 +134,9 @@ impl Node {
             exits: around.exits,
         };
         let (supervisor, thread) = watcher.launch(around.network, supervisor).map_err(refused)?;
-        let (is_paused, limits, watcher) = (AtomicBool::new(false), Limits::default(), Some(thread));
+        let is_paused = AtomicBool::new(false);
+        let limits = Limits::default();
+        let watcher = Some(thread);
         let node = Self { name, supervisor, requests, reports, end_sent, gone, is_paused, limits, watcher };
         node.await_ready().inspect_err(|_| node.send_kill())?;
         Ok(node)

@@ -17,7 +17,8 @@ pub(super) async fn succession(script: &Script) -> Option<()> {
     script.add_disorder().await;
     // As in figure 8 of the Raft paper, one primary replicates nothing, and the next one commits once.
     let alternates = script.one_in(3);
-    let (mut removed, mut removal): (Vec<NodeId>, Vec<Injected>) = (Vec::new(), Vec::new());
+    let mut removed: Vec<NodeId> = Vec::new();
+    let mut removal: Vec<Injected> = Vec::new();
     for round in 0..script.number(3..=4) {
         let commits = if alternates { round % 2 == 0 } else { round == 0 || !script.one_in(3) };
         if commits {

@@ -72,7 +72,8 @@ impl Recording {
                 None => (*since, Some(trigger.clone())),
             },
         };
-        let (id, from) = (FaultId(self.episodes.len() as u64 + 1), whole_ms(from));
+        let id = FaultId(self.episodes.len() as u64 + 1);
+        let from = whole_ms(from);
         let triggers = Triggers { on, ..Triggers::default() };
         Episode { id, from, until: from + MILLISECOND, fault, target, seed, triggers }
     }

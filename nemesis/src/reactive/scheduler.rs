@@ -209,7 +209,8 @@ impl Scheduler {
 
     /// Waits until restarted nodes are ready, deposed primaries have stepped down, and a write succeeds.
     async fn await_recovery(&self) {
-        let (script, recovery) = (&self.script, self.script.config().recovery);
+        let script = &self.script;
+        let recovery = self.script.config().recovery;
         script.until(recovery, |observed| observed.starting.is_empty()).await;
         script.forget_starting_nodes();
         if script.primary().is_some() {

@@ -136,7 +136,8 @@ impl Script {
         let id = {
             let mut control = self.0.control.borrow_mut();
             let episode = control.recording.draft(fault, target, seed, self.mark(), control.cue());
-            let (id, that_node) = (episode.id, control.cue().and_then(|cue| cue.node));
+            let id = episode.id;
+            let that_node = control.cue().and_then(|cue| cue.node);
             control.recording.begin(episode.clone(), self.mark());
             control.down.extend(restarted_after(action).map(|nodes| (id, nodes)));
             control.command = Some(Command::Begin { episode, that_node });

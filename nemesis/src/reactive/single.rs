@@ -46,7 +46,8 @@ impl Attacks {
             Family::Power => vec![Event::FileWrite, Event::FileSync, Event::FileSync, Event::FileRename],
             _ => Vec::new(),
         };
-        let (deck, file_events) = (RefCell::new(ShuffleBag::new(attacks)), RefCell::new(file_events));
+        let deck = RefCell::new(ShuffleBag::new(attacks));
+        let file_events = RefCell::new(file_events);
         Ok(Self { family: nemesis.family, deck, file_events })
     }
 

@@ -173,7 +173,8 @@ impl Script {
 
     /// Injects `fault` with a seed that affects many messages, and delays them by less than a failover.
     pub(super) async fn disturb_all_links(&self, fault: Fault) {
-        let (typical, nodes) = (self.failover_time().typical(), self.replicas().len());
+        let typical = self.failover_time().typical();
+        let nodes = self.replicas().len();
         let is_strong = |Plan { action, .. }| match action {
             Action::Disturb(Disturbance {
                 links,
@@ -200,7 +201,8 @@ impl Script {
 impl Script {
     /// Waits until a node that is not `removed` becomes primary, and measures how long that takes.
     pub(super) async fn failover(&self, removed: &[NodeId]) -> Option<NodeId> {
-        let (begin, timeout) = (self.now(), self.failover_time().timeout());
+        let begin = self.now();
+        let timeout = self.failover_time().timeout();
         let primary = self.new_primary(removed, timeout).await;
         match primary {
             Some(_) => self.failover_time().add(self.now() - begin),

@@ -48,7 +48,8 @@ fn standing(primaries: &[&str], expendable: &[&str]) -> ClusterState {
 }
 
 fn episode(fault: Fault, target: Target, seed: u64) -> Episode {
-    let (from, until) = (Duration::from_secs(1), Duration::from_secs(2));
+    let from = Duration::from_secs(1);
+    let until = Duration::from_secs(2);
     Episode { id: FaultId(1), from, until, fault, target, seed, triggers: Triggers::default() }
 }
 
@@ -63,7 +64,8 @@ fn plan(fault: Fault, target: Target, seed: u64, roster: &Roster, state: &Cluste
 
 #[test]
 fn the_description_names_the_nodes_and_the_reason() {
-    let (roster, standing) = (roster(4), standing(&["n1"], &["n2"]));
+    let roster = roster(4);
+    let standing = standing(&["n1"], &["n2"]);
     let check = |fault: Fault, target: Target, expected: &str| {
         assert_eq!(plan(fault, target, 1, &roster, &standing).words, expected);
     };
@@ -125,7 +127,8 @@ fn an_impossible_fault_is_skipped_with_the_reason() {
 
 #[test]
 fn the_same_episode_and_standing_give_the_same_plan() {
-    let (roster, standing) = (roster(7), standing(&["n1", "n3"], &["n2", "n4", "n5"]));
+    let roster = roster(7);
+    let standing = standing(&["n1", "n3"], &["n2", "n4", "n5"]);
     for fault in Fault::all() {
         for seed in 0..SEEDS {
             let resolve = || resolve(&episode(fault, fault.target_default(), seed), &roster, &standing);

@@ -159,7 +159,8 @@ impl Pace {
 
     /// The shortest and the longest duration of a fault.
     fn bounds_ms(&self, family: Family, band: Band) -> (u64, u64) {
-        let (shortest_ms_max, longest_ms_max) = (self.tenths(3), self.tenths(11));
+        let shortest_ms_max = self.tenths(3);
+        let longest_ms_max = self.tenths(11);
         let below = |shortest_ms: u64| {
             let longest_ms = (self.detector_ms * 8 / 10).min(longest_ms_max);
             (shortest_ms.min(shortest_ms_max).max(1), longest_ms)

@@ -34,7 +34,8 @@ impl Repetition {
             return Err(Problem::Unfit("a repeated fault must last longer than 0s".to_owned()));
         }
         if every < lasts {
-            let (every, lasts) = (Span(every), Span(lasts));
+            let every = Span(every);
+            let lasts = Span(lasts);
             return Err(Problem::Unfit(format!("it lasts {lasts}, but is repeated every {every}")));
         }
         Ok(Self { every, lasts })
@@ -52,7 +53,8 @@ impl Repetition {
         let span = episode.until.saturating_sub(episode.from);
         let count = span.as_nanos().div_ceil(self.every.as_nanos());
         if count <= 1 {
-            let (span, every) = (Span(span), Span(self.every));
+            let span = Span(span);
+            let every = Span(self.every);
             return Err(Problem::Unfit(format!("it has {span}, too little to be repeated every {every}")));
         }
         let count = u32::try_from(count).unwrap_or(u32::MAX);

@@ -22,7 +22,8 @@ fn roster() -> Roster {
 }
 
 fn profile(nemeses: &str, interval_s: u64, time_limit_s: u64) -> Profile {
-    let (interval, time_limit) = (Duration::from_secs(interval_s), Duration::from_secs(time_limit_s));
+    let interval = Duration::from_secs(interval_s);
+    let time_limit = Duration::from_secs(time_limit_s);
     Profile::new(
         nemeses.parse().unwrap(),
         interval,

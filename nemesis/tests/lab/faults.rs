@@ -70,7 +70,8 @@ pub(crate) fn same_port() {
 
 pub(crate) fn probes_and_counters() {
     let mut lab = lab_of(2);
-    let (there, back) = (link(N1(), N2()), link(N2(), N1()));
+    let there = link(N1(), N2());
+    let back = link(N2(), N1());
     assert_eq!(lab.probe(there).unwrap(), ProbeResult::Arrived);
     let before = (lab.counters(there).unwrap(), lab.counters(back).unwrap());
     lab.cut(there).unwrap();
@@ -78,7 +79,8 @@ pub(crate) fn probes_and_counters() {
     assert_eq!(lab.probe(there).unwrap(), ProbeResult::Dropped);
     assert_eq!(lab.probe(back).unwrap(), ProbeResult::Arrived);
     let after = (lab.counters(there).unwrap(), lab.counters(back).unwrap());
-    let (dropped, forwarded) = (before.0.dropped + 1, before.1.forwarded + 1);
+    let dropped = before.0.dropped + 1;
+    let forwarded = before.1.forwarded + 1;
     assert_eq!(after.0, Counters { dropped, ..before.0 });
     assert_eq!(after.1, Counters { forwarded, ..before.1 });
     lab.reconnect(there).unwrap();
@@ -100,7 +102,8 @@ pub(crate) fn probe_of_a_node_that_is_down() {
 
 pub(crate) fn capture() {
     let mut lab = lab_of(2);
-    let (there, back) = (link(N1(), N2()), link(N2(), N1()));
+    let there = link(N1(), N2());
+    let back = link(N2(), N1());
     assert_eq!(lab.probe(there).unwrap(), ProbeResult::Arrived);
     lab.cut(back).unwrap();
     assert_eq!(lab.probe(back).unwrap(), ProbeResult::Dropped);
@@ -115,7 +118,8 @@ pub(crate) fn capture() {
 
 pub(crate) fn delays() {
     let (lab, mut stream) = echo_lab();
-    let (delay, jitter) = (Duration::from_millis(20), Duration::from_millis(20));
+    let delay = Duration::from_millis(20);
+    let jitter = Duration::from_millis(20);
     let mut times_with = |shape: Impairment| {
         lab.set_impairment(link(clients(), N1()), &shape).unwrap();
         times_of_pings(&mut stream, 30)
@@ -247,7 +251,8 @@ pub(crate) fn corruption() {
 fn checksum_errors() -> u64 {
     let counters = std::fs::read_to_string("/proc/thread-self/net/snmp").unwrap();
     let mut lines = counters.lines().filter(|line| line.starts_with("Tcp:"));
-    let (names, values) = (lines.next().unwrap(), lines.next().unwrap());
+    let names = lines.next().unwrap();
+    let values = lines.next().unwrap();
     let mut counters = names.split(' ').zip(values.split(' '));
     counters.find(|(name, _)| *name == "InCsumErrors").unwrap().1.parse().unwrap()
 }

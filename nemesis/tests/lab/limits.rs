@@ -42,7 +42,8 @@ pub(crate) fn processor() {
     lab.start(n1(), &server("spin")).unwrap();
     lab.check_limit(n1(), Limit::Processor { percent: 10 }).unwrap();
     assert_eq!(lab.state(n1()).unwrap(), NodeState::Running);
-    let (begin, before) = (Instant::now(), ran());
+    let begin = Instant::now();
+    let before = ran();
     assert!(await_that(LIMIT, || before + WORK < ran()), "it does not run");
     let share = (ran() - before).as_secs_f64() / begin.elapsed().as_secs_f64();
     assert!(share < 0.15, "it ran for {share} of the time");

@@ -90,7 +90,8 @@ pub(crate) fn kill_takes_daemons() {
 }
 
 pub(crate) fn start_while_ending() {
-    let (mut lab, short) = (lab_of(1), NodeCommand { program: "true".into(), ..server("") });
+    let mut lab = lab_of(1);
+    let short = NodeCommand { program: "true".into(), ..server("") };
     for _ in 0..100 {
         lab.start(n1(), &short).unwrap();
         let begin = Instant::now();

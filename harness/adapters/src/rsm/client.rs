@@ -118,7 +118,8 @@ fn step<S: Session<Replica = Node<KeyValue>>>(
     timer_of: fn(S::Timer) -> LockTimer,
     out: &mut SessionOutbox<RsmClient>,
 ) -> Option<Conclusion<S::Answer>> {
-    let (mut effects, mut end) = (SessionOutbox::new(), None);
+    let mut effects = SessionOutbox::new();
+    let mut end = None;
     session.step(now, input, &mut effects);
     for effect in effects.drain() {
         match effect {

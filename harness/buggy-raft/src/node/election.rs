@@ -30,7 +30,8 @@ impl Node {
     }
 
     pub(super) fn count_vote(&mut self, voter: usize) {
-        let (majority, counts_twice) = (self.majority(), self.has(Bug::DuplicateVote));
+        let majority = self.majority();
+        let counts_twice = self.has(Bug::DuplicateVote);
         let Role::Candidate { votes } = &mut self.role else { return };
         if counts_twice || !votes.contains(&voter) {
             votes.push(voter);

@@ -109,9 +109,11 @@ impl Node {
                 progress.matched_before = progress.matched;
             }
         }
-        let (round, committed) = (leader.round, self.committed);
+        let round = leader.round;
+        let committed = self.committed;
         for (peer, range) in ranges {
-            let (offset, previous_term) = (range.start, self.term_at(range.start));
+            let offset = range.start;
+            let previous_term = self.term_at(range.start);
             let entries = self.log[range].to_vec();
             self.send(peer, Body::Append(Append { offset, previous_term, entries, committed, round }));
         }

@@ -41,7 +41,8 @@ pub(super) fn junit(summary: &Summary) -> String {
 }
 
 fn of_failure(failure: &Failure) -> TestCase {
-    let (headline, how) = (xml(&failure.headline()), format!("{}\n{}", failure.reason, failure.command));
+    let headline = xml(&failure.headline());
+    let how = format!("{}\n{}", failure.reason, failure.command);
     let status = match failure.status {
         Status::New => with(NonSuccessKind::Failure, &headline, &how),
         Status::Harness => with(NonSuccessKind::Error, &headline, &how),

@@ -36,7 +36,9 @@ pub(super) fn run(series: &Series, totals: &mut Totals, reporter: &mut dyn Repor
         known: Vec::new(),
         store: series.store.root().to_owned(),
     };
-    let (finished, to_keep, failure) = (ReorderBuffer::starting_at(0), VecDeque::new(), BTreeMap::new());
+    let finished = ReorderBuffer::starting_at(0);
+    let to_keep = VecDeque::new();
+    let failure = BTreeMap::new();
     let mut sweep = Sweep {
         fail_fast: &series.template.test.fail_fast,
         totals,

@@ -120,7 +120,8 @@ impl Scheduler for Cells<'_, '_> {
 
     fn done(&mut self, Run { cell, index, began }: Run, answer: Answer) -> io::Result<()> {
         let Work { plan, number, shard, unneeded, .. } = &mut *self.work;
-        let (system, seed) = (&plan.goals.cells[cell].system, plan.candidates(*number, index).first);
+        let system = &plan.goals.cells[cell].system;
+        let seed = plan.candidates(*number, index).first;
         let Queue { finished, lost, .. } = self.queues.get_mut(&cell).expect("the run is of these cells");
         if matches!(answer, Answer::Failed(_)) {
             *lost += machine_time().saturating_sub(began);

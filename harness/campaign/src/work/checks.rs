@@ -23,7 +23,8 @@ pub(super) enum Check {
 
 impl<'a, 'b> Checks<'a, 'b> {
     pub(super) fn new(work: &'a mut Work<'b>) -> Self {
-        let (plan, shard) = (work.plan, &work.shard);
+        let plan = work.plan;
+        let shard = &work.shard;
         let regressions = plan.regressions.iter().map(|name| {
             let case = work.folder.regression(name).path().to_owned();
             (Check::Regression(name.clone()), Job::Replay { case })

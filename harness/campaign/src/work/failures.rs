@@ -40,7 +40,8 @@ impl<'a, 'b> Failures<'a, 'b> {
 
     /// What is to be done next about a `group`. `None` if nothing was recorded, or everything is done.
     fn job(&self, group: &Group) -> Option<Job> {
-        let (goals, FailingRun { cell, seed }) = (&self.work.plan.goals, group.first());
+        let goals = &self.work.plan.goals;
+        let FailingRun { cell, seed } = group.first();
         let within = goals.shrink.unwrap_or(match goals.cells[cell].settings.world {
             WorldKind::Sim => SHRINK_SIMULATED,
             WorldKind::Real => SHRINK_REAL,

@@ -118,7 +118,8 @@ macro_rules! programs {
         /// Returns how many requests were answered.
         async fn client(client: u64, leader: SocketAddr) -> std::io::Result<u64> {
             let socket = <$socket>::bind(("0.0.0.0", PORT + 1 + client as u16)).await?;
-            let (mut bytes, mut answered) = ([0; 17], 0);
+            let mut bytes = [0; 17];
+            let mut answered = 0;
             for number in 0..REQUESTS {
                 send(&socket, Message { kind: REQUEST, client, number }, leader).await?;
                 // In madsim the first node falls behind by more than 200 ms.

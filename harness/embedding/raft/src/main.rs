@@ -137,8 +137,8 @@ self.leads = leads;
         let mut snapshot = self.log.snapshot(0, 0).expect("it is in memory");
         let forgets = MISTAKE == SNAPSHOT_WITHOUT_CLIENTS;
         snapshot.data = json(&if forgets { self.store.without_clients() } else { self.store.clone() });
-        let (next, end) =
-            (snapshot.get_metadata().index + 1, self.log.last_index().map_or(0, |last| last + 1));
+        let next = snapshot.get_metadata().index + 1;
+        let end = self.log.last_index().map_or(0, |last| last + 1);
         let rest =
             self.log.entries(next, end, None, GetEntriesContext::empty(false)).expect("they are in memory");
         let state = self.log.rl().hard_state().clone();
@@ -173,7 +173,8 @@ impl<const MISTAKE: u8> Protocol for Node<MISTAKE> {
             check_quorum: true,
             ..Config::default()
         };
-        let (mut store, mut applied) = (Store::default(), 0);
+        let mut store = Store::default();
+        let mut applied = 0;
         for record in &records {
             let mut log = log.wl();
             match record {

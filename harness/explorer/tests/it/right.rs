@@ -60,7 +60,8 @@ fn rsm_is_right_in_every_order() {
 #[ignore = "it examines three million states, so it runs at night"]
 fn a_late_start_of_a_view_shortens_no_log() {
     let bounds = Bounds { timeouts: 1, states: 10_000_000, ..CALM.bounds };
-    let (past, late) = (StartingPoint::Succeeded, Some("start-view"));
+    let past = StartingPoint::Succeeded;
+    let late = Some("start-view");
     check::<vr::Node<KeyValue>>(Plan { operations: 2, past, late, bounds, ..CALM });
 }
 

@@ -54,7 +54,8 @@ impl Decisive {
         let mut sentence = format!("`{assertion}` failed on {} at {}", self.node, moment(self.t, began_ns));
         sentence.extend(location.iter().map(|location| format!(", in {location}")));
         sentence.extend(details.iter().map(|details| format!(", with {details}")));
-        let (sentence, at_ns) = (plain(&sentence), self.t.checked_sub(began_ns));
+        let sentence = plain(&sentence);
+        let at_ns = self.t.checked_sub(began_ns);
         Anomaly { kind: AnomalyKind::FailedAssertion, key: None, ops: Vec::new(), sentence, at_ns }
     }
 

@@ -19,7 +19,8 @@ fn examine(invariant: &str, script: &str) -> (ExternalLogChecker, Vec<String>) {
     let mut incarnations: BTreeMap<NodeId, u64> = BTreeMap::new();
     let mut faults = Vec::new();
     for (step, second) in script.split("; ").zip(1..) {
-        let (t, words) = (second * 1_000_000_000, Vec::from_iter(step.splitn(3, ' ')));
+        let t = second * 1_000_000_000;
+        let words = Vec::from_iter(step.splitn(3, ' '));
         let node: NodeId = words[0].parse().unwrap();
         let incarnation = incarnations.entry(node).or_default();
         let (source, number) = match words[1] {
@@ -38,7 +39,8 @@ fn examine(invariant: &str, script: &str) -> (ExternalLogChecker, Vec<String>) {
         log_checker.read(node, &serde_json::to_string(&line).unwrap());
     }
     log_checker.note_faults(&faults);
-    let (history, clients) = (&History::builder().finish(), contract::Lifetime::Process);
+    let history = &History::builder().finish();
+    let clients = contract::Lifetime::Process;
     let found = log_checker.examine(&RunFacts { history, began_ns: 0, clients, quiet: None, traffic: None });
     (log_checker, found.anomalies.into_iter().map(|anomaly| anomaly.sentence).collect())
 }

@@ -164,7 +164,8 @@ impl<'a> InvariantChecker<'a> {
     }
 
     fn may_follow(&self, earlier: &'a Sample, later: &'a Sample) -> bool {
-        let (earlier, later) = (self.value(earlier), self.value(later));
+        let earlier = self.value(earlier);
+        let later = self.value(later);
         if self.is_of_numbers() { integer(earlier) <= integer(later) } else { earlier == later }
     }
 
@@ -187,7 +188,9 @@ impl<'a> InvariantChecker<'a> {
     }
 
     fn property(&self, samples: &[&Sample]) -> Property {
-        let (violations, comparisons, reports) = (self.violations.len(), self.comparisons, samples.len());
+        let violations = self.violations.len();
+        let comparisons = self.comparisons;
+        let reports = samples.len();
         let (status, detail) = match (violations, comparisons) {
             (1.., _) => (PropertyStatus::Violated, format!("{violations} of {reports} reports")),
             (0, 1..) => (PropertyStatus::Held, format!("{reports} reports")),
@@ -200,7 +203,10 @@ impl<'a> InvariantChecker<'a> {
     }
 
     fn anomaly(&self, [earlier, later]: [&'a Sample; 2]) -> Anomaly {
-        let (old, new, first, node) = (self.value(earlier), self.value(later), earlier.node, later.node);
+        let old = self.value(earlier);
+        let new = self.value(later);
+        let first = earlier.node;
+        let node = later.node;
         let key =
             self.invariant.per.iter().zip(self.key(later)).map(|(name, value)| format!("{name} {value}"));
         let key = Vec::from_iter(key).join(" and ");

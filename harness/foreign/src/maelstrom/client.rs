@@ -61,7 +61,8 @@ impl MaelstromClient {
         if object == Object::Own && &*invocation.key.0 == BROADCAST {
             router.send_topology(timeout).await;
         }
-        let (request, connected_by) = (request(object, invocation), Instant::now() + LOST_AFTER * 2);
+        let request = request(object, invocation);
+        let connected_by = Instant::now() + LOST_AFTER * 2;
         let Some(question) = router.ask(&self.name, self.node, request, connected_by).await else {
             return Outcome::Fail { error: REFUSED.to_owned(), saw: None };
         };

@@ -44,7 +44,9 @@ impl Router {
         let connections = addresses.0.keys().map(|node| (*node, Mutex::default())).collect();
         let router = Arc::new(Self { connections, topology, ..Self::default() });
         for (node, address) in &addresses.0 {
-            let (router, node, address) = (Arc::clone(&router), *node, *address);
+            let router = Arc::clone(&router);
+            let node = *node;
+            let address = *address;
             thread::spawn(move || router.keep_connected(node, address));
         }
         router

@@ -51,7 +51,8 @@ pub(super) fn result(workload: &str, request: &str, reply: &Body) -> Option<Resu
         if expected.shape.fits(value) {
             return Ok(value.clone());
         }
-        let (field, shape) = (expected.field, expected.shape.description());
+        let field = expected.field;
+        let shape = expected.shape.description();
         Err(format!("has {} in the field `{field}`, which must be {shape}", shown(value)))
     }))
 }

@@ -51,7 +51,8 @@ pub(super) fn to_clients() -> Sender<Outgoing> {
 }
 
 fn forward(outbox: &Receiver<Outgoing>) {
-    let (mut open, mut waiting) = (None::<TcpStream>, VecDeque::new());
+    let mut open = None::<TcpStream>;
+    let mut waiting = VecDeque::new();
     while let Ok(next) = outbox.recv() {
         match next {
             Outgoing::Connection(stream) => open = Some(stream),

@@ -119,7 +119,8 @@ struct LastWriteWins {
 impl LastWriteWins {
     fn answer(&mut self, key: String, message: &Message) -> Reply {
         let chance = chance(message);
-        let (copy, other) = (chance % COPIES, chance / COPIES % COPIES);
+        let copy = chance % COPIES;
+        let other = chance / COPIES % COPIES;
         self.time += 1;
         let (change, answer) =
             execute(&message.fields(), self.copies[copy].get(&key).map(|(_, value)| &**value));
@@ -189,7 +190,8 @@ mod tests {
 
     #[test]
     fn a_sequential_store_shows_old_states_but_never_goes_back() {
-        let (services, mut reads) = (&mut Services::default(), Vec::new());
+        let services = &mut Services::default();
+        let mut reads = Vec::new();
         for value in 0..300 {
             write(services, "seq-kv", value);
             assert_eq!(read(services, "seq-kv", "n1", value), value, "it reads its own write");

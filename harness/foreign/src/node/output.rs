@@ -299,7 +299,8 @@ mod tests {
         let manifest = format!("{MANIFEST}\nelection = 'stands'\nvalues = ['term (?<term>\\d+)']");
         let manifest = Manifest::parse("x.toml", &manifest).unwrap();
         let directory = tempfile::tempdir().unwrap();
-        let (home, node) = (directory.path(), NodeId::replica(1));
+        let home = directory.path();
+        let node = NodeId::replica(1);
         let events = home.join("events.jsonl");
         let mut stderr = OpenOptions::new().create(true).append(true).open(home.join("stderr.log")).unwrap();
         fs::create_dir(home.join(assertions::FOLDER)).unwrap();

@@ -61,12 +61,14 @@ impl<'a> Query<'a> {
         }
         let output = safe_open::read_begin(&kept, OUTPUT_BYTES_MAX + 1)?;
         if OUTPUT_BYTES_MAX < output.len() as u64 {
-            let (number, mib) = (self.number, OUTPUT_BYTES_MAX >> 20);
+            let number = self.number;
+            let mib = OUTPUT_BYTES_MAX >> 20;
             return Ok(vec![Event::Warning(format!(
                 "command {number} of `values` printed more than {mib} MiB, which was skipped"
             ))]);
         }
-        let (output, source) = (String::from_utf8_lossy(&output), Source::Command(self.number));
+        let output = String::from_utf8_lossy(&output);
+        let source = Source::Command(self.number);
         let reports = Report::of_output(self.pattern, &output, source, self.reports + 1);
         self.reports += reports.len() as u64;
         Ok(reports.into_iter().map(Event::Reported).collect())

@@ -37,7 +37,9 @@ impl PaxosOracle {
     pub(super) fn chatter(&self, run_facts: &RunFacts<'_>) -> Option<Anomaly> {
         let traffic = run_facts.traffic.as_ref()?;
         let sent: u64 = COUNTED.iter().filter_map(|kind| traffic.sent.get(kind)).sum();
-        let (nodes, applied, reads) = (self.voters.count() as u64, self.log.highest, self.reads.answered);
+        let nodes = self.voters.count() as u64;
+        let applied = self.log.highest;
+        let reads = self.reads.answered;
         let heartbeats = (traffic.within.as_nanos() / self.beat_interval.as_nanos().max(1)) as u64 + 1;
         let pairs = nodes * (nodes - 1);
         let max = nodes * (applied.0 + reads) * PER_AGREEMENT_MAX

@@ -79,7 +79,9 @@ impl PbOracle {
         let first = Operation { request, state, by: instance, backup: None };
         let first = self.operations.entry(position).or_insert(first);
         if first.request != request || first.state != state {
-            let (node, other, theirs) = (instance.node, instance.refer_to(first.by), first.request);
+            let node = instance.node;
+            let other = instance.refer_to(first.by);
+            let theirs = first.request;
             let sentence = if theirs == request {
                 format!("{node} had another state after operation {position} than {other}")
             } else {

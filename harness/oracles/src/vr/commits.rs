@@ -67,7 +67,8 @@ impl VrOracle {
     /// `node` has installed the log of `view`. It must contain everything that was committed in earlier views.
     pub(super) fn compare_with_committed(&mut self, node: NodeId, view: View) {
         let Some(committed) = self.committed.filter(|committed| committed.view < view) else { return };
-        let (Proposal { view: former, slot, value }, last) = (committed, self.logs.last(node));
+        let Proposal { view: former, slot, value } = committed;
+        let last = self.logs.last(node);
         let problem = if last < slot {
             format!("which ends at slot {last}")
         } else if self.logs.prefix(node, slot).is_some_and(|prefix| prefix != value) {

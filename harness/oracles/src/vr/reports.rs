@@ -59,7 +59,8 @@ impl VrOracle {
         } else if let (Some((_, chosen)), Some((other, newest))) = (chosen, newest)
             && end(chosen) < end(newest)
         {
-            let (chosen, newest) = (end(chosen), end(newest));
+            let chosen = end(chosen);
+            let newest = end(newest);
             let problem = format!(
                 "with the log of {from}, which ends at {chosen}, although {other} had reported a newer one, which ends at {newest}"
             );

@@ -16,7 +16,8 @@ use super::{digest, nodes};
 const SECOND: View = View::first_of(Epoch(1));
 
 fn epoch_started(members: &[usize], log: &str) -> Event {
-    let (members, former) = (nodes(members), nodes(&[1, 2, 3]));
+    let members = nodes(members);
+    let former = nodes(&[1, 2, 3]);
     Event::EpochBegan { view: SECOND, members, former, op: op(log), prefix: digest(log) }
 }
 

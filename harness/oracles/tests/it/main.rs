@@ -40,7 +40,8 @@ struct Script<R: Replica> {
 
 impl<R: Replica> Script<R> {
     fn new(oracle: impl Oracle<R> + 'static) -> Self {
-        let (oracle, history) = (Box::new(oracle), History::builder());
+        let oracle = Box::new(oracle);
+        let history = History::builder();
         Self { oracle, now: 0, restarts: BTreeMap::new(), history, quiet: None, traffic: None }
     }
 

@@ -21,7 +21,8 @@ fn ballot(round: u64) -> Ballot {
 }
 
 fn started(promised: Option<u64>, committed: u64, state: &str) -> Event {
-    let (promised, committed) = (promised.map(ballot), Slot(committed));
+    let promised = promised.map(ballot);
+    let committed = Slot(committed);
     Event::Started { node: n(1), incarnation: Incarnation(0), promised, committed, digest: digest(state) }
 }
 

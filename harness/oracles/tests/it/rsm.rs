@@ -107,7 +107,8 @@ fn a_view_change_ends_when_all_members_are_in_sync() {
 
 #[test]
 fn a_primary_that_serves_late_does_not_affect_the_next_view() {
-    let (third, fourth) = (view(3, &[1, 2, 3], 2), view(4, &[1, 3], 3));
+    let third = view(3, &[1, 2, 3], 2);
+    let fourth = view(4, &[1, 3], 3);
     decided(served(), &third)
         .log(3, installed(&third))
         .each(&[1, 3], synced(3, ""))
@@ -166,7 +167,8 @@ fn a_write_takes_effect_once() {
 #[test]
 fn a_proposer_may_restart_in_a_view_without_having_logged_its_vote() {
     let third = view(3, &[1, 2, 3], 1);
-    let (node, incarnation) = (n(1), systems::Incarnation(101));
+    let node = n(1);
+    let incarnation = systems::Incarnation(101);
     let started =
         Event::Started { node, incarnation, view: third.clone(), synced: ViewNumber(2), state: state("") };
     let proposal = || served().log(1, proposed(2, &third));

@@ -71,7 +71,8 @@ pub(super) fn executed(view: View, role: Role, state: &str) -> Event {
 }
 
 fn command_executed(view: View, role: Role, state: &str, number: u64, outcome: Outcome) -> Event {
-    let (client, number) = (ClientId(CLIENT), RequestNumber(number));
+    let client = ClientId(CLIENT);
+    let number = RequestNumber(number);
     Event::Executed { view, op: op(state), role, client, number, outcome, digest: digest(state) }
 }
 

@@ -97,7 +97,8 @@ impl Outcome {
             digest: None,
             record: None,
         };
-        let (verdict, failure) = (VerdictKind::Unknown, Some(failure));
+        let verdict = VerdictKind::Unknown;
+        let failure = Some(failure);
         let not_exercised = BTreeSet::new();
         Self {
             seed,

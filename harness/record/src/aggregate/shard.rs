@@ -113,7 +113,8 @@ impl Shard {
     pub fn add(&mut self, cell: usize, outcome: Outcome) -> Option<PathBuf> {
         self.cells[cell].add(&outcome);
         let failure = outcome.red?;
-        let (signature, new) = (failure.signature.clone(), failure.record.clone());
+        let signature = failure.signature.clone();
+        let new = failure.record.clone();
         let old = self.failures.get(&signature).and_then(|group| group.red.record.clone());
         let found = FailingRun { cell, seed: outcome.seed };
         self.add_group(signature.clone(), Group::of(found, outcome.verdict, failure));
@@ -226,7 +227,8 @@ impl Counts {
 impl Group {
     /// The group of one run.
     fn of(found: FailingRun, verdict: VerdictKind, failure: FailureInfo) -> Self {
-        let (runs, seeds) = (BTreeMap::from([(found.cell, 1)]), BTreeSet::from([found]));
+        let runs = BTreeMap::from([(found.cell, 1)]);
+        let seeds = BTreeSet::from([found]);
         let always = failure.shows.clone();
         Self { runs, seeds, verdict, red: failure, ever: always.clone(), always, shrunk: None }
     }
@@ -321,9 +323,11 @@ mod tests {
         let counts = |runs: &[(&str, _)]| {
             let mut counts = Counts::default();
             for &(system, status) in runs {
-                let (kind, name) = (PropertyKind::Assertion, "sometimes: a".to_owned());
+                let kind = PropertyKind::Assertion;
+                let name = "sometimes: a".to_owned();
                 let property = Property { kind, name, status, detail: String::new() };
-                let (not_exercised, properties) = (Vec::from_iter(property.gap()), vec![property]);
+                let not_exercised = Vec::from_iter(property.gap());
+                let properties = vec![property];
                 let results =
                     Results { system: system.to_owned(), not_exercised, properties, ..Results::default() };
                 counts.add(&Outcome::of(&results, None));

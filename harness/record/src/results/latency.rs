@@ -137,7 +137,8 @@ mod tests {
             10_000_000_000,
             &faults,
         )["write"];
-        let (without, under) = (latency.without_faults.unwrap(), latency.under_faults.unwrap());
+        let without = latency.without_faults.unwrap();
+        let under = latency.under_faults.unwrap();
         assert_eq!((without.ok, without.p99_ms), (5, 1.0));
         assert_eq!((under.ok, under.p50_ms), (5, 9.0));
         assert!((under.per_s - 5.0 / 4.509).abs() < 0.001, "{}", under.per_s);

@@ -181,7 +181,8 @@ mod tests {
     #[test]
     fn only_what_is_listed_and_unchanged_is_removed_and_no_link_is_followed() {
         let root = tempfile::tempdir().unwrap();
-        let (folder, outside) = (root.path().join("run"), root.path().join("outside"));
+        let folder = root.path().join("run");
+        let outside = root.path().join("outside");
         for path in ["run/gone/deep/a", "run/kept/a", "run/edited", "run/replaced/a", "outside/a"] {
             let path = root.path().join(path);
             fs::create_dir_all(path.parent().unwrap()).unwrap();

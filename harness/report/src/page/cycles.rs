@@ -17,7 +17,8 @@ pub(super) fn html(cycles: &[Cycle]) -> String {
 
 fn figure(Cycle { headline, given, transactions }: &Cycle) -> String {
     let given: String = given.iter().map(|given| format!("<br>{}", escaped(given))).collect();
-    let (headline, items) = (escaped(headline), transactions.iter().map(transaction).collect::<String>());
+    let headline = escaped(headline);
+    let items = transactions.iter().map(transaction).collect::<String>();
     format!(
         "<figure>\n<figcaption>{headline}{given}</figcaption>\n<ol class=\"cycle\">\n{items}</ol>\n</figure>\n"
     )

@@ -128,15 +128,18 @@ struct Explained {
 impl<'a> Data<'a> {
     pub(super) fn of(run: &'a Run, story: &'a Story) -> Self {
         let shown = sample(run);
-        let (mut keys, mut servers) = (Names::default(), Names::default());
+        let mut keys = Names::default();
+        let mut servers = Names::default();
         let mut operations = Columns::default();
         let mut errors = BTreeMap::new();
-        let (mut event, mut at) = (0, 0);
+        let mut event = 0;
+        let mut at = 0;
         for (place, &id) in shown.iter().enumerate() {
             let operation = run.history.operation(id);
             operations.key.push(keys.place(operation.key.map(|key| &*key.0)));
             operations.node.push(servers.place(operation.node));
-            let (index, call) = (operation.index.0, operation.call.0 / 1_000);
+            let index = operation.index.0;
+            let call = operation.call.0 / 1_000;
             operations.event.push(index.saturating_sub(event));
             operations.at.push(call.saturating_sub(at));
             operations.push(&run.history, &operation);

@@ -28,6 +28,7 @@ fn row(Property { kind, name, status, detail }: &Property) -> String {
         PropertyStatus::NotExercised => "not-exercised",
         PropertyStatus::Held => "held",
     };
-    let (name, detail) = (escaped(name), escaped(detail));
+    let name = escaped(name);
+    let detail = escaped(detail);
     format!("<tr><td class=\"{class}\">{status}</td><td>{kind}</td><td>{name}</td><td>{detail}</td></tr>\n")
 }

@@ -62,7 +62,9 @@ fn nodes(story: &Story) -> String {
     }
     let row = |NodeState { node, state, events }: &NodeState| {
         let events: Vec<String> = events.iter().map(|event| escaped(event)).collect();
-        let (node, state, events) = (escaped(node), escaped(state), events.join("<br>"));
+        let node = escaped(node);
+        let state = escaped(state);
+        let events = events.join("<br>");
         format!("<tr><th scope=\"row\">{node}</th><td>{state}</td><td>{events}</td></tr>\n")
     };
     let rows: String = story.nodes.iter().map(row).collect();
@@ -78,7 +80,8 @@ fn drawing(scene: &Scene) -> String {
         let class = if row.part == Part::Proof { "proof" } else { "around" };
         let node = escaped(row.node.as_deref().unwrap_or_default());
         let cells = format!("<td>{}</td><td>{node}</td><td>{}</td>", row.process, escaped(&row.told));
-        let (title, track) = (escaped(&row.span.name), track(scene, &row.span));
+        let title = escaped(&row.span.name);
+        let track = track(scene, &row.span);
         format!("<tr class=\"{class}\" title=\"{title}\">{cells}{track}</tr>\n")
     };
     let fault = |span: &Span| {
@@ -101,6 +104,7 @@ fn drawing(scene: &Scene) -> String {
 /// The bar of a row, in percent of the width.
 fn track(scene: &Scene, span: &Span) -> String {
     let place = |place: usize| place as f64 * 100.0 / scene.places.saturating_sub(1).max(1) as f64;
-    let (from, to) = (place(span.from), span.to.map_or(100.0, place));
+    let from = place(span.from);
+    let to = span.to.map_or(100.0, place);
     format!("<td><i style=\"left: {from:.1}%; width: {:.1}%\"></i></td>", to - from)
 }

@@ -87,10 +87,12 @@ fn paused_holder(run: &Run, finding: &Finding) -> Option<String> {
     if !matches!(finding.kind, AnomalyKind::MutualExclusion | AnomalyKind::LostLock) {
         return None;
     }
-    let (from, to) = (run.calls(&finding.ops).min()?, run.calls(&finding.ops).max()?);
+    let from = run.calls(&finding.ops).min()?;
+    let to = run.calls(&finding.ops).max()?;
     let is_pause = |fault: &&FaultRecord| fault.hits(CLIENTS) && from <= fault.end() && fault.begin() <= to;
     let pause = run.results.applied_faults().find(is_pause)?;
-    let (begin, end) = (pause.begin(), pause.end());
+    let begin = pause.begin();
+    let end = pause.end();
     Some(format!(
         "It seems that its lease ended while its client was paused from {begin} to {end}. No lock service can prevent that: what the lock protects has to refuse clients with an old fence."
     ))
@@ -106,7 +108,8 @@ fn split_brain(run: &Run, finding: &Finding) -> Option<String> {
     let usual = nodes::primaries(run, Moment(0)).len().max(1);
     let (at, primaries) =
         answered.map(|at| (at, nodes::primaries(run, at))).find(|(_, nodes)| usual < nodes.len())?;
-    let (all, primaries) = (if primaries.len() == 2 { "both" } else { "all" }, primaries.join(" and "));
+    let all = if primaries.len() == 2 { "both" } else { "all" };
+    let primaries = primaries.join(" and ");
     Some(format!(
         "At {at}, {primaries} {all} took themselves for primary. Find out why one that had been replaced still answered, and what became of the data that only it had."
     ))

@@ -99,8 +99,8 @@ impl Symptom {
     /// A node logged that it has stopped working, though its process went on.
     fn halted(node: &str, at: Moment) -> Self {
         let before = if at < Moment(0) { ", before the load began" } else { "" };
-        let (kind, sentence) =
-            (AnomalyKind::Departed, format!("{node} stopped working for good at {at}{before}"));
+        let kind = AnomalyKind::Departed;
+        let sentence = format!("{node} stopped working for good at {at}{before}");
         Self {
             anomaly: Anomaly { kind, key: None, ops: Vec::new(), sentence, at_ns: None },
             at: Some(at),

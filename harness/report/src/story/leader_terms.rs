@@ -47,7 +47,8 @@ pub(super) fn describe(run: &Run, Found { finding, loss, .. }: &Found) -> Option
 fn terms<'a>(run: &Run, log: &'a NodeLog, from: Moment, to: Moment) -> Vec<LeaderTerm<'a>> {
     let reign = |from| LeaderTerm { node: &log.name, from, until: String::new() };
     let is_up = ["kill", "power"].iter().all(|family| since(run, &log.name, family, from).is_none());
-    let (mut past, mut current) = (Vec::new(), (is_up && log.leads(from)).then(|| reign(None)));
+    let mut past = Vec::new();
+    let mut current = (is_up && log.leads(from)).then(|| reign(None));
     for (at, change) in changes(run, log).into_iter().filter(|(at, _)| from < *at && *at <= to) {
         let until = match change {
             Change::Leads => {

@@ -69,7 +69,8 @@ impl<'a> Reads<'a> {
                 && fault.is_none_or(|begin| begin <= read.call.into())
         };
         let until = earlier.iter().filter(is_miss).chain([&last]).filter_map(|read| read.completed).min()?;
-        let (called, acknowledged) = (write.call.into(), write.completed?.into());
+        let called = write.call.into();
+        let acknowledged = write.completed?.into();
         Some(Loss { called, acknowledged, from: from.into(), until: until.into() })
     }
 

@@ -21,7 +21,8 @@ fn run(
     let mut journal = String::new();
     for (second, value) in operations {
         let (f, asked) = if value.is_string() { ("append", value) } else { ("read", &Value::Null) };
-        let (t, end) = (second * SECOND, if value.is_null() { "fail" } else { "ok" });
+        let t = second * SECOND;
+        let end = if value.is_null() { "fail" } else { "ok" };
         for (t, edge, value) in [(t, "invoke", asked), (t + 1_000_000, end, value)] {
             let event = json!({"t": t, "type": edge, "process": 0, "f": f, "key": "k", "value": value});
             writeln!(journal, "{event}").expect("a string can be written");
@@ -103,7 +104,8 @@ fn each_of_two_anomalies_has_its_own_headline_faults_and_drawing() {
     let story = run.story();
     let description =
         |story: &Story| (story.headline.clone(), story.fault_ids.clone(), story.drawing.is_empty());
-    let (crash, loss) = ("A node stopped unexpectedly", "An acknowledged append was lost");
+    let crash = "A node stopped unexpectedly";
+    let loss = "An acknowledged append was lost";
     let expected = [(crash.to_owned(), vec![69, 70], true), (loss.to_owned(), vec![30], false)];
     assert_eq!(story.with_others().map(description).collect::<Vec<_>>(), expected);
     let text = report::terminal::story(run.results.verdict, &story);

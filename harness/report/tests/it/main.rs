@@ -146,8 +146,8 @@ fn what_a_server_says_by_itself_stands_among_its_events() {
 fn a_node_that_gave_up_is_the_cause_of_a_silence() {
     let silence = json!({"verdict": "invalid", "began_ns": 500, "anomalies": [
         {"kind": "unavailable", "key": null, "ops": [], "sentence": "nobody was answered"}]});
-    let (sent, halted) =
-        (json!({"event": "sent", "to": "n1"}), json!({"event": "halted", "why": "its disk is full"}));
+    let sent = json!({"event": "sent", "to": "n1"});
+    let halted = json!({"event": "halted", "why": "its disk is full"});
     let story = run(Some(&silence), with_n2(&[(9, sent), (1_009, halted)])).story();
     assert_eq!(story.headline, "A node stopped unexpectedly");
     let expected = "n2 stopped working for good at 0.000 s: its disk is full; the last thing it had logged was \"sent: to n1\"";

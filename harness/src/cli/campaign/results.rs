@@ -57,7 +57,8 @@ impl ResultArgs {
             base.announce(&summary)?;
             summary.compare(|group, cell| base.compare(group, cell, folder));
         }
-        let (markdown, xml) = (Format::Markdown.of(&summary), Format::JUnit.of(&summary));
+        let markdown = Format::Markdown.of(&summary);
+        let xml = Format::JUnit.of(&summary);
         folder.write("summary.json", &serde_json::to_string_pretty(&summary).map_err(io::Error::from)?)?;
         folder.write("summary.md", &markdown)?;
         folder.write("junit.xml", &xml)?;

@@ -127,7 +127,9 @@ impl SchedulerArgs {
 
     /// The command that has these shards worked on, and waits until they are finished or given up. `None` if the engine has no command.
     fn round(&self, folder: &Path, shards: &[u64]) -> Option<String> {
-        let (processors, options, shards) = (self.processors, &self.options, ranges(shards));
+        let processors = self.processors;
+        let options = &self.options;
+        let shards = ranges(shards);
         let work = |number| shell(self.work(folder, number));
         let log = |name| shell(folder.join(name));
         match self.engine {
@@ -192,7 +194,9 @@ impl SchedulerArgs {
 
     /// The command that works on a shard. `number` is the engine's variable.
     fn work(&self, folder: &Path, number: &str) -> String {
-        let (program, folder, processors) = (program(), shell(folder), self.processors);
+        let program = program();
+        let folder = shell(folder);
+        let processors = self.processors;
         format!(
             "exec {program} campaign work {folder} --shard {number} --processors {processors} --progress plain"
         )

@@ -227,7 +227,8 @@ impl CheckArgs {
         let wanted = expectations.iter().take_while(|_| !self.is_interrupted());
         let codes: Vec<u8> =
             wanted.map(|expected| self.surprise(expected, documents)).collect::<Result<_, _>>()?;
-        let (all, as_expected) = (expectations.len(), codes.iter().filter(|code| **code == VALID).count());
+        let all = expectations.len();
+        let as_expected = codes.iter().filter(|code| **code == VALID).count();
         let (code, end) = match codes.len() {
             judged if judged < all => (UNKNOWN, format!("; interrupted after {judged}")),
             _ => (VALID, String::new()),

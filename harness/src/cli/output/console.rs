@@ -54,7 +54,8 @@ impl Console {
 
     fn show(&mut self, plan: &Plan, shard: &Shard) {
         let runs = shard.runs() - *self.runs_before.get_or_insert(shard.runs());
-        let (took, has_begun) = (self.took(), 0 < shard.runs() || !shard.canaries.is_empty());
+        let took = self.took();
+        let has_begun = 0 < shard.runs() || !shard.canaries.is_empty();
         let rate = runs as f64 / took.as_secs_f64();
         match self.display {
             ProgressDisplay::Live(_) => self.display.show(took, || progress::table(plan, shard, rate)),

@@ -99,7 +99,8 @@ fn nemeses() -> Vec<Row> {
 
 fn flaws(registry: &Registry) -> Vec<Row> {
     let row = |flaw: FlawNote| {
-        let (system, name) = (flaw.system, flaw.name);
+        let system = flaw.system;
+        let name = flaw.name;
         let trial =
             flaw.trial.map(|options| format!("try: tribunal run --system {system} {options} --flaw {name}"));
         let known = format!("expected: {}; source: {}", flaw.anomaly, flaw.source);

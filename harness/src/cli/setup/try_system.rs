@@ -101,7 +101,8 @@ impl TryInsideArgs {
         let object = objects.first().map_or(Object::Register, |(object, _)| *object);
         let clients = smoke_test::clients(object, self.nodes);
         let setting = Setting { nodes: self.nodes, reserve: 0, clients, options: NodeOptions::default() };
-        let (disks, clocks) = (Disks::OfTheMachine, Clocks::OfTheMachine);
+        let disks = Disks::OfTheMachine;
+        let clocks = Clocks::OfTheMachine;
         let folder = self.folder.clone();
         let config = RealConfig { setting, seed: 1, folder, disks, clocks, tcp_rto_max: None };
         let begin = machine_time();

@@ -114,7 +114,8 @@ impl ReplayArgs {
         // The cases that a campaign keeps may have no results, and those of very old runs cannot be read.
         let before = Results::read(&folder.results()).ok();
         let mut endings = Outcomes::new(before.as_ref());
-        let (mut last, mut difference) = (None, None);
+        let mut last = None;
+        let mut difference = None;
         for _ in 0..self.times.get() {
             let trial = SimRun::run(case, &SimRunOptions::recording(Recording::Events), &mut NoProgress);
             endings.count(&trial.judgement.results);

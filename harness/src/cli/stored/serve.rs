@@ -90,7 +90,8 @@ async fn serve(store: PathBuf, listen: SocketAddr) -> Result<(), CliError> {
     ))?;
     loop {
         let (stream, _) = listener.accept().await?;
-        let (store, index) = (store.clone(), Rc::clone(&index));
+        let store = store.clone();
+        let index = Rc::clone(&index);
         tokio::task::spawn_local(async move {
             // The browser may have closed the connection.
             let _ = tokio::time::timeout(REQUEST_TIMEOUT, respond(stream, &store, &index)).await;

@@ -133,7 +133,8 @@ impl ShrinkArgs {
         let within = self.within.unwrap_or(WITHIN_REAL);
         let jobs =
             self.jobs.map_or_else(|| (JOBS_PER_PROCESSOR * processors()).min(JOBS_DEFAULT_MAX), Count::size);
-        let (at_a_time, within_s) = (counted(jobs as u64, "run"), within.as_secs_f64());
+        let at_a_time = counted(jobs as u64, "run");
+        let within_s = within.as_secs_f64();
         terminal::print(&format!("{at_a_time} at a time (--jobs), for at most {within_s} s (--within)\n"))?;
         let for_repetitions = (within / REPETITIONS_SHARE).min(REPETITIONS_TIME_MAX);
         let mut tries = Attempts {
@@ -148,7 +149,8 @@ impl ShrinkArgs {
         let Repeated { runs, failed } = tries.repeat(&shrunk.case, &original.failure)?;
         let repeated = format!("{failed} of {}", counted(runs, "repetition"));
         if tries.failed.is_none() {
-            let (tried, end) = (shrunk.tried, ending(shrunk.end));
+            let tried = shrunk.tried;
+            let end = ending(shrunk.end);
             terminal::print(&format!(
                 "\nNothing was removed: the failure came back in no smaller case, and in {repeated} of the run up to its anomaly.\n{tried} cases tried, {end}.\n\n"
             ))?;
@@ -216,8 +218,11 @@ const fn ending(end: End) -> &'static str {
 fn words(shrunk: &Shrunk, StoredRun { folder, results }: &StoredRun, confidence: &str) -> String {
     let Shrunk { case: Case { test, schedule }, tried, end, .. } = shrunk;
     let flaw = test.flaw.as_ref().map_or_else(String::new, |flaw| format!(", with the known bug {flaw},"));
-    let (system, nodes, operations) = (&test.system, test.nodes, counted(results.ops.invoked, "operation"));
-    let (clients, keys) = (counted(test.concurrency.get(), "client"), counted(test.keys.get(), "key"));
+    let system = &test.system;
+    let nodes = test.nodes;
+    let operations = counted(results.ops.invoked, "operation");
+    let clients = counted(test.concurrency.get(), "client");
+    let keys = counted(test.keys.get(), "key");
     let mut text = format!(
         "It is enough that {system} with {nodes} replicas{flaw} is given {operations} by {clients} on {keys}, and that\n"
     );
@@ -241,7 +246,8 @@ fn words(shrunk: &Shrunk, StoredRun { folder, results }: &StoredRun, confidence:
 
 /// `from 1.2 s to 1.6 s  pause of primaries: n2 was primary of view 3`.
 fn injected(fault: &FaultRecord) -> String {
-    let (from, until) = (fault.begin_ns as f64 / 1e9, fault.end_ns as f64 / 1e9);
+    let from = fault.begin_ns as f64 / 1e9;
+    let until = fault.end_ns as f64 / 1e9;
     // What a partition did is in the last part. Some have the names of targets.
     let name = if fault.family == "partition" { &fault.family } else { &fault.fault };
     let usual = if fault.fault == FINAL_KILL { " (as at the end of every run)" } else { "" };

@@ -74,7 +74,8 @@ impl CaseTemplate {
         fallback: u64,
         others: impl Iterator<Item = u64>,
     ) -> Result<u64, TemplateError> {
-        let (mut best, mut promise_max) = (fallback, -1.0);
+        let mut best = fallback;
+        let mut promise_max = -1.0;
         for seed in once(fallback).chain(others) {
             let Case { test, schedule } = self.case(seed, 0)?;
             let promise = schedule.episodes().len() as f64 / (BASE_RATE + test.rate.get());

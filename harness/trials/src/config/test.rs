@@ -263,7 +263,8 @@ impl Test {
     /// When it has not, or other settings do not go together.
     pub fn check(&self) -> Result<(), TestError> {
         let Self { system, workload, consistency, reserve, .. } = self;
-        let (flaws, paths) = (system.flaws().into_iter().map(|flaw| flaw.name), system.claims().reads);
+        let flaws = system.flaws().into_iter().map(|flaw| flaw.name);
+        let paths = system.claims().reads;
         let (option, message) = if let Some(flaw) = self.flaw.as_deref()
             && self.setting().clients.flaw.is_none()
         {
@@ -306,7 +307,9 @@ impl Test {
         let refuse = |message| TestError { option: "schedule", message };
         let schedule =
             Schedule::parse(name, text, &self.roster()).map_err(|error| refuse(error.to_string()))?;
-        let (system, world, possible) = (&self.system, self.world.name(), families(&*self.system));
+        let system = &self.system;
+        let world = self.world.name();
+        let possible = families(&*self.system);
         let is_unknown = |trigger: &&nemesis::Trigger| {
             trigger.event == nemesis::Event::Change
                 && !system.value_names().contains(&trigger.detail.as_str())
@@ -426,7 +429,8 @@ impl<S: fmt::Display> Test<S> {
     /// The results of a run before anything was checked.
     #[must_use]
     pub fn results(&self, observations: &Observations) -> Results {
-        let (load, recover) = (milliseconds(observations.load), milliseconds(observations.recover));
+        let load = milliseconds(observations.load);
+        let recover = milliseconds(observations.recover);
         Results {
             format: FORMAT,
             system: self.system.to_string(),

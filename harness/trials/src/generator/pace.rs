@@ -88,7 +88,8 @@ mod tests {
     fn counts(seconds: usize, phases: Option<Phases>) -> Vec<u32> {
         let endless = Box::new(|_| Op { f: Function::Read, key: "k".into(), value: Value::Null });
         let mut pace = Pace::new(endless, Rate::new(500.0), phases, ChaCha12Rng::seed_from_u64(1));
-        let (mut now, mut counts) = (Duration::ZERO, vec![0; seconds]);
+        let mut now = Duration::ZERO;
+        let mut counts = vec![0; seconds];
         while let Some(count) = counts.get_mut(now.as_secs() as usize) {
             match pace.next(now, Process(0)) {
                 Next::Op(_) => *count += 1,

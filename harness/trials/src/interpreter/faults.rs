@@ -187,7 +187,8 @@ impl Faults {
 
     /// Records that a fault was skipped.
     fn skip(&mut self, episode: &Episode, now: Duration, reason: String) {
-        let (begin_ns, end_ns) = (nanos(now), nanos(now));
+        let begin_ns = nanos(now);
+        let end_ns = nanos(now);
         self.records.push(FaultRecord { begin_ns, end_ns, skipped: Some(reason), ..blank(episode) });
     }
 
@@ -266,6 +267,7 @@ impl Faults {
 }
 
 fn blank(Episode { id, fault, target, .. }: &Episode) -> FaultRecord {
-    let (family, fault) = (fault.family().name().to_owned(), fault.name().to_owned());
+    let family = fault.family().name().to_owned();
+    let fault = fault.name().to_owned();
     FaultRecord { id: id.0, family, fault, target: target.to_string(), ..FaultRecord::default() }
 }

@@ -136,7 +136,9 @@ impl Interpreter<'_> {
 
     /// Repeats a write until it succeeds, each time with another value. A system can answer reads and never accept a write again.
     fn write_once(&mut self, Attempt { f, value }: Attempt) -> io::Result<FinalWrite> {
-        let (begin, mut tries, accepted) = (self.now(), 0, Cell::new(false));
+        let begin = self.now();
+        let mut tries = 0;
+        let accepted = Cell::new(false);
         let learn =
             |_: &_, end: &Completion| accepted.set(accepted.get() || matches!(end.outcome, Outcome::Ok(_)));
         while !accepted.get() && self.keeps_asking(begin) {
@@ -189,7 +191,8 @@ impl Interpreter<'_> {
     /// Whether a system that has been silent since `begin` gets more time. One that says that it can never answer again gets a share of the
     /// time of recovery, because some bugs let it answer with an empty state.
     fn keeps_asking(&mut self, begin: Duration) -> bool {
-        let (silence, bound) = (self.since(begin), self.test.recovery);
+        let silence = self.since(begin);
+        let bound = self.test.recovery;
         silence < bound
             && (silence < bound / LOST_DATA_WAIT_DIVISOR || self.context.world.excuse().is_none())
             && !self.must_stop()

@@ -143,7 +143,8 @@ mod tests {
 
     #[test]
     fn a_process_that_rests_is_free_again_in_time() {
-        let (mut pool, end) = (ProcessPool::new(1), Duration::from_secs(1));
+        let mut pool = ProcessPool::new(1);
+        let end = Duration::from_secs(1);
         pool.rest(Process(0), end);
         assert_eq!((pool.free(Duration::ZERO), pool.next_rested()), (None, Some(end)));
         assert_eq!((pool.free(end), pool.next_rested()), (Some(Process(0)), None));

@@ -278,7 +278,8 @@ mod tests {
 
     #[test]
     fn a_node_that_the_kernel_killed_for_lack_of_memory_excuses_silence_but_no_wrong_answer() {
-        let (node, at) = (NodeId::replica(1), Duration::from_secs(3));
+        let node = NodeId::replica(1);
+        let at = Duration::from_secs(3);
         let found = |kind, cause| Check::found(cause, [anomaly(kind, "it".to_owned())]);
         for (status, is_excused) in
             [(ExitReason::OutOfMemory, true), (ExitReason::ByItself("signal: 6".to_owned()), false)]

@@ -59,14 +59,17 @@ mod tests {
     use super::*;
 
     fn check(first: Value, second: Value, expected: &str) {
-        let (one, two) = (NodeId::replica(1), NodeId::replica(2));
+        let one = NodeId::replica(1);
+        let two = NodeId::replica(2);
         let found = differ(&"k".into(), [(one, &first), (two, &second)]).sentence;
         assert_eq!(found, format!("after everything had been healed, {expected}"));
     }
 
     #[test]
     fn a_copy_that_was_not_read_leaves_the_verdict_open() {
-        let (one, two, key) = (NodeId::replica(1), NodeId::replica(2), Key::from("k"));
+        let one = NodeId::replica(1);
+        let two = NodeId::replica(2);
+        let key = Key::from("k");
         let mut copies = ReplicaStates::default();
         copies.note(one, &key, json!([1]));
         assert_eq!(judge(&copies), Verdict::Valid);

@@ -50,8 +50,8 @@ mod tests {
         ];
         let nemesis = ["partition", "pause", "kill", "one", "bridge"].map(str::to_owned).into();
         let test = &Test { nemesis, world: WorldKind::Real, ..crate::fixtures::judged("pb") };
-        let (history, observations) =
-            (&History::builder().finish(), &Observations { faults, ..Observations::default() });
+        let history = &History::builder().finish();
+        let observations = &Observations { faults, ..Observations::default() };
         let gaps = without_faults(Facts { test, history, observations });
         assert_eq!(
             Gap::list(&gaps).unwrap(),

@@ -68,7 +68,8 @@ mod tests {
             [Outcome::Ok(Value::Null), Outcome::Ok(Value::Null), failure(PRECONDITION_FAILED), timeout()];
         let row =
             |(at, outcome)| ([at * 1_000, at * 1_000 + 1_000], at, Function::Txn, "k", Value::Null, outcome);
-        let (load, starvations) = (Duration::from_secs(4), vec![starvation(3, waited_ms)]);
+        let load = Duration::from_secs(4);
+        let starvations = vec![starvation(3, waited_ms)];
         let observations = Observations { load, starvations, ..Observations::default() };
         share(claimed, &history((0..).zip(outcomes).map(row)), &observations).map(|check| check.cause)
     }

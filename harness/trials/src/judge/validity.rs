@@ -26,7 +26,8 @@ pub(super) fn progress(Facts { test, history, observations }: Facts<'_>, results
     results.under_fault =
         under_any.iter().map(|(f, tally)| (f.name().to_owned(), OkCount { ok: tally.ok })).collect();
     if verdict != Verdict::Valid {
-        let (replicas, load_ns) = (&test.system.roster.replicas, nanos(observations.load));
+        let replicas = &test.system.roster.replicas;
+        let load_ns = nanos(observations.load);
         let shown_until = |fault: &FaultRecord| {
             if stops_all(fault, replicas) { fault.end_ns.max(load_ns) } else { fault.end_ns }
         };

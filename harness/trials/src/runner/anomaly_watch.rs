@@ -85,14 +85,17 @@ impl AnomalyWatch {
         if test.fail_fast.is_never() {
             return Ok(None);
         }
-        let ((requests, requested), (checked, replies)) = (mpsc::channel(), mpsc::channel());
+        let (requests, requested) = mpsc::channel();
+        let (checked, replies) = mpsc::channel();
         let is_over = Arc::new(AtomicBool::new(false));
         let worker =
             Worker { test: test.clone(), folder: folder.clone(), began_ns, is_over: Arc::clone(&is_over) };
         thread::Builder::new()
             .name("anomaly-watch".to_owned())
             .spawn(move || requested.iter().all(|prefix| checked.send(worker.check(&prefix)).is_ok()))?;
-        let (fail_fast, folder, due) = (test.fail_fast.clone(), folder.clone(), Some(machine_time()));
+        let fail_fast = test.fail_fast.clone();
+        let folder = folder.clone();
+        let due = Some(machine_time());
         Ok(Some(Self { fail_fast, folder, found: BTreeSet::new(), due, requests, replies, is_over }))
     }
 
@@ -120,7 +123,8 @@ impl AnomalyWatch {
 
     fn prefix(&self, world: &dyn World, faults: &[FaultRecord]) -> Prefix {
         let journal_bytes = std::fs::metadata(self.folder.journal()).map_or(0, |file| file.len());
-        let (until, mut shortages) = (machine_time(), world.shortages());
+        let until = machine_time();
+        let mut shortages = world.shortages();
         for Shortage { during, .. } in &mut shortages {
             if until.saturating_sub(SHORTAGE_LINGERS) < during.end {
                 during.end = Duration::MAX;
@@ -164,7 +168,8 @@ impl Worker {
         else {
             return Ok(BTreeSet::new());
         };
-        let (began_ns, clients) = (self.began_ns, self.test.setting().clients.lifetime());
+        let began_ns = self.began_ns;
+        let clients = self.test.setting().clients.lifetime();
         let facts = RunFacts { history, began_ns, clients, quiet: None, traffic: None };
         Ok(log_checker.examine(&facts).anomalies.iter().map(|anomaly| anomaly.kind).collect())
     }

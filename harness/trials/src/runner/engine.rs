@@ -84,7 +84,9 @@ impl Engine {
     }
 
     fn attempt(&self, case: &Case, folder: &RunFolder) -> io::Result<(AnalyzedRun, NetworkLog)> {
-        let (test, interrupted, journal) = (&case.test, interrupt::flag()?, folder.create_journal()?);
+        let test = &case.test;
+        let interrupted = interrupt::flag()?;
+        let journal = folder.create_journal()?;
         // Before the world's clock runs, because a program that draws operations may be slow to start.
         let mut load = test.operations();
         load.prepare(&interrupted);
@@ -112,7 +114,8 @@ impl Engine {
         let shortages = world.shortages();
         drop(load);
         let ended = machine_time();
-        let (network, teardown) = (world.close(), since(ended));
+        let network = world.close();
+        let teardown = since(ended);
         let record = RunRecord::read(fs_err::read(folder.journal())?)?;
         let traces = NodeOutput::read(folder.path())?;
         let mut closed = Closed {
@@ -158,7 +161,8 @@ fn not_kept(results: &Results, error: &io::Error) -> io::Error {
 impl NodeArtifacts for Closed<'_> {
     fn examine(&self, history: &History, quiet: Option<Window>) -> Option<LogReport> {
         let mut log_checker = log_checker_of(self.test, &self.traces, &self.shortages, self.faults)?;
-        let (began_ns, clients) = (self.began_ns, self.test.setting().clients.lifetime());
+        let began_ns = self.began_ns;
+        let clients = self.test.setting().clients.lifetime();
         let log_report = log_checker.examine(&RunFacts { history, began_ns, clients, quiet, traffic: None });
         self.log_checker.get_or_init(|| log_checker);
         Some(log_report)

@@ -74,7 +74,9 @@ impl Progress for ProgressLine {
                 Phase::LastReads => "s, last reads".to_owned(),
                 Phase::AfterPrimary => "s, reads after the final kill".to_owned(),
             };
-            let (now, rate, faults) = (now.as_secs_f64(), self.rate.per_second, faults.active());
+            let now = now.as_secs_f64();
+            let rate = self.rate.per_second;
+            let faults = faults.active();
             let faults = if faults.is_empty() { "no fault".to_owned() } else { faults.join(" + ") };
             format!("{now:5.1} {phase}  {rate:5.0} ok/s  ok {ok}  fail {fail}  info {info}  [{faults}]")
         });

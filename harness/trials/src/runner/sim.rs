@@ -58,7 +58,8 @@ impl SimRun {
         progress: &mut dyn Progress,
         record: &mut RunRecord,
     ) -> io::Result<Self> {
-        let (test, SimRunOptions { recording, interrupted }) = (&case.test, options.clone());
+        let test = &case.test;
+        let SimRunOptions { recording, interrupted } = options.clone();
         let config = SimConfig {
             seed: test.seed,
             conditions: test.conditions.unwrap_or_default(),

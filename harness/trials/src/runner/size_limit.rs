@@ -82,7 +82,8 @@ mod tests {
     fn a_record_ends_at_its_limit_with_advice() {
         let mut history = History::builder();
         let mut limited = SizeLimited { recorder: &mut &mut history, bytes_left: 2 * EVENT_BYTES + 10 };
-        let (process, key) = (Process(0), "k".into());
+        let process = Process(0);
+        let key = "k".into();
         let read = Invocation { process, f: Function::Read, key, value: Value::Null };
         limited.invoke(1, &read).expect("there is room");
         let answer = Completion { process, outcome: Outcome::Ok(json!(["a", "b", "c"])), node: None };

@@ -54,7 +54,8 @@ impl Attempts {
     /// often shows the failure.
     #[must_use]
     pub fn new(store: Store, within: Option<Duration>) -> Self {
-        let (until, interrupted) = (within.map(|within| machine_time() + within), Arc::default());
+        let until = within.map(|within| machine_time() + within);
+        let interrupted = Arc::default();
         Self {
             store,
             repetitions: 1,
@@ -89,7 +90,8 @@ impl Attempts {
     /// # Errors
     /// When it cannot be run.
     pub fn repeat(&mut self, case: &Case, failure: &Failure) -> io::Result<Repeated> {
-        let (mut cases, mut repeated) = ((0..self.repetitions).map(|_| case.clone()), Repeated::default());
+        let mut cases = (0..self.repetitions).map(|_| case.clone());
+        let mut repeated = Repeated::default();
         while self.stop().is_none() && self.start_next(&mut cases)? {
             if let Some((_, run)) = self.jobs.poll()? {
                 repeated.runs += 1;

@@ -33,7 +33,8 @@ impl Reproducer for FailsOnOverlap {
 
 fn episode(id: u64, fault: Fault, [from, until]: [u64; 2]) -> Episode {
     let [from, until] = [from, until].map(Duration::from_millis);
-    let (target, triggers) = (fault.target_default(), Triggers::default());
+    let target = fault.target_default();
+    let triggers = Triggers::default();
     Episode { id: FaultId(id), from, until, fault, target, seed: id, triggers }
 }
 
@@ -42,7 +43,8 @@ fn shrink(world: WorldKind, faults: &[&str], calls_max: u64) -> Option<Shrunk> {
     let episode = |(id, fault): (u64, &&str)| {
         episode(id, fault.parse().expect("a fault's name"), [id * 900, id * 900 + 2_000])
     };
-    let (concurrency, rate) = (Count::new(9), Rate::new(100.0));
+    let concurrency = Count::new(9);
+    let rate = Rate::new(100.0);
     let test =
         Test { world, concurrency, rate, load: Load::Varied, time_limit: LOAD, ..fixtures::test("pb") };
     let schedule = Schedule::new((1..).zip(faults).map(episode).collect(), &test.roster()).unwrap();
@@ -91,8 +93,8 @@ impl Needs {
         let at_ns = ends.collect::<Option<Vec<_>>>()?.into_iter().max().map(nanos);
         let record = |episode: &Episode| {
             let skipped = episode.id.0.is_multiple_of(10).then(String::new);
-            let (begin_ns, end_ns) =
-                (nanos(episode.from), nanos(if skipped.is_some() { episode.from } else { episode.until }));
+            let begin_ns = nanos(episode.from);
+            let end_ns = nanos(if skipped.is_some() { episode.from } else { episode.until });
             FaultRecord { id: episode.id.0, begin_ns, end_ns, skipped, ..FaultRecord::default() }
         };
         let alarm =

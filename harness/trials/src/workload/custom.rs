@@ -232,7 +232,8 @@ mod tests {
     #[test]
     fn the_copy_of_a_workload_has_its_programs_and_what_it_includes() {
         let folder = tempfile::tempdir().expect("there is room for temporary files");
-        let (path, copy) = (folder.path().join("w.toml"), folder.path().join("copy"));
+        let path = folder.path().join("w.toml");
+        let copy = folder.path().join("copy");
         let write =
             |name: &str, text: &str| fs_err::write(folder.path().join(name), text).expect("it is ours");
         write("w.toml", "program = 'python3 draw.py'\ninclude = ['shared.py']");

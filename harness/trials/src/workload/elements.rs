@@ -29,7 +29,8 @@ pub(super) struct ReadOp {
 impl Elements {
     /// Draws these operations.
     pub(super) fn load(self, params: &Params, mut rng: ChaCha12Rng) -> Box<dyn Generator> {
-        let (mut keys, mut added) = (Keys::of(params), 0);
+        let mut keys = Keys::of(params);
+        let mut added = 0;
         let readers = Readers::of(params);
         Box::new(move |process| {
             let key = keys.draw(&mut rng);

@@ -191,7 +191,8 @@ impl Generator for LockGenerator {
     }
 
     fn learn(&mut self, invocation: &Invocation, completion: &Completion) {
-        let (process, lock) = (invocation.process, invocation.key.clone());
+        let process = invocation.process;
+        let lock = invocation.key.clone();
         match (invocation.f, &completion.outcome) {
             (Function::Acquire, Outcome::Ok(fence)) => {
                 self.waiting.remove(&process);
@@ -311,7 +312,8 @@ mod tests {
         let mut load = load(None, None);
         enter(&mut load);
         assert_eq!(load.end(SECOND, Process(2)), Next::Rest(SECOND + POLL_INTERVAL));
-        let (end, lost) = (|load: &mut LockGenerator| load.end(SECOND, ONE), fixtures::failure("never-sent"));
+        let end = |load: &mut LockGenerator| load.end(SECOND, ONE);
+        let lost = fixtures::failure("never-sent");
         assert_eq!(answer(&mut load, end, lost).0, Function::Release);
         let again = answer(&mut load, end, Outcome::Ok(Value::Null)).1;
         assert_eq!(again, json!({"client": "p1", "fence": 7}), "it still has the lock, and has written");

@@ -44,7 +44,9 @@ mod tests {
 
     #[test]
     fn a_client_that_was_replaced_cannot_write() {
-        let (mut counter, old, new) = (Counter::default(), json!(7), json!(8));
+        let mut counter = Counter::default();
+        let old = json!(7);
+        let new = json!(8);
         assert_eq!(counter.read(&old), Some(0));
         assert_eq!(counter.read(&new), Some(0));
         assert_eq!(counter.write(&old, 1), None);

@@ -141,7 +141,8 @@ mod tests {
     #[test]
     fn no_value_is_written_twice_and_all_three_operations_occur() {
         let mut load = RegisterGenerator::new(&fixtures::test("vr").params(), ChaCha12Rng::seed_from_u64(3));
-        let (mut values, mut kinds) = (BTreeSet::new(), BTreeSet::new());
+        let mut values = BTreeSet::new();
+        let mut kinds = BTreeSet::new();
         for _ in 0..1_000 {
             let op = load.draw(Process(0));
             kinds.insert(op.f);

@@ -33,10 +33,12 @@ const PUTS_PERCENT: u32 = 10;
 
 /// Draws gets, puts of unique texts, and appends of unique texts.
 fn load(params: &Params, mut rng: ChaCha12Rng) -> Box<dyn Generator> {
-    let (mut keys, mut written) = (Keys::of(params), 0_u64);
+    let mut keys = Keys::of(params);
+    let mut written = 0_u64;
     let readers = Readers::of(params);
     Box::new(move |process| {
-        let (key, die) = (keys.draw(&mut rng), rng.random_range(0..100));
+        let key = keys.draw(&mut rng);
+        let die = rng.random_range(0..100);
         if readers.includes(process) || die < GETS_PERCENT {
             return Op { f: Function::Get, key, value: Value::Null };
         }

@@ -96,7 +96,9 @@ fn among(states: impl Fn(Duration) -> ClusterState + 'static, faults: Vec<Episod
 
 /// A fault of one node, with its times in milliseconds.
 fn fault(id: u64, fault: Fault, Range { start, end }: Range<u64>) -> Episode {
-    let (from, until, triggers) = (ms(start), ms(end), Triggers::default());
+    let from = ms(start);
+    let until = ms(end);
+    let triggers = Triggers::default();
     Episode { id: FaultId(id), from, until, fault, target: Target::One, seed: id, triggers }
 }
 

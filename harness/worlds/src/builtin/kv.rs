@@ -28,7 +28,8 @@ pub fn op(invocation: &Invocation) -> Option<Op> {
             Some(Op::Append { key, value: format!("{}{SEPARATOR}", text(&invocation.value)) })
         }
         Function::Cas => {
-            let (from, to) = (invocation.value.get(0)?, invocation.value.get(1)?);
+            let from = invocation.value.get(0)?;
+            let to = invocation.value.get(1)?;
             Some(Op::Cas { key, from: (!from.is_null()).then(|| text(from)), to: text(to) })
         }
         Function::Dequeue => Some(Op::Take { key, end: SEPARATOR }),

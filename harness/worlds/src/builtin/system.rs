@@ -85,14 +85,16 @@ impl<S: BuiltinSystem> System for Builtin<S> {
     }
 
     fn clients(&self, roster: &Roster, addresses: &Addresses, config: ClientsConfig) -> Box<dyn Clients> {
-        let (roster, addresses) = (roster.clone(), addresses.clone());
+        let roster = roster.clone();
+        let addresses = addresses.clone();
         Box::new(BuiltinClients::<S> { roster, addresses, config, system: PhantomData })
     }
 
     fn administration(&self, roster: &Roster, addresses: &Addresses) -> Option<Administration> {
         let session = S::admin(roster, timeouts::of_admin(&Conditions::default()))?;
         // No process of a workload has this number.
-        let (client, peers) = (ClientId(u64::MAX), addresses.0.clone());
+        let client = ClientId(u64::MAX);
+        let peers = addresses.0.clone();
         Some(Administration(Box::new(move || {
             Box::new(BuiltinAdministrator(Connection::new(session, client, peers)))
         })))

@@ -201,7 +201,9 @@ fn run_client(
     paused: &watch::Receiver<Pause>,
 ) -> UnboundedSender<Invocation> {
     let (invoke, mut inbox) = unbounded_channel::<Invocation>();
-    let (clients, done, mut paused) = (Rc::clone(clients), done.clone(), paused.clone());
+    let clients = Rc::clone(clients);
+    let done = done.clone();
+    let mut paused = paused.clone();
     tokio::task::spawn_local(async move {
         let mut client = clients.open(process);
         // A client is not idle while it waits for its next operation.

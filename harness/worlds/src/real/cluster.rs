@@ -93,7 +93,8 @@ impl RealCluster {
         let roster = system.roster_with_reserve(config.setting.nodes, config.setting.reserve);
         let nodes = roster.all_nodes();
         let seed = stream(config.seed, Purpose::Packets).next_u64();
-        let (clients, tcp_rto_max) = (roster.clients, config.tcp_rto_max);
+        let clients = roster.clients;
+        let tcp_rto_max = config.tcp_rto_max;
         let lab = LabConfig { nodes: nodes.clone(), clients, seed, tcp_rto_max };
         let mut lab = Lab::open(&lab).map_err(io::Error::other)?;
         let addresses = addresses(&lab, &nodes)?;
@@ -352,7 +353,8 @@ fn commands(
             options: config.setting.options.clone(),
         };
         let NodeProgram { program, args, files } = system.node_program(node, &place)?;
-        let (stdout, stderr) = (directory.join("stdout.log"), directory.join("stderr.log"));
+        let stdout = directory.join("stdout.log");
+        let stderr = directory.join("stderr.log");
         Ok((node, NodeCommand { program, args, env: Vec::new(), files, directory, stdout, stderr }))
     };
     roster.all_nodes().into_iter().map(command).collect()

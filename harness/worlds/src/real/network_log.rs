@@ -140,8 +140,10 @@ impl Reader<'_> {
 
     /// `missing` is the number of bytes that were not recorded.
     fn read_stream(&mut self, link: Link, tcp: &TcpSlice<'_>, missing: usize) -> Vec<DecodedMessage> {
-        let (ports, begin) = ([tcp.source_port(), tcp.destination_port()], tcp.sequence_number());
-        let (stream, length) = (Stream { link, ports }, tcp.payload().len() + missing);
+        let ports = [tcp.source_port(), tcp.destination_port()];
+        let begin = tcp.sequence_number();
+        let stream = Stream { link, ports };
+        let length = tcp.payload().len() + missing;
         let mut at = self.last.get(&stream).map_or(0, |last| last.left_at(begin));
         if 0 < at && length <= at {
             // The packet continues a message that began earlier.
@@ -214,7 +216,8 @@ mod tests {
             let mut bytes = Vec::new();
             let packet = PacketBuilder::ipv4([10, 0, 0, 1], [10, 0, 0, 2], 64);
             packet.tcp(40_000, 7000, *sequence, 99).ack(1).write(&mut bytes, content).unwrap();
-            let (link, length) = (Link { from, to }, bytes.len());
+            let link = Link { from, to };
+            let length = bytes.len();
             reader.read(&Packet { link, sent: Instant::now(), arrived: None, length, bytes: &bytes })
         };
         let found: Vec<_> = packets.iter().flat_map(read).collect();

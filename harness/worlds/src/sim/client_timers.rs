@@ -49,7 +49,8 @@ mod tests {
 
     #[test]
     fn a_timer_that_was_moved_runs_out_once_at_its_last_moment() {
-        let (mut queue, mut alarm) = (Queue::<()>::new(), ClientTimers::new());
+        let mut queue = Queue::<()>::new();
+        let mut alarm = ClientTimers::new();
         let [early, late] = [1, 2].map(|at| queue.reserve(SimTime(at)));
         alarm.arm('t', early);
         assert_eq!(alarm.set(), Some(early));

@@ -52,7 +52,8 @@ impl NodeClock {
     /// What the clock shows at `moment`.
     pub(super) fn read(self, moment: SimTime) -> Time {
         // In two parts, because a division of 128 bits is slow.
-        let (ms, ns) = ((moment.0 / 1_000_000).cast_signed(), (moment.0 % 1_000_000).cast_signed());
+        let ms = (moment.0 / 1_000_000).cast_signed();
+        let ns = (moment.0 % 1_000_000).cast_signed();
         let gained = ms * self.drift_ppm + ns * self.drift_ppm / MILLION;
         Time::from_nanos((moment.0 + self.origin_ns).saturating_add_signed(gained))
     }
@@ -80,7 +81,8 @@ mod tests {
         for drift_ppm in [-100_000, -37, 0, 37, 100_000] {
             let clock = NodeClock { origin_ns: 5, drift_ppm };
             for span_ms in [1, 50, 333, 60_000] {
-                let (begin, span) = (SimTime(123_456_789), Duration::from_millis(span_ms));
+                let begin = SimTime(123_456_789);
+                let span = Duration::from_millis(span_ms);
                 let shown = clock.read(begin + clock.virtual_duration(span)) - clock.read(begin);
                 assert!(shown.abs_diff(span) <= Duration::from_nanos(2), "{drift_ppm}: {shown:?}");
             }

@@ -91,7 +91,8 @@ mod tests {
 
     /// Crashes 200 disks with an `a` during `writes`, and adds a `z`. Returns how often each of the `expected` contents is left.
     fn check(writes: fn() -> Vec<Write<char>>, expected: &[&str]) -> BTreeMap<String, u32> {
-        let (mut rng, mut found) = (ChaCha8Rng::seed_from_u64(1), BTreeMap::new());
+        let mut rng = ChaCha8Rng::seed_from_u64(1);
+        let mut found = BTreeMap::new();
         for _ in 0..200 {
             let mut disk = Disk::new();
             disk.write([Write::Append('a')]);

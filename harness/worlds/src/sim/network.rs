@@ -160,7 +160,8 @@ impl<C: Payload> Network<C> {
 
     /// Most messages take this short way.
     fn undisturbed_arrival(&mut self, now: SimTime, envelope: Envelope) -> SimTime {
-        let (conditions, line) = (self.conditions, self.line(envelope.link));
+        let conditions = self.conditions;
+        let line = self.line(envelope.link);
         let transit = line.transit(now, &conditions);
         line.arrival(now, envelope.connection, transit)
     }
@@ -264,7 +265,8 @@ impl<C: Payload> Network<C> {
         let concerning =
             self.disturbances.iter().filter(|(_, active)| active.disturbance.concerns(link, kind));
         let fates: Vec<_> = concerning.map(|(fault, active)| (*fault, active.disturbance.fate)).collect();
-        let (conditions, before) = (self.conditions, self.slow_before(envelope));
+        let conditions = self.conditions;
+        let before = self.slow_before(envelope);
         let line = self.line(link);
         let mut transit = line.transit(now, &conditions);
         let mut through = None;

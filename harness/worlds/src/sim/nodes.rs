@@ -155,7 +155,9 @@ impl<P: BuiltinSystem> SimWorld<P> {
     pub(super) fn perform(&mut self, host_id: HostId, effect: Effect<P::Replica>) {
         let host = &mut self.hosts[host_id.0];
         let Some(instance) = &mut host.instance else { return };
-        let (node, number, incarnation) = (host.node, instance.number, instance.incarnation);
+        let node = host.node;
+        let number = instance.number;
+        let incarnation = instance.incarnation;
         match effect {
             Effect::Send { .. } | Effect::Reply { .. } | Effect::Observe(_)
                 if instance.dying == Some(Dying::Unlogged) => {}
@@ -239,7 +241,8 @@ impl<P: BuiltinSystem> SimWorld<P> {
     /// The node's process ends although no fault ends it.
     fn exit(&mut self, host_id: HostId, status: String) {
         self.outbox = Outbox::new();
-        let (node, at) = (self.hosts[host_id.0].node, self.now.since(self.start));
+        let node = self.hosts[host_id.0].node;
+        let at = self.now.since(self.start);
         self.departures.push(UnexpectedExit { node, status: ExitReason::ByItself(status), at });
         self.crash(host_id);
     }

@@ -110,7 +110,8 @@ mod tests {
     #[test]
     fn an_event_may_come_before_one_of_a_later_period_that_was_already_looked_at() {
         let mut queue = Queue::new();
-        let (early, late) = (SimTime(1 << PERIOD_BITS), SimTime(5 << PERIOD_BITS));
+        let early = SimTime(1 << PERIOD_BITS);
+        let late = SimTime(5 << PERIOD_BITS);
         queue.schedule(late, 'b');
         assert_eq!(queue.take_due(early), None);
         queue.schedule(early, 'a');

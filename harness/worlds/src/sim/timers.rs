@@ -47,7 +47,8 @@ mod tests {
     #[test]
     fn only_the_last_arming_of_a_timer_runs_out_and_only_once() {
         let mut timers = Timers::new();
-        let (first, second) = (timers.arm('t'), timers.arm('t'));
+        let first = timers.arm('t');
+        let second = timers.arm('t');
         assert!(!timers.run_out('t', first), "it was moved");
         assert!(timers.run_out('t', second));
         assert!(!timers.run_out('t', second));

@@ -26,7 +26,8 @@ impl Reader {
     pub(crate) fn start(user: User, clock: &Clock, program: &Command) -> Self {
         let start = |command: &mut Command| command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
         let mut process = user.with_clock(clock, program, start).unwrap();
-        let (input, output) = (process.stdin.take().unwrap(), process.stdout.take().unwrap());
+        let input = process.stdin.take().unwrap();
+        let output = process.stdout.take().unwrap();
         Self { process, input, output: BufReader::new(output), elapsed: 0 }
     }
 

@@ -139,14 +139,16 @@ fn random_long_sequences_keep_and_lose_what_the_specification_says() {
     let steps = steps(&WAYS);
     for seed in 0..count {
         let mut rng = fastrand::Rng::with_seed(seed);
-        let (mut machine, mut specification) = (Machine::new(), Specification::new());
+        let mut machine = Machine::new();
+        let mut specification = Specification::new();
         let mut played = Vec::new();
         for number in 1..=length {
             let step = steps[rng.usize(..steps.len())];
             if specification.step(step, number) {
                 machine.step(step, number);
                 played.push(step);
-                let (found, expected) = (machine.after_power_loss(), specification.after_power_loss());
+                let found = machine.after_power_loss();
+                let expected = specification.after_power_loss();
                 assert_eq!(found, expected, "seed {seed}, after {played:?}");
             }
         }

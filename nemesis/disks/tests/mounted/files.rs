@@ -23,10 +23,14 @@ const PAGE: usize = 4096;
 
 /// Does the same to both files. Returns what they have.
 fn step(files: &[File; 2], paths: &[impl AsRef<Path>; 2], rng: &mut fastrand::Rng) -> Vec<u8> {
-    let (from, length, kind) = (rng.usize(..BYTES_MAX), rng.usize(1..BYTES_MAX / 4), rng.u8(..11));
-    let (other, byte) = (rng.usize(..BYTES_MAX), rng.u8(1..));
+    let from = rng.usize(..BYTES_MAX);
+    let length = rng.usize(1..BYTES_MAX / 4);
+    let kind = rng.u8(..11);
+    let other = rng.usize(..BYTES_MAX);
+    let byte = rng.u8(1..);
     let act = |file: &File, path: &Path| -> Result<(), Errno> {
-        let (begin, count) = (from as i64, length as i64);
+        let begin = from as i64;
+        let count = length as i64;
         match kind {
             0 => posix_fadvise(file, 0, 0, PosixFadviseAdvice::POSIX_FADV_DONTNEED),
             1 => file.set_len(from as u64).map_err(errno),

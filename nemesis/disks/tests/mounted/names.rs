@@ -39,8 +39,10 @@ fn long_ago() -> SystemTime {
 /// Does a step in `folder`. Returns the error.
 fn step(folder: &Path, rng: &mut fastrand::Rng) -> (String, Option<i32>) {
     let [one, other] = [PATHS[rng.usize(..PATHS.len())], PATHS[rng.usize(..PATHS.len())]];
-    let (from, to) = (folder.join(one), folder.join(other));
-    let (kind, mode) = (rng.u8(..14), [0o700, 0o755, 0o1777, 0o2770, 0o6711][rng.usize(..5)]);
+    let from = folder.join(one);
+    let to = folder.join(other);
+    let kind = rng.u8(..14);
+    let mode = [0o700, 0o755, 0o1777, 0o2770, 0o6711][rng.usize(..5)];
     let exchange = |flags| renameat2(AT_FDCWD, &from, AT_FDCWD, &to, flags).map_err(io::Error::from);
     let done = match kind {
         0 | 1 => fs::DirBuilder::new().mode(mode).create(&from),

@@ -9,7 +9,8 @@ use nix::unistd::{getegid, geteuid};
 
 /// Moves this process, which has one thread, to a mount namespace of its own. The user stays the same.
 pub(crate) fn enter() -> io::Result<()> {
-    let (user, group) = (geteuid(), getegid());
+    let user = geteuid();
+    let group = getegid();
     let flags = if user.is_root() { CloneFlags::empty() } else { CloneFlags::CLONE_NEWUSER };
     unshare(flags | CloneFlags::CLONE_NEWNS)?;
     if !user.is_root() {

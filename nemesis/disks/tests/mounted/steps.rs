@@ -105,7 +105,9 @@ pub(crate) fn programs_keep_and_lose_what_the_specification_says() {
     let steps = steps(&WAYS);
     for seed in 0..count {
         let mut rng = fastrand::Rng::with_seed(seed);
-        let (mut machine, mut specification, mut played) = (Machine::new(), Specification::new(), Vec::new());
+        let mut machine = Machine::new();
+        let mut specification = Specification::new();
+        let mut played = Vec::new();
         fs::create_dir(machine.path(FOLDERS[0].name)).unwrap();
         machine.disk.sync();
         for number in 1..=length {

@@ -144,7 +144,8 @@ impl Capture {
     }
 
     fn packet<'a>(&self, packet: &Recorded, bytes: &'a [u8]) -> Packet<'a> {
-        let (link, hosts) = (packet.link as usize, self.hosts.len());
+        let link = packet.link as usize;
+        let hosts = self.hosts.len();
         let time = |at: SwitchTime| self.started + time::Duration::from_nanos(at.0);
         Packet {
             link: Link { from: self.hosts[link / hosts], to: self.hosts[link % hosts] },

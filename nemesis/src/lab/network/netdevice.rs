@@ -90,8 +90,10 @@ fn queue_length_request(interface: &str, packets: u32) -> Vec<u8> {
 /// `RTM_NEWLINK` with the name and the address of a card, and the name of its peer.
 fn pair_request(nic: &str, address: [u8; 6], peer: &str) -> Vec<u8> {
     const PEER: u16 = 1;
-    let (mut of_peer, mut data, mut info, mut attributes) =
-        (INTERFACE_INFO.to_vec(), Vec::new(), Vec::new(), Vec::new());
+    let mut of_peer = INTERFACE_INFO.to_vec();
+    let mut data = Vec::new();
+    let mut info = Vec::new();
+    let mut attributes = Vec::new();
     append_name(&mut of_peer, peer);
     append_attribute(&mut data, PEER, &of_peer);
     append_attribute(&mut info, libc::IFLA_INFO_KIND, b"veth");

@@ -179,7 +179,8 @@ async fn listen(listener: Listener, answers: Rc<Redirector>) {
         let Ok(mut ready) = listener.readable().await else { return };
         while has_call(listener.get_ref()) {
             if let Some(call) = listener.get_ref().next() {
-                let (listener, answers) = (Rc::clone(&listener), Rc::clone(&answers));
+                let listener = Rc::clone(&listener);
+                let answers = Rc::clone(&answers);
                 tokio::task::spawn_local(async move {
                     match answers.to(&call).await {
                         Ok(Redirection::Pass) => listener.get_ref().pass(call),
@@ -202,7 +203,8 @@ fn has_call(listener: &Listener) -> bool {
 
 /// Lets a byte pass as those of every connection do.
 async fn probe(proxies: &Rc<Proxies>, from: HostIndex, to: HostIndex) -> ProbeResult {
-    let ((mut near, near_end), (far_end, mut far)) = (duplex(1), duplex(1));
+    let (mut near, near_end) = duplex(1);
+    let (far_end, mut far) = duplex(1);
     let number = proxies.plan.links.number(from, to);
     let link = proxies.plan.links.link(number);
     let dropped = link.counters().dropped;

@@ -76,7 +76,9 @@ mod tests {
     fn share_of_a_second(percent: u32, late: Duration) -> Duration {
         let begin = Instant::now();
         let mut turns = CpuThrottle::begin(percent, begin);
-        let (mut now, mut ran, mut runs_since) = (begin, Duration::ZERO, begin);
+        let mut now = begin;
+        let mut ran = Duration::ZERO;
+        let mut runs_since = begin;
         while now < begin + Duration::from_secs(1) {
             now = turns.until + late;
             match turns.next(now) {

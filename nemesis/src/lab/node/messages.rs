@@ -82,7 +82,8 @@ impl Request {
 
     /// The next request; an error when the engine has closed the socket.
     pub(crate) fn receive(mut socket: &UnixStream) -> io::Result<Self> {
-        let (mut tag, mut number) = ([0], [0; size_of::<u64>()]);
+        let mut tag = [0];
+        let mut number = [0; size_of::<u64>()];
         socket.read_exact(&mut tag)?;
         socket.read_exact(&mut number)?;
         Self::of_parts(tag[0], u64::from_le_bytes(number)).ok_or(io::ErrorKind::InvalidData.into())

@@ -72,7 +72,8 @@ fn below(ancestor: u32) -> Vec<Process> {
     let all = numbered_entries(Path::new("/proc"));
     let mut others: Vec<(Process, u32)> =
         all.filter_map(|(pid, folder)| parent(&folder).map(|parent| ((pid, folder), parent))).collect();
-    let (mut ancestors, mut found) = (BTreeSet::from([ancestor]), Vec::new());
+    let mut ancestors = BTreeSet::from([ancestor]);
+    let mut found = Vec::new();
     loop {
         let children: Vec<Process> =
             others.extract_if(.., |(_, parent)| ancestors.contains(parent)).map(|(child, _)| child).collect();

@@ -67,7 +67,8 @@ enum Activity {
 /// Whether a process is stopped: each of its threads is stopped, or is in the kernel and will stop on its way out. For example, a parent
 /// that waits for the `exec` of a child that was stopped first is never seen stopped itself.
 fn activity(threads: impl Iterator<Item = char>, stop_is_pending: impl FnOnce() -> bool) -> Option<Activity> {
-    let (mut stopped, mut in_kernel) = (false, false);
+    let mut stopped = false;
+    let mut in_kernel = false;
     for thread in threads {
         match thread {
             'Z' | 'X' => {}

@@ -195,7 +195,8 @@ impl Supervisor {
     }
 
     fn allow(&mut self, resource: Resource, more: u64) {
-        let (ours, server) = (self.ours, self.server.as_raw().cast_unsigned());
+        let ours = self.ours;
+        let server = self.server.as_raw().cast_unsigned();
         match more {
             UNLIMITED => self.rlimits.restore(resource),
             more => self.rlimits.lower(resource, more, |pid, process| ours.includes(pid, process, server)),

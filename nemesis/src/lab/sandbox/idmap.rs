@@ -29,7 +29,9 @@ fn map_all(file: &dyn Fn(&str) -> String) -> io::Result<()> {
 fn identity_of(own: &str) -> String {
     let line = |line: &str| {
         let mut fields = line.split_whitespace();
-        let (inside, _outside, count) = (fields.next()?, fields.next()?, fields.next()?);
+        let inside = fields.next()?;
+        let _outside = fields.next()?;
+        let count = fields.next()?;
         Some(format!("{inside} {inside} {count}\n"))
     };
     own.lines().filter_map(line).collect()

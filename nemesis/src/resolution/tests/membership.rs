@@ -55,7 +55,8 @@ fn skipped(
 
 #[test]
 fn only_reserve_nodes_that_are_not_yet_members_join() {
-    let (roster, now) = (roster(3), group(&["n1", "n2", "n3", "n4"]));
+    let roster = roster(3);
+    let now = group(&["n1", "n2", "n3", "n4"]);
     for seed in 0..SEEDS {
         let grown = change(Reconfiguration::Grow, Target::One, seed, &roster, &now);
         assert_eq!((grown.joins, grown.leaves), (nodes(&["n5"]), BTreeSet::new()));
@@ -99,7 +100,8 @@ fn each_leaving_node_is_replaced_by_one_that_joins() {
 #[test]
 fn named_nodes_join_and_leave_where_that_is_possible() {
     let named = |names: &[&str]| Target::Named(names.iter().copied().map(node).collect());
-    let (roster, now) = (roster(3), group(&["n1", "n2", "n4"]));
+    let roster = roster(3);
+    let now = group(&["n1", "n2", "n4"]);
     let grown = change(Reconfiguration::Grow, named(&["n4", "n5"]), 1, &roster, &now);
     assert_eq!(grown.joins, nodes(&["n5"]));
     assert_eq!(skipped(Reconfiguration::Grow, named(&["n4"]), &roster, &now), "n4 is in the group already");
@@ -111,7 +113,8 @@ fn named_nodes_join_and_leave_where_that_is_possible() {
 
 #[test]
 fn other_faults_target_the_current_members() {
-    let (roster, now) = (roster(3), group(&["n2", "n4", "n5"]));
+    let roster = roster(3);
+    let now = group(&["n2", "n4", "n5"]);
     for seed in 0..SEEDS {
         assert!(plan(Fault::Pause, Target::One, seed, &roster, &now).nodes.is_subset(&now.members));
     }

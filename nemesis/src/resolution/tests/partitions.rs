@@ -157,7 +157,8 @@ fn a_single_link_is_one_direction_and_a_primary_may_be_at_either_end() {
 #[test]
 fn client_to_node_cuts_that_node_from_the_clients_and_nothing_else() {
     each_cut(Shape::ClientToNode, &Target::Primaries, &standing(&["n2"], &[]), |roster, cut| {
-        let (primary, clients) = (node("n2"), roster.clients);
+        let primary = node("n2");
+        let clients = roster.clients;
         let both_ways = [Link { from: primary, to: clients }, Link { from: clients, to: primary }];
         assert_eq!(cut.links, BTreeSet::from(both_ways));
     });
@@ -166,7 +167,8 @@ fn client_to_node_cuts_that_node_from_the_clients_and_nothing_else() {
 #[test]
 fn primary_from_service_cuts_exactly_those_links_both_ways() {
     each_cut(Shape::PrimaryFromService, &Target::Primaries, &standing(&["n2"], &[]), |_, cut| {
-        let (primary, service) = (node("n2"), node("vs"));
+        let primary = node("n2");
+        let service = node("vs");
         let both_ways = [Link { from: primary, to: service }, Link { from: service, to: primary }];
         assert_eq!(cut.links, BTreeSet::from(both_ways));
     });
@@ -187,7 +189,8 @@ fn primaries_are_each_alone() {
 fn only_client_partitions_affect_the_clients() {
     let standing = standing(&["n1"], &[]);
     for shape in Shape::VARIANTS.iter().copied().filter(|shape| *shape != Shape::ClientToNode) {
-        let (fault, roster) = (Fault::Partition(shape), roster(5));
+        let fault = Fault::Partition(shape);
+        let roster = roster(5);
         for seed in 0..SEEDS {
             let Plan { action: Action::Cut(links), nodes, .. } =
                 plan(fault, fault.target_default(), seed, &roster, &standing)

@@ -21,7 +21,8 @@ fn killed(target: &Target, seed: u64, roster: &Roster, state: &ClusterState) -> 
 
 #[test]
 fn a_kill_hits_its_whole_target_if_data_is_on_disk() {
-    let (roster, standing) = (roster(6), standing(&["n1"], &[]));
+    let roster = roster(6);
+    let standing = standing(&["n1"], &[]);
     let count = |target: Target| killed(&target, 1, &roster, &standing).len();
     assert_eq!([Target::One, Target::Minority, Target::Majority, Target::All].map(count), [1, 2, 3, 5]);
     assert_eq!(killed(&Target::Primaries, 1, &roster, &standing), nodes(&["n1"]));
@@ -64,7 +65,8 @@ fn only_the_fault_kill_spares_the_last_copy_and_only_if_no_nodes_are_named() {
 
 #[test]
 fn a_pause_stops_its_whole_target() {
-    let (roster, standing) = (roster(6), standing(&["n1", "n2"], &[]));
+    let roster = roster(6);
+    let standing = standing(&["n1", "n2"], &[]);
     let count = |target: Target| match plan(Fault::Pause, target, 1, &roster, &standing).action {
         Action::Pause(nodes) => nodes.len(),
         other => panic!("a pause pauses: {other:?}"),
@@ -84,7 +86,8 @@ fn a_pause_stops_its_whole_target() {
 
 #[test]
 fn one_node_of_any_target_is_killed_or_paused() {
-    let (roster, standing) = (roster(6), standing(&["n1"], &[]));
+    let roster = roster(6);
+    let standing = standing(&["n1"], &[]);
     let mut met = BTreeSet::new();
     for seed in 0..SEEDS {
         for fault in [Fault::KillOne, Fault::PauseOne] {

@@ -36,7 +36,8 @@ pub(super) fn common_node(pace: &Pace, roster: &Roster, rng: &mut ChaCha8Rng) ->
         if pace.room_ms(from_ms) < length_ms {
             break;
         }
-        let (target, until_ms) = (Target::Named(vec![node]), from_ms + length_ms);
+        let target = Target::Named(vec![node]);
+        let until_ms = from_ms + length_ms;
         let cut = (Fault::Partition(Shape::Bridge), from_ms, Triggers::default());
         let kill = |number: u64, rng: &mut ChaCha8Rng| {
             let on = Trigger { spot: Spot::At(node), ..step(pace.sight, rng) };
@@ -46,7 +47,8 @@ pub(super) fn common_node(pace: &Pace, roster: &Roster, rng: &mut ChaCha8Rng) ->
         };
         let kills: Vec<_> = (1..=KILLS).map(|number| kill(number, rng)).collect();
         for (fault, from_ms, triggers) in std::iter::once(cut).chain(kills) {
-            let (target, seed) = (target.clone(), u64::from(rng.random::<u32>()));
+            let target = target.clone();
+            let seed = u64::from(rng.random::<u32>());
             draws.push(Draw { from_ms, until_ms, fault, target, seed, triggers });
         }
         from_ms = until_ms + JOINED_DETECTORS * pace.detector_ms;

@@ -47,7 +47,8 @@ fn the_schedule_of_a_seed_has_not_changed() {
 4.839s 4.943s kill-all all";
     let schedule = draw("kill", 6, 7);
     let line = |episode: &Episode| {
-        let (from, until) = (crate::span::Span(episode.from), crate::span::Span(episode.until));
+        let from = crate::span::Span(episode.from);
+        let until = crate::span::Span(episode.until);
         let on = episode.triggers.on.as_ref().map(|on| format!(" {on}")).unwrap_or_default();
         format!("{from} {until} {} {}{on}", episode.fault, episode.target)
     };
@@ -227,7 +228,8 @@ fn faults_of_different_families_overlap_in_every_run() {
 fn compositions_lie_within_and_right_behind_each_other() {
     for seed in 0..20 {
         let schedule = Schedule::draw(&profile("pause,kill", 60, 3_600), seed, &roster()).unwrap();
-        let (within, behind) = (count_pairs(&schedule, is_within), count_pairs(&schedule, is_behind));
+        let within = count_pairs(&schedule, is_within);
+        let behind = count_pairs(&schedule, is_behind);
         assert!((3..30).contains(&within) && (3..30).contains(&behind), "{within} within, {behind} behind");
     }
 }
@@ -280,7 +282,8 @@ fn some_faults_wait_for_an_event_that_their_world_can_see() {
         .into_iter()
         .flat_map(|visibility| (0..SEEDS / 5).map(move |seed| (visibility, seed)))
     {
-        let (interval, limit) = (Duration::from_secs(2), Duration::from_secs(60));
+        let interval = Duration::from_secs(2);
+        let limit = Duration::from_secs(60);
         let profile =
             Profile::new("pause,kill".parse().unwrap(), interval, limit, DETECTOR, visibility).unwrap();
         let schedule = Schedule::draw(&profile, seed, &roster()).unwrap();
@@ -406,7 +409,8 @@ fn faults_that_need_more_nodes_are_not_drawn_and_refused_when_named() {
         "nemesis \"shrink\" cannot affect this system: membership.shrink needs 4 replicas; this system has 2"
     );
     let outside = |name: &str| {
-        let (interval, limit) = (Duration::from_secs(5), Duration::from_secs(30));
+        let interval = Duration::from_secs(5);
+        let limit = Duration::from_secs(30);
         let profile =
             Profile::new(name.parse().unwrap(), interval, limit, DETECTOR, Visibility::Outside).unwrap();
         Schedule::draw(&profile, 1, &roster())
@@ -496,7 +500,8 @@ fn packet_faults_that_came_later_are_drawn_in_real_runs_only_but_can_be_named_in
         let faults = [PacketFault::Corrupt, PacketFault::Jitter, PacketFault::Flapping];
         faults.into_iter().any(|fault| episode.fault == Fault::Packet(fault))
     };
-    let (interval, limit) = (Duration::from_secs(1), Duration::from_secs(30));
+    let interval = Duration::from_secs(1);
+    let limit = Duration::from_secs(30);
     let drawn = |name: &str, visibility: Visibility, seed: u64| {
         let profile = Profile::new(name.parse().unwrap(), interval, limit, DETECTOR, visibility).unwrap();
         Schedule::draw(&profile, seed, &roster()).unwrap().episodes().iter().any(later)

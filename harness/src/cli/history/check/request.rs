@@ -128,7 +128,8 @@ impl<'a> CheckRequest<'a> {
     /// # Errors
     /// If the promise does not fit the history.
     pub(super) fn answer(mut self, read: Duration) -> Result<CheckResult, CliError> {
-        let (args, recording) = (self.args, &self.found.recording);
+        let args = self.args;
+        let recording = &self.found.recording;
         let begin = Instant::now();
         let may_go_on = || args.may_go_on(begin.elapsed());
         let limits =
@@ -166,7 +167,8 @@ impl<'a> CheckRequest<'a> {
     fn custom_rules(&self) -> Result<Option<Judged>, CliError> {
         let Some(criteria @ Criteria { own: Some(custom), .. }) = &self.criteria else { return Ok(None) };
         for command in custom.judging_programs() {
-            let (command, folder) = (plain(command), quoting::path(custom.folder()));
+            let command = plain(command);
+            let folder = quoting::path(custom.folder());
             // If standard error is closed, the history is still judged.
             drop(writeln!(
                 io::stderr(),

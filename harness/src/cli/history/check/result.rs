@@ -96,7 +96,8 @@ impl CheckResult {
             (Evidence::Operations(_), Consistency::Linearizable) => ("operation", format!("as {subject}")),
             (Evidence::Operations(_), consistency) => ("operation", format!("as {subject} ({consistency})")),
         };
-        let (operations, keys) = (counted(*operations, noun), counted(*keys, "key"));
+        let operations = counted(*operations, noun);
+        let keys = counted(*keys, "key");
         let [read, took] = [self.read, self.took].map(milliseconds);
         let certificate = self.certificate.as_ref().map_or_else(String::new, Certified::text);
         format!(

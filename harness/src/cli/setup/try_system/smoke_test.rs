@@ -176,9 +176,12 @@ impl<'a> SmokeTestContext<'a> {
     fn drawn(&mut self, custom: &CustomWorkload, limit: Duration) -> io::Result<String> {
         let mut load = CustomGenerator::for_smoke_test(custom);
         let clients = self.world.cluster().roster().replicas.len() as u64;
-        let (mut text, mut names, mut done) = (String::new(), BTreeSet::new(), 0);
+        let mut text = String::new();
+        let mut names = BTreeSet::new();
+        let mut done = 0;
         // The time that answers take does not count, so that a slow system gets as many operations.
-        let (begin, mut rested) = (machine_time(), Duration::ZERO);
+        let begin = machine_time();
+        let mut rested = Duration::ZERO;
         for process in (0..clients).map(Process).cycle() {
             match load.next(machine_time().saturating_sub(begin), process) {
                 Next::Op(op) => {

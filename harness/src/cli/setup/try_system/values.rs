@@ -40,7 +40,8 @@ pub(super) fn of(
     if system.manifest().is_none() {
         return Ok(String::new());
     }
-    let (roster, names) = (world.cluster().roster().clone(), system.value_names());
+    let roster = world.cluster().roster().clone();
+    let names = system.value_names();
     let begin = machine_time();
     loop {
         #[expect(clippy::disallowed_methods, reason = "real processes write the logs")]
@@ -82,7 +83,8 @@ fn of_values(values: &BTreeMap<NodeId, BTreeMap<String, String>>, missing: &[&st
 }
 
 fn of_properties(log_checker: &mut dyn LogChecker, began: Duration) -> String {
-    let (history, clients) = (&History::builder().finish(), Lifetime::Process);
+    let history = &History::builder().finish();
+    let clients = Lifetime::Process;
     let found = log_checker.examine(&RunFacts {
         history,
         began_ns: nanos(began),

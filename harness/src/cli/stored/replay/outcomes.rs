@@ -90,7 +90,8 @@ mod tests {
     #[test]
     fn a_crash_that_comes_back_counts_although_the_stale_read_does_not() {
         let before = results(Some(Cause::Violation), &[StaleRead, Departed]);
-        let (crash, valid) = (results(Some(Cause::Unavailable), &[Departed]), results(None, &[]));
+        let crash = results(Some(Cause::Unavailable), &[Departed]);
+        let valid = results(None, &[]);
         let mut endings = Outcomes::new(Some(&before));
         [&crash, &valid, &crash, &valid, &valid].into_iter().for_each(|results| endings.count(results));
         let text = endings.to_string();

@@ -13,7 +13,8 @@ pub(super) fn unusual(test: &Test) -> Vec<String> {
 
 /// Describes what differs from the default environment of a simulation.
 fn environment(conditions: &Conditions) -> Vec<String> {
-    let (now, usual) = (conditions, Conditions::default());
+    let now = conditions;
+    let usual = Conditions::default();
     let [stall, latency, jitter, sync] =
         [now.stall_us_max, now.latency_us, now.jitter_us, now.sync_us_max].map(|us| us as f64 / 1_000.0);
     let [stalls, drift] = [now.stalls_ppm, now.drift_ppm_max].map(|ppm| f64::from(ppm) / 10_000.0);
@@ -24,14 +25,17 @@ fn environment(conditions: &Conditions) -> Vec<String> {
     say(is_slow, format!("a message takes {latency} ms, and up to {jitter} ms longer"));
     say(now.drift_ppm_max != usual.drift_ppm_max, format!("clocks drift by up to {drift} %"));
     say(now.sync_us_max != usual.sync_us_max, format!("a disk write takes up to {sync} ms"));
-    let (bytes, nodes, clients) = (now.transfer_bytes_max, now.timeouts_percent, now.patience_percent);
+    let bytes = now.transfer_bytes_max;
+    let nodes = now.timeouts_percent;
+    let clients = now.patience_percent;
     say(bytes != usual.transfer_bytes_max, format!("nodes transfer their state in pieces of {bytes} bytes"));
     say(nodes != usual.timeouts_percent, format!("time-outs of the nodes are {nodes} % of the default"));
     say(
         clients != usual.patience_percent,
         format!("time-outs of the clients are {clients} % of the default"),
     );
-    let (kept, kills) = (now.kept_percent, now.mid_step_percent);
+    let kept = now.kept_percent;
+    let kills = now.mid_step_percent;
     say(
         kept != usual.kept_percent,
         format!("{kept} % of the cut links deliver later what was sent meanwhile"),

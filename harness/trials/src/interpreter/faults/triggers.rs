@@ -44,7 +44,8 @@ impl Faults {
         if let Some(reactive) = &mut self.reactive {
             reactive.note(occurrence);
         }
-        let (active, records) = (&self.active, &self.records);
+        let active = &self.active;
+        let records = &self.records;
         let hit = |id: FaultId| active.get(&id).map_or(&[][..], |fault| &records[fault.record].nodes);
         let concerned = |waiting: &&mut Waiting| {
             let Waiting { trigger, episode, .. } = &**waiting;

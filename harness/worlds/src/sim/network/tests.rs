@@ -36,7 +36,8 @@ fn passed(
     kind: &'static str,
     sent: impl Iterator<Item = SimTime>,
 ) -> Vec<(SimTime, u32)> {
-    let (mut arrived, mut through) = (Vec::new(), Vec::new());
+    let mut arrived = Vec::new();
+    let mut through = Vec::new();
     for (now, number) in sent.zip(0..) {
         network.send(now, envelope(kind), number, |delivery| match delivery {
             Delivery::Arrives(at, payload) => arrived.push((at, payload)),

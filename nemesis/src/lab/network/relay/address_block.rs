@@ -72,8 +72,10 @@ mod tests {
 
     #[test]
     fn two_labs_have_different_addresses_which_are_found_again() {
-        let (one, other) = (AddressBlock::find().unwrap(), AddressBlock::find().unwrap());
-        let (first, last) = (HostIndex(0), HostIndex(127));
+        let one = AddressBlock::find().unwrap();
+        let other = AddressBlock::find().unwrap();
+        let first = HostIndex(0);
+        let last = HostIndex(127);
         assert_ne!(one.host(first), other.host(first));
         assert_eq!(one.meaning(one.host(last)), AddressKind::Host(last));
         assert_eq!(one.meaning(one.link(first, last)), AddressKind::Link(first, last));

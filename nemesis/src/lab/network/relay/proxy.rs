@@ -110,7 +110,8 @@ impl Proxies {
 
     /// Accepts connections as long as the lab is open.
     async fn serve(self: Rc<Self>, way: Route, listener: TcpListener) {
-        let (mut fillers, mut changes) = (BTreeSet::new(), self.plan.changes.clone());
+        let mut fillers = BTreeSet::new();
+        let mut changes = self.plan.changes.clone();
         loop {
             if !self.is_open(way) {
                 fillers.extend(self.keep_shut(way, &listener).await);
@@ -151,7 +152,8 @@ impl Proxies {
         let Ok(server) = server else { return };
         // A byte that waits for others would be late without a fault.
         let _ = client.set_nodelay(true).and(server.set_nodelay(true));
-        let ((from_client, to_client), (from_server, to_server)) = (client.into_split(), server.into_split());
+        let (from_client, to_client) = client.into_split();
+        let (from_server, to_server) = server.into_split();
         let (from, to, _) = way;
         let number = |from, to| self.plan.links.number(from, to);
         tokio::join!(

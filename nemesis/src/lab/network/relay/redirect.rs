@@ -157,7 +157,8 @@ impl Named {
         memory.read_exact_at(&mut bytes, place)?;
         let [family @ .., high, low, a, b, c, d] = bytes;
         let is_ipv4 = i32::from(u16::from_ne_bytes(family)) == libc::AF_INET;
-        let (port, address) = (u16::from_be_bytes([high, low]), Ipv4Addr::new(a, b, c, d));
+        let port = u16::from_be_bytes([high, low]);
+        let address = Ipv4Addr::new(a, b, c, d);
         Ok(is_ipv4.then_some(Self { memory, place, port, address }))
     }
 
