@@ -1,6 +1,6 @@
 //! How many locks a second the lock service gives out: `cargo bench -p tribunal --bench locks`.
 //!
-//! Three real nodes in the lab and ten clients. Each client takes a lock and gives it back, again and again: a lock of its own or the one
+//! Three real nodes in the lab and ten clients. Each client takes a lock and releases it, again and again: a lock of its own or the one
 //! that all want, with clients that keep their locks until another one wants them, or that give every lock back at once. Memory and disk
 //! are those of the largest node: they do not grow with the number of requests.
 #![expect(clippy::disallowed_methods, reason = "a benchmark reads the clock")]

@@ -3,8 +3,8 @@
 //!
 //! Five real processes (`tribunal node instances -i RANK -o 1 -l RATE -t 5`) talk over loopback and write to disk; the leader changes every
 //! second. The requested rate doubles until a higher rate commits no more. For each rate, the benchmark also prints how much of each
-//! resource was used: processor time of all nodes (`/proc/PID/stat`) and of the whole machine (`/proc/stat`), and commits of a node's
-//! write-ahead file (its frames: one write and one fdatasync each) together with the time that a single commit takes on this disk.
+//! resource was used: CPU time of all nodes (`/proc/PID/stat`) and of the whole machine (`/proc/stat`), and commits of a node's write-ahead
+//! file (its frames: one write and one fdatasync each) together with the time that a single commit takes on this disk.
 #![expect(
     clippy::disallowed_methods,
     reason = "a benchmark reads the clock, starts processes and waits for them"
@@ -39,9 +39,9 @@ const TICKS_PER_SECOND: f64 = 100.0;
 struct Measured {
     /// The smallest number of instances that a node has committed.
     committed: u64,
-    /// Processor seconds of each node.
+    /// CPU seconds of each node.
     processor_s: Vec<f64>,
-    /// Share of all processors' time that was used by any process.
+    /// Share of all CPUs' time that was used by any process.
     machine: f64,
     /// The most commits of any node's write-ahead file, and its length in bytes.
     syncs: u64,
@@ -131,7 +131,7 @@ fn start(rank: usize, rate: u64, port: u64, folder: &Path) -> io::Result<Child> 
         .spawn()
 }
 
-/// Waits for all nodes to exit. Returns the processor time of each when it was last seen.
+/// Waits for all nodes to exit. Returns the CPU time of each when it was last seen.
 fn watch(nodes: &mut [Child]) -> io::Result<Vec<f64>> {
     let mut used = vec![0.0; nodes.len()];
     loop {
@@ -160,7 +160,7 @@ fn processor_s(process: u32) -> io::Result<f64> {
     Ok(ticks.unwrap_or_default() / TICKS_PER_SECOND)
 }
 
-/// Time of all processors since the machine was started, in clock ticks.
+/// Time of all CPUs since the machine was started, in clock ticks.
 struct Machine {
     idle: f64,
     all: f64,

@@ -1,4 +1,4 @@
-//! Measures which choice of seeds finds bugs for the least processor time: `cargo bench -p tribunal --bench seeds [RUNS]`.
+//! Measures which choice of seeds finds bugs for the least CPU time: `cargo bench -p tribunal --bench seeds [RUNS]`.
 //!
 //! It makes the same number of runs with each of the bugs that clients notice latest, and counts those in which they did. The last line
 //! of each choice is the geometric mean.
@@ -58,7 +58,7 @@ fn main() {
     }
 }
 
-/// The runs in a minute of processor time in which clients noticed the bug.
+/// The runs in a minute of CPU time in which clients noticed the bug.
 fn measure(system: &str, flaw: &str, runs: u64, choice: Choice) -> f64 {
     let templates = templates(&system.parse().expect("it is a system"), flaw, TIME_LIMIT);
     let before = processor_time_s();

@@ -1,6 +1,6 @@
 //! Compares a replicated group with a single server: `cargo bench -p tribunal --bench vr`.
 //!
-//! Real replicas run in the lab, connected by the switch, each with its own folder on disk. Each client has one write in progress at a
+//! Real replicas run in the lab, connected by the switch, each with its own directory on disk. Each client has one write in progress at a
 //! time. The single server is a group of one: the same program and disk, but no other replicas to wait for.
 //!
 //! `cargo bench -p tribunal --bench vr -- long 1000000` sends this many writes to a group of five. While it runs, it prints the rate, and
@@ -71,7 +71,7 @@ struct Figures {
     per_second: f64,
     p50_ms: f64,
     p99_ms: f64,
-    /// Processor time of all replicas, for each write.
+    /// CPU time of all replicas, for each write.
     processor_ms: f64,
 }
 
@@ -127,7 +127,7 @@ fn endure(count: u64) {
     println!("{} writes in {:.0} s", done.get(), begin.elapsed().as_secs_f64());
 }
 
-/// The processor time that all replicas have used so far.
+/// The CPU time that all replicas have used so far.
 fn processor_time_ms() -> u64 {
     let ticks = processes().into_iter().filter_map(|path| {
         let line = fs::read_to_string(path.join("stat")).ok()?;

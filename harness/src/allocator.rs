@@ -1,4 +1,4 @@
-//! The allocator of the program. When the machine has no memory left, the program ends with a sentence.
+//! The allocator of the program. When the machine has no memory left, the program exits with an error message.
 
 use std::alloc::{GlobalAlloc, Layout};
 use std::io::{self, Write};

@@ -38,7 +38,7 @@ pub struct Cli {
 enum Command {
     /// Tests a system and prints the verdict
     Run(Box<run::RunArgs>),
-    /// Makes thousands of runs within a time budget, groups the failures, and reports to CI
+    /// Executes thousands of runs within a time budget, groups the failures, and reports to CI
     Campaign(Box<campaign::CampaignArgs>),
     /// Replays a recorded run
     Replay(stored::replay::ReplayArgs),
@@ -51,7 +51,7 @@ enum Command {
     Serve(stored::serve::ServeArgs),
     /// Removes old runs from a store until it has a certain size
     Tidy(stored::tidy::TidyArgs),
-    /// Judges recorded histories, of trials or from other tools
+    /// Judges recorded histories, from tribunal or from other tools
     Check(history::check::CheckArgs),
     /// Verifies the certificate of a valid history independently of the checker
     Verify(history::verify::VerifyArgs),
@@ -59,7 +59,7 @@ enum Command {
     Convert(history::convert::ConvertArgs),
     /// Lists the systems, workloads, nemeses or flaws
     List(setup::list::ListArgs),
-    /// Checks whether this machine can run trials, and prints how to enable what is missing
+    /// Checks whether this machine can run real clusters, and prints how to enable what is missing
     Doctor(setup::doctor::DoctorArgs),
     /// Writes a manifest and a client for a system of your own
     Init(setup::init::InitArgs),
@@ -74,13 +74,13 @@ enum Command {
     Completions(manual::completions::CompletionsArgs),
     /// Writes manual pages
     Man(manual::man::ManArgs),
-    /// Searches for known bugs; the earlier name of `campaign --flaws`
+    /// Searches for flaws; the former name of `campaign --flaws`
     #[command(hide = true)]
     Detect(detect::DetectArgs),
     /// Tries a system inside the lab
     #[command(hide = true)]
     TryInside(setup::try_system::TryInsideArgs),
-    /// Runs a node of one of our own systems
+    /// Runs a node of one of the built-in systems
     #[command(hide = true, subcommand)]
     Node(Node),
     /// Runs the jobs that a series of runs or a campaign sends it
@@ -99,7 +99,7 @@ enum Node {
 }
 
 impl Cli {
-    /// Executes the command with the systems of this project. Returns the exit code.
+    /// Executes the command with the built-in systems. Returns the exit code.
     #[must_use]
     pub fn execute(self) -> u8 {
         self.execute_with(&crate::registry())

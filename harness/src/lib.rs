@@ -15,7 +15,7 @@ use trials::Registry;
 #[doc(hidden)]
 pub use crate::compat::in_root::*;
 
-/// The whole program with the systems of this project. Call it before there is a second thread.
+/// The whole program with the built-in systems. Call it before there is a second thread.
 #[must_use]
 pub fn main() -> ExitCode {
     main_with(&registry())

@@ -68,7 +68,7 @@ struct Link<'a> {
     after: &'a str,
 }
 
-/// The next link of `text`, and what stands before it.
+/// The next link of `text`, and the text before it.
 fn next_link(text: &str) -> Option<(&str, Link<'_>)> {
     let middle = text.match_indices("](").find(|(at, _)| text[..*at].rfind('[').is_some())?.0;
     let start = text[..middle].rfind('[')?;
@@ -80,7 +80,7 @@ fn next_link(text: &str) -> Option<(&str, Link<'_>)> {
 fn linked(target: &str) -> Option<Page> {
     let path = target.split('#').next()?.trim_start_matches("../");
     let file = |path: &str| path.rsplit('/').next().map(str::to_owned);
-    // Every folder has a README, and only one is a page.
+    // Every directory has a README, and only one is a page.
     ALL.iter().copied().find(|page| !path.ends_with("README.md") && file(page.path) == file(path))
 }
 

@@ -87,7 +87,7 @@ fn system(test: &Test) -> String {
     format!("{} with {}{reads}{flaw}{commit}", test.system, counted(test.nodes.get(), "replica"))
 }
 
-/// Says with which workload the injected bug shows, if that is another one.
+/// Says with which workload the injected flaw shows, if that is another one.
 fn hidden_flaw(test: &Test, results: &Results) -> Option<String> {
     if results.verdict != VerdictKind::Valid {
         return None;

@@ -1,8 +1,8 @@
 //! Compares the lab's network with loopback: `cargo bench -p nemesis --bench lab`.
 //!
 //! Measures 1-byte TCP round trips and a bulk transfer between two processes, over loopback and over the switch, each with everything on
-//! one processor and then with all processors. Then measures how long it takes to open and close a lab of five nodes, and to start fifty.
-//! Needs what the lab needs; run it on a quiet machine.
+//! one CPU and then with all CPUs. Then measures how long it takes to open and close a lab of five nodes, and to start fifty. Needs what
+//! the lab needs; run it on a quiet machine.
 #![expect(clippy::disallowed_methods, reason = "a benchmark measures time")]
 
 use std::io::{self, Read, Write};
@@ -21,7 +21,7 @@ const WRITE_BYTES: usize = 128 << 10;
 const OPENINGS: usize = 10;
 const PORT: u16 = 7000;
 
-/// The limits that the lab promises: how many times loopback's round trip on one processor it may take, and the lowest bulk rate.
+/// The limits that the lab promises: how many times loopback's round trip on one CPU it may take, and the lowest bulk rate.
 const RATIO_MAX: f64 = 4.0;
 const BULK_GB_PER_SECOND_MIN: f64 = 1.0;
 
@@ -70,7 +70,7 @@ fn engine(processors: &str) -> Result<(), LabError> {
     Ok(())
 }
 
-/// Keeps this process and its children on one processor.
+/// Keeps this process and its children on one CPU.
 fn pin() -> io::Result<()> {
     let mut first = CpuSet::new();
     first.set(0)?;

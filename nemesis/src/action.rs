@@ -25,15 +25,15 @@ pub enum Action {
     Freeze { nodes: BTreeSet<NodeId>, links: BTreeSet<Link> },
     /// These nodes are killed; to undo it, they are started again with their data.
     Kill(BTreeSet<NodeId>),
-    /// These nodes are asked to end (SIGTERM); to undo it, those that still run are killed, and all are started again with their data.
+    /// These nodes get SIGTERM; to undo it, those that still run are killed, and all are started again with their data.
     Stop(BTreeSet<NodeId>),
     /// These nodes lose power: all are killed at once, and what they had not synced is gone. To undo it, they are started again.
     LosePower { nodes: BTreeSet<NodeId>, loss: Loss },
     /// The disks of these nodes fail.
     FailDisk { nodes: BTreeSet<NodeId>, failure: Failure },
-    /// The clocks of these nodes show another time of day.
+    /// The wall clocks of these nodes are shifted.
     SetClock { nodes: BTreeSet<NodeId>, shift: Shift },
-    /// These nodes have too little of something. To undo it, those that have ended are started again.
+    /// A resource of these nodes is limited. To undo it, those that have exited are restarted.
     Limit { nodes: BTreeSet<NodeId>, limit: Limit },
     /// Messages are lost, late, duplicated or held. When the fault ends, held messages arrive.
     Disturb(Disturbance),

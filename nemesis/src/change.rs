@@ -33,7 +33,7 @@ impl Change {
         self.joins.is_subset(members) && self.leaves.is_disjoint(members)
     }
 
-    /// The members while all `changes` are in force: the replicas and the joining nodes, without the leaving nodes. If fewer than
+    /// The members while all `changes` are in effect: the replicas and the joining nodes, without the leaving nodes. If fewer than
     /// [`MEMBERS_MIN`] would be left, the first replicas stay.
     #[must_use]
     pub fn together<'a>(changes: impl IntoIterator<Item = &'a Self>, roster: &Roster) -> BTreeSet<NodeId> {

@@ -8,18 +8,18 @@ use crate::episode::FaultId;
 use crate::roster::Roster;
 use crate::trigger::{Occurrence, Trigger};
 
-/// Whether a fault is really in force.
+/// Whether a fault is really in effect.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Verification {
     Holds,
-    /// It is not in force; the text says what was seen instead.
+    /// It is not in effect; the text says what was seen instead.
     DoesNot(String),
     /// The system was asked to change and has not done so yet; the text says why that is fine.
     NotYet(String),
 }
 
-/// A cluster that can be given faults. Faults may overlap: a link stays cut and a node stays down until the last fault that demands it has
-/// ended.
+/// A cluster into which faults can be injected. Faults may overlap: a link stays cut and a node stays down until the last fault that
+/// demands it has ended.
 pub trait Cluster {
     /// The nodes of the run.
     fn roster(&self) -> &Roster;
@@ -33,7 +33,7 @@ pub trait Cluster {
     /// When it fails, which is a failure of the harness and not of the system.
     fn inject(&mut self, id: FaultId, action: &Action) -> io::Result<()>;
 
-    /// Checks whether fault `id` is really in force.
+    /// Checks whether fault `id` is really in effect.
     fn verify(&mut self, id: FaultId, action: &Action) -> Verification;
 
     /// Whether nodes have sent each other datagrams. Only then can their programs see a message twice, or out of order on one link.

@@ -33,7 +33,7 @@ pub enum Fate {
     Held { release: Release },
     /// All messages of a link share this bandwidth, which is at least 1.
     Slowed { bytes_per_second: u64 },
-    /// `percent` of them arrive with a wrong bit, and the receiver's checksum finds it.
+    /// `percent` of them arrive with a flipped bit, and the receiver's checksum finds it.
     Corrupted { percent: u32 },
     /// All are lost for `ms`, none for the next `ms`, and so on.
     Interrupted { ms: u64 },

@@ -33,7 +33,7 @@ pub enum Effect {
     Deaf(Vec<NodeId>),
     /// These nodes do not hear them.
     Unheard(Vec<NodeId>),
-    /// Each node hears the majority around it in this circle.
+    /// Each node hears the majority around it in this ring.
     Ring(Vec<NodeId>),
     /// Only `node` hears both sides.
     Bridge {

@@ -47,13 +47,13 @@ pub enum Family {
     Packet,
     /// The members of the group change while it serves clients, in every way below.
     Membership,
-    /// Nodes lose power: they are killed, and everything is gone that they had not synced.
+    /// Nodes lose power: they are killed, and lose everything that they had not synced.
     Power,
     /// The disks of nodes are slow, full or broken, in most ways below.
     Disk,
-    /// Nodes have another time of day than the others, in every way below.
+    /// The wall clocks of nodes are skewed, jump or drift, in every way below.
     Clock,
-    /// Nodes have little of a processor, of memory or of file descriptors, in every way below.
+    /// Nodes are short of CPU time, memory or file descriptors, in every way below.
     Resource,
 }
 
@@ -64,19 +64,19 @@ pub enum Fault {
     Pause,
     /// One random node of the target is paused.
     PauseOne,
-    /// The hosts of the target stand still: nodes are paused, and their network answers nothing.
+    /// The hosts of the target freeze: nodes are paused, and their network drops all packets.
     Freeze,
     /// The target is killed, except for a node with the last copy of the data.
     Kill,
     /// One random node of the target is killed, except for one with the last copy of the data.
     KillOne,
-    /// One node of the target is killed, if the system claims to go on without it. `kill` of older schedule files means this.
+    /// One node of the target is killed, if the system claims that it can lose it. `kill` of older schedule files means this.
     KillExpendable,
     /// The target is killed, even if it holds the last copy of the data.
     KillLastCopy,
-    /// All replicas are killed at once, even if the data is lost for good.
+    /// All replicas are killed at once, even if the data is lost permanently.
     KillAll,
-    /// The target is asked to end, except for a node with the last copy of the data.
+    /// The target gets SIGTERM, except for a node with the last copy of the data.
     Stop,
     Packet(PacketFault),
     Membership(Reconfiguration),

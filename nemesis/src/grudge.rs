@@ -56,7 +56,7 @@ impl Grudge {
         Self::between(&left, &right)
     }
 
-    /// The nodes form a circle, and each hears the majority around it, so that no two hear the same one.
+    /// The nodes form a ring, and each hears the majority around it, so that no two hear the same one.
     ///
     /// After Jepsen's `majorities-ring`: the windows of `majority(n)` nodes around the circle are all different, and the
     /// node in the middle of each hears that window.

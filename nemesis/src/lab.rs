@@ -1,8 +1,8 @@
-//! The lab: hosts, links and processes on one Linux machine, to which faults can be done.
+//! The lab: hosts, links and processes on one Linux machine, into which faults can be injected.
 //!
-//! Each node is a host with its own address, network card and processes; the clients have a host too. One switch forwards all packets, and
-//! each directed link has its own rules. Nothing is visible outside, the only requirement is user namespaces, and
-//! nothing is left behind, no matter which process is killed and when (see [`sandbox`]).
+//! Each node is a host with its own address, network interface and processes; the clients have a host too. One switch forwards all packets,
+//! and each directed link has its own rules. Nothing is visible outside, the only requirement is user namespaces, and nothing is left
+//! behind, no matter which process is killed and when (see [`sandbox`]).
 //!
 //! The lab only injects faults and reports what it sees. Its caller chooses the faults and counts overlapping ones.
 //!
@@ -118,24 +118,25 @@ pub struct Lab {
     disks: BTreeMap<NodeId, NodeDisk>,
     exits: (Sender<NodeExit>, Receiver<NodeExit>),
     network: Network,
-    /// When the record of the network begins.
+    /// When the packet capture began.
     started: Instant,
     links: Arc<Links>,
     /// In the order of their addresses; the clients are the last.
     hosts: Vec<NodeId>,
     /// The clocks of nodes that have their own.
     clocks: BTreeMap<NodeId, Arc<Clock>>,
-    /// What nodes have too little of.
+    /// The resource limits of the nodes.
     limits: BTreeMap<NodeId, Limits>,
     logs: Logs,
     probes_sent: u64,
 }
 
 impl Lab {
-    /// Makes the hosts and connects them. Must be called in a process started by [`sandbox`], from a thread in the engine's own network.
+    /// Creates the hosts and connects them. Must be called in a process started by [`confine`], from a thread in the engine's own network.
     ///
     /// # Errors
-    /// When called outside, when there are more hosts than [`HOSTS_MAX`], two of a name, or the machine refuses a device or a namespace.
+    /// When called outside, when there are more hosts than [`HOSTS_MAX`], two with the same name, or the machine refuses a device or a
+    /// namespace.
     pub fn open(config: &LabConfig) -> Result<Self, LabError> {
         let hosts = names(config)?;
         let links = Arc::new(Links::between(hosts.len()));
@@ -156,7 +157,7 @@ impl Lab {
         })
     }
 
-    /// Kills all nodes, removes the network, and returns what its switch has recorded.
+    /// Kills all nodes, removes the network, and returns the packet capture.
     #[must_use]
     pub fn close(mut self) -> Capture {
         self.kill_all();
@@ -164,7 +165,7 @@ impl Lab {
         Capture { recorder: self.network.stop(), started: self.started, hosts }
     }
 
-    /// What the machine lacks for this lab, which works nevertheless.
+    /// The missing feature for which this lab uses a fallback.
     #[must_use]
     pub fn replaced(&self) -> Option<&MissingFeature> {
         self.network.replaced()
@@ -178,7 +179,7 @@ impl Lab {
         Ok(self.network.address(self.index(host)?))
     }
 
-    /// Covers `folders` with a disk of `node`, which can lose power and fail. Programs that run already do not see it.
+    /// Mounts a disk of `node`, which can lose power and fail, over `folders`. Programs that are already running do not see it.
     ///
     /// # Errors
     /// [`LabError::Missing`] when the machine cannot mount it.
@@ -214,7 +215,7 @@ impl Lab {
         Ok(kept)
     }
 
-    /// Replaces everything that the disk of `node` does wrong. The node must be down when its disk no longer forgets.
+    /// Replaces the active failures of the disk of `node`. The node must be down when a rollback ends.
     ///
     /// # Errors
     /// When it has no disk, or its disk cannot be mounted again.
@@ -223,18 +224,18 @@ impl Lab {
         disk.set_failures(failures).map_err(LabError::os("mount a disk again"))
     }
 
-    /// Holds programs when they do something to a file for which one of `triggers` waits.
+    /// Blocks programs at the file operations for which one of `triggers` waits.
     pub fn watch_files(&self, triggers: &[Trigger]) {
         self.disks.values().for_each(|disk| disk.watch(triggers));
     }
 
-    /// What programs are about to do to files since the last call.
+    /// The file events since the last call.
     #[must_use]
     pub fn file_notices(&self) -> Vec<NodeFileEvent> {
         self.disks.iter().flat_map(|(node, disk)| disk.notices(*node)).collect()
     }
 
-    /// Lets a program go on that was held.
+    /// Unblocks the program that caused an event.
     pub fn pass_file(&self, event: &NodeFileEvent) {
         self.disks.get(&event.node).into_iter().for_each(|disk| disk.pass(event.number));
     }
@@ -274,7 +275,7 @@ impl Lab {
         Ok(())
     }
 
-    /// Sets what a node has too little of. Limits of memory and descriptors end when it is started again.
+    /// Sets the resource limits of a node. Limits on memory and descriptors end when it is restarted.
     ///
     /// # Errors
     /// When there is no such host, or it does not answer within 2 s.
@@ -314,7 +315,7 @@ impl Lab {
         self.running(node)?.resume()
     }
 
-    /// Asks every process of a node to end (SIGTERM), and does not wait for it. Their exit is not reported.
+    /// Sends SIGTERM to every process of a node, and does not wait for it. Their exit is not reported.
     ///
     /// # Errors
     /// When the node is down.
@@ -333,7 +334,7 @@ impl Lab {
         self.nodes.get_mut(&node).map_or(Ok(()), |node| node.await_end(limit))
     }
 
-    /// Gives every node a clock of its own, from its next start on. Until it is set, it shows the true time.
+    /// Gives every node a separate clock, from its next start on. Until it is set, it shows the true time.
     ///
     /// # Errors
     /// When the machine has no memory for it.
@@ -386,7 +387,7 @@ impl Lab {
         Ok(self.nodes.get(&node).map_or(NodeState::Down, settled))
     }
 
-    /// How long the threads of a node have waited for a processor; nothing for a node that is down.
+    /// How long the threads of a node have waited for a CPU; nothing for a node that is down.
     #[must_use]
     pub fn processor_waits(&self, node: NodeId) -> CpuWaits {
         self.nodes.get(&node).map(Node::processor_waits).unwrap_or_default()
@@ -398,7 +399,7 @@ impl Lab {
         &self.exits.1
     }
 
-    /// Empties every log that is longer than `bytes_max`, and returns their paths.
+    /// Truncates every log that is longer than `bytes_max`, and returns their paths.
     pub fn shorten_logs(&self, bytes_max: u64) -> Vec<PathBuf> {
         self.logs.shorten(bytes_max)
     }
@@ -439,7 +440,7 @@ impl Lab {
         self.link_state(link).map(LinkState::sent)
     }
 
-    /// Sets what a link does to its packets; [`Impairment::NONE`] removes it. Independent of cutting and mending.
+    /// Sets what a link does to its packets; [`Impairment::NONE`] removes it. Independent of cutting and healing.
     ///
     /// # Errors
     /// When there is no such link, or the sender's device refuses.

@@ -1,10 +1,10 @@
-//! What a node has too little of.
+//! Resource limits of a node.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// One thing of which a node has too little.
+/// A limit on one resource of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Limit {
@@ -16,7 +16,7 @@ pub enum Limit {
     Descriptors { more: u64 },
 }
 
-/// Everything of which a node has too little. `None` stands for as much as there is.
+/// All resource limits of a node. `None` means no limit.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Limits {
     pub processor_percent: Option<u64>,
@@ -25,7 +25,7 @@ pub struct Limits {
 }
 
 impl Limit {
-    /// Whether programs must not go on afterwards: one that got no memory may hang for ever while it ends.
+    /// Whether programs must be restarted afterwards: one that has run out of memory may hang forever while it exits.
     #[must_use]
     pub fn needs_new_start(self) -> bool {
         matches!(self, Self::Memory { .. })

@@ -48,7 +48,7 @@ impl Profile {
     pub const INTERVAL_MIN: Duration = Duration::from_millis(100);
     /// The shortest run with faults.
     pub const TIME_LIMIT_MIN: Duration = Duration::from_secs(1);
-    /// The shortest time-out of a failure detector.
+    /// The shortest timeout of a failure detector.
     pub const DETECTOR_MIN: Duration = Duration::from_millis(5);
 
     /// Each of `nemeses` begins a fault every `interval` on average, for `time_limit`. The system considers a node dead after a silence of

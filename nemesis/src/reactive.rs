@@ -62,7 +62,7 @@ pub struct Snapshot {
     /// Since the start of the load.
     pub now: Duration,
     pub standing: ClusterState,
-    /// Active faults that the system has not yet carried out, such as a change of members.
+    /// Active faults that the system has not yet executed, such as a membership change.
     pub pending: BTreeSet<FaultId>,
     /// See [`crate::Cluster::uses_datagrams`].
     pub uses_datagrams: bool,
@@ -109,12 +109,12 @@ impl Reactive {
         self.script.triggers()
     }
 
-    /// Takes note of an event. Every successful operation is one.
+    /// Records an event. Every successful operation is one.
     pub fn note(&mut self, occurrence: &Occurrence) {
         self.script.note(occurrence);
     }
 
-    /// Takes note of an operation that the system refused or did not answer.
+    /// Records an operation that the system refused or did not answer.
     pub fn note_failure(&mut self) {
         self.script.note_failure();
     }
@@ -125,7 +125,7 @@ impl Reactive {
         self.scenarios.as_ref().map(|_| self.script.wakes_at())
     }
 
-    /// The next command. The caller carries it out and calls again, until there is none.
+    /// The next command. The caller executes it and calls again, until there is none.
     pub fn step(&mut self, snapshot: Snapshot) -> Option<Command> {
         self.script.advance(snapshot);
         if self.script.is_over() {

@@ -37,7 +37,7 @@ pub struct Schedule {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EpisodeError {
     pub id: FaultId,
-    /// Its place in the given list, counted from 0.
+    /// Its index in the given list, counted from 0.
     pub index: usize,
     pub problem: Problem,
 }
@@ -81,7 +81,7 @@ impl Schedule {
         Ok(Self { episodes, reactive: Selection::default() })
     }
 
-    /// A schedule whose faults `nemeses` draw during a real run. `None` if one of them has a rhythm of its own, and draws before the run.
+    /// A schedule whose faults `nemeses` draw during a real run. `None` if one of them has a fixed cadence, and draws before the run.
     ///
     /// # Errors
     /// When one of them cannot affect a system of these nodes.
@@ -122,7 +122,7 @@ impl Schedule {
         has_disk_faults || self.episodes.iter().any(Episode::waits_for_file)
     }
 
-    /// Whether the nodes of a real run need clocks of their own.
+    /// Whether the nodes of a real run need separate clocks.
     #[must_use]
     pub fn needs_clocks(&self) -> bool {
         self.families().contains(&Family::Clock)

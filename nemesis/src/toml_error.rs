@@ -1,10 +1,10 @@
-//! What is wrong with a TOML file, in words for the person who wrote it.
+//! Errors in TOML files, explained for the person who wrote the file.
 
 use std::fs;
 use std::io;
 use std::path::Path;
 
-/// The first mistake in a TOML file.
+/// The first error in a TOML file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TomlError {
     /// The line, counted from 1.
@@ -37,7 +37,7 @@ pub fn read(path: &Path) -> io::Result<String> {
 }
 
 impl TomlError {
-    /// The mistake because of which the parser refused `text`.
+    /// The error because of which the parser refused `text`.
     #[must_use]
     pub fn of(text: &str, error: &toml::de::Error) -> Self {
         let before = error.span().and_then(|span| text.get(..span.start));
@@ -71,13 +71,13 @@ fn pasted(line: &str) -> Option<String> {
     Some(format!("there is {what} {place}: write {instead} instead"))
 }
 
-/// Whether `char` looks like one of TOML's own and is none.
+/// Whether `char` looks like TOML punctuation but is not.
 fn is_foreign(char: char) -> bool {
     matches!(char, '\u{2018}'..='\u{201f}' | '\u{200b}' | '\u{feff}')
         || (char.is_whitespace() && !char.is_ascii())
 }
 
-/// Whether a text in quotes that began in `before` has ended there.
+/// Whether a quoted string that began in `before` has ended there.
 fn is_outside_text(before: &str) -> bool {
     before.matches(['"', '\'']).count().is_multiple_of(2)
 }

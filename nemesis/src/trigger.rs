@@ -158,7 +158,7 @@ impl Event {
         }
     }
 
-    /// Whether it happens to a file. Only disks that can fail tell that, and simulated disks have no files.
+    /// Whether it happens to a file. Only disks that can fail report that, and simulated disks have no files.
     #[must_use]
     pub const fn is_of_file(self) -> bool {
         matches!(self, Self::FileWrite | Self::FileSync | Self::FileRename)

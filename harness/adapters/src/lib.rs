@@ -1,6 +1,6 @@
-//! The systems that tribunal can put on trial by name: how each is started, how clients reach it, and how its event logs are read.
+//! The systems that tribunal can test by name: how each is started, how clients reach it, and how its event logs are read.
 //!
-//! A new system of our own needs an implementation of [`BuiltinSystem`], an oracle, and a line in [`builtin_systems`].
+//! A new built-in system needs an implementation of [`BuiltinSystem`], an oracle, and a line in [`builtin_systems`].
 
 pub mod builtin;
 mod compat;
@@ -45,7 +45,7 @@ fn added() -> MutexGuard<'static, Vec<Added>> {
     ADDED.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The systems whose code is part of this program.
+/// The built-in systems.
 #[must_use]
 pub fn builtin_systems() -> Vec<Box<dyn BuiltinNode>> {
     let ours: [Box<dyn BuiltinNode>; 4] = [
@@ -57,13 +57,13 @@ pub fn builtin_systems() -> Vec<Box<dyn BuiltinNode>> {
     ours.into_iter().chain(added().iter().map(|Added(system)| system())).collect()
 }
 
-/// The same, as systems to put on trial.
+/// The same, as systems under test.
 #[must_use]
 pub fn systems() -> Vec<Box<dyn System>> {
     builtin_systems().into_iter().map(|system| -> Box<dyn System> { system }).collect()
 }
 
-/// Systems of others that tribunal has manifests for.
+/// Third-party systems for which tribunal ships manifests.
 #[must_use]
 pub fn shipped() -> Vec<Box<dyn System>> {
     let system = |shipped| -> Box<dyn System> { Box::new(ExternalSystem::new(Package::shipped(shipped))) };

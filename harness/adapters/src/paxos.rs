@@ -22,7 +22,7 @@ use crate::builtin::{self, SIMULATED_KEPT_TRANSFERS};
 #[doc(hidden)]
 pub use crate::compat::in_paxos::*;
 
-/// Minimum size of a piece of a state transfer in a simulation, in bytes. With smaller ones a node would never catch up.
+/// Minimum size of a chunk of a state transfer in a simulation, in bytes. With smaller ones a node would never catch up.
 const SIMULATED_PIECE_BYTES_MIN: usize = 512;
 
 /// One simulated cluster in N sends reads through the log. The others confirm them with a quorum.

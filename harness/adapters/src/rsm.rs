@@ -31,7 +31,7 @@ pub use client::RsmClient;
 #[doc(hidden)]
 pub use crate::compat::in_rsm::*;
 
-/// Minimum size of a piece of a state transfer in a simulation, in bytes. With smaller ones a node would never catch up.
+/// Minimum size of a chunk of a state transfer in a simulation, in bytes. With smaller ones a node would never catch up.
 const SIMULATED_PIECE_BYTES_MIN: usize = 4 << 10;
 
 /// The replicated state machine with Paxos-agreed views.

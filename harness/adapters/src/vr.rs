@@ -59,7 +59,7 @@ impl BuiltinSystem for Vr {
         Flaw::ALL.into_iter().map(|flaw| (flaw.description(), trial(flaw))).collect()
     }
 
-    /// Every bug of recovery needs replicas without a disk, and the missing disk is what runs find first.
+    /// Every recovery flaw needs replicas without a disk, and the missing disk is what runs find first.
     fn variant_of(flaw: &str) -> Option<&'static str> {
         let flaw = flaw.parse::<Flaw>().ok()?;
         let diskless = Flaw::RecoveryForgetsView;

@@ -122,7 +122,7 @@ impl Group {
     }
 }
 
-/// The size of all files in a folder and those within, in bytes.
+/// The size of all files in a directory and those within, in bytes.
 fn size_of(folder: &Path) -> u64 {
     let entries = fs::read_dir(folder).unwrap().flatten();
     let sizes = entries.map(|entry| match entry.metadata() {
@@ -146,7 +146,7 @@ pub(crate) fn all<F: Future + 'static>(tasks: impl Iterator<Item = F>) -> Vec<F:
     })
 }
 
-/// The folder in /proc of every process that is a node.
+/// The directory in /proc of every process that is a node.
 pub(crate) fn processes() -> Vec<PathBuf> {
     let processes = fs::read_dir("/proc").unwrap().flatten().map(|entry| entry.path());
     let is_node = |path: &PathBuf| {

@@ -20,7 +20,7 @@ const EVENTS: &str = "/dev/shm/events";
 const PORT: u16 = 7000;
 const NODES: usize = 5;
 
-/// A known bug of a built-in system.
+/// A flaw of a built-in system.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Flaw {
     system: &'static str,
@@ -34,7 +34,7 @@ struct Question {
     value: Value,
 }
 
-/// All but the one that needs a change of members, which a manifest cannot ask for.
+/// All but the one that needs a membership change, which a manifest cannot ask for.
 pub(crate) fn flaws() -> Vec<Flaw> {
     let of = |system| {
         let flaws = built_in(system).flaws().into_iter().filter(|flaw| flaw.variant_of.is_none());

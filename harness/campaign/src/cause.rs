@@ -1,10 +1,10 @@
 //! Finds out which signatures have one cause.
 //!
-//! A bug shows clearly in most runs and only in part in others, so its runs can have several signatures. If every run with one signature also
-//! shows the anomaly of another, both count as one failure.
+//! A flaw shows clearly in most runs and only in part in others, so its runs can have several signatures. If every run with one signature
+//! also shows the anomaly of another, both count as one failure.
 //!
-//! With 48 runs for each known bug, 54 bugs showed, with 62 signatures and 56 causes. Among the pairs of bugs with different signatures, 262
-//! of 271 stayed apart in a campaign with both bugs.
+//! With 48 runs for each flaw, 54 flaws showed, with 62 signatures and 56 causes. Among the pairs of flaws with different signatures, 262
+//! of 271 stayed apart in a campaign with both flaws.
 
 use std::cmp::Reverse;
 

@@ -1,4 +1,4 @@
-//! What happens while runs are made. Whoever makes them only tells a reporter, and prints nothing.
+//! Progress events. The code that executes runs only passes them to a reporter, and prints nothing.
 
 use std::io;
 use std::path::Path;
@@ -19,7 +19,7 @@ pub enum Event<'a> {
     Ran { test: &'a Test, results: &'a Results, folder: Option<&'a RunFolder> },
     /// One of many simulated runs is not valid.
     Failed { seed: u64, verdict: VerdictKind, red: &'a FailureInfo, record: Option<&'a Path> },
-    /// Why a run could not be made or kept. The other runs go on.
+    /// Why a run could not be executed or kept. The other runs continue.
     Trouble(&'a str),
     /// A series has got this far. Comes several times a second.
     Counted(&'a Totals),

@@ -1,8 +1,8 @@
-//! Known bugs that a campaign has to find.
+//! Flaws that a campaign must find.
 
 use serde::{Deserialize, Serialize};
 
-/// A known bug that the campaign must find, to show that it finds bugs at all.
+/// A flaw that the campaign must find, to show that it can find bugs at all.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct ExpectedFlaw {

@@ -31,19 +31,19 @@ pub use crate::compat::in_file::*;
 /// Version of the format.
 const FORMAT: u32 = 1;
 
-/// The word for every system of this program, and for every workload that a system offers.
+/// The word for every built-in system, and for every workload that a system offers.
 const ALL: &str = "all";
 
 /// How long clients send operations in a simulated run, unless the cell says otherwise.
 const SIMULATED: Duration = Duration::from_secs(10);
 
-/// The most runs until a known bug is found.
+/// The most runs until a flaw is found.
 const FLAW_RUNS_DEFAULT: u64 = 2_000;
 
-/// The most runs until clients see a known bug that was found.
+/// The most runs until clients see a flaw that was found.
 const CLIENT_RUNS_DEFAULT: u64 = 60;
 
-/// Distance between the first seeds of two searches for a known bug, so that no seed is tried twice.
+/// Distance between the first seeds of two searches for a flaw, so that no seed is tried twice.
 const START_STEP: u64 = 1_000_000;
 
 /// The most real runs at a time that can be asked for.
@@ -64,14 +64,14 @@ pub struct CampaignFile {
     /// How long the campaign may take.
     #[serde(deserialize_with = "span")]
     budget: Option<Duration>,
-    /// How long a failing run may be made smaller.
+    /// How long a failing run may be shrunk.
     #[serde(deserialize_with = "span")]
     shrink: Option<Duration>,
     /// The campaign ends early after this many new signatures.
     fail_fast: Option<usize>,
     /// Number of real runs at a time on each machine.
     real_runs: Option<usize>,
-    /// Folder of recorded cases that must not fail again.
+    /// Directory of recorded cases that must not fail again.
     pub regressions: Option<PathBuf>,
     cells: Vec<CellEntry>,
     canaries: Vec<ExpectedFlaw>,
@@ -122,7 +122,7 @@ impl CampaignFile {
     /// Reads the file at `path`.
     ///
     /// # Errors
-    /// When it cannot be read, or has a mistake; the sentence names the line.
+    /// When it cannot be read, or has an error; the message names the line.
     pub fn read(path: &Path) -> Result<Self, String> {
         let text =
             toml_error::read(path).map_err(|error| format!("failed to read {}: {error}", path.display()))?;
@@ -156,7 +156,7 @@ impl CampaignFile {
     /// What the campaign is to do, with the systems of `registry`. A file without cells means all of them.
     ///
     /// # Errors
-    /// When a cell names something unknown; the sentence names the line.
+    /// When a cell names something unknown; the message names the line.
     pub fn goals(&self, registry: &Registry) -> Result<Goals, String> {
         let Self { budget, shrink, fail_fast, real_runs, .. } = *self;
         if fail_fast == Some(0) {
@@ -187,10 +187,10 @@ impl CampaignFile {
         Ok(goals)
     }
 
-    /// The case of `seed` for each cell. So it shows whether the settings of each go together.
+    /// The case of `seed` for each cell. So it shows whether the settings of each are consistent.
     ///
     /// # Errors
-    /// When they do not; the sentence names the line.
+    /// When they do not; the message names the line.
     pub fn cases(&self, seed: u64, registry: &Registry) -> Result<Vec<Case>, String> {
         let mut cases = Vec::new();
         for (number, entry) in self.entries().iter().enumerate() {
@@ -230,7 +230,7 @@ impl Default for CellEntry {
 }
 
 impl CellEntry {
-    /// All known bugs of the systems, each searched for from this number of seeds.
+    /// All flaws of the systems, each searched for from this number of seeds.
     ///
     /// # Errors
     /// When a system is unknown.

@@ -1,4 +1,4 @@
-//! How searches for known bugs ended, and what they say about a bug together.
+//! How searches for flaws ended, and what they say about each flaw together.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -9,18 +9,18 @@ use record::aggregate::shard::Finding;
 use crate::expected_flaw::ExpectedFlaw;
 use crate::plan::Plan;
 
-/// A known bug, and what all searches for it have found.
+/// A flaw, and what all searches for it have found.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct FlawStats {
     pub system: String,
     pub flaw: String,
-    /// Another bug of the campaign that is found for the same reason. Only that one is counted.
+    /// Another flaw of the campaign that is found for the same reason. Only that one is counted.
     pub counted_as: Option<String>,
     pub searches: usize,
-    /// The searches in which any checker found the bug.
+    /// The searches in which any checker found the flaw.
     pub found: Runs,
     pub seen_by_clients: Runs,
-    /// Why the first search that broke off did so.
+    /// Why the first aborted search was aborted.
     failure: Option<String>,
 }
 
@@ -36,7 +36,7 @@ pub(crate) struct FlawCount {
 }
 
 impl FlawStats {
-    /// The bugs that `plan` searches for, in its order, with the `findings` so far. These are numbered like the searches of the plan.
+    /// The flaws that `plan` searches for, in its order, with the `findings` so far. These are numbered like the searches of the plan.
     pub(crate) fn all(plan: &Plan, findings: &BTreeMap<usize, Finding>) -> Vec<Self> {
         let mut bugs: Vec<Self> = Vec::new();
         for (place, ExpectedFlaw { system, flaw, .. }) in plan.goals.canaries.iter().enumerate() {
@@ -75,7 +75,7 @@ impl FlawStats {
         self.found.number() == self.searches
     }
 
-    /// Orders bugs by how hard they are to see for clients, the hardest first.
+    /// Orders flaws by how hard they are for clients to see, the hardest first.
     pub(crate) fn ease(&self) -> impl Ord + use<> {
         let clients = &self.seen_by_clients;
         (clients.number(), Reverse(clients.median()), Reverse(self.found.median()))

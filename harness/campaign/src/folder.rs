@@ -1,4 +1,4 @@
-//! The folders of campaigns, and the files in them. Every file is written whole or not at all.
+//! The directories of campaigns, and the files in them. Every file is written whole or not at all.
 
 use std::fs::TryLockError;
 use std::io;
@@ -18,7 +18,7 @@ use trials::{Case, Registry, Settings, SystemName, is_manifest};
 use crate::lease::Lease;
 use crate::plan::{Cell, Plan};
 
-/// The folder of a campaign.
+/// The directory of a campaign.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CampaignFolder {
     path: PathBuf,
@@ -27,25 +27,25 @@ pub struct CampaignFolder {
 /// While it exists, no other process can work on the shard.
 #[derive(Debug)]
 pub(crate) enum Lock {
-    /// The system frees it when the process ends, however it ends.
+    /// A file lock. The kernel releases it when the process exits, however it exits.
     System { _file: File },
-    /// On file systems that do not lock files.
+    /// A lease, on file systems without file locks.
     Claim(Lease),
 }
 
-/// The folder in that of a campaign with the systems that are not part of this program.
+/// The directory in that of a campaign with the external systems.
 const SYSTEMS: &str = "systems";
 
-/// How long the process that has a claim on a shard may do nothing until another one takes over.
+/// How long the process that holds the lease on a shard may be inactive until another one takes over.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(20);
 
 impl CampaignFolder {
-    /// The campaign in the folder `path`.
+    /// The campaign in the directory `path`.
     pub fn at(path: impl Into<PathBuf>) -> Self {
         Self { path: path.into() }
     }
 
-    /// A new folder in `parent`.
+    /// A new directory in `parent`.
     ///
     /// # Errors
     /// When it cannot be created.
@@ -56,13 +56,13 @@ impl CampaignFolder {
         Ok(Self::at(parent.join(name)))
     }
 
-    /// Points the link `latest` beside this folder to it.
+    /// Points the link `latest` beside this directory to it.
     ///
     /// # Errors
     /// When it cannot be written.
     ///
     /// # Panics
-    /// When the folder has no name.
+    /// When the directory has no name.
     pub fn make_latest(&self) -> io::Result<()> {
         let name = self.path.file_name().expect("the folder has a name");
         files::point(&self.path.with_file_name("latest"), Path::new(name))
@@ -75,7 +75,7 @@ impl CampaignFolder {
         Some(Self::at(parent.join(name)))
     }
 
-    /// The path of the folder.
+    /// The path of the directory.
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.path
@@ -86,10 +86,10 @@ impl CampaignFolder {
         RunFolder::open(self.path.join("regressions").join(name))
     }
 
-    /// Copies the recorded cases in the folder `from`. Returns their names. A case of one of `systems` is for that system as it is now.
+    /// Copies the recorded cases in the directory `from`. Returns their names. A case of one of `systems` is for that system as it is now.
     ///
     /// # Errors
-    /// When a case cannot be read; the sentence names the file and the line.
+    /// When a case cannot be read; the message names the file and the line.
     pub fn copy_regressions(
         &self,
         from: &Path,
@@ -117,7 +117,7 @@ impl CampaignFolder {
         Ok(names)
     }
 
-    /// Copies the manifests and programs of `systems`, and puts the copies on trial. So other machines need nothing from outside the folder.
+    /// Copies the manifests and programs of `systems`, and tests the copies. So other machines need nothing from outside the directory.
     ///
     /// # Errors
     /// When a file cannot be copied.
@@ -225,7 +225,7 @@ impl CampaignFolder {
     }
 }
 
-/// Gives `settings` the whole paths of the files that were copied to the campaign in `folder`.
+/// Gives `settings` the absolute paths of the files that were copied to the campaign in `folder`.
 fn find_copies(settings: &mut Settings, folder: &Path) {
     let copy = |path: &Path| path.starts_with(SYSTEMS).then(|| folder.join(path));
     if let Some(manifest) = settings.system.manifest().and_then(copy) {

@@ -1,4 +1,4 @@
-//! The summary of a campaign for each of its readers. Text from elsewhere passes the one function of [`record::text::quoting`] for that format.
+//! The summary of a campaign in each output format. Untrusted text is escaped by the function of [`record::text::quoting`] for that format.
 
 mod junit;
 

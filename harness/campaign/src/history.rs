@@ -1,4 +1,4 @@
-//! All campaigns of a folder, one line each, and a page that shows them: what was run, what failed, and since which commit.
+//! All campaigns of a directory, one line each, and a page that shows them: what was run, what failed, and since which commit.
 
 use std::fs::OpenOptions;
 use std::io::{self, Write as _};
@@ -16,9 +16,9 @@ use crate::summary::Summary;
 /// A finished campaign.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 struct Entry {
-    /// Its folder, which has the time of its start as a name.
+    /// Its directory, which has the time of its start as a name.
     folder: PathBuf,
-    /// The commit of what was on trial.
+    /// The commit of the system under test.
     commit: String,
     verdict: VerdictKind,
     runs: u64,
@@ -26,9 +26,9 @@ struct Entry {
     seconds: f64,
     /// Each signature, with its number of runs.
     failures: Vec<(String, u64)>,
-    /// Number of canaries, and how many of them were found.
+    /// Number of expected flaws, and how many of them were found.
     canaries: (usize, usize),
-    /// Number of runs until the canaries were found, together.
+    /// Number of runs until the expected flaws were found, together.
     #[serde(default)]
     runs_until_found: u64,
 }
@@ -57,7 +57,7 @@ pub fn add(parent: &Path, folder: &CampaignFolder, summary: &Summary) -> io::Res
 fn append(parent: &Path, entry: &Entry) -> io::Result<()> {
     let path = parent.join("history.jsonl");
     let before = files::optional(fs_err::read(&path))?.unwrap_or_default();
-    // A line that was cut off by a crash is no campaign, and must not run into the next one.
+    // A line that was cut off by a crash is not a campaign, and must not run into the next one.
     let separator = if before.last().is_some_and(|last| *last != b'\n') { "\n" } else { "" };
     let line = format!("{separator}{}\n", serde_json::to_string(entry)?);
     OpenOptions::new().create(true).append(true).open(&path)?.write_all(line.as_bytes())?;

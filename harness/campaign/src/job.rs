@@ -20,7 +20,7 @@ pub(crate) struct Setup {
     pub cells: Vec<Settings>,
     /// The signatures that do not count as failures.
     pub known: Vec<Signature>,
-    /// Folder in which runs are kept.
+    /// Directory in which runs are kept.
     pub store: PathBuf,
 }
 
@@ -32,11 +32,11 @@ pub(crate) enum Job {
     Run { cell: usize, seeds: Candidates },
     /// Repeats a simulated run with the nodes' event logs, and keeps it. Its history must have this digest, if that is known.
     Keep { cell: usize, seed: u64, digest: Option<u64> },
-    /// Finds the smallest case that fails in the same way as the run in a folder, and keeps it.
+    /// Finds the smallest case that fails in the same way as the run in a directory, and keeps it.
     Shrink { run: PathBuf, within_s: f64 },
-    /// Runs the recorded case in a folder, and keeps the run if it is not valid.
+    /// Runs the recorded case in a directory, and keeps the run if it is not valid.
     Replay { case: PathBuf },
-    /// Runs a system with a known bug until that is found.
+    /// Runs a system with a flaw until that is found.
     Find(ExpectedFlaw),
 }
 
@@ -46,10 +46,10 @@ pub(crate) enum Job {
 pub(crate) enum Answer {
     /// The result of the run.
     Ran(Outcome),
-    /// The run is in this folder.
+    /// The run is in this directory.
     Kept(PathBuf),
     Shrunk(Shrunk),
-    /// How the search for a known bug ended.
+    /// How the search for a flaw ended.
     Searched(Finding),
     /// It could not be done.
     Failed(String),
@@ -65,7 +65,7 @@ impl Job {
             Self::Run { cell, .. } | Self::Keep { cell, .. } => {
                 RUNS_OF_A_JOB * setup.cells[*cell].time_limit.unwrap_or_default()
             }
-            // When the time is over, the try under way still ends.
+            // When the time is over, the current attempt still ends.
             Self::Shrink { run, within_s } => Duration::try_from_secs_f64(*within_s)
                 .unwrap_or(Duration::MAX)
                 .saturating_add(recorded_load(run)),

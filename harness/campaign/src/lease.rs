@@ -1,4 +1,4 @@
-//! The claim of a process on a shard, for file systems that do not lock files, such as Lustre without the mount option `flock`.
+//! A lease on a shard, for file systems without file locks, such as Lustre without the mount option `flock`.
 //!
 //! It is a file that its owner renews every few seconds. If nobody does, the owner is dead, on whatever machine it ran.
 #![expect(
@@ -14,10 +14,10 @@ use std::{process, thread};
 use fs_err::File;
 use record::store::files;
 
-/// Time between two looks at the claim of another process.
+/// Time between two checks of another process's lease.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
-/// A claim. It ends when it is dropped.
+/// A lease. It is released when it is dropped.
 #[derive(Debug)]
 pub(crate) struct Lease {
     path: PathBuf,
@@ -26,12 +26,12 @@ pub(crate) struct Lease {
 }
 
 impl Lease {
-    /// Claims what the file at `path` stands for. `None` if the claim of another process was renewed within `timeout`.
+    /// Acquires the lease in the file at `path`. `None` if another process renews it within `timeout`.
     pub(crate) fn take(path: &Path, timeout: Duration) -> io::Result<Option<Self>> {
-        // Machines of a cluster have different ids of their start, and processes of a machine different numbers.
+        // Machines have different boot ids, and the processes of a machine different pids.
         let start = fs_err::read_to_string("/proc/sys/kernel/random/boot_id")?;
         let owner = format!("{} {}", start.trim(), process::id());
-        // There is no claim before the file is ours: a claim that ends removes it.
+        // The lease is constructed only once the file is ours, because dropping it removes the file.
         match File::create_new(path) {
             Ok(mut file) => file.write_all(text(&owner, 0).as_bytes())?,
             Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
@@ -41,7 +41,7 @@ impl Lease {
         Ok(Some(Self { path: path.to_owned(), owner, renewals: 0 }))
     }
 
-    /// Shows other processes that this one lives. Fails if another process has taken the claim over, because this one did nothing for a long time.
+    /// Renews the lease. Fails if another process has taken it over, because this one was inactive for too long.
     pub(crate) fn renew(&mut self) -> io::Result<()> {
         if !fs_err::read_to_string(&self.path)?.starts_with(&self.owner) {
             return Err(io::Error::other(format!("another process has taken over {}", self.path.display())));
@@ -57,7 +57,7 @@ fn text(owner: &str, renewals: u64) -> String {
 
 impl Drop for Lease {
     fn drop(&mut self) {
-        // If the file stays, the next process has to be patient.
+        // If the file stays, the next process has to wait for the timeout.
         if fs_err::read_to_string(&self.path).is_ok_and(|text| text.starts_with(&self.owner)) {
             drop(fs_err::remove_file(&self.path));
         }

@@ -1,4 +1,4 @@
-//! Fault campaigns: thousands of runs within a budget, on all processors and on any number of machines.
+//! Fault campaigns: thousands of runs within a budget, on all CPUs and on any number of machines.
 //!
 //! A [`file`] says what to run. It is turned into a [`plan`], which never changes. Each shard of the plan is worked on separately
 //! ([`work`]). Its results are written every few seconds, so that it can be continued after its process was killed. A [`summary`] merges

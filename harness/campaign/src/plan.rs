@@ -28,21 +28,21 @@ pub struct Goals {
     /// How long it may take.
     #[serde(with = "optional_seconds", rename = "budget-s")]
     pub budget: Option<Duration>,
-    /// How long a failing run may be made smaller.
+    /// How long a failing run may be shrunk.
     #[serde(with = "optional_seconds", rename = "shrink-s")]
     pub shrink: Option<Duration>,
     /// It ends early after this many new signatures.
     pub fail_fast: Option<usize>,
-    /// Number of real runs at a time on each machine. Without it, each machine measures how many it bears.
+    /// Number of real runs at a time on each machine. Without it, each machine measures how many it can sustain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub real_runs: Option<usize>,
     pub cells: Vec<Cell>,
     pub canaries: Vec<ExpectedFlaw>,
-    /// For each bug of the canaries that is a variant of another one, the name of that one.
+    /// For each expected flaw that is a variant of another one, the name of that one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub variants: BTreeMap<String, String>,
     pub known: Vec<Known>,
-    /// Identifies the programs of each system that is not part of this one.
+    /// Identifies the programs of each external system.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub builds: BTreeMap<String, String>,
 }
@@ -97,7 +97,7 @@ pub struct Plan {
     pub shards: u64,
     /// The program that made the plan. Another one could run other cases under the same seeds.
     pub program: Program,
-    /// The commit of each system that is not part of this program.
+    /// The commit of each external system.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub commits: BTreeMap<String, String>,
 }
@@ -118,7 +118,7 @@ pub(crate) struct Candidates {
 }
 
 impl Goals {
-    /// Searches for `canaries`, whose bugs are known to the systems of `registry`.
+    /// Searches for `canaries`, which are flaws of the systems of `registry`.
     #[must_use]
     pub fn of_canaries(canaries: Vec<ExpectedFlaw>, registry: &Registry) -> Self {
         let is_searched = |flaw: &str| canaries.iter().any(|expected| expected.flaw == flaw);
@@ -141,7 +141,7 @@ impl Goals {
 }
 
 impl Plan {
-    /// The commits of what is on trial: `8ab1 of kv`; that of this program if the systems are part of it.
+    /// The commits of the systems under test: `8ab1 of kv`; that of this program if the systems are part of it.
     pub(crate) fn commit_under_test(&self) -> String {
         let commits = self.commits.iter().map(|(system, commit)| format!("{commit} of {system}"));
         let commits: Vec<String> = commits.collect();

@@ -26,7 +26,7 @@ pub(crate) trait Scheduler {
     /// What a job is done for. It comes back with the answer.
     type Purpose;
 
-    /// The next job. `None` if there is nothing to do until another job is done; if none is under way, the work is over.
+    /// The next job. `None` if there is nothing to do until another job is done; if none is in progress, the work is over.
     fn next(&mut self) -> Option<(Self::Purpose, Job)>;
 
     fn done(&mut self, purpose: Self::Purpose, answer: Answer) -> io::Result<()>;
@@ -39,7 +39,7 @@ pub(crate) trait Scheduler {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum End {
     Done,
-    /// Jobs under way were given up.
+    /// Jobs in progress were given up.
     Interrupted,
 }
 
@@ -51,7 +51,7 @@ struct Task<P> {
     ticks_left: u128,
 }
 
-/// Number of processors that this process may use.
+/// Number of CPUs that this process may use.
 #[must_use]
 pub fn processors() -> usize {
     thread::available_parallelism().map_or(1, NonZero::get)

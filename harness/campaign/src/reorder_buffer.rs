@@ -1,4 +1,4 @@
-//! Puts what is finished in any order back into the order of its numbers.
+//! Restores the order of numbered items that finish out of order.
 //!
 //! Runs are counted in the order of their seeds. After a crash, the number of counted runs therefore says where to continue, without a list
 //! of valid runs.

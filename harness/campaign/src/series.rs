@@ -33,10 +33,10 @@ pub struct Series {
 }
 
 impl Series {
-    /// Makes all runs, unless the user interrupts them.
+    /// Executes all runs, unless the user interrupts them.
     ///
     /// # Errors
-    /// When no case can be made, the machine cannot run trials, or the reporter fails.
+    /// When no case can be made, the machine cannot run real clusters, or the reporter fails.
     pub fn run(&self, reporter: &mut dyn Reporter) -> io::Result<Totals> {
         let mut totals = Totals::new(self.template.test.seed, self.count);
         match (self.template.test.world, self.count) {
@@ -81,7 +81,7 @@ impl Series {
         Ok(())
     }
 
-    /// A folder that cannot be written does not hide the verdict. An interrupted run has no folder: its seed gives it again.
+    /// A directory that cannot be written does not hide the verdict. An interrupted run has no directory: its seed gives it again.
     fn single(&self, totals: &mut Totals, reporter: &mut dyn Reporter) -> io::Result<()> {
         let options = SimRunOptions { recording: Recording::Events, interrupted: interrupt::flag()? };
         let progress =

@@ -37,7 +37,7 @@ pub struct Summary {
     pub unfinished: Vec<u64>,
     /// The commit of this program.
     pub commit: String,
-    /// The commit of each system that is not part of this program.
+    /// The commit of each external system.
     pub system_commits: BTreeMap<String, String>,
     pub first_seed: u64,
     pub total: Shard,
@@ -84,11 +84,11 @@ pub struct Compared {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Status {
-    /// A promise was broken.
+    /// A guarantee was violated.
     New,
-    /// A promise was broken, and the program to compare with breaks it, too.
+    /// A guarantee was violated, and the base violates it, too.
     Old,
-    /// A promise was broken, and that is known.
+    /// A guarantee was violated, and the failure is known.
     Known { issue: Option<String>, until: String },
     /// Nothing could be decided.
     Undecided,
@@ -96,7 +96,7 @@ pub enum Status {
     Harness,
 }
 
-/// A recorded case or a canary, and whether it ended as it should.
+/// A recorded case or an expected flaw, and whether it ended as it should.
 #[derive(Debug, Clone, Serialize)]
 pub struct Check {
     pub name: String,
@@ -239,12 +239,12 @@ impl Summary {
         )
     }
 
-    /// All regressions, and the canaries that were missed.
+    /// All regressions, and the expected flaws that were missed.
     pub(crate) fn notable_checks(&self) -> impl Iterator<Item = &Check> {
         self.regressions.iter().chain(self.canaries.iter().filter(|check| check.exit_code != VALID))
     }
 
-    /// The runs, and the known bugs of each system.
+    /// The runs, and the flaws of each system.
     pub(crate) fn tables(&self) -> Vec<Table> {
         let cells = (!self.plan.goals.cells.is_empty()).then(|| Table::of_runs(&self.plan, &self.total));
         cells.into_iter().chain(Table::of_flaws(&self.bugs)).collect()

@@ -30,8 +30,8 @@ impl Table {
         Self(once(head).chain(distinct(cells.iter().map(row)).into_iter().map(line)).collect())
     }
 
-    /// One table for each system: how many searches found each of its known bugs, and after how many runs. The bugs that are hardest to see
-    /// for clients come first.
+    /// One table for each system: how many searches found each of its flaws, and after how many runs. The flaws that are hardest to see for
+    /// clients come first.
     pub(crate) fn of_flaws(bugs: &[FlawStats]) -> Vec<Self> {
         let row =
             |FlawStats { flaw, counted_as, searches, found, seen_by_clients: clients, .. }: &FlawStats| {

@@ -22,12 +22,12 @@ pub struct Totals {
     /// The exit code for all runs so far: [`Self::exit_code`].
     pub code: u8,
     tally: Tally,
-    /// Whether the folder of a run could not be written.
+    /// Whether the directory of a run could not be written.
     has_lost_a_run: bool,
     /// Number of requested runs.
     pub(crate) asked: u64,
     pub(crate) counts: Counts,
-    /// The folders of the runs that were kept, by seed.
+    /// The directories of the runs that were kept, by seed.
     pub(crate) kept: BTreeMap<u64, PathBuf>,
     first_seed: u64,
     not_judged: u64,

@@ -1,4 +1,4 @@
-//! Works on a shard: first the recorded cases and the canaries, then the cells, and at last what failed is kept and made smaller.
+//! Works on a shard: first the recorded cases and the expected flaws, then the cells, and finally the failing runs are stored and shrunk.
 //!
 //! Results are written every few seconds, in the order of the runs. So a shard can be continued after its process was killed.
 
@@ -31,7 +31,7 @@ use crate::pool::{self, End};
 /// Time between two writes of the shard's file.
 const SAVE_INTERVAL: Duration = Duration::from_secs(2);
 
-/// The most real runs at a time for each processor. They mostly wait; how many the machine bears is measured.
+/// The most real runs at a time for each CPU. They mostly wait; how many the machine can sustain is measured.
 const REAL_RUNS_PER_PROCESSOR: usize = 4;
 
 /// Share of the budget that is kept for failures, once there are any.
@@ -44,7 +44,7 @@ struct Work<'a> {
     number: u64,
     lock: Lock,
     shard: Shard,
-    /// Folders of runs that are deleted once the shard's file no longer names them.
+    /// Directories of runs that are deleted once the shard's file no longer names them.
     unneeded: Vec<PathBuf>,
     /// The time of the machine's clock at which nothing would have been done yet.
     began: Duration,

@@ -30,7 +30,7 @@ pub(crate) struct Worker {
     errors: File,
 }
 
-/// Waits at most `patience` until some of these busy workers have answered or died, and returns their places.
+/// Waits at most `timeout` until some of these busy workers have answered or died, and returns their indexes.
 pub(crate) fn ready<'a>(
     workers: impl Iterator<Item = &'a Worker>,
     timeout: Duration,
@@ -96,7 +96,7 @@ impl Drop for Worker {
     }
 }
 
-/// Why a job ended its process. `words` are the last that the process wrote.
+/// Why a job ended its process. `words` is the end of its standard error.
 fn cause(status: ExitStatus, words: &str) -> String {
     let was_killed = status.signal() == Some(SIGKILL);
     match words {

@@ -33,10 +33,10 @@ const SHRINK_TRIES_MAX: u64 = 10_000;
 /// How many real runs are replaced by one of the next seed because they showed nothing.
 const REDRAWN_MAX: u32 = 2;
 
-/// The unit of processor times in /proc, on every Linux machine.
+/// The unit of CPU times in /proc, on every Linux machine.
 const TICKS_PER_S: f64 = 100.0;
 
-/// How long clients send operations in the runs of a canary.
+/// How long clients send operations in the runs of an expected flaw.
 const FLAW_TIME_LIMIT: Duration = Duration::from_secs(10);
 
 /// What a worker needs for its jobs.
@@ -124,7 +124,7 @@ impl Worker<'_> {
         }
     }
 
-    /// Runs a case. The folder stays only if the run is not valid.
+    /// Runs a case. The directory stays only if the run is not valid.
     fn run_case(&self, case: &Case, options: RunOptions) -> io::Result<Outcome> {
         let before = children_cpu_s()?;
         let StoredRun { folder, results } = trials::run(case, &self.store, options)?;
@@ -177,16 +177,16 @@ fn find(
     Ok(FlawSearch { templates, flaw, seeds_max: *within, client_seeds_max: *clients_within }.from(*start)?)
 }
 
-/// Processor time of this process so far.
+/// CPU time of this process so far.
 fn cpu_s() -> f64 {
     let time = clock_gettime(ClockId::ProcessCPUTime);
     time.tv_sec as f64 + time.tv_nsec as f64 / 1e9
 }
 
-/// Processor time of all processes so far that this one has started, and those have started, and so on.
+/// CPU time of all processes so far that this one has started, and those have started, and so on.
 fn children_cpu_s() -> io::Result<f64> {
     let status = fs_err::read_to_string("/proc/self/stat")?;
-    // Behind the name of the program, which may contain spaces: the 14th and 15th number, in ticks.
+    // After the name of the program, which may contain spaces: the 14th and 15th number, in ticks.
     let numbers = status.rsplit(')').next().unwrap_or_default().split_whitespace().skip(13).take(2);
     let ticks: u64 = numbers.filter_map(|number| number.parse::<u64>().ok()).sum();
     Ok(ticks as f64 / TICKS_PER_S)

@@ -1,4 +1,4 @@
-//! Clients of a system on trial.
+//! Clients of a system under test.
 
 use std::convert::Infallible;
 use std::future::Future;
@@ -9,7 +9,7 @@ use replication::NodeId;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
-/// How the error of an operation begins whose reply does not fit its request. The rest continues the sentence "the reply ..".
+/// The prefix of the error of an operation whose reply does not fit its request. The rest continues the sentence "the reply ..".
 pub const MALFORMED_REPLY: &str = "malformed-reply: ";
 
 /// What all clients of a run have in common.
@@ -18,7 +18,7 @@ pub struct ClientsConfig {
     /// Number of clients that run at the same time.
     pub concurrency: u64,
     pub object: Object,
-    /// The known bug to inject, if the clients have it.
+    /// The flaw to inject, if the clients have it.
     pub flaw: Option<&'static str>,
     /// The isolation level that transactions are to have.
     pub isolation: Option<&'static str>,
@@ -28,7 +28,7 @@ pub struct ClientsConfig {
 }
 
 impl ClientsConfig {
-    /// How long the clients live. Only the client that has a lock can give it back.
+    /// How long the clients live. Only the client that has a lock can release it.
     #[must_use]
     pub const fn lifetime(&self) -> Lifetime {
         match self.locks {
@@ -42,7 +42,7 @@ impl ClientsConfig {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Locks {
-    /// They give it back at once.
+    /// They release it at once.
     #[default]
     Returned,
     /// They keep it until another client wants it.
@@ -50,7 +50,7 @@ pub enum Locks {
 }
 
 impl Locks {
-    /// Whether they do what clients usually do.
+    /// Whether it is the default.
     #[must_use]
     pub const fn is_usual(&self) -> bool {
         matches!(self, Self::Returned)
@@ -94,12 +94,12 @@ pub enum Object {
     Text,
     /// Lists that transactions read and extend together.
     Database,
-    /// Whatever a workload of the user's own is about.
+    /// Whatever a custom workload is about.
     Own,
 }
 
 impl Object {
-    /// Its name in questions to client programs.
+    /// Its name in requests to client programs.
     #[must_use]
     pub fn name(self) -> &'static str {
         self.into()
@@ -145,8 +145,8 @@ pub trait Clients: Send {
         None
     }
 
-    /// Stops the programs of the clients that `pause` includes, and lets all others go on. Clients without a program are not asked: nobody
-    /// runs them while they are paused.
+    /// Stops the programs of the clients that `pause` includes, and lets all others continue. Clients without a program are not asked:
+    /// nobody runs them while they are paused.
     fn pause(&self, _pause: Pause) {}
 
     /// Whether the programs that were stopped are stopped. The error says what runs.
@@ -154,15 +154,15 @@ pub trait Clients: Send {
         Ok(())
     }
 
-    /// Tries the clients before the load begins. The error is one sentence for the user.
+    /// Warms up the clients before the load begins, by trying their operations. The error is one sentence for the user.
     fn rehearse<'a>(&'a self) -> Pin<Box<dyn Future<Output = Result<(), String>> + 'a>> {
         Box::pin(std::future::ready(Ok(())))
     }
 }
 
-/// One client. It carries out one operation at a time.
+/// One client. It executes one operation at a time.
 pub trait Client {
-    /// Carries out `invocation` and returns its outcome. The client enforces a time-out of its own.
+    /// Executes `invocation` and returns its outcome. The client enforces a timeout of its own.
     fn invoke<'a>(&'a mut self, invocation: &'a Invocation) -> Pin<Box<dyn Future<Output = Outcome> + 'a>>;
 
     /// What the client does between two operations, until the next one begins. Some answer requests of the system.

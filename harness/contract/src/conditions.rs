@@ -7,7 +7,7 @@ use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha12Rng;
 use serde::{Deserialize, Serialize};
 
-/// Time within which a node can fetch the whole state, piece by piece.
+/// Time within which a node can fetch the whole state, chunk by chunk.
 const FETCH_MAX: Duration = Duration::from_secs(2);
 
 /// Size of the state that a node may have to fetch before the cluster can answer.
@@ -20,9 +20,9 @@ const ASIDE_WORDS: u128 = 1 << 16;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct Conditions {
-    /// Time-outs of the nodes, in percent of their defaults.
+    /// Timeouts of the nodes, in percent of their defaults.
     pub timeouts_percent: u32,
-    /// Time-outs of the clients, in percent of their defaults.
+    /// Timeouts of the clients, in percent of their defaults.
     pub patience_percent: u32,
     /// Largest part of a state transfer in one message, unless the system's own limit is lower.
     pub transfer_bytes_max: u32,
@@ -45,14 +45,14 @@ pub struct Conditions {
     /// handles all waiting inputs, syncs once, and only then writes its event log and its messages.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub unlogged_percent: u32,
-    /// Whether nodes with a known bug ask a quorum before they replace a leader. A case that does not say so was recorded with nodes that did
-    /// not ask, and may need such nodes to show its bug. Nodes without a bug always ask.
+    /// Whether nodes with a flaw ask a quorum before they replace a leader. A case that does not say so was recorded with nodes that did
+    /// not ask, and may need such nodes to show its flaw. Nodes without a flaw always ask.
     #[serde(default)]
     pub pre_vote: bool,
 }
 
 impl Default for Conditions {
-    /// The network and disk of one machine, good clocks, and default time-outs.
+    /// The network and disk of one machine, good clocks, and default timeouts.
     fn default() -> Self {
         Self {
             timeouts_percent: 100,
@@ -93,7 +93,7 @@ impl Conditions {
     }
 
     /// The same conditions, but with messages large enough to fetch a state of `bytes` bytes in about two seconds. With small messages on a
-    /// slow network a node might never catch up, which would be no fault of the system.
+    /// slow network a node might never catch up, which would be not the system's fault.
     #[must_use]
     pub fn for_states_of(self, bytes: u64) -> Self {
         let pieces = (FETCH_MAX.as_micros() as u64 / self.piece_us().max(1)).max(1);
@@ -102,7 +102,7 @@ impl Conditions {
         Self { transfer_bytes_max: self.transfer_bytes_max.max(needed.min(usual)), ..self }
     }
 
-    /// A node's time-out whose default is `span`.
+    /// A node's timeout whose default is `span`.
     #[must_use]
     pub fn timeout(&self, span: Duration) -> Duration {
         span * self.timeouts_percent / 100
@@ -121,19 +121,19 @@ impl Conditions {
         Duration::from_micros(if self.stalls_ppm == 0 { 0 } else { self.stall_us_max })
     }
 
-    /// Time to fetch a state in pieces, one after the other.
+    /// Time to fetch a state in chunks, one after the other.
     fn fetching(&self) -> Duration {
         let pieces = STATE_BYTES.div_ceil(self.transfer_bytes_max.max(1));
         Duration::from_micros(self.piece_us()) * pieces
     }
 
-    /// Time to ask for a piece of a state, to receive it, and to make it durable, in microseconds.
+    /// Time to request a chunk of a state, to receive it, and to make it durable, in microseconds.
     fn piece_us(&self) -> u64 {
         let stalls_us = u64::from(self.stalls_ppm) * self.stall_us_max / 1_000_000;
         2 * (self.latency_us + self.jitter_us) + stalls_us + self.sync_us_max
     }
 
-    /// A client's time-out whose default is `span`.
+    /// A client's timeout whose default is `span`.
     #[must_use]
     pub fn patience(&self, span: Duration) -> Duration {
         span * self.patience_percent / 100

@@ -1,4 +1,4 @@
-//! What a queue promises. Many deliver an element again if its consumer fell silent, and some keep no order.
+//! What a queue promises. Many deliver an element again if its consumer does not acknowledge it, and some keep no order.
 
 use std::str::FromStr;
 
@@ -33,7 +33,7 @@ impl Delivery {
         }
     }
 
-    /// Whether it is the usual one, which files leave out.
+    /// Whether it is the default, which files omit.
     #[must_use]
     pub fn is_usual(&self) -> bool {
         *self == Self::default()

@@ -98,7 +98,7 @@ impl EventLog {
                 self.file.insert(file)
             }
         };
-        // A log that grew too long was emptied.
+        // A log that grew too long was truncated.
         if file.metadata()?.len() < file.stream_position()? {
             file.rewind()?;
             self.partial.clear();

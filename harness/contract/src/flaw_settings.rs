@@ -1,4 +1,4 @@
-//! The settings with which real processes show a known bug within a minute.
+//! The settings with which real processes show a flaw within a minute.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -6,7 +6,7 @@ use std::sync::{Mutex, PoisonError};
 
 use crate::Locks;
 
-/// How to see a known bug. It is shown, also in JSON, as options of `tribunal run`.
+/// How to see a flaw. It is shown, also in JSON, as options of `tribunal run`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FlawSettings {
     /// The name of the workload.

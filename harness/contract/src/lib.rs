@@ -1,9 +1,9 @@
-//! The contract between tribunal and a system on trial.
+//! The contract between tribunal and a system under test.
 //!
-//! A [`System`] says which nodes take part, which command starts each of them, and how clients reach them. A [`ClusterObserver`] reads the nodes'
-//! event logs, so that the nemesis knows the primary even while the network is cut. A [`World`] is the place where a trial happens.
+//! A [`System`] says which nodes take part, which command starts each of them, and how clients reach them. A [`ClusterObserver`] reads the
+//! nodes' event logs, so that the nemesis knows the primary even while the network is cut. A [`World`] is where a run takes place.
 //!
-//! Nothing here imports a simulator or names a system of ours: ours are in `adapters`.
+//! Nothing here imports a simulator or names a built-in system: those are in `adapters`.
 
 mod broken_program;
 pub mod client;

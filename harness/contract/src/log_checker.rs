@@ -18,10 +18,10 @@ use crate::Lifetime;
 
 /// Checks the event logs of a finished run.
 pub trait LogChecker: Debug {
-    /// Learns when nodes had a good reason to abort. Called before the first line is read.
+    /// Receives the periods in which nodes had a good reason to abort. Called before the first line is read.
     fn allow_aborts(&mut self, _shortages: &[Shortage]) {}
 
-    /// Learns the faults of the run, some of which make a correct node lose data. Called before [`LogChecker::examine`].
+    /// Receives the faults of the run, some of which make a correct node lose data. Called before [`LogChecker::examine`].
     fn note_faults(&mut self, _faults: &[FaultRecord]) {}
 
     /// What [`LogChecker::examine`] has found about each invariant and assertion of a user's system.
@@ -61,7 +61,7 @@ pub struct RunFacts<'a> {
     pub history: &'a History,
     /// Reading of the event logs' clock at the start of the history, in nanoseconds.
     pub began_ns: u64,
-    /// How long clients lived. A client that served several processes answered some operations itself, so they were no requests.
+    /// How long clients lived. A client that served several processes answered some operations itself, so they caused no requests.
     pub clients: Lifetime,
     /// The time between the end of the last fault and the final kill, in the history's time.
     pub quiet: Option<Window>,
@@ -80,7 +80,7 @@ pub struct Traffic {
     pub stalls: u64,
 }
 
-/// The result of an examination.
+/// What a [`LogChecker`] has found.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct LogReport {

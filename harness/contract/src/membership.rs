@@ -11,7 +11,7 @@ pub struct Administration(pub Box<dyn FnOnce() -> Box<dyn Administrator> + Send>
 
 /// Asks the system to change its members.
 pub trait Administrator {
-    /// Asks the group to change its members to `members`. Returns whether it has them. Enforces a time-out of its own.
+    /// Asks the group to change its members to `members`. Returns whether it has them. Enforces a timeout of its own.
     fn change_members<'a>(
         &'a mut self,
         members: &'a BTreeSet<NodeId>,

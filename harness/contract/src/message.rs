@@ -29,6 +29,6 @@ pub struct MessageTotals {
     pub servers: u64,
     /// Messages from or to clients.
     pub clients: u64,
-    /// Sentences about messages that were probably mistakes.
+    /// Sentences about messages that were probably errors.
     pub warnings: Vec<String>,
 }

@@ -14,7 +14,7 @@ pub struct NodeConfig {
     pub addresses: Addresses,
     /// Nodes that are not replicas yet.
     pub reserve: Vec<NodeId>,
-    /// Data folder. It survives the death of the process.
+    /// Data directory. It survives the death of the process.
     pub data: PathBuf,
     /// Path of its event log.
     pub events: PathBuf,
@@ -25,7 +25,7 @@ pub struct NodeConfig {
 /// What a user can choose for all nodes, by the names that the system gives it.
 #[derive(Debug, Clone, Default, clap::Args)]
 pub struct NodeOptions {
-    /// Known bug to inject
+    /// Flaw to inject
     #[arg(long)]
     pub flaw: Option<String>,
     /// How the node answers reads [default: in a simulation the seed decides, otherwise the system]

@@ -28,7 +28,7 @@ pub struct UnexpectedExit {
 pub enum ExitReason {
     /// The kernel killed it because the machine had too little memory.
     OutOfMemory,
-    /// It ended by itself: its exit status or its panic, for people.
+    /// It exited on its own: its exit status or its panic, for people.
     ByItself(String),
 }
 
@@ -41,7 +41,7 @@ impl fmt::Display for ExitReason {
     }
 }
 
-/// A time in which a node, or the clients, got too little of the processors. The machine was busy; the system could not help it.
+/// A period in which a node, or the clients, waited too long for a CPU. The machine was busy, which is not the system's fault.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Starvation {
     pub node: NodeId,
@@ -51,7 +51,7 @@ pub struct Starvation {
     /// Time since the start of the load.
     #[serde(with = "nanoseconds")]
     pub to: Duration,
-    /// How long one of its threads waited for a processor meanwhile.
+    /// How long one of its threads waited for a CPU meanwhile.
     #[serde(with = "nanoseconds")]
     pub waited: Duration,
 }
@@ -94,7 +94,7 @@ pub struct FinalWrite {
     pub accepted: bool,
 }
 
-/// The nodes that did not answer the last operations of a user's workload.
+/// The nodes that did not answer the last operations of a custom workload.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SilentNodes {
     pub nodes: Vec<NodeId>,

@@ -43,11 +43,11 @@ pub trait ClusterObserver: std::fmt::Debug {
         BTreeMap::new()
     }
 
-    /// The reason why the system's own claims allow it to stop answering for ever, given the `running` nodes. `None` while it must answer.
+    /// The reason why the system's own claims allow it to stop answering forever, given the `running` nodes. `None` while it must answer.
     fn excuse(&self, running: &BTreeSet<NodeId>) -> Option<String>;
 }
 
-/// A witness that receives the events of the nodes.
+/// An observer that receives the events of the nodes.
 pub trait EventObserver: ClusterObserver {
     type Event: DeserializeOwned;
 
@@ -55,7 +55,7 @@ pub trait EventObserver: ClusterObserver {
     fn observe(&mut self, node: NodeId, event: &Self::Event) -> Option<nemesis::Event>;
 }
 
-/// A witness that receives them as lines of the event logs.
+/// An observer that receives them as lines of the event logs.
 pub trait LogObserver: ClusterObserver {
     /// Observes the event in `line`, unless that is incomplete because the node was killed while it wrote.
     fn note(&mut self, node: NodeId, line: &str) -> Option<nemesis::Event>;
@@ -73,6 +73,6 @@ impl<W: EventObserver> LogObserver for W {
 pub struct Health {
     /// Nodes that have not been killed.
     pub running: BTreeSet<NodeId>,
-    /// Running nodes that no fault affects or has affected recently. Only these can be expected to take over.
+    /// Healthy nodes: they run, and no fault affects them or has done so recently. Only these can be expected to take over.
     pub sound: BTreeSet<NodeId>,
 }

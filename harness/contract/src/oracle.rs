@@ -1,8 +1,8 @@
 //! Oracles: they judge a system by what its nodes wrote into their event logs.
 //!
 //! A history only shows what clients saw. Many bugs break the system before any client notices: two nodes act as primary of one view, a
-//! copy differs from the others, an answer depends on a write that only one node has. An oracle reads the event logs of all nodes in the
-//! order of time. It believes what a node says it did, and derives everything else itself: what was committed, who was elected.
+//! replica differs from the others, an answer depends on a write that only one node has. An oracle reads the event logs of all nodes in
+//! chronological order. It believes what a node says it did, and derives everything else itself: what was committed, who was elected.
 //!
 //! Simulations pass each event to the oracle as it happens. After a run with real processes, [`LogFileChecker`] reads the log files.
 //!
@@ -21,7 +21,7 @@ use crate::log_checker::{FINDINGS_PER_KIND_MAX, InvolvedNodes, LogChecker, LogRe
 
 /// Checks the events of a system's nodes against the rules of its protocol.
 pub trait Oracle<R: Replica>: Debug {
-    /// Receives the next event. Events come in the order of time, and those of one node in the order in which they happened.
+    /// Receives the next event. Events come in chronological order, and those of one node in the order in which they happened.
     fn note(&mut self, line: &EventLine<R::Event>);
 
     /// Receives an answer that `from` sent to a client at time `t` of the event logs. Only simulations can report answers.

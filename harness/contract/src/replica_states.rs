@@ -1,4 +1,4 @@
-//! The copy of the data that each replica holds, read from each replica separately.
+//! The local state of each replica, read from each replica separately.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use replication::NodeId;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// The copies of all replicas.
+/// The local states of all replicas.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct ReplicaStates {
     values: BTreeMap<Key, BTreeMap<NodeId, Value>>,
@@ -15,7 +15,7 @@ pub struct ReplicaStates {
     unread: Vec<String>,
 }
 
-/// The name of the event in the journal that records the copies.
+/// The name of the event in the journal that records these states.
 pub const REPLICA_STATES_EVENT: &str = "copies";
 
 impl ReplicaStates {
@@ -29,13 +29,13 @@ impl ReplicaStates {
         self.unread.push(format!("{} of {node}: {}", plain(&key.0), plain(&error)));
     }
 
-    /// Whether every copy could be read, and all are the same.
+    /// Whether every replica could be read, and all hold the same values.
     #[must_use]
     pub fn agree(&self) -> bool {
         self.unread.is_empty() && self.differing().next().is_none()
     }
 
-    /// The copies of the keys of which two replicas hold different values. They are all that a verdict needs.
+    /// Only the keys for which two replicas hold different values. They are all that a verdict needs.
     #[must_use]
     pub fn only_differing(&self) -> Self {
         let keys: BTreeSet<&Key> = self.differing().map(|(key, _)| key).collect();
@@ -44,7 +44,7 @@ impl ReplicaStates {
         Self { values, unread: self.unread.clone() }
     }
 
-    /// The first copy that could not be read, and why.
+    /// The first replica that could not be read, and why.
     #[must_use]
     pub fn first_unread(&self) -> Option<&str> {
         self.unread.first().map(String::as_str)

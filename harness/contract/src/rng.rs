@@ -16,7 +16,7 @@ pub enum Purpose {
     Nodes = 4,
     /// The simulated world: disks, clocks, crashes.
     World = 5,
-    /// The mix of faults, rates, sizes and time-outs in a run of a sweep.
+    /// The mix of faults, rates, sizes and timeouts in a run of a sweep.
     Mix = 6,
     /// When the load is high and when it is low.
     Phases = 7,

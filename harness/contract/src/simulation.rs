@@ -23,7 +23,7 @@ pub trait Simulation: World {
     /// When an event cannot be written as JSON.
     fn event_logs(&self) -> io::Result<BTreeMap<NodeId, Vec<u8>>>;
 
-    /// The messages that were sent, in the order of time; empty if they were not recorded.
+    /// The messages that were sent, in chronological order; empty if they were not recorded.
     fn messages(&self) -> Vec<Message>;
 
     /// What went wrong inside the system, given what the clients saw and the time in which no fault was active.

@@ -1,4 +1,4 @@
-//! A system that can be put on trial.
+//! A system under test.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -20,13 +20,13 @@ use crate::{
     NodeConfig, NodeOptions, SimConfig, Simulation,
 };
 
-/// File name of a node's event log in the node's folder.
+/// File name of a node's event log in the node's directory.
 pub const EVENT_LOG: &str = "events.jsonl";
 
 /// How long a real cluster may take to be formed, unless its system says otherwise.
 const STARTUP_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// A system that can be put on trial: how its nodes are started, how clients reach it, and how its event logs are read.
+/// A system under test: how its nodes are started, how clients reach it, and how its event logs are read.
 pub trait System: fmt::Debug + Send + Sync {
     /// Its name on the command line.
     fn name(&self) -> &str;
@@ -39,7 +39,7 @@ pub trait System: fmt::Debug + Send + Sync {
         self.claims().summary
     }
 
-    /// The known bugs that can be injected into it.
+    /// The flaws that can be injected into it.
     fn flaws(&self) -> Vec<FlawNote>;
 
     /// Whether its clients can keep a lock until another one wants it.
@@ -82,7 +82,7 @@ pub trait System: fmt::Debug + Send + Sync {
         None
     }
 
-    /// How long its nodes wait for a silent node before they consider it dead.
+    /// The timeout of its failure detector: how long its nodes wait for a silent node before they consider it dead.
     fn detector(&self) -> Duration;
 
     /// Whether its nodes report that they stand for election, so that a fault can wait for a view change.
@@ -128,7 +128,7 @@ pub trait System: fmt::Debug + Send + Sync {
         None
     }
 
-    /// The commit of the system, if it is not part of this program and its folder belongs to a Git repository.
+    /// The commit of the system, if it is not part of this program and its directory belongs to a Git repository.
     fn commit(&self) -> Option<String> {
         None
     }
@@ -164,10 +164,10 @@ pub trait System: fmt::Debug + Send + Sync {
         None
     }
 
-    /// A reader of its nodes' event logs.
+    /// An observer that derives the state of the cluster from its nodes' event logs.
     fn witness(&self, roster: &Roster) -> Box<dyn LogObserver>;
 
-    /// A judge of its nodes' event logs, if there is one for this protocol.
+    /// A checker of its nodes' event logs, if there is one for this protocol.
     fn examiner(&self, _roster: &Roster) -> Option<Box<dyn LogChecker>> {
         None
     }
@@ -201,7 +201,7 @@ pub trait System: fmt::Debug + Send + Sync {
         None
     }
 
-    /// A simulated cluster. Only systems whose code is part of this program can be simulated.
+    /// A simulated cluster. Only built-in systems can be simulated.
     ///
     /// # Errors
     /// When the system cannot be simulated, or not with this setting.
@@ -243,7 +243,7 @@ pub struct Setting {
 #[derive(Debug, Clone)]
 pub struct Addresses(pub BTreeMap<NodeId, SocketAddr>);
 
-/// A known bug that can be injected into a system.
+/// A flaw that can be injected into a system.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct FlawNote {
     pub system: &'static str,
@@ -260,7 +260,7 @@ pub struct FlawNote {
     pub settings: Option<FlawSettings>,
     /// The same, as options of `tribunal run`.
     pub trial: Option<&'static str>,
-    /// Another known bug that is part of this one. Runs find both for the same reason, so they count as one.
+    /// Another flaw that is part of this one. Runs find both for the same reason, so they count as one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub variant_of: Option<&'static str>,
 }

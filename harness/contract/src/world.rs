@@ -1,4 +1,4 @@
-//! The place where a trial happens: real processes on this machine, or a simulation.
+//! Where a run takes place: real processes on this machine, or a simulation.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use crate::log_checker::Shortage;
 use crate::observations::{Starvation, UnexpectedExit};
 use crate::{Pause, ReplicaStates};
 
-/// Carries out operations and faults.
+/// Executes operations and faults.
 pub trait World {
     /// Time since the start of the load.
     fn now(&self) -> Duration;
@@ -25,7 +25,7 @@ pub trait World {
     /// Closes the client of a process that will not call anything again.
     fn retire(&mut self, process: Process);
 
-    /// Stops the clients that `pause` includes, and lets all others go on.
+    /// Stops the clients that `pause` includes, and lets all others continue.
     fn pause_clients(&mut self, _pause: Pause) {}
 
     /// Whether these clients are stopped.
@@ -39,8 +39,7 @@ pub trait World {
     /// Nodes whose process ended since the last call although the nemesis did not kill them.
     fn departures(&mut self) -> Vec<UnexpectedExit>;
 
-    /// Times since the last call in which a node or the clients got too little of the processors; none in a world where computing takes
-    /// no time.
+    /// Times since the last call in which a node or the clients waited too long for a CPU; none in a world where computing takes no time.
     fn starvations(&mut self) -> Vec<Starvation> {
         Vec::new()
     }
@@ -63,12 +62,11 @@ pub trait World {
         BTreeMap::new()
     }
 
-    /// Reads `keys` from each replica separately, until all copies are the same or `within` has passed. `None` if the system does not allow
-    /// that.
+    /// Reads `keys` from each replica separately, until they agree or `within` has passed. `None` if the system does not allow that.
     fn copies(&mut self, _keys: &[Key], _within: Duration) -> Option<ReplicaStates> {
         None
     }
 
-    /// Why the system's own claims allow it to stop answering for ever. `None` while it must answer.
+    /// Why the system's own claims allow it to stop answering forever. `None` while it must answer.
     fn excuse(&mut self) -> Option<String>;
 }

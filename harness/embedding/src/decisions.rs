@@ -1,4 +1,4 @@
-//! The oracle of a user's protocol: what one node has decided, no node decides otherwise.
+//! The oracle of a user's protocol: no two nodes decide differently.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Why a run failed, as the text of a panic.
+//! Explains why a run failed, as a panic message.
 
 use std::env;
 use std::fmt::Write;
@@ -15,7 +15,7 @@ use trials::shrink::{Attempts, Shrinker};
 
 use crate::seed::{SEED, simulate};
 
-/// The most smaller cases that are tried.
+/// The maximum number of smaller cases that are tried.
 const SMALLER_MAX: u64 = 300;
 
 /// The story of the smallest run that fails like that of `seed`.

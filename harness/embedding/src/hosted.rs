@@ -71,7 +71,7 @@ impl<P: Protocol> Replica for Hosted<P> {
         match (state, input) {
             (state @ State::Stopped(_), Input::Start) => {
                 io.out.observe(Event::Started);
-                // Before it can take a role: reports show the last of both.
+                // Logged before it can take a role, because reports show whichever came last.
                 io.out.observe(Event::Ready);
                 let State::Stopped(records) = state else { unreachable!("it is stopped") };
                 *state = State::Running(P::start(std::mem::take(records), &mut io));

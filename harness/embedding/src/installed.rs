@@ -8,7 +8,7 @@ use record::results::Results;
 /// The path of the program, if it is not in `PATH`.
 const PROGRAM: &str = "TRIBUNAL";
 
-/// Runs the system of a manifest as real processes, and returns the judgement. `options` are those of `tribunal run`:
+/// Runs the system of a manifest as real processes, and returns the results. `options` are those of `tribunal run`:
 ///
 /// ```no_run
 /// let results = tribunal_test::real(&["--system", "kv.toml", "--workload", "register", "--nemesis", "partition"]);

@@ -13,7 +13,7 @@ use replication::{NodeId, Outbox, Time};
 use crate::hosted::Hosted;
 use crate::protocol::{Protocol, Request};
 
-/// The only way in which a node acts, and sees anything but its input.
+/// A node's only way to act, and to observe anything other than its input.
 #[derive(Debug)]
 pub struct Io<'a, P: Protocol> {
     pub(crate) me: NodeId,
@@ -25,13 +25,13 @@ pub struct Io<'a, P: Protocol> {
 }
 
 impl<P: Protocol> Io<'_, P> {
-    /// This node.
+    /// The id of this node.
     #[must_use]
     pub const fn me(&self) -> NodeId {
         self.me
     }
 
-    /// All nodes, this one too, always in the same order.
+    /// All nodes, including this one, always in the same order.
     #[must_use]
     pub fn nodes(&self) -> &[NodeId] {
         self.nodes
@@ -43,19 +43,19 @@ impl<P: Protocol> Io<'_, P> {
         self.nodes.iter().copied().filter(|node| *node != self.me).collect()
     }
 
-    /// How many nodes are more than half.
+    /// The size of a majority.
     #[must_use]
     pub fn majority(&self) -> usize {
         self.nodes.len() / 2 + 1
     }
 
-    /// The node's own clock. It runs at nearly the same rate as those of the others, but shows another time.
+    /// The node's monotonic clock. It runs at nearly the same rate as those of the others, but has a different offset.
     #[must_use]
     pub const fn now(&self) -> Time {
         self.now
     }
 
-    /// The time since 1970. All nodes have the same, unless the nemesis `clock` moves it.
+    /// The wall-clock time since 1970. It is the same on all nodes, unless the nemesis `clock` changes it.
     #[must_use]
     pub const fn time_of_day(&self) -> Duration {
         self.time_of_day
@@ -83,13 +83,13 @@ impl<P: Protocol> Io<'_, P> {
         self.out.reply(request.client, Response::Answered { number: request.number, answer });
     }
 
-    /// Lets the client ask `leader` instead, or any other node. The request must have no effect.
+    /// Redirects the client to `leader`, or to any other node. The request must have no effect.
     pub fn refuse(&mut self, request: &Request, leader: Option<NodeId>) {
         let refusal = Refusal::Redirect { leader };
         self.out.reply(request.client, Response::Refused { number: request.number, refusal });
     }
 
-    /// Makes `timer` run out after this time. An armed one is moved.
+    /// Makes `timer` expire after this time. If it is already armed, it is reset.
     pub fn arm(&mut self, timer: P::Timer, after: Duration) {
         self.out.arm(timer, after);
     }
@@ -99,28 +99,28 @@ impl<P: Protocol> Io<'_, P> {
         self.out.disarm(timer);
     }
 
-    /// Stores `record` before anything that follows.
+    /// Makes `record` durable before any later effect happens.
     pub fn persist(&mut self, record: P::Record) {
         self.out.persist(record);
     }
 
-    /// Replaces everything that is stored by `records`, before anything that follows.
+    /// Atomically replaces all stored records with `records`, before any later effect happens.
     pub fn replace_records(&mut self, records: Vec<P::Record>) {
         self.out.compact(records);
     }
 
-    /// Says that this node leads now. Faults are aimed at leaders.
+    /// Reports that this node is now the leader. Faults target leaders.
     pub fn lead(&mut self) {
         self.out.observe(Event::BecamePrimary);
     }
 
-    /// Says that this node no longer leads.
+    /// Reports that this node is no longer the leader.
     pub fn follow(&mut self) {
         self.out.observe(Event::LostPrimary);
     }
 
-    /// Says that `subject` has this value for ever, such as `entry 7` or `the leader of term 3`. The run is invalid if any node says
-    /// another value, whether or not a client notices. Values are compared by their `Debug` text.
+    /// Reports the final value of `subject`, such as `entry 7` or `the leader of term 3`. The run is invalid if any node reports another
+    /// value, whether or not a client notices. Values are compared by their `Debug` output.
     pub fn decide(&mut self, subject: impl Display, value: impl Debug) {
         self.out.observe(Event::Decided { subject: subject.to_string(), value: format!("{value:?}") });
     }

@@ -1,8 +1,8 @@
-//! Puts a protocol of your own on trial, from an ordinary test.
+//! Tests your own replication protocol from an ordinary Rust test.
 //!
-//! A [`Protocol`] is a node that opens no socket and reads no clock: it handles messages, requests of clients and time-outs, and says through
-//! [`Io`] what is to be sent and stored. [`Trial::check`] runs clusters of it in simulations with faults, judges what clients saw, and panics
-//! with the story of the smallest run that fails. [`run`] makes a program of it that has every command of `tribunal`, with real processes.
+//! A [`Protocol`] is a sans-IO node: it opens no socket and reads no clock. It handles messages, client requests and timeouts, and sends
+//! and stores through [`Io`]. [`Trial::check`] runs simulated clusters of it under faults, checks what clients saw, and panics with a
+//! report of the smallest failing run. [`run`] turns it into a program that has every command of `tribunal`, with real processes.
 //!
 //! `docs/tutorial/your-protocol.md` explains a whole protocol with its test.
 

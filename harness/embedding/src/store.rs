@@ -6,10 +6,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::protocol::Request;
 
-/// So many clients are remembered. A run has fewer.
+/// The number of clients that are remembered. A run has fewer.
 const CLIENTS_MAX: usize = 100_000;
 
-/// A key-value store that knows which requests it has carried out. Nodes that apply the same requests in the same order are equal.
+/// A key-value store that deduplicates requests. Nodes that apply the same requests in the same order have equal stores.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Store(Machine<KeyValue>);
 
@@ -20,7 +20,7 @@ impl Default for Store {
 }
 
 impl Store {
-    /// Carries `request` out, unless that was done before. Returns the answer, or nothing if the client no longer waits for it.
+    /// Executes `request`, unless it is a duplicate. Returns the answer, or `None` if the client no longer waits for it.
     pub fn apply(&mut self, request: &Request) -> Option<Answer> {
         match self.0.apply(request.client, request.number, &request.op) {
             Applied::Now(answer) | Applied::Before(answer) => Some(answer),
@@ -28,7 +28,7 @@ impl Store {
         }
     }
 
-    /// The same values without the memory of requests: what a snapshot that forgets them would hold.
+    /// The same values without the deduplication table: what a snapshot that omits it would hold.
     #[must_use]
     pub fn without_clients(&self) -> Self {
         Self(self.0.without_clients())

@@ -1,4 +1,4 @@
-//! Describes a protocol of the user's own like the systems of this project.
+//! Describes a user's protocol in the same way as a built-in system.
 
 use std::io;
 use std::marker::PhantomData;

@@ -25,7 +25,7 @@ use crate::system;
 /// The name of the threads that run simulations.
 const WORKER: &str = "tribunal";
 
-/// What is run. Each run draws its own faults, load, network and time-outs from its seed.
+/// What is run. Each run draws its own faults, load, network and timeouts from its seed.
 #[derive(Debug, Clone)]
 pub struct Trial {
     /// What clients do: `register`, `append`, `set`, `queue`, `counter`, `lock`, `kv` or `txn`.
@@ -121,7 +121,7 @@ impl Trial {
     }
 }
 
-/// What became of all runs.
+/// The outcomes of all runs.
 #[derive(Default)]
 struct Series {
     tally: Tally,
@@ -131,7 +131,7 @@ struct Series {
     undecided: BTreeMap<u64, String>,
 }
 
-/// Runs the cases of `runs` seeds on all processors. Ends when one has failed.
+/// Runs the cases of `runs` seeds on all CPUs. Ends when one has failed.
 fn run(template: &CaseTemplate, first: u64, runs: u64) -> Series {
     let next = AtomicU64::new(0);
     let has_failed = AtomicBool::new(false);
@@ -176,7 +176,8 @@ fn worker<'scope, T: Send + 'scope>(
     thread.spawn_scoped(scope, work).expect("the machine has room for a thread")
 }
 
-/// A node that panics counts as one that has ended, which its run tells. Thousands of them would fill the screen. Every other panic is shown.
+/// A panic in a node counts as an exit, which its run reports. Thousands of them would flood the screen, so they are silenced. Every other
+/// panic is shown.
 fn quiet() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {

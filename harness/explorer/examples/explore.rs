@@ -44,10 +44,10 @@ struct Options {
     /// Can the last node end the work of a healthy primary if that node hears nothing for a while?
     #[arg(long)]
     deaf: bool,
-    /// A known bug to inject
+    /// A flaw to inject
     #[arg(long)]
     flaw: Option<String>,
-    /// Search for each known bug of the system, and print a table
+    /// Search for each flaw of the system, and print a table
     #[arg(long)]
     flaws: bool,
 }

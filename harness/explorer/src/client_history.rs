@@ -24,7 +24,7 @@ pub(crate) struct ClientHistory {
 }
 
 impl ClientHistory {
-    /// The story of `edges`, which are in the order of time.
+    /// The history of `edges`, which are in chronological order.
     pub(crate) fn new(mut edges: Vec<Edge>) -> Self {
         let mut builder = Builder::new(Clock::Ranks);
         let moments = edges.chunk_by_mut(|one, next| one.end.is_some() == next.end.is_some());

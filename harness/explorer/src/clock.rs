@@ -1,5 +1,5 @@
-//! Time in a search. Every node has its own clock, which advances only when one of its timers runs out. So the clocks of two nodes may go
-//! at any speed, and a timer may run out at any moment.
+//! Time in a search. Every node has its own clock, which advances only when one of its timers expires. So the clocks of two nodes may go at
+//! any speed, and a timer may expire at any moment.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -36,12 +36,12 @@ impl<T: Copy + Ord> Clock<T> {
         self.now = self.now.max(now);
     }
 
-    /// When the next timer runs out.
+    /// When the next timer expires.
     pub(crate) fn due(&self) -> Option<Time> {
         self.timers.values().copied().min()
     }
 
-    /// Whether it must advance before the next timer runs out.
+    /// Whether it must advance before the next timer expires.
     pub(crate) fn must_wait(&self) -> bool {
         self.due().is_some_and(|due| SHORTEST <= due - self.now)
     }

@@ -1,4 +1,4 @@
-//! Searches for a known bug: first the small ones, then larger ones.
+//! Iterative deepening: searches for a flaw within small bounds first, then within larger ones.
 
 use systems::flaw::UnknownFlaw;
 
@@ -8,7 +8,7 @@ use crate::initial_state::StartingPoint;
 use crate::plan::{Plan, SearchGoal};
 use crate::search::{End, Found};
 
-/// The searches for a bug, in this order. Each looks at other faults.
+/// The searches for a flaw, in this order. Each looks at other faults.
 const STAGES: [Stage; 10] = [
     Stage { operations: 1, past: StartingPoint::Started, timeouts: 1, crashes: 0, resends: 0, copies: 0 },
     Stage { operations: 2, past: StartingPoint::Started, timeouts: 0, crashes: 0, resends: 0, copies: 1 },
@@ -33,11 +33,11 @@ struct Stage {
     copies: u32,
 }
 
-/// Searches the system `S` with the bug `flaw` until it is found. Each search examines at most `states` states. The result is that of the
-/// last search, with the number of states in all of them.
+/// Searches the system `S` with `flaw` until it is found. Each search examines at most `states` states. The result is that of the last
+/// search, with the number of states in all of them.
 ///
 /// # Errors
-/// If the system has no such bug.
+/// If the system has no such flaw.
 pub fn detect<S: Explored>(flaw: &str, states: usize) -> Result<Option<Found>, UnknownFlaw> {
     let flaw = Some(flaw);
     let mut examined = 0;

@@ -28,7 +28,7 @@ pub trait Explored: Replica + 'static {
     type Oracle: Oracle<Self> + Clone;
     type Flaw: FromStr<Err = UnknownFlaw> + Display;
 
-    /// Its known bugs.
+    /// Its flaws.
     const FLAWS: &'static [Self::Flaw];
 
     /// Makes an oracle that has seen nothing.
@@ -47,7 +47,7 @@ pub trait Explored: Replica + 'static {
     /// How a protocol script describes [`Explored::config`], after `cluster`: the word for the number of nodes, and the other settings.
     const SETTINGS: (&'static str, &'static str);
 
-    /// The configuration with the shortest waiting times, counted in timers that run out. So a few of them are enough for everything that
+    /// The configuration with the shortest waiting times, counted in timers that expire. So a few of them are enough for everything that
     /// can happen.
     fn config(replicas: Vec<NodeId>, flaw: Option<Self::Flaw>) -> Self::Config;
 

@@ -18,7 +18,7 @@ const LIFE: u64 = 1000;
 #[derive(Debug, Clone)]
 pub(crate) struct Host<S: Explored> {
     pub(crate) node: NodeId,
-    /// Its place among the nodes.
+    /// Its index among the nodes.
     place: u64,
     /// Number of times that it was started.
     pub(crate) lives: u32,
@@ -110,7 +110,7 @@ impl<S: Explored> Host<S> {
         out.drain().collect()
     }
 
-    /// Carries out `effects`, and adds to `reaction` what they do to others.
+    /// Executes `effects`, and adds to `reaction` what they do to others.
     pub(crate) fn perform(&mut self, effects: Vec<Effect<S>>, mut reaction: Reaction<S>) -> Reaction<S> {
         let node = self.node;
         let incarnation = self.incarnation();
@@ -155,7 +155,7 @@ const fn is_durable<R: Replica>(effect: &Effect<R>) -> bool {
     matches!(effect, Effect::Persist(_) | Effect::Compact(_))
 }
 
-/// Whether something is left of `effect` when its node has died.
+/// Whether `effect` has a lasting result even if its node dies afterwards.
 const fn leaves_a_trace<R: Replica>(effect: &Effect<R>) -> bool {
     is_durable(effect) || matches!(effect, Effect::Send { .. } | Effect::Reply { .. })
 }

@@ -71,7 +71,7 @@ impl<S: Explored> InitialState<S> {
 
     fn replace_primary(&mut self) {
         let (silence, rest) = S::SUCCESSION;
-        // With a known bug, there may be none.
+        // With a flaw, there may be none.
         let primary = self.hosts.iter().find(|host| host.leads()).or(self.hosts.last());
         let primary = primary.expect("a cluster has a node").node;
         let others = self.hosts.iter().map(|host| host.node).filter(|node| *node != primary);

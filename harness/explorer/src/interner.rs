@@ -1,4 +1,4 @@
-//! Different values, numbered in the order in which they were found.
+//! Interns values: each distinct one gets a number, in the order in which they were found.
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;

@@ -70,7 +70,7 @@ impl<S: Explored> Judge<S> {
         next
     }
 
-    /// The same for sights that have no number.
+    /// The same for observations that have no number.
     pub(crate) fn show(&mut self, oracle: OracleId, observations: &[Observation<S>]) -> OracleId {
         let mut oracle = self.oracles.get(oracle.0).clone();
         for observation in observations {
@@ -86,7 +86,7 @@ impl<S: Explored> Judge<S> {
         OracleId(self.oracles.enter(fingerprint(Time::ZERO, &oracle), oracle))
     }
 
-    /// The story after `edge`, which belongs to `step`.
+    /// The history after `edge`, which belongs to `step`.
     pub(crate) fn tell(&mut self, story: HistoryId, step: StepId, edge: &Edge) -> HistoryId {
         if let Some(&known) = self.told.get(&(story, step)) {
             return known;
@@ -97,7 +97,7 @@ impl<S: Explored> Judge<S> {
         next
     }
 
-    /// The number of the story of `edges`.
+    /// The number of the history of `edges`.
     pub(crate) fn intern_history(&mut self, edges: Vec<Edge>) -> HistoryId {
         let story = ClientHistory::new(edges);
         self.answered = self.answered.max(story.answered());

@@ -1,4 +1,4 @@
-//! Searches every interleaving of a small cluster: all orders in which messages arrive, timers run out, and nodes die and come back.
+//! Searches every interleaving of a small cluster: all orders in which messages arrive, timers expire, and nodes die and come back.
 //!
 //! Random runs find bugs, but cannot show that there is none. For a few nodes and operations, this crate can, up to the [`Bounds`].
 

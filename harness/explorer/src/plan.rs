@@ -26,8 +26,7 @@ const CLIENT_TIMEOUTS: ClientTimeouts = ClientTimeouts {
 pub enum SearchGoal {
     /// Can the nodes break a rule of their protocol, or clients see a wrong answer?
     Safety,
-    /// Can the last node end the work of a primary that all others hear, if no message reaches that node for a while? Only its timers run
-    /// out.
+    /// Can the last node disrupt a primary that all others hear, if no message reaches that node for a while? Only its timers expire.
     DeafNode,
 }
 
@@ -38,7 +37,7 @@ pub struct Plan<'a> {
     pub nodes: usize,
     /// Number of operations. Each has a client of its own: appends, and a read if there are several.
     pub operations: u64,
-    /// The name of the known bug to inject.
+    /// The name of the flaw to inject.
     pub flaw: Option<&'a str>,
     pub past: StartingPoint,
     /// A kind of message, such as `start-view`. One of those that the first primary's succession caused arrives once more, at any time.
@@ -51,7 +50,7 @@ impl Plan<'_> {
     /// Searches all states of the system `S` within the bounds.
     ///
     /// # Errors
-    /// If the system has no such bug.
+    /// If the system has no such flaw.
     pub fn search<S: Explored>(&self) -> Result<Found, UnknownFlaw> {
         let replicas: Vec<NodeId> = (1..=self.nodes).map(NodeId::replica).collect();
         let config = S::config(replicas.clone(), self.flaw.map(str::parse).transpose()?);

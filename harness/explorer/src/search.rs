@@ -67,7 +67,7 @@ pub enum End {
     },
 }
 
-/// A search that goes on.
+/// A search that is in progress.
 #[derive(Debug)]
 pub(crate) struct Search<S: Explored> {
     bounds: Bounds,

@@ -52,7 +52,7 @@ impl PacketId {
     }
 }
 
-/// The number of a list of sights.
+/// The number of a list of observations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct SeenId(u32);
 
@@ -96,7 +96,7 @@ pub(crate) struct StateTable<S: Explored> {
 }
 
 impl<S: Explored> StateTable<S> {
-    /// The atlas of a cluster whose nodes and clients are at `places`.
+    /// The table for a cluster whose nodes and clients are at `places`.
     pub(crate) fn new(config: S::Config, places: Vec<Endpoint>) -> Self {
         Self {
             config,

@@ -1,4 +1,4 @@
-//! What a node or client can be told.
+//! The inputs of a node or client.
 
 /// `P` is a packet, or its number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -15,7 +15,7 @@ pub(crate) enum Stimulus<P> {
 }
 
 impl<P> Stimulus<P> {
-    /// The same cause, with its packet in another form.
+    /// The same stimulus, with its packet in another form.
     pub(crate) fn map<Q>(self, form: impl FnOnce(P) -> Q) -> Stimulus<Q> {
         match self {
             Self::Packet(packet) => Stimulus::Packet(form(packet)),

@@ -1,9 +1,10 @@
-//! Clients that are programs: each answers questions on its standard input, one JSON line each, with one JSON line on its standard output.
+//! Clients that are programs: each reads requests from its standard input, one JSON line each, and answers with one JSON line on its
+//! standard output.
 //!
-//! A question has `id`, `process`, `node`, `ip`, `object`, `f`, `key`, `value`, and `"alone": true` when the node must answer from its own
+//! A request has `id`, `process`, `node`, `ip`, `object`, `f`, `key`, `value`, and `"alone": true` when the node must answer from its own
 //! copy. An answer is `{"ok": value}`, `{"fail": "why"}` if the operation surely did not happen, or `{"info": "why"}` if that is unknown. A
-//! program that dies, exceeds the time-out or answers anything else counts as `info`, so a client needs no error handling to be correct.
-//! A program that has said anything else is ended, because its next answer could belong to another question.
+//! program that dies, exceeds the timeout or answers anything else counts as `info`, so a client needs no error handling to be correct. A
+//! program that has printed anything else is killed, because its next answer could belong to another request.
 //!
 //! Programs are reused, because starting one may take a second: `pool` holds them, `program` talks to one.
 #![expect(clippy::disallowed_methods, reason = "clients are real processes, with time-outs")]
@@ -43,13 +44,13 @@ pub const REFUSED: &str = "connection-refused";
 /// The directory beside the manifest in which each client program has its log.
 pub(crate) const CLIENT_LOGS: &str = "clients";
 
-/// Longest time until a program has read a question, its start included.
+/// Longest time until a program has read a request, its start included.
 const READ_TIMEOUT: Duration = Duration::from_secs(31);
 
 /// How long a client waits after all nodes have refused a connection.
 const ALL_DOWN_PAUSE: Duration = Duration::from_millis(50);
 
-/// Shortest time until a client reports that its program made a mistake.
+/// Shortest time until a client reports that its program has a bug.
 const MISTAKE_TIME_MIN: Duration = Duration::from_millis(100);
 
 /// Opens clients that are programs.
@@ -68,7 +69,7 @@ struct ExternalClient {
     asked: u64,
     /// Nodes that refused a connection since the last answer.
     refusals: usize,
-    /// The node that answered the last question.
+    /// The node that answered the last request.
     answered_by: Option<NodeId>,
 }
 
@@ -105,7 +106,7 @@ impl ExternalClients {
         called.map(|(node, _)| *node)
     }
 
-    /// The next node, in a circle.
+    /// The next node, wrapping around.
     fn after(&self, node: NodeId) -> NodeId {
         *self.nodes.iter().cycle().skip_while(|name| **name != node).nth(1).expect("there is a node")
     }
@@ -178,7 +179,7 @@ impl ExternalClient {
         }
     }
 
-    /// Asks a program. It is ended if it says anything but an answer.
+    /// Sends a request to a program. It is killed if it prints anything but an answer.
     async fn attempt(&mut self, invocation: &Invocation) -> Result<Outcome, String> {
         let mut program = self.ready_program()?;
         let is_read = timeout(READ_TIMEOUT, program.ask(self.question(invocation).as_bytes())).await;
@@ -209,7 +210,7 @@ impl ExternalClient {
     /// One line of a program's standard input.
     fn question(&self, Invocation { process, f, key, value }: &Invocation) -> String {
         let ClientsConfig { object, isolation, .. } = self.all.config;
-        // An operation of a user's own workload is called what the workload calls it.
+        // An operation of a custom workload is called what the workload calls it.
         let (f, key) = if object == Object::Own { (&*key.0, "") } else { (f.name(), &*key.0) };
         let ip = self.all.pool.addresses.0[&self.node].ip();
         let mut request = json!({
@@ -225,7 +226,7 @@ impl ExternalClient {
         format!("{request}\n")
     }
 
-    /// The program of this client, or another one if it has none, or has said more than its answers.
+    /// The program of this client, or another one if it has none, or has printed more than its answers.
     fn ready_program(&mut self) -> Result<Program, String> {
         let own = self.program.take().filter(|program| !program.has_extra_output());
         let program = own.map_or_else(|| self.all.pool.take(self.node), Ok);
@@ -245,7 +246,7 @@ impl ExternalClient {
         Duration::from_millis(waits.filter_map(|wait| wait[1].as_u64()).sum())
     }
 
-    /// The next line of `program`, or none after the time-out. Time in which the program was stopped does not count.
+    /// The next line of `program`, or none after the timeout. Time in which the program was stopped does not count.
     async fn await_answer(&self, program: &mut Program, waits: Duration) -> Option<Result<Vec<u8>, String>> {
         let pool = &self.all.pool;
         loop {

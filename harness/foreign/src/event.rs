@@ -1,4 +1,4 @@
-//! The event log of a foreign node, written by the process that runs it ([`crate::node`]).
+//! The event log of an external node, written by the process that runs it ([`crate::node`]).
 #![expect(
     clippy::disallowed_methods,
     reason = "events of real processes have the time of the machine's clocks"
@@ -23,7 +23,7 @@ use crate::report::{Report, VALUE_CHARS_MAX};
 /// The most reports of one incarnation.
 const REPORTS_MAX: usize = 200_000;
 
-/// The events of a foreign node.
+/// The events of an external node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Event {
@@ -47,7 +47,7 @@ pub enum Event {
     Warning(String),
     /// It logged a line that matches an alarm pattern of its manifest.
     Alarm(String),
-    /// It logged another line. Of many at once only the first are here.
+    /// It logged another line. Of a burst of lines only the first are kept.
     Said(String),
     /// What the version command of its manifest printed.
     Version(String),

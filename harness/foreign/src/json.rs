@@ -56,7 +56,7 @@ pub fn parse(text: &[u8]) -> serde_json::Result<Value> {
     serde_json::from_slice(&rewritten)
 }
 
-/// The position behind the string that begins at `start`.
+/// The position after the string that begins at `start`.
 pub(crate) fn end_of_string(text: &[u8], start: usize) -> usize {
     let mut position = start + 1;
     while let Some(byte) = text.get(position) {
@@ -69,7 +69,7 @@ pub(crate) fn end_of_string(text: &[u8], start: usize) -> usize {
     text.len()
 }
 
-/// The position behind the number that begins at `start`.
+/// The position after the number that begins at `start`.
 pub(crate) fn end_of_number(text: &[u8], start: usize) -> usize {
     let is_part = |byte: &&u8| byte.is_ascii_digit() || b"+-.eE".contains(byte);
     start + text[start..].iter().take_while(is_part).count()

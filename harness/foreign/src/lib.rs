@@ -1,16 +1,16 @@
-//! Systems that are not part of this program: any server that a shell command starts, and any program that can be its client.
+//! External systems: any server that a shell command starts, and any program that can be its client.
 //!
 //! A [`Manifest`] of about ten lines contains the commands that start a node and a client. A [`Package`] is a manifest with the files that
-//! it names, so that a run can be repeated from its folder. [`ExternalSystem`] makes a [`contract::System`] of them.
+//! it names, so that a run can be repeated from its directory. [`ExternalSystem`] makes a [`contract::System`] of them.
 //!
 //! [`node`] runs on each node. It starts the server and writes an event log about it: whether it is ready, whether it is the primary, and
-//! which of its log lines are alarms. So the nemesis reads from a file which node is primary, as with our own systems, even while the
+//! which of its log lines are alarms. So the nemesis reads from a file which node is primary, as with the built-in systems, even while the
 //! network is cut.
 //!
 //! The event log also has the values that the manifest names ([`report`]) and the program's own assertions ([`antithesis`]). They are judged
 //! after the run.
 //!
-//! Clients are programs that answer questions in JSON, one line each ([`client`]). Programs written for Maelstrom need none ([`maelstrom`]).
+//! Clients are programs that answer requests in JSON, one line each ([`client`]). Programs written for Maelstrom need none ([`maelstrom`]).
 
 pub mod antithesis;
 pub mod client;

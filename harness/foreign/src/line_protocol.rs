@@ -1,5 +1,5 @@
-//! Programs that users write beside a workload: one draws operations, question by question, another judges a whole history.
-//! What they write to standard error reaches the user.
+//! Programs that users write beside a workload: one draws operations, one for each request, another judges a whole history. What they write
+//! to standard error reaches the user.
 #![expect(clippy::disallowed_methods, reason = "they are real processes, with limits in time")]
 
 use std::collections::VecDeque;
@@ -24,7 +24,7 @@ const ANSWER_TIME_MAX: Duration = Duration::from_secs(10);
 /// How long it may take for its start and its first answer.
 const FIRST_ANSWER_TIME_MAX: Duration = Duration::from_secs(30);
 
-/// A program that has left this many bytes of questions unread gets no further ones.
+/// A program that has left this many bytes of requests unread gets no further ones.
 const UNSENT_BYTES_MAX: usize = 64 << 20;
 
 /// Time between two attempts to write to a full pipe.
@@ -45,10 +45,10 @@ pub struct LineProtocol {
     child: Child,
     /// `None` once it is clear that the program does not read them. It may still print answers.
     questions: Option<ChildStdin>,
-    /// The questions for which the pipe had no room.
+    /// The requests for which the pipe had no room.
     unsent: VecDeque<u8>,
     answers: ChildStdout,
-    /// What it has said beyond its last answer.
+    /// What it has printed after its last answer.
     said: Vec<u8>,
     has_answered: bool,
 }
@@ -77,7 +77,7 @@ impl LineProtocol {
     /// The answer to `request`, one line.
     ///
     /// # Errors
-    /// A sentence, when the program has ended, or says nothing.
+    /// A message, when the program has exited, or prints nothing.
     pub fn ask(&mut self, request: &Value) -> Result<String, String> {
         self.ask_while(request, &|| true)
     }
@@ -151,7 +151,7 @@ impl Drop for LineProtocol {
 /// What `command` prints when it gets `input`.
 ///
 /// # Errors
-/// A sentence, when it fails, takes too long, or prints too much.
+/// A message, when it fails, takes too long, or prints too much.
 pub fn stdout_of(command: &str, folder: &Path, input: &[u8]) -> Result<String, String> {
     stdout_of_while(command, folder, input, &|| true)
 }
@@ -167,7 +167,7 @@ pub fn stdout_of_while(
     should_continue: &dyn Fn() -> bool,
 ) -> Result<String, String> {
     let failed = |error: io::Error| format!("`{command}` cannot be run: {error}");
-    // Files, because two pipes could wait for each other.
+    // Files, because two pipes could deadlock.
     let mut given = file().map_err(failed)?;
     given.write_all(input).and_then(|()| given.rewind()).map_err(failed)?;
     let mut printed = file().map_err(failed)?;
@@ -238,7 +238,7 @@ mod tests {
 
     #[test]
     fn a_program_that_does_not_read_its_questions_blocks_nobody() {
-        // The questions are far more than a pipe holds.
+        // The requests are far more than a pipe holds.
         let request = json!("x".repeat(10_000));
         for command in ["yes 7", "exec <&-; yes 7"] {
             let mut program = LineProtocol::start(command, Path::new("/")).expect("there is a shell");

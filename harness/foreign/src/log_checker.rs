@@ -38,7 +38,7 @@ pub(crate) struct ExternalLogChecker {
     /// The number of the last report of each source. Lines are read again after a kill and at the end of a run.
     last_numbers: BTreeMap<(NodeId, Incarnation, Source), u64>,
     faults: Vec<FaultRecord>,
-    /// One for each invariant, after the examination.
+    /// One for each invariant, after the check.
     findings: Vec<Finding>,
     assertions: Assertions,
     warnings: BTreeSet<String>,

@@ -33,7 +33,7 @@ pub const FORMAT: u32 = 1;
 /// The largest cluster.
 pub const NODES_MAX: usize = 50;
 
-/// The longest time that a client may take for an operation. The harness gives a client up a little later.
+/// The longest time that a client may take for an operation. The harness gives up on a client a little later.
 const TIMEOUT_MAX: Duration = Duration::from_mins(1);
 
 /// The longest time in which a system may start, recover or notice a failure.
@@ -62,13 +62,13 @@ pub struct Manifest {
     pub protocol: Option<Protocol>,
     /// Shell command that runs one node.
     pub run: String,
-    /// Files by name, written to the node's data folder before its first start.
+    /// Files by name, written to the node's data directory before its first start.
     #[serde(default)]
     pub files: BTreeMap<String, String>,
     /// Text that is repeated for every node.
     #[serde(default)]
     pub lists: BTreeMap<String, String>,
-    /// Further files and folders that the server or the client needs.
+    /// Further files and directories that the server or the client needs.
     #[serde(default)]
     pub include: Vec<PathBuf>,
     /// Environment variables of the node.
@@ -76,10 +76,10 @@ pub struct Manifest {
     pub env: BTreeMap<String, String>,
     /// User that runs the node, if tribunal was started by root.
     pub user: Option<String>,
-    /// Folders of the machine that are replaced by a private one on each node.
+    /// Directories of the machine that are replaced by a private one on each node.
     #[serde(default)]
     pub private: Vec<PathBuf>,
-    /// Folders of the machine that nodes can read although they lie in a place that each node has for itself, such as `/tmp`.
+    /// Directories of the machine that nodes can read although they are below a directory that is private to each node, such as `/tmp`.
     #[serde(default)]
     pub readable: Vec<PathBuf>,
     /// Shell command that the first node runs until it succeeds once, to set the cluster up.
@@ -170,7 +170,7 @@ pub struct Time(pub Duration);
 pub struct ManifestError {
     /// The file, as the user named it.
     pub file: String,
-    /// The line, counted from 1, if the mistake is in a line.
+    /// The line, counted from 1, if the error is in a line.
     pub line: Option<usize>,
     pub message: String,
 }
@@ -493,7 +493,7 @@ mod tests {
 
     #[test]
     fn every_key_is_known_and_described_to_editors() {
-        // The parser lists the fields, each in backticks, behind the unknown one.
+        // The parser lists the fields, each in backticks, after the unknown one.
         let error = toml::from_str::<Manifest>("unknown = 1").expect_err("it is refused");
         let fields: BTreeSet<&str> = error.message().split('`').skip(3).step_by(2).collect();
         assert_eq!(fields, keys().iter().map(String::as_str).collect());

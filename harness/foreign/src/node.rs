@@ -1,4 +1,4 @@
-//! Runs one node of a foreign system: starts its server and writes an event log about it.
+//! Runs one node of an external system: starts its server and writes an event log about it.
 //!
 //! This process belongs to the node: it is paused and killed with the server, and has the server's network. A server that moves into the
 //! background still belongs to the node, which ends with its last process.
@@ -60,7 +60,8 @@ const VERSION: &str = "version.log";
 /// The exit code of a node whose program has broken its protocol: `EX_PROTOCOL` of `sysexits.h`.
 const PROTOCOL_ERROR: u8 = 76;
 
-/// Runs `node` until its last process ends. Returns the exit code of its command. The parent of its data folder is its home, with its logs.
+/// Runs `node` until its last process ends. Returns the exit code of its command. The parent of its data directory is its home, with its
+/// logs.
 ///
 /// # Errors
 /// When the manifest or a file cannot be read, or the command cannot be started.
@@ -91,7 +92,7 @@ pub fn run(manifest: &Path, node: NodeId, place: &NodeConfig) -> io::Result<u8> 
     catch_up(manifest, node, &events)?;
     let mut log = EventLog::open(&events, node)?;
     let output = Output::open(manifest, home, &records, &log)?;
-    // Only the server gets the file, because another program with the same SDK could empty it.
+    // Only the server gets the file, because another program with the same SDK could truncate it.
     if !manifest.env.contains_key(antithesis::OUTPUT_VARIABLE) {
         server.env(antithesis::OUTPUT_VARIABLE, Assertions::path(&named, log.incarnation()));
     }
@@ -129,13 +130,13 @@ pub fn run(manifest: &Path, node: NodeId, place: &NodeConfig) -> io::Result<u8> 
     watch.until_end(server)
 }
 
-/// A name for the node's home that commands can use without quotes, even if the store is in a folder with a space.
+/// A name for the node's home that commands can use without quotes, even if the store is in a directory with a space.
 fn without_quotes(home: &Path) -> io::Result<PathBuf> {
     let is_plain = |char: char| char.is_alphanumeric() || "/._-+,:@%=".contains(char);
     if home.to_str().is_some_and(|path| path.chars().all(is_plain)) {
         return Ok(home.to_owned());
     }
-    // The node has this folder for itself. The link is still there when it starts again.
+    // The node has this directory for itself. The link is still there when it starts again.
     let link = PathBuf::from("/run/tribunal-node");
     if !link.is_symlink() {
         symlink(home, &link)?;
@@ -143,7 +144,7 @@ fn without_quotes(home: &Path) -> io::Result<PathBuf> {
     Ok(link)
 }
 
-/// A shell that runs `text` in the node's data folder.
+/// A shell that runs `text` in the node's data directory.
 fn command(text: &str, manifest: &Manifest, template: &Template, data: &Path) -> Command {
     let mut command = Command::new("sh");
     command.arg("-c").arg(template.fill(text)).current_dir(data).stdin(Stdio::null()).env("HOME", data);
@@ -160,8 +161,8 @@ fn find_user(name: &str) -> io::Result<Option<User>> {
     User::from_name(name)?.ok_or_else(unknown).map(Some)
 }
 
-/// Writes the manifest's `files` to the data folder and links the other files there. Only before the first start, because servers rewrite
-/// their files.
+/// Writes the manifest's `files` to the data directory and links the other files there. Only before the first start, because servers
+/// rewrite their files.
 fn set_up(package: &Package, template: &Template, data: &Path) -> io::Result<()> {
     let folder = package.folder.as_deref().expect("a node's manifest is a file");
     for (name, text) in package.manifest.files.iter().filter(|(name, _)| !data.join(name).exists()) {
@@ -189,7 +190,7 @@ fn change_owner(path: &Path, user: &User) -> io::Result<()> {
 
 /// What is monitored of a running server.
 struct Watch<'a> {
-    /// The folder of its logs, and of what it remembers.
+    /// The directory of its logs, and of what it remembers.
     records: &'a Path,
     /// Carries the messages of a program that speaks a protocol, and knows whether it is ready.
     #[cfg(feature = "maelstrom")]
@@ -204,7 +205,7 @@ struct Watch<'a> {
     /// Run once the node is ready.
     queries: Vec<Query<'a>>,
     output: Output<'a>,
-    /// Whether the node was asked to end (SIGTERM), like every process in it. This one waits for the others.
+    /// Whether the node got SIGTERM, like every process in it. This one waits for the others.
     is_stopping: Arc<AtomicBool>,
     log: EventLog,
 }
@@ -221,7 +222,7 @@ impl Watch<'_> {
                     relay.await_end_of_output();
                 }
                 if let Some(error) = relay.mistake() {
-                    // First the kill, so that the mistake is the last line of the log.
+                    // First the kill, so that the protocol violation is the last line of the log.
                     server.kill()?;
                     server.wait()?;
                     self.output.drain(&mut self.log)?;
@@ -250,7 +251,7 @@ impl Watch<'_> {
         }
     }
 
-    /// Whether the node ends, given that its command has ended. A shell that was asked to end leaves its server alone for a moment.
+    /// Whether the node ends, given that its command has ended. A shell that got SIGTERM leaves its server alone for a moment.
     fn has_ended(&self, status: ExitStatus) -> bool {
         let has_failed = !status.success() && !self.is_stopping.load(Ordering::Relaxed);
         has_failed || !leaves_daemons()
@@ -309,7 +310,7 @@ fn leaves_daemons() -> bool {
 
 fn is_adopted(pid: u32) -> bool {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
-    // The name stands in parentheses and may contain any character; state and parent follow it.
+    // The name is in parentheses and may contain any character; state and parent follow it.
     let mut fields = stat.rsplit(')').next().unwrap_or_default().split_whitespace();
     let state = fields.next();
     let parent = fields.next();

@@ -1,4 +1,4 @@
-//! Derives the state of a foreign cluster from the event logs of its nodes.
+//! Derives the state of an external cluster from the event logs of its nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,7 +29,7 @@ pub enum Durability {
     Volatile,
 }
 
-/// Reads the event logs of foreign nodes.
+/// Reads the event logs of external nodes.
 #[derive(Debug)]
 pub struct ExternalObserver {
     replicas: BTreeSet<NodeId>,
@@ -47,7 +47,7 @@ pub struct ExternalObserver {
 }
 
 impl ExternalObserver {
-    /// A witness of the nodes of `roster`.
+    /// An observer of the nodes of `roster`.
     #[must_use]
     pub fn new(roster: &Roster, leadership: Leadership, durability: Durability) -> Self {
         Self {

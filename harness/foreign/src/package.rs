@@ -24,7 +24,7 @@ pub struct Package {
     pub manifest: Manifest,
     /// The path of the manifest. `None` if it is part of this program.
     pub path: Option<PathBuf>,
-    /// Its folder.
+    /// Its directory.
     pub folder: Option<PathBuf>,
     text: String,
     files: BTreeMap<PathBuf, Content>,
@@ -37,7 +37,7 @@ enum Content {
     Program(&'static str),
 }
 
-/// A system that is part of this program: its manifest, and its other files by name.
+/// A shipped system: its manifest, and its other files by name.
 #[derive(Debug, Clone, Copy)]
 pub struct Shipped {
     pub name: &'static str,
@@ -108,7 +108,7 @@ impl Package {
         format!("{:016x}", hasher.finish())
     }
 
-    /// Every file outside the folder that the commands name, with its size and the time of its last change.
+    /// Every file outside the directory that the commands name, with its size and the time of its last change.
     fn programs(&self) -> impl Iterator<Item = (PathBuf, u64, Option<SystemTime>)> {
         let folder = self.folder.clone().unwrap_or_default();
         let places: Vec<PathBuf> = [folder].into_iter().chain(program_folders()).collect();
@@ -141,7 +141,7 @@ impl Package {
     }
 }
 
-/// The path of the file `name` in `folder`. Makes the folders on the way to it.
+/// The path of the file `name` in `folder`. Creates its parent directories.
 pub(crate) fn create_parent(folder: &Path, name: impl AsRef<Path>) -> io::Result<PathBuf> {
     let path = folder.join(name);
     path.parent().map_or(Ok(()), fs::create_dir_all)?;
@@ -160,7 +160,7 @@ fn copy_file(source: &Path, path: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Copies `files` from the folder `from` to the folder `to`.
+/// Copies `files` from the directory `from` to the directory `to`.
 ///
 /// # Errors
 /// When a file cannot be read or written.
@@ -187,7 +187,7 @@ pub fn needed_files<'a>(
     Ok(found)
 }
 
-/// `path` without `./`, if it stays inside its folder.
+/// `path` without `./`, if it stays inside its directory.
 fn inside(path: &Path) -> Option<PathBuf> {
     let parts = path.components().filter(|part| *part != Component::CurDir);
     let parts: Option<PathBuf> =
@@ -195,7 +195,7 @@ fn inside(path: &Path) -> Option<PathBuf> {
     parts.filter(|path| !path.as_os_str().is_empty())
 }
 
-/// Adds the file at `path` in `folder`, or all files of the folder there.
+/// Adds the file at `path` in `folder`, or all files of the directory there.
 fn add(folder: &Path, path: &Path, found: &mut Vec<PathBuf>) -> io::Result<()> {
     let relative = inside(path).ok_or_else(|| io::Error::other("it is not inside the manifest's folder"))?;
     if fs::metadata(folder.join(&relative))?.is_file() {

@@ -2,7 +2,7 @@
 
 use crate::package::Shipped;
 
-/// A shipped system: the name of its manifest, its folder if that has another name, and its other files.
+/// A shipped system: the name of its manifest, its directory if that has another name, and its other files.
 macro_rules! shipped {
     ($name:literal, $files:tt) => {
         shipped!($name in $name, $files)

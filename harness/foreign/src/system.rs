@@ -81,8 +81,8 @@ impl ExternalSystem {
         }
     }
 
-    /// A node's view of the machine's files: it can write to its data, its assertions and its private folders. Beside its data lie logs, which its servers
-    /// can only read.
+    /// A node's view of the machine's files: it can write to its data, its assertions and its private directories. Beside its data lie
+    /// logs, which its servers can only read.
     fn files(&self, place: &NodeConfig) -> io::Result<Files> {
         let home = place.data.parent().unwrap_or(&place.data);
         let folder = |path: PathBuf, access| Folder { path: path.clone(), source: path, access };
@@ -100,7 +100,7 @@ impl ExternalSystem {
         Ok(Files::Isolated(folders))
     }
 
-    /// Folder of the manifest. Each run has its own copy.
+    /// Directory of the manifest. Each run has its own copy.
     fn folder(&self) -> PathBuf {
         self.package.folder.clone().unwrap_or_default()
     }
@@ -232,7 +232,7 @@ impl System for ExternalSystem {
     fn node_program(&self, node: NodeId, place: &NodeConfig) -> io::Result<NodeProgram> {
         let manifest = self.package.path.clone().unwrap_or_default();
         let args = place.arguments(vec!["foreign".into(), "--manifest".into(), manifest.into()], node);
-        // The node may have a private folder in the place where this program lies.
+        // The node may have a private directory in the place where this program lies.
         Ok(NodeProgram { program: "/proc/self/exe".into(), args, files: self.files(place)? })
     }
 

@@ -63,7 +63,7 @@ impl<P: Copy + PartialEq + Display> Requests<P> {
         }
     }
 
-    /// A node restarted at `t` with the effects of unknown requests. Any request that was under way may be among them.
+    /// A node restarted at `t` with the effects of unknown requests. Any request that was in progress may be among them.
     pub(super) fn execute_unlogged(&mut self, t: u64) {
         self.unlogged.push(t);
     }

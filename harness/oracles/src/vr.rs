@@ -227,7 +227,7 @@ impl VrOracle {
         self.count_entries(node, view, Slot::ZERO);
     }
 
-    /// `node` starts `view` as its primary. The first view of a later epoch follows from the change of members and needs no reports.
+    /// `node` starts `view` as its primary. The first view of a later epoch follows from the membership change and needs no reports.
     fn start_view(&mut self, node: NodeId, view: View) {
         let is_elected = view == View::FIRST || view != View::first_of(view.epoch);
         if is_elected && let Some(epoch) = self.epochs.get(&view.epoch) {

@@ -1,4 +1,4 @@
-//! A fault as it was applied, and the words for it.
+//! A fault as it was applied, and its description.
 
 use nemesis::{Action, Effect, Impact};
 use replication::NodeId;

@@ -1,7 +1,7 @@
 //! The files of runs and campaigns (`docs/reference/files.md`): one type for each, with its reading and writing. This crate runs nothing.
 //!
-//! A [`store`] has a folder for each run. [`results`] is its judgement, and a [`aggregate::shard`] counts the runs of a campaign. The judge fills these
-//! types and the reports read them, in memory or from the files of any earlier version.
+//! A [`store`] has a directory for each run. [`results`] has its verdict, and an [`aggregate::shard`] counts the runs of a campaign. The
+//! judge fills these types and the reports read them, in memory or from the files of any earlier version.
 
 pub mod aggregate;
 mod compat;

@@ -1,4 +1,4 @@
-//! `results.json`: the judgement of a run, in a format that scripts rely on.
+//! `results.json`: the verdict and measurements of a run, in a format that scripts rely on.
 
 mod counts;
 pub mod cycle;
@@ -47,10 +47,10 @@ pub const FORMAT: u32 = 1;
 /// The name of the oracles among the checkers.
 pub const ORACLES: &str = "oracles";
 
-/// The name of the checker that judges the rules of a user's workload.
+/// The name of the checker that judges the rules of a custom workload.
 pub const RULES: &str = "rules";
 
-/// The judgement of a run. Fields that an earlier version did not write are empty.
+/// The verdict and measurements of a run. Fields that an earlier version did not write are empty.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Results {
@@ -61,7 +61,7 @@ pub struct Results {
     pub nemesis: Vec<String>,
     pub world: String,
     pub seed: u64,
-    /// The known bug that was injected.
+    /// The flaw that was injected.
     pub flaw: Option<String>,
     /// How the system answered reads, if that was chosen.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -88,7 +88,7 @@ pub struct Results {
     /// Operations that the system refused, but not because of their condition, and the most frequent reason.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub refused: Option<Refused>,
-    /// Operations that clients called each second and that were not refused, as long as the load went on.
+    /// Operations that clients called each second and that were not refused, as long as the load continued.
     pub called_per_s: f64,
     /// What queues delivered twice or out of order, whether they may or not.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -108,7 +108,7 @@ pub struct Results {
     pub stable_latencies: Option<StableLatencies>,
     /// The faults as they happened.
     pub faults: Vec<FaultRecord>,
-    /// The processes of nodes that ended by themselves.
+    /// The processes of nodes that exited on their own.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub exits: Vec<NodeExit>,
     /// Time from the end of each fault to the first success of an operation that was sent after it, in the order of `faults`.
@@ -168,7 +168,7 @@ pub struct NodeExit {
 }
 
 impl NodeExit {
-    /// The violation that it is.
+    /// It as an anomaly.
     #[must_use]
     pub fn anomaly(&self) -> Anomaly {
         let Self { node, at_ns, status } = self;
@@ -217,7 +217,7 @@ pub struct Durations {
 }
 
 impl Results {
-    /// The faults of the schedule that were injected; the others were skipped. The kill at the end of every run is none of them.
+    /// The faults of the schedule that were injected; the others were skipped. The kill at the end of every run is not among them.
     pub fn injected(&self) -> impl Iterator<Item = &FaultRecord> {
         self.applied_faults().filter(|fault| !fault.is_final())
     }

@@ -1,4 +1,4 @@
-//! The store: one folder for each run, and `latest` links. All files are readable without this program.
+//! The store: one directory for each run, and `latest` links. All files are readable without this program.
 
 pub mod dedup;
 pub mod file_list;
@@ -18,43 +18,43 @@ use replication::NodeId;
 
 use crate::store::files::point;
 
-/// In the folder of a run that was shrunk: a link to the run of the smallest case.
+/// In the directory of a run that was shrunk: a link to the run of the smallest case.
 pub const SHRUNK: &str = "shrunk";
 
-/// In the folder of that run: a link back.
+/// In the directory of that run: a link back.
 pub const ORIGINAL: &str = "original";
 
 /// The format of the time with which the name of a run begins.
 pub(crate) const NAME_TIME: &str = "%Y%m%dT%H%M%S%.3fZ";
 
-/// The folder of all runs.
+/// The directory of all runs.
 #[derive(Debug, Clone)]
 pub struct Store {
     root: PathBuf,
 }
 
-/// The folder of one run.
+/// The directory of one run.
 #[derive(Debug, Clone)]
 pub struct RunFolder {
     path: PathBuf,
 }
 
 impl Store {
-    /// The store at `root`. The folder is created with the first run.
+    /// The store at `root`. The directory is created with the first run.
     pub fn at(root: impl Into<PathBuf>) -> Self {
         Self { root: root.into() }
     }
 
-    /// Its folder.
+    /// Its directory.
     #[must_use]
     pub fn root(&self) -> &Path {
         &self.root
     }
 
-    /// Creates the folder of a run of this `kind` that started at `started`, and points `latest` to it.
+    /// Creates the directory of a run of this `kind` that started at `started`, and points `latest` to it.
     ///
     /// # Errors
-    /// When the folder cannot be created.
+    /// When the directory cannot be created.
     pub fn create(&self, kind: &str, seed: u64, started: Timestamp) -> io::Result<RunFolder> {
         let name = format!("{}-{seed}", started.strftime(NAME_TIME));
         self.add(&Path::new(kind).join(name), |path| fs_err::create_dir(path))
@@ -63,12 +63,12 @@ impl Store {
     /// Takes over a run of another store, and points `latest` to it.
     ///
     /// # Errors
-    /// When its folder cannot be moved.
+    /// When its directory cannot be moved.
     pub fn take(&self, run: &RunFolder) -> io::Result<RunFolder> {
         self.add(&run.name(), |path| fs_err::rename(&run.path, path))
     }
 
-    /// Lets `make` put a folder at the path of the run called `name`, and points `latest` to it.
+    /// Lets `make` put a directory at the path of the run called `name`, and points `latest` to it.
     fn add(&self, name: &Path, make: impl FnOnce(&Path) -> io::Result<()>) -> io::Result<RunFolder> {
         let path = self.root.join(name);
         fs_err::create_dir_all(path.parent().unwrap_or(&self.root))?;
@@ -79,7 +79,7 @@ impl Store {
         Ok(RunFolder { path })
     }
 
-    /// Finds a run by its folder, its name within the store, or `latest`.
+    /// Finds a run by its directory, its name within the store, or `latest`.
     #[must_use]
     pub fn find(&self, name: &str) -> Option<RunFolder> {
         [PathBuf::from(name), self.root.join(name)]
@@ -90,12 +90,12 @@ impl Store {
 }
 
 impl RunFolder {
-    /// The run in the existing folder `path`.
+    /// The run in the existing directory `path`.
     pub fn open(path: impl Into<PathBuf>) -> Self {
         Self { path: path.into() }
     }
 
-    /// The path of the folder.
+    /// The path of the directory.
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.path
@@ -129,13 +129,13 @@ impl RunFolder {
         self.path.join("test.toml")
     }
 
-    /// `system/`: the manifest and programs of a system that is not part of this program.
+    /// `system/`: the manifest and programs of an external system.
     #[must_use]
     pub fn system(&self) -> PathBuf {
         self.path.join("system")
     }
 
-    /// `workload/`: the file and programs of a workload of the user's own.
+    /// `workload/`: the file and programs of a custom workload.
     #[must_use]
     pub fn workload(&self) -> PathBuf {
         self.path.join("workload")
@@ -195,7 +195,7 @@ impl RunFolder {
         self.path.join("history.edn")
     }
 
-    /// The folder of a node: its output, its event log, its data.
+    /// The directory of a node: its output, its event log, its data.
     #[must_use]
     pub fn node(&self, node: NodeId) -> PathBuf {
         self.path.join(node.as_str())
@@ -216,7 +216,7 @@ impl RunFolder {
     }
 }
 
-/// The journal of the run in the folder `path`, or `path` itself if it is a file.
+/// The journal of the run in the directory `path`, or `path` itself if it is a file.
 #[must_use]
 pub fn journal_of(path: &Path) -> PathBuf {
     if path.is_file() {
@@ -226,7 +226,8 @@ pub fn journal_of(path: &Path) -> PathBuf {
     run.as_ref().map_or_else(|| path.to_owned(), RunFolder::journal)
 }
 
-/// The certificate of the history at `path`: in the folder of its run, or next to the file. For a file in an archive it is next to the archive.
+/// The certificate of the history at `path`: in the directory of its run, or next to the file. For a file in an archive it is next to the
+/// archive.
 #[must_use]
 pub fn certificate_of(path: &Path) -> PathBuf {
     let folder = RunFolder::open(path.parent().unwrap_or(Path::new("")));

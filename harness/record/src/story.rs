@@ -36,7 +36,7 @@ pub struct Story {
     pub lost_between: Option<[Moment; 2]>,
     /// What was found, the cause first. The findings of [`Self::others`] are among them.
     pub findings: Vec<Finding>,
-    /// The faults that can have led to it, in the order of time.
+    /// The faults that can have led to it, in chronological order.
     pub faults: Vec<String>,
     /// Their numbers in the schedule.
     pub fault_ids: Vec<u64>,
@@ -52,12 +52,12 @@ pub struct Story {
     /// What is drawn there. Pages draw it with colours.
     #[serde(skip)]
     pub scene: Option<Scene>,
-    /// The stories of anomalies that are no symptoms of the first one.
+    /// The stories of anomalies that are not symptoms of the first one.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub others: Vec<Self>,
 }
 
-/// Findings of one kind, told by the earliest of them.
+/// Findings of one kind, represented by the earliest of them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Finding {
     pub seen: EvidenceSource,

@@ -1,5 +1,5 @@
-//! What a page costs: `cargo bench -p report` for 100,000 and 1,000,000 operations on 50 nodes, `cargo bench -p report -- FOLDER` for the run in
-//! that folder.
+//! What a page costs: `cargo bench -p report` for 100,000 and 1,000,000 operations on 50 nodes, `cargo bench -p report -- FOLDER` for the
+//! run in that directory.
 //!
 //! The time to write it, its size, and, where Chromium is installed, the time until a click is answered: until every panel has drawn again.
 #![expect(clippy::disallowed_methods, reason = "a benchmark measures time")]

@@ -1,4 +1,4 @@
-//! How far a campaign has got, by the files of its shards.
+//! The progress of a campaign, from the files of its shards.
 
 use std::io;
 use std::path::Path;
@@ -13,7 +13,7 @@ use crate::folder::{is_recent, names};
 /// A campaign in the index.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 pub(crate) struct Campaign {
-    /// The time of its start, as its folder is called.
+    /// The time of its start, as its directory is called.
     pub name: String,
     /// `planned`, `running`, `finished`, or `interrupted`.
     state: &'static str,
@@ -21,13 +21,13 @@ pub(crate) struct Campaign {
     valid: u64,
     unknown: u64,
     invalid: u64,
-    /// The folders of its shards.
+    /// The directories of its shards.
     #[serde(skip)]
     pub shards: Vec<String>,
 }
 
 impl Campaign {
-    /// The campaigns in the folder `parent`, the latest first; none if there is no such folder.
+    /// The campaigns in the directory `parent`, the latest first; none if there is no such directory.
     pub(crate) fn all_in(parent: &Path, now: SystemTime) -> io::Result<Vec<Self>> {
         let mut names = optional(names(parent))?.unwrap_or_default();
         names.sort_unstable();

@@ -1,9 +1,9 @@
 //! One line of a node's event log, whichever system wrote it.
 //!
-//! A line has `t`, the node's monotonic clock in nanoseconds, and `event`, an object with its name in `event` and any other fields. Some names
-//! of fields have a meaning here: `role`; `view`, `ballot` or `term`; `op`, `slot`, `sequence`, `committed` or `executed` for a position of
-//! the log. A `view` that names its `primary` also tells the role of each node.
-//! What is known of a foreign program is less: `event` is the name alone, or an object with the name and one text.
+//! A line has `t`, the node's monotonic clock in nanoseconds, and `event`, an object with its name in `event` and any other fields. Some
+//! names of fields have a meaning here: `role`; `view`, `ballot` or `term`; `op`, `slot`, `sequence`, `committed` or `executed` for a
+//! position of the log. A `view` that names its `primary` also gives the role of each node. Less is known of an external system: `event` is
+//! the name alone, or an object with the name and one string.
 
 use record::Moment;
 use serde::Deserialize;
@@ -39,7 +39,7 @@ const TERMS: [&str; 3] = ["view", "ballot", "term"];
 const OPS: [&str; 5] = ["op", "slot", "sequence", "committed", "executed"];
 /// Objects that have some of these fields.
 const PLACES: [&str; 2] = ["stamp", "state"];
-/// What a foreign node takes itself for after an event.
+/// The role that an external node believes it has after an event.
 const FOREIGN_ROLES: [(&str, &str); 3] =
     [("ready", "ready"), ("became-primary", "primary"), ("lost-primary", "no longer primary")];
 /// The role of a node after events that have a ballot or a view, but no role.
@@ -57,7 +57,7 @@ const ITEMS_MAX: usize = 7;
 const TEXTS: [&str; 2] = ["why", "line"];
 /// Fields that mean nothing to people.
 const HIDDEN: [&str; 8] = ["event", "node", "incarnation", "digest", "prefix", "snapshot", "nonce", "values"];
-/// The fields of a client's request, which is told as a whole.
+/// The fields of a client's request, which are described together.
 const OF_REQUESTS: [&str; 5] = ["client", "request", "number", "value", "command"];
 
 impl Event {
@@ -85,7 +85,7 @@ impl Event {
         Some(Position { role: Some(role.to_owned()), term, op })
     }
 
-    /// What the node takes itself for after this event, which has no role.
+    /// The role that the node believes it has after this event, which names none.
     fn implied_role(&self, term: Option<&str>) -> Option<&'static str> {
         match term {
             Some(term) => {
@@ -99,7 +99,7 @@ impl Event {
         }
     }
 
-    /// The values by name that a foreign node has reported with this event.
+    /// The values by name that an external node has reported with this event.
     pub(crate) fn values(&self) -> impl Iterator<Item = (&str, &str)> {
         let values = self.fields.get("line").and_then(|report| report["values"].as_object());
         values.into_iter().flatten().filter_map(|(name, value)| Some((name.as_str(), value.as_str()?)))
@@ -147,7 +147,7 @@ impl Event {
 }
 
 impl Position {
-    /// Whether the node takes itself for primary.
+    /// Whether the node considers itself primary.
     pub(crate) fn leads(&self) -> bool {
         matches!(self.role.as_deref(), Some("primary" | "leader"))
     }

@@ -1,12 +1,11 @@
-//! Finds the longest beginning of an object's history that some order of its operations explains, that order, and the first answer that no
-//! order explains.
+//! Finds the longest linearizable prefix of an object's history, its linearization, and the first response that no linearization explains.
 
 use histories::history::{Ending, History, Operation, OperationId, Time};
 use histories::op::{Function, Outcome};
 use histories::values::Datum;
 use histories::{Limits, Linearizable, ModelName, Verdict};
 
-/// The order that explains the answers about an object, as far as there is one.
+/// The linearization of the longest prefix of an object's history that has one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Explanation {
     /// The operations in the order in which they can have taken effect.
@@ -27,7 +26,7 @@ impl Explanation {
     /// How far the answers about `key` can be explained; `None` when the judge cannot say.
     pub(crate) fn of(history: &History, model: ModelName, key: &str) -> Option<Self> {
         let edges = edges(history, key);
-        // Whatever explains a history explains each of its beginnings.
+        // Linearizability is prefix-closed, so a binary search works.
         let mut good = 0;
         let mut bad = edges.len() + 1;
         let mut order = Vec::new();

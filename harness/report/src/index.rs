@@ -17,7 +17,7 @@ use crate::campaign::Campaign;
 pub use crate::folder::is_recent;
 use crate::folder::names;
 
-/// The folder of a store that has the campaigns.
+/// The directory of a store that has the campaigns.
 const CAMPAIGNS: &str = "campaigns";
 
 /// The runs of a store. Each is read once: the results of a run never change.
@@ -74,7 +74,7 @@ impl Index {
         for folder in folders {
             runs.extend(self.entry(folder, now)?.map(|entry| (started(folder), entry)));
         }
-        // Of the same time, the first folder comes first.
+        // Of the same time, the first directory comes first.
         runs.sort_by_key(|(started, _)| std::cmp::Reverse(*started));
         let runs: Vec<Box<RawValue>> = runs.into_iter().map(|(_, entry)| entry).collect();
         let text = serde_json::to_vec(&All { runs: &runs, campaigns })?;
@@ -84,7 +84,7 @@ impl Index {
         Ok(())
     }
 
-    /// The folders of all runs, within the store: those of single runs, and those that campaigns keep because they failed.
+    /// The directories of all runs, within the store: those of single runs, and those that campaigns keep because they failed.
     fn folders(&self, campaigns: &[Campaign]) -> io::Result<Vec<String>> {
         let mut stores = vec![String::new()];
         for campaign in campaigns {
@@ -119,7 +119,7 @@ impl Index {
     }
 }
 
-/// What the text of its `results` tells about the run in `folder`, or why it cannot be read.
+/// What the text of its `results` says about the run in `folder`, or why it cannot be read.
 fn judged(folder: &str, results: &[u8]) -> Value {
     match Results::parse(results) {
         Ok(results) => row(folder, results.verdict.name(), &results),
@@ -153,7 +153,7 @@ fn row(folder: &str, verdict: &str, results: &Results) -> Value {
     })
 }
 
-/// What the name of the folder around a run tells.
+/// What the name of the directory around a run says.
 fn by_name(folder: &str) -> Results {
     Results { system: folder.rsplit('/').nth(1).unwrap_or_default().to_owned(), ..Results::default() }
 }

@@ -1,7 +1,7 @@
 //! The nodes' clock at the beginning of the load, for real runs of earlier versions, which did not record it.
 //!
-//! A node carries out a client's first request after the client has sent it. So each of these requests gives a latest possible beginning,
-//! and the earliest of them is right within a few milliseconds.
+//! A node executes a client's first request after the client has sent it. So each of these requests gives a latest possible beginning, and
+//! the earliest of them is accurate to a few milliseconds.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ pub(crate) fn began_ns(history: &History, logs: &BTreeMap<String, Vec<u8>>) -> O
     latest.min()
 }
 
-/// The client whose first request was carried out.
+/// The client whose first request was executed.
 fn first_request_of(event: &Value) -> Option<u64> {
     let request = event.get("request").filter(|request| request.is_object()).unwrap_or(event);
     let number = request.get("request").or_else(|| request.get("number"))?;

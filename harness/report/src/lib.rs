@@ -1,7 +1,7 @@
 //! Explains what happened in a run to people who have never seen the bug.
 //!
-//! A [`Run`] is a record with the nodes' event logs, from a folder or from memory. From it come the [`story`] (cause first, then what clients
-//! saw of it), which the terminal, the page, `results.json` and JUnit files all show in the same words, and the page itself.
+//! A [`Run`] is a record with the nodes' event logs, from a directory or from memory. From it come the [`story`] (cause first, then what
+//! clients saw of it), which the terminal, the page, `results.json` and JUnit files all show in the same words, and the page itself.
 //!
 //! This crate knows only records, so it works for old runs and for any system. It judges nothing.
 

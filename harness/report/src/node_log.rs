@@ -7,7 +7,7 @@ use record::Moment;
 
 use crate::event::{Event, Position, moment};
 
-/// An event that happens more often than this is routine, such as carrying out an operation. The others are worth showing.
+/// An event that happens more often than this is routine, such as executing an operation. The others are worth showing.
 const ROUTINE_MIN: usize = 400;
 
 /// Lines of the server's own log have this name.
@@ -33,7 +33,7 @@ pub struct NodeLog {
 
 #[derive(Debug, Clone, Copy)]
 struct Line {
-    /// Its place in the text.
+    /// Its offset in the text.
     begin: usize,
     kind: Kind,
 }
@@ -42,7 +42,7 @@ struct Line {
 enum Kind {
     Routine,
     Notable,
-    /// What a server says by itself may be the best hint, however much it says. So it is never routine.
+    /// A server's own log may be the best hint, however verbose it is. So it is never routine.
     Said,
     /// A report of values. These are shown apart from the events.
     Report,
@@ -59,7 +59,7 @@ impl NodeLog {
         Event::parse(&rest[..memchr(b'\n', rest)?], self.began_ns)
     }
 
-    /// The lines up to `moment`, this included. Lines of one node are in the order of time.
+    /// The lines up to `moment`, this included. Lines of one node are in chronological order.
     fn until(&self, moment: Moment) -> &[Line] {
         &self.lines[..self.lines.partition_point(|line| self.time(line).is_some_and(|at| at <= moment))]
     }
@@ -71,12 +71,12 @@ impl NodeLog {
         Some(moment(str::from_utf8(&digits[..length]).ok()?.parse().ok()?, self.began_ns))
     }
 
-    /// All events that are not routine, in the order of time, without the lines of the server's own log.
+    /// All events that are not routine, in chronological order, without the lines of the server's own log.
     pub(crate) fn notable(&self) -> impl Iterator<Item = Event> {
         self.lines.iter().filter(|line| line.kind == Kind::Notable).filter_map(|line| self.parse(line))
     }
 
-    /// The `count` events around `moment` that are not routine, in the order of time.
+    /// The `count` events around `moment` that are not routine, in chronological order.
     pub(crate) fn notable_around(&self, moment: Moment, count: usize) -> impl Iterator<Item = Event> {
         let [before, all] = [self.until(moment), &self.lines].map(|lines| unusual(lines).count());
         let from = before.saturating_sub(count / 2).min(all.saturating_sub(count));
@@ -101,12 +101,12 @@ impl NodeLog {
         events.find(tells)?.position(&self.name)
     }
 
-    /// Whether the node took itself for primary at `moment`.
+    /// Whether the node considered itself primary at `moment`.
     pub(crate) fn leads(&self, moment: Moment) -> bool {
         self.position(moment).is_some_and(|position| position.leads())
     }
 
-    /// Whether the node took itself for primary at any time.
+    /// Whether the node considered itself primary at any time.
     pub(crate) fn has_led(&self) -> bool {
         self.notable().any(|event| event.position(&self.name).is_some_and(|position| position.leads()))
     }
@@ -118,7 +118,7 @@ impl NodeLog {
         events.find(|event| event.name == "started").map(|event| event.at)
     }
 
-    /// All reports of values, in the order of time.
+    /// All reports of values, in chronological order.
     pub(crate) fn reports(&self) -> impl Iterator<Item = Event> {
         self.lines.iter().filter(|line| line.kind == Kind::Report).filter_map(|line| self.parse(line))
     }

@@ -1,4 +1,4 @@
-//! `report.html`: one file that opens from disk and loads nothing. The story stands in it as text; the rest is drawn by the scripts in
+//! `report.html`: one file that opens from disk and loads nothing. It contains the story as text; the rest is drawn by the scripts in
 //! `harness/report/page` from [`data::Data`].
 
 mod cycles;

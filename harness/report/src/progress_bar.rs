@@ -1,4 +1,4 @@
-//! Shows on standard error how far the work has got: in one place on a terminal, otherwise as a plain line now and then.
+//! Shows progress on standard error: updated in place on a terminal, otherwise as an occasional plain line.
 
 use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
@@ -68,7 +68,7 @@ impl ProgressDisplay {
                 bar.tick();
             }
             Self::Plain { next, every } if *next <= now => {
-                // If standard error is closed, the work goes on without progress.
+                // If standard error is closed, the work continues without progress.
                 drop(writeln!(io::stderr(), "{}", text()));
                 *next = now + *every;
             }
@@ -76,7 +76,7 @@ impl ProgressDisplay {
         }
     }
 
-    /// Makes room for what `print` writes.
+    /// Hides the display while `print` writes.
     pub fn beside<T>(&self, print: impl FnOnce() -> T) -> T {
         match self {
             Self::Live(bar) => bar.suspend(print),

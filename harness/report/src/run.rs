@@ -32,7 +32,7 @@ pub struct Run {
     pub messages: Vec<Message>,
     /// The end of what each node wrote to stderr, where it wrote anything.
     pub stderr: BTreeMap<String, String>,
-    /// Whether it is known to go on.
+    /// Whether it is known to be still running.
     pub(crate) goes_on: bool,
 }
 
@@ -40,7 +40,7 @@ impl Run {
     /// The run in `folder`. A run that ended before it was judged has the verdict unknown.
     ///
     /// # Errors
-    /// When the journal or the results cannot be read; the sentence names the file.
+    /// When the journal or the results cannot be read; the message names the file.
     pub fn read(folder: &Path) -> io::Result<Self> {
         let folder = RunFolder::open(folder);
         let results = optional(fs_err::read(folder.results()))?;
@@ -96,7 +96,7 @@ impl Run {
         Self { title: title.to_owned(), ..Self::new(results, history, 0, NodeOutput::default()) }
     }
 
-    /// The same run, known to go on. Its files do not tell.
+    /// The same run, marked as still running. Its files do not show that.
     #[must_use]
     pub fn going_on(mut self) -> Self {
         self.goes_on = true;
@@ -138,7 +138,7 @@ impl Run {
         proof.iter().filter_map(|index| Some(self.operation(*index)?.completed?.into()))
     }
 
-    /// When the process of the node `name` ended by itself, and with which status.
+    /// When the process of the node `name` exited on its own, and with which status.
     pub(crate) fn exits(&self, name: &str) -> impl Iterator<Item = (Moment, &str)> {
         let exits = self.results.exits.iter().filter(move |exit| exit.node.as_str() == name);
         exits.map(|exit| (Moment::after_begin(exit.at_ns), exit.status.as_str()))
@@ -162,13 +162,13 @@ impl Run {
     }
 }
 
-/// A name as people order it: `n2` comes before `n10`.
+/// A key for natural sorting: `n2` comes before `n10`.
 fn numbered(name: &str) -> (String, u64) {
     let text = name.trim_end_matches(|char: char| char.is_ascii_digit());
     (text.to_owned(), name[text.len()..].parse().unwrap_or(0))
 }
 
-/// A journal that does not tell has a client for each process.
+/// A journal that does not record the concurrency has a client for each process.
 fn clients(concurrency: u64, history: &History) -> u64 {
     let processes = || history.operations().iter().map(|operation| operation.process.0 + 1).max();
     if concurrency == 0 { processes().unwrap_or(1) } else { concurrency }

@@ -1,7 +1,7 @@
 //! The story of a run: what went wrong first, what clients saw of it, which fault came just before, and what each node believed then.
 //!
 //! A violation has many symptoms and one cause. What the nodes' own logs show comes before what clients saw, the earlier before the later,
-//! and findings of one kind are described once, with their number. A finding that is no symptom of another one gets a story of its own.
+//! and findings of one kind are described once, with their number. A finding that is not a symptom of another one gets a story of its own.
 
 mod advice;
 mod findings;
@@ -76,7 +76,7 @@ impl Run {
     }
 }
 
-/// The story of one incident. It does not tell what the nodes believed.
+/// The story of one incident. It does not include what the nodes believed.
 fn story_of(run: &Run, incident: &Incident<'_>) -> Story {
     let cause = incident.cause;
     let meaning = cause.finding.kind.meaning();

@@ -1,4 +1,4 @@
-//! Text for a terminal: colours for verdicts and evidence, and the only way to standard output.
+//! Text for a terminal: colours for verdicts and evidence, and the only functions that write to standard output.
 
 mod sanitize;
 
@@ -15,10 +15,10 @@ use serde::Serialize;
 
 use self::sanitize::sanitize;
 
-/// Prints `text` for people on standard output, without colours if it is no terminal.
+/// Prints `text` for people on standard output, without colours if it is not a terminal.
 ///
 /// # Errors
-/// When standard output cannot be written. A closed pipe is no error.
+/// When standard output cannot be written. A closed pipe is not an error.
 pub fn print(text: &str) -> io::Result<()> {
     put_out(&mut anstream::stdout().lock(), &sanitize(text))
 }
@@ -26,7 +26,7 @@ pub fn print(text: &str) -> io::Result<()> {
 /// Prints a document for a program, such as a script.
 ///
 /// # Errors
-/// When standard output cannot be written. A closed pipe is no error.
+/// When standard output cannot be written. A closed pipe is not an error.
 pub fn print_exactly(text: &str) -> io::Result<()> {
     put_out(&mut io::stdout().lock(), text)
 }

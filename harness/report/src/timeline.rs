@@ -1,4 +1,4 @@
-//! Operations, node events and faults around a moment, merged in the order of time.
+//! Operations, node events and faults around a moment, merged in chronological order.
 
 use std::fmt;
 
@@ -32,7 +32,7 @@ pub struct Selection {
     pub around: Option<Moment>,
 }
 
-/// The lines nearest to a moment, in the order of time.
+/// The lines nearest to a moment, in chronological order.
 #[derive(Debug)]
 pub struct Timeline {
     around: Moment,

@@ -54,7 +54,7 @@ pub struct CampaignArgs {
     what: Selection,
     #[command(flatten)]
     how: WorkOptions,
-    /// Folder in which campaigns are kept
+    /// Directory in which campaigns are kept
     #[arg(long, default_value = STORE)]
     store: PathBuf,
     #[command(flatten)]
@@ -71,7 +71,7 @@ enum Step {
     /// Merges all shards and gives the verdict
     #[command(after_help = "Example: tribunal campaign merge /shared/nightly")]
     Merge {
-        /// Folder of the campaign
+        /// Directory of the campaign
         folder: PathBuf,
         #[command(flatten)]
         results: ResultArgs,
@@ -92,7 +92,7 @@ struct PlanArgs {
     /// Number of parts
     #[arg(long)]
     shards: Count<SHARDS_MAX>,
-    /// New folder for the campaign, which all machines can reach
+    /// New directory for the campaign, which all machines can reach
     #[arg(long)]
     folder: PathBuf,
 }
@@ -100,7 +100,7 @@ struct PlanArgs {
 #[derive(Debug, Args)]
 #[command(after_help = "Example: tribunal campaign work /shared/nightly --shard 3")]
 struct WorkArgs {
-    /// Folder of the campaign
+    /// Directory of the campaign
     folder: PathBuf,
     /// Number of the shard, from 0
     #[arg(long)]
@@ -112,7 +112,7 @@ struct WorkArgs {
 /// How a machine works on a campaign.
 #[derive(Debug, Args)]
 struct WorkOptions {
-    /// Number of simulated runs at a time [default: one for each processor]
+    /// Number of simulated runs at a time [default: one for each CPU]
     #[arg(long)]
     processors: Option<Count<PROCESSORS_MAX>>,
     /// How progress is shown
@@ -121,7 +121,7 @@ struct WorkOptions {
 }
 
 impl CampaignArgs {
-    /// A campaign on this machine that searches for the known bugs of `system`, or only for `flaw`.
+    /// A campaign on this machine that searches for the flaws of `system`, or only for `flaw`.
     pub(super) fn for_flaws(system: &SystemName, flaw: Option<String>, starts: Count<STARTS_MAX>) -> Self {
         Self {
             step: None,
@@ -135,7 +135,7 @@ impl CampaignArgs {
     /// Runs the campaign, or a part of it.
     ///
     /// # Errors
-    /// When the arguments do not go together, or files cannot be read or written.
+    /// When the arguments contradict each other, or files cannot be read or written.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         match self.step {
             None => self.whole(registry),
@@ -163,7 +163,7 @@ impl CampaignArgs {
 
     fn begin(&self, registry: &Registry) -> Result<(CampaignFolder, Plan), CliError> {
         let folder = CampaignFolder::create_in(&self.store, Timestamp::now())?;
-        // Mistakes in the arguments leave no folder behind.
+        // Errors in the arguments leave no directory behind.
         let plan = self
             .what
             .plan(&folder, Machines::This, registry)
@@ -176,7 +176,7 @@ impl CampaignArgs {
     fn unfinished(&self, registry: &Registry) -> Result<Option<(CampaignFolder, Plan)>, CliError> {
         let goals = self.what.goals(registry)?;
         let Some(folder) = CampaignFolder::latest_in(&self.store) else { return Ok(None) };
-        // A folder without a plan was never begun.
+        // A directory without a plan was never begun.
         let Some(plan) = folder.plan().ok() else { return Ok(None) };
         let shard = folder.shard(0)?.unwrap_or_default();
         let is_same = Goals { builds: goals.builds.clone(), ..plan.goals.clone() } == goals

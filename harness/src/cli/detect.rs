@@ -1,4 +1,4 @@
-//! `tribunal detect`: the earlier name of `tribunal campaign` with a known bug.
+//! `tribunal detect`: the earlier name of `tribunal campaign` with a flaw.
 
 use clap::Args;
 use record::text::quantity::Count;
@@ -7,7 +7,7 @@ use trials::{Registry, SystemName};
 use super::CliError;
 use super::campaign::{CampaignArgs, STARTS_MAX};
 
-/// Which bugs to search for.
+/// Which flaws to search for.
 #[derive(Debug, Args)]
 pub struct DetectArgs {
     #[arg(long)]
@@ -15,10 +15,10 @@ pub struct DetectArgs {
     /// [default: all of the system]
     #[arg(long)]
     flaw: Option<String>,
-    /// Number of searches for each bug
+    /// Number of searches for each flaw
     #[arg(long, default_value = "1")]
     starts: Count<STARTS_MAX>,
-    /// Has no meaning any more: every search also tries the system without the bug
+    /// Ignored: every search also runs the system without the flaw
     #[arg(long)]
     correct: Option<u64>,
 }
@@ -27,7 +27,7 @@ impl DetectArgs {
     /// Runs the campaign.
     ///
     /// # Errors
-    /// When there is no such system or bug.
+    /// When there is no such system or flaw.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         CampaignArgs::for_flaws(&self.system, self.flaw, self.starts).execute(registry)
     }

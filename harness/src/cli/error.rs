@@ -35,7 +35,7 @@ impl CliError {
         Self { code: UNKNOWN, sentence: sentence.to_string() }
     }
 
-    /// The refusal of an option's value, such as `--rate 0: 0 is not a rate above 0`. `None` for other errors of the command line.
+    /// The error for an option's value, such as `--rate 0: 0 is not a rate above 0`. `None` for other errors of the command line.
     #[must_use]
     pub fn of_value(error: &clap::Error) -> Option<Self> {
         let word = |kind| error.get(kind).map(ToString::to_string);
@@ -50,7 +50,7 @@ impl CliError {
         Some(Self::arguments(format!("{option} {value}: {reason}")))
     }
 
-    /// The refusal of a command line that this program has put together, without the advice on its usage.
+    /// The error for a command line that this program has put together, without the advice on its usage.
     pub(super) fn of_first_line(error: &clap::Error) -> Self {
         Self::arguments(error.to_string().lines().next().unwrap_or_default().trim_start_matches("error: "))
     }

@@ -1,5 +1,5 @@
 //! `tribunal node instances`: a node of a Paxos log without clients. Leaders take turns and propose values of their own, and each node
-//! writes what it learnt to `instancelog<RANK>.log`, as a lab course on Paxos asks for.
+//! writes what it learnt to `instancelog<RANK>.log`, the format of a university lab on Paxos.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -54,12 +54,12 @@ pub(super) struct InstanceArgs {
     /// Size of an instance in bytes
     #[arg(long, default_value_t = INSTANCE_BYTES)]
     bytes: usize,
-    /// Folder of the logs and of the nodes' data
+    /// Directory of the logs and of the nodes' data
     #[arg(long, default_value = ".")]
     folder: PathBuf,
 }
 
-/// The two loads that the course measures.
+/// The two standard loads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Pressure {
     Low,

@@ -25,7 +25,7 @@ use trials::{Registry, Settings};
 use super::CliError;
 use super::run::{RUNS_MAX, RunArgs};
 
-/// Where the files of the system and of its workload are, in the store. They lie deeper than runs, so that none is taken for one.
+/// Where the files of the system and of its workload are, in the store. They are nested deeper than runs, so that none is errorn for one.
 const FOLDER: &str = "maelstrom/inputs";
 
 /// Maelstrom's number of nodes.
@@ -100,17 +100,17 @@ struct TestArgs {
     /// Mean time between the beginnings of two faults, in seconds
     #[arg(long, default_value = "10", value_parser = parse_seconds)]
     nemesis_interval: Duration,
-    /// What lin-kv and the transactions have to keep, separated by commas, such as read-committed [default: linearizable, or
-    /// strict-serializable]
+    /// Consistency models that lin-kv and the transactions must satisfy, separated by commas, such as read-committed [default:
+    /// linearizable, or strict-serializable]
     #[arg(long, value_delimiter = ',')]
     consistency_models: Vec<String>,
     /// The share of all operations that must be served: total, or a number from 0 to 1
     #[arg(long, default_value = "0", value_parser = parse_share)]
     availability: f64,
-    /// Mean time of a message between nodes or to a service, in milliseconds
+    /// Mean latency of a message between nodes or to a service, in milliseconds
     #[arg(long, default_value = "0", value_parser = clap::value_parser!(u64).range(..=LATENCY_MS_MAX))]
     latency: u64,
-    /// How the times of messages differ
+    /// Distribution of message latencies
     #[arg(long, default_value = "constant", value_parser = ["constant", "uniform", "exponential"])]
     latency_dist: String,
     /// The neighbours that nodes are told before the first broadcast
@@ -142,7 +142,7 @@ struct TestArgs {
     log_net_recv: bool,
     #[command(flatten)]
     jepsen: JepsenArgs,
-    /// Folder in which runs are kept
+    /// Directory in which runs are kept
     #[arg(long, default_value = "store")]
     store: PathBuf,
     /// How to show the progress
@@ -420,20 +420,20 @@ fn warn(sentence: &str) {
     drop(writeln!(io::stderr(), "warning: {}", plain(sentence)));
 }
 
-/// The whole path of a program that can be started.
+/// The absolute path of a program that can be started.
 fn executable(path: &Path) -> Result<PathBuf, String> {
     let path = path.canonicalize().map_err(|error| error.to_string())?;
     let may_start = path.is_file() && rustix::fs::access(&path, rustix::fs::Access::EXEC_OK).is_ok();
     if may_start { Ok(path) } else { Err("this is no program; a script needs `chmod +x`".to_owned()) }
 }
 
-/// `word` for a shell. A node works in its own folder, so a file of the folder `here` gets its whole path.
+/// `word` for a shell. A node works in its own directory, so a file of the directory `here` gets its absolute path.
 fn argument(word: &str, here: &Path) -> String {
     let file = here.join(word);
     if file.is_file() { quote(&file.to_string_lossy()) } else { quote(word) }
 }
 
-/// `word` for `sh`. The quotes are interrupted behind each opening brace, because a manifest replaces words such as `{name}`.
+/// `word` for `sh`. The quotes are interrupted after each opening brace, because a manifest replaces words such as `{name}`.
 fn quote(word: &str) -> String {
     format!("'{}'", word.replace('\'', r"'\''").replace('{', "{''"))
 }

@@ -9,7 +9,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 /// Reads an amount of memory, in bytes.
 ///
 /// # Errors
-/// When it is no amount above 0.
+/// When it is not an amount above 0.
 pub fn parse(text: &str) -> Result<u64, String> {
     let bytes = text.parse::<ByteSize>().map(|size| size.as_u64()).ok();
     bytes
@@ -17,7 +17,7 @@ pub fn parse(text: &str) -> Result<u64, String> {
         .ok_or_else(|| "an amount of memory is a number with a unit, such as 1GiB or 512MiB".to_owned())
 }
 
-/// Has the kernel refuse memory that this machine or container does not have. Otherwise it would kill the process without a word.
+/// Sets a memory limit from what this machine or container has left. Otherwise the OOM killer would end the process without a message.
 pub(super) fn limit_to_machine() {
     let Some(left) = left_here() else { return };
     let limit = getrlimit(Resource::Data);
@@ -45,7 +45,7 @@ fn of_machine(meminfo: &str) -> Option<u64> {
     Some((kib("MemAvailable")? + kib("SwapFree")?) * 1024)
 }
 
-/// What a control group has left of its limit, if it has one. Files in its cache do not count, because they make room.
+/// What a control group has left of its limit, if it has one. Its page cache does not count, because it can be reclaimed.
 fn of_group(folder: &Path) -> Option<u64> {
     let max = fs::read_to_string(folder.join("memory.max")).ok()?.trim().parse::<u64>().ok()?;
     let used = fs::read_to_string(folder.join("memory.stat")).ok()?;

@@ -1,4 +1,4 @@
-//! `tribunal run`: puts a system on trial.
+//! `tribunal run`: tests a system.
 
 use std::path::PathBuf;
 
@@ -27,7 +27,7 @@ pub struct RunArgs {
     /// Number of runs, each with the next seed
     #[arg(long, default_value = "1")]
     pub(super) test_count: Count<RUNS_MAX>,
-    /// Folder in which runs are kept
+    /// Directory in which runs are kept
     #[arg(long, default_value = "store")]
     pub(super) store: PathBuf,
     /// How progress is shown
@@ -42,10 +42,10 @@ impl RunArgs {
     /// Runs all requested tests. Returns the exit code for all of them together.
     ///
     /// # Errors
-    /// When the arguments contradict each other, or the machine cannot run trials. No run has started then.
+    /// When the arguments contradict each other, or the machine cannot run real clusters. No run has started then.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         let template = self.settings.template(registry)?;
-        // A mistake in the settings is reported once, not by each run.
+        // An error in the settings is reported once, not by each run.
         template.case(template.test.seed, 0)?;
         let count = self.test_count.get();
         let options = RunOptions { progress: self.progress(), pcap: self.settings.pcap };

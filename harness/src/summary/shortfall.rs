@@ -3,13 +3,13 @@
 use record::results::Results;
 use trials::Test;
 
-/// Share of the wanted rate from which on it counts as reached.
+/// Share of the wanted rate above which it counts as reached.
 const REACHED: f64 = 0.9;
 
 /// Operations are drawn at random times, so a run may have this many standard deviations fewer by chance.
 const DEVIATIONS_MAX: f64 = 3.0;
 
-/// Share of refused operations from which on a run shows little.
+/// Share of refused operations above which a run shows little.
 const REFUSED_MAX: f64 = 0.5;
 
 /// `2233 of 2340 operations were refused (95 %)` with the most frequent reason, if there were that many.

@@ -1,4 +1,4 @@
-//! Histories that people bring: folders, archives, and lists of them with files that are no histories.
+//! Histories that people bring: directories, archives, and lists of them with files that are no histories.
 
 use std::io::Write;
 use std::process::{Command, Stdio};

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use crate::files::ending_in;
 
-/// Each crate of the workspace, its folder, and the crates it may import.
+/// Each crate of the workspace, its directory, and the crates it may import.
 const CRATES: &[(&str, &str, &str)] = &[
     ("histories", "histories", ""),
     ("isolation", "histories/isolation", "histories"),

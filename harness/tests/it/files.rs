@@ -1,4 +1,4 @@
-//! The files in a folder.
+//! The files in a directory.
 
 use std::path::{Path, PathBuf};
 

@@ -11,7 +11,7 @@ use crate::home::Home;
 
 const NASTY: &str = "<b>&\"'`|*]]>%0A\u{1b}[2J\r\n::error::x,\u{fffe}";
 
-/// A campaign whose system, commit, reason, folder and recorded case all have that name.
+/// A campaign whose system, commit, reason, directory and recorded case all have that name.
 fn nasty() -> Summary {
     let home = Home::new();
     home.run("campaign plan --systems pb --workloads append --runs 1 --shards 1 --folder .").prints(0, &[]);

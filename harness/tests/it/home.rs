@@ -1,4 +1,4 @@
-//! A temporary folder in which the program is called, as users call it.
+//! A temporary directory in which the program is called, as users call it.
 
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
@@ -52,7 +52,7 @@ impl Home {
         serde_json::from_str(&self.read(name)).expect("it is JSON")
     }
 
-    /// A `PATH` in which the programs in this folder come first.
+    /// A `PATH` in which the programs in this directory come first.
     pub(crate) fn search_path(&self) -> String {
         format!("{}:{}", self.path().display(), env::var("PATH").expect("there is a path"))
     }

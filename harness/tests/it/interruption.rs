@@ -27,7 +27,7 @@ fn interrupted(home: &Home, line: &str, begun: &str) -> String {
     text
 }
 
-/// Increments of random amounts, all with unknown outcomes, and then a read that no sum explains. To decide that takes for ever.
+/// Increments of random amounts, all with unknown outcomes, and then a read that no sum explains. To decide that takes forever.
 fn hard() -> String {
     let amount = |process: u64| 2 * ((process * process * 7_919 + process * 104_729) % 1_000_003 + 1);
     let inc =

@@ -7,13 +7,13 @@ use serde_json::json;
 
 use crate::home::{Ended, Home};
 
-/// A folder that a shell must not see without quotes.
+/// A directory that a shell must not see without quotes.
 const ODD: &str = "it's my\n::error::store $HOME";
 
 /// A key that clears the screen, changes the title of the window, and begins a command for GitHub.
 const HOSTILE: &str = "k\u{1b}[2J\u{1b}]0;x\u{7}\n::error::owned <leader>\u{7f}";
 
-/// Runs `line` in a shell in which `tribunal` is this program, in the folder `home`.
+/// Runs `line` in a shell in which `tribunal` is this program, in the directory `home`.
 fn pasted(home: &Home, line: &str) -> Ended {
     let program = home.path().join("tribunal");
     if !program.exists() {

@@ -1,5 +1,5 @@
-//! Files that earlier versions wrote, and the commands they offered: all of them still work. `tests/released` has the files, in a folder for the
-//! commit that wrote them.
+//! Files that earlier versions wrote, and the commands they offered: all of them still work. `tests/released` has the files, in a directory
+//! for the commit that wrote them.
 
 use std::fs;
 use std::path::Path;

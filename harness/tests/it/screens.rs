@@ -22,7 +22,7 @@ const VALID: &str = "run --world sim --system pb --workload append --nemesis non
 /// Clients are answered before the backup has executed their requests.
 const INVALID: &str = "run --world sim --system pb --workload append --nemesis partition --flaw pb-execute-before-backup --time-limit 3s --seed 1";
 
-/// The output of the command `line`, and the folder in which it ran.
+/// The output of the command `line`, and the directory in which it ran.
 fn shown(line: &str) -> (String, Home) {
     let home = Home::new();
     let Ended { out, err, .. } = home.run(line);

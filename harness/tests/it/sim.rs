@@ -53,7 +53,7 @@ fn drawn_of(system: &SystemUnderTest, workload: Workload, seed: u64) -> Case {
     template.case(seed, 0).expect("the template makes a case")
 }
 
-/// The same for appends to primary/backup, with this known bug.
+/// The same for appends to primary/backup, with this flaw.
 fn drawn(seed: u64, flaw: Option<&str>) -> Case {
     let mut case = drawn_of(&system("pb"), Workload::Append, seed);
     case.test.flaw = flaw.map(str::to_owned);
@@ -344,7 +344,7 @@ fn nodes_that_never_catch_up_are_reported() {
     assert!(results.anomalies.iter().any(uneven), "{:?}", results.anomalies);
 }
 
-/// Runs the program with its store in `home` and with these environment variables. Returns the folder of the run.
+/// Runs the program with its store in `home` and with these environment variables. Returns the directory of the run.
 fn run_program(home: &Home, environment: &[(&str, &str)], seed: u64) -> PathBuf {
     let line = "run --world sim --system pb --workload append --nemesis all --time-limit 5s --progress none --store .";
     let run = Ended::of(
@@ -423,7 +423,7 @@ fn first_caught(flaw: FlawNote) -> Case {
     caught.unwrap_or_else(|| panic!("{} was not caught within {SEEDS_MAX} seeds", flaw.name))
 }
 
-/// A folder in which the program has run a case that shows the flaw.
+/// A directory in which the program has run a case that shows the flaw.
 fn red_run(flaw: &str) -> Home {
     let flaws = system("pb").flaws();
     let note = flaws.iter().find(|note| note.name == flaw).expect("it is a flaw of pb");

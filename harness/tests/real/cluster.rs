@@ -49,7 +49,7 @@ struct Site {
 impl Site {
     fn new() -> Self {
         let mut place = Place::new();
-        // HyperQueue leaves sockets in the folder for temporary files.
+        // HyperQueue leaves sockets in the directory for temporary files.
         place.variables.push(("TMPDIR", place.path("").display().to_string()));
         place.write("ci.toml", FLAWED);
         place.call("campaign ci.toml --seed 3").exits(1);
@@ -104,7 +104,7 @@ fn kill(id: i32) {
     let _ = kill_process(Pid::from_raw(id).expect("it is a process"), Signal::KILL);
 }
 
-/// Whether this user can start a program. It may lie in a folder that only another user may read.
+/// Whether this user can start a program. It may lie in a directory that only another user may read.
 fn has(program: &str) -> bool {
     let mut command = Command::new(program);
     command.arg("--help").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).status().is_ok()

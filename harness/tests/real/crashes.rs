@@ -44,7 +44,7 @@ pub(crate) fn repeated() {
 }
 
 pub(crate) fn repeated_and_unreliable() {
-    // Two lost packets in a row delay a ping beyond the view service's time-out. At this rate that is rare, so that the kills stay within
+    // Two lost packets in a row delay a ping beyond the view service's timeout. At this rate that is rare, so that the kills stay within
     // what the system claims to survive.
     crash_repeatedly(&Impairment { loss_ppm: 5_000, ..Impairment::NONE }, Appends::ToSharedKey, 12);
 }

@@ -274,7 +274,7 @@ fn interrupt_at_the_end() {
     assert_eq!(place.runs().len(), 1);
 }
 
-/// As on a full disk. A folder has the name of the results, so that this works as root, too.
+/// As on a full disk. A directory has the name of the results, so that this works as root, too.
 fn results_unwritable() {
     let place = Place::new();
     let run = place.start("run", "--system pb --workload register --time-limit 2s");

@@ -1,4 +1,4 @@
-//! Known bugs are found in real runs, and the same runs of the correct system are valid.
+//! Flaws are found in real runs, and the same runs of the correct system are valid.
 
 use serde_json::Value;
 

@@ -151,7 +151,7 @@ fn travelled() {
     elsewhere.call("campaign ci.toml --seed 1 --progress none").exits(1).says(&["1 regression"]);
 }
 
-/// Copies a folder as an archive without modes and links would bring it.
+/// Copies a directory as an archive without modes and links would bring it.
 fn unpack(from: &Path, to: &Path) {
     fs::create_dir_all(to).expect("it is new");
     for entry in fs::read_dir(from).expect("it is a folder").map(|entry| entry.expect("an entry")) {

@@ -14,7 +14,7 @@ use tempfile::TempDir;
 use crate::marks::{MARK, Mark};
 use crate::wait::await_that;
 
-/// The folder of the schedules that tests use.
+/// The directory of the schedules that tests use.
 pub(crate) const SCHEDULES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/real");
 
 /// The id of a user without privileges.
@@ -24,7 +24,7 @@ const UNPRIVILEGED: u32 = 65_534;
 const RUN_TIME_MAX: Duration = Duration::from_secs(90);
 const COMMAND_TIME_MAX: Duration = Duration::from_mins(15);
 
-/// A folder in which the program is called. It is kept if the test fails.
+/// A directory in which the program is called. It is kept if the test fails.
 pub(crate) struct Place {
     folder: TempDir,
     program: PathBuf,
@@ -74,7 +74,7 @@ impl Place {
         self.folder.path().join(name)
     }
 
-    /// Writes a file, and makes the folders on the way to it. Returns its path.
+    /// Writes a file, and makes the directories on the way to it. Returns its path.
     pub(crate) fn write(&self, name: &str, content: impl AsRef<[u8]>) -> PathBuf {
         let path = self.path(name);
         let folder = fs::create_dir_all(path.parent().expect("a file has a folder"));
@@ -96,12 +96,12 @@ impl Place {
         serde_json::from_str(&self.read(name)).expect("it is JSON")
     }
 
-    /// The folder of the last run.
+    /// The directory of the last run.
     pub(crate) fn latest(&self) -> PathBuf {
         self.path("store/latest").canonicalize().expect("a run has begun")
     }
 
-    /// The folders of all runs, in order of their names.
+    /// The directories of all runs, in order of their names.
     pub(crate) fn runs(&self) -> Vec<PathBuf> {
         let folders = |folder: PathBuf| {
             let found = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());

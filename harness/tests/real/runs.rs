@@ -92,7 +92,7 @@ fn all_faults(place: &Place) {
     assert_eq!((test["nodes"].as_integer(), test["concurrency"].as_integer()), (Some(3), Some(6)));
 }
 
-/// There are no other faults, so every change of members takes place.
+/// There are no other faults, so every membership change takes place.
 fn changing_members() {
     let place = Place::new();
     let options = "--system vr --workload append --time-limit 9s --seed 5";
@@ -124,7 +124,7 @@ fn expect_verified(results: &Value) {
     assert!(last == Some(&Value::from("final-kill")) || results["excuse"].is_string(), "{results:#}");
 }
 
-/// Whether this process can run tribunal as another user, who can start trials. Prints the reason if not.
+/// Whether this process can run tribunal as another user, who can start runs. Prints the reason if not.
 pub(crate) fn has_other_users() -> bool {
     let missing =
         if is_root() { missing_for_others() } else { Some("only root can switch to one".to_owned()) };

@@ -9,7 +9,7 @@ use crate::program::Place;
 use crate::runner::{Test, this_binary};
 use crate::{ENGINE, OUTER, crashes, failover, partitions};
 
-/// The environment variable with the folder where a scenario may write.
+/// The environment variable with the directory where a scenario may write.
 const SCRATCH: &str = "TRIBUNAL_TEST_SCRATCH";
 
 /// What a scenario panics with if its faults exceeded what the system claims to survive. It has shown nothing then, and is repeated.
@@ -57,7 +57,7 @@ pub(crate) fn engine(name: &str) -> ExitCode {
     ExitCode::SUCCESS
 }
 
-/// The folder where this scenario may write.
+/// The directory where this scenario may write.
 pub(crate) fn scratch() -> PathBuf {
     std::env::var_os(SCRATCH).expect("the runner tells where to write").into()
 }

@@ -42,7 +42,7 @@ pub(crate) struct ClusterConfig {
     pub(crate) servers: usize,
     /// Number of servers that are started at the beginning.
     pub(crate) started: usize,
-    /// The known bug to inject.
+    /// The flaw to inject.
     pub(crate) flaw: Option<&'static str>,
 }
 

@@ -1,4 +1,4 @@
-//! The functions for programs that pass no [`Registry`]: they use the systems of this project. No other module knows these systems.
+//! The functions for programs that pass no [`Registry`]: they use the built-in systems. No other module knows these systems.
 
 use std::io;
 use std::process::ExitCode;
@@ -10,14 +10,14 @@ use serde::{Deserialize, Deserializer, de};
 use crate::config::test::{SystemError, SystemUnderTest};
 use crate::{Case, Registry, SystemName, entry_with};
 
-/// [`entry_with`] for the systems of this project: `if let Some(code) = trials::entry() { return code; }`.
+/// [`entry_with`] for the built-in systems: `if let Some(code) = trials::entry() { return code; }`.
 #[must_use]
 pub fn entry() -> Option<ExitCode> {
     entry_with(&Registry::builtin())
 }
 
 impl Registry {
-    /// The systems of this project: `pb`, `vr`, `paxos` and `rsm`.
+    /// The built-in systems: `pb`, `vr`, `paxos` and `rsm`.
     #[must_use]
     pub fn builtin() -> Self {
         Self::new(adapters::builtin_systems())
@@ -25,10 +25,10 @@ impl Registry {
 }
 
 impl Case {
-    /// [`Case::load`] for the systems of this project.
+    /// [`Case::load`] for the built-in systems.
     ///
     /// # Errors
-    /// When a file cannot be read, or has a mistake.
+    /// When a file cannot be read, or has an error.
     #[deprecated(note = "use `Case::load` with the registry of the program")]
     pub fn read(folder: &RunFolder) -> io::Result<Self> {
         Self::load(folder, &Registry::builtin())
@@ -36,14 +36,14 @@ impl Case {
 }
 
 impl SystemUnderTest {
-    /// Every system of this project.
+    /// Every built-in system.
     #[must_use]
     pub fn all() -> Vec<Self> {
         Registry::builtin().systems()
     }
 }
 
-/// A system of this project or a manifest, as [`Registry::installed`] finds it.
+/// A built-in system or a manifest, as [`Registry::installed`] finds it.
 impl FromStr for SystemUnderTest {
     type Err = SystemError;
 
@@ -52,7 +52,7 @@ impl FromStr for SystemUnderTest {
     }
 }
 
-/// A system of this project or a manifest, as [`Registry::look_up`] finds it.
+/// A built-in system or a manifest, as [`Registry::look_up`] finds it.
 impl<'de> Deserialize<'de> for SystemUnderTest {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         Registry::builtin().look_up(&SystemName::deserialize(deserializer)?).map_err(de::Error::custom)

@@ -1,4 +1,4 @@
-//! What the unit tests of several modules are made from.
+//! Fixtures for the unit tests of several modules.
 
 use std::time::Duration;
 
@@ -54,7 +54,7 @@ pub(crate) fn failure(error: &str) -> Outcome {
     Outcome::Fail { error: error.to_owned(), saw: None }
 }
 
-/// n1 waits for a processor during this `second`.
+/// n1 waits for a CPU during this `second`.
 pub(crate) fn starvation(second: u64, waited_ms: u64) -> Starvation {
     let [from, to] = [second, second + 1].map(Duration::from_secs);
     Starvation { node: NodeId::replica(1), from, to, waited: Duration::from_millis(waited_ms) }

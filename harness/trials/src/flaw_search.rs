@@ -1,4 +1,4 @@
-//! Searches for a known bug: how many runs it takes until one shows it.
+//! Searches for a flaw: how many runs it takes until one shows it.
 
 use std::time::Duration;
 
@@ -48,20 +48,20 @@ pub fn templates(system: &SystemUnderTest, flaw: &str, time_limit: Duration) -> 
     Workload::that_show(flaw).iter().copied().map(template).collect()
 }
 
-/// A search for a known bug.
+/// A search for a flaw.
 #[derive(Debug)]
 pub struct FlawSearch<'a> {
     /// What the cases are made from, at least one; the seeds use them in turn.
     pub templates: Vec<CaseTemplate>,
-    /// The known bug to inject.
+    /// The flaw to inject.
     pub flaw: &'a str,
     /// The most seeds to try.
     pub seeds_max: u64,
-    /// The most seeds to try until clients see the bug, once the oracles have.
+    /// The most seeds to try until clients see the flaw, once the oracles have.
     pub client_seeds_max: u64,
 }
 
-/// Who noticed that a run is invalid.
+/// Who detected that a run is invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DetectedBy {
     Oracles,
@@ -69,8 +69,8 @@ pub enum DetectedBy {
 }
 
 impl FlawSearch<'_> {
-    /// Tries seeds from `start` on, until clients could see the bug or the limit is reached. It counts as found only if the same run is valid
-    /// without the bug.
+    /// Tries seeds from `start` on, until clients could see the flaw or the limit is reached. It counts as found only if the same run is
+    /// valid without the flaw.
     ///
     /// # Errors
     /// When no case can be made.
@@ -96,7 +96,7 @@ impl FlawSearch<'_> {
         Ok(first.map_or(Finding::Missed, |runs| Finding::Found { runs, clients: None }))
     }
 
-    /// The case of the `number`-th seed from `start` on. It is the same for every bug.
+    /// The case of the `number`-th seed from `start` on. It is the same for every flaw.
     fn case(&self, start: u64, number: u64) -> Result<Case, TemplateError> {
         let template = &self.templates[(number % self.templates.len() as u64) as usize];
         let ordered = if ORDERED_FROM <= number { ORDERED[number as usize % ORDERED.len()] } else { None };
@@ -110,7 +110,7 @@ impl FlawSearch<'_> {
     }
 }
 
-/// Runs `case` with the known bug `flaw`, or without any.
+/// Runs `case` with the flaw `flaw`, or without any.
 fn noticed_with(case: &Case, flaw: Option<&str>) -> Option<DetectedBy> {
     let mut case = case.clone();
     case.test.flaw = flaw.map(str::to_owned);

@@ -35,7 +35,7 @@ pub enum Next {
     Op(Op),
     /// Nothing before this time, counted from the start of the load.
     Pending(Duration),
-    /// Nothing for this process before this time. Others can go on.
+    /// Nothing for this process before this time. Others can continue.
     Rest(Duration),
     /// No more operations.
     Done,

@@ -59,7 +59,7 @@ pub const LAST_KEY: &str = "after-faults";
 /// Clients wait for a new primary for at most this multiple of the time in which the system claims to notice a silent node.
 const STANDBY_DETECTORS: u32 = 3;
 
-/// Runs a trial in a world.
+/// Executes a run in a world.
 pub struct Interpreter<'run> {
     test: &'run Test,
     context: FaultContext<'run>,
@@ -80,7 +80,7 @@ pub struct Interpreter<'run> {
     observations: Observations,
     /// Outcomes that clients have not received, because they are paused.
     unnoticed: Vec<Completion>,
-    /// `Some` while the last operations of a user's workload are under way.
+    /// `Some` while the last operations of a custom workload are in progress.
     final_answers: Option<FinalAnswers>,
     /// `None` unless the run stops at an anomaly.
     anomalies: Option<AnomalyWatch>,
@@ -119,7 +119,7 @@ impl<'run> Interpreter<'run> {
         Self { anomalies, ..self }
     }
 
-    /// Runs the whole trial: operations and faults, healing, last reads, the final kill of the primary, and the same reads again.
+    /// Executes the whole run: operations and faults, healing, last reads, the final kill of the primary, and the same reads again.
     ///
     /// # Errors
     /// When an event cannot be recorded, a fault cannot be injected or healed, or a client never reports an outcome. What was recorded
@@ -203,7 +203,7 @@ impl<'run> Interpreter<'run> {
         self.observations.was_cut_short()
     }
 
-    /// Whether to begin no further operation. After a malformed reply the verdict is certain, and the user wants to hear it at once.
+    /// Whether to begin no further operation. After a malformed reply the verdict is certain, and the user wants to see it at once.
     fn must_stop(&mut self) -> bool {
         self.is_interrupted() || self.observations.has_malformed_reply
     }

@@ -106,7 +106,7 @@ impl Check {
     }
 }
 
-/// What a run has left for its judge.
+/// The inputs of the judge.
 #[derive(Clone, Copy)]
 struct Facts<'a> {
     test: &'a Test<SystemFacts>,
@@ -114,7 +114,7 @@ struct Facts<'a> {
     observations: &'a Observations,
 }
 
-/// Judges the run that has `history`. This neither needs its system nor reads a file, except for the programs of a user's workload.
+/// Judges the run that has `history`. This neither needs its system nor reads a file, except for the programs of a custom workload.
 #[must_use]
 pub fn analyze(recorded: Recorded<'_>, history: &History, checking: &Checking<'_>) -> Results {
     match recorded {
@@ -170,7 +170,7 @@ fn analyze_run(
     checks.extend(coverage::check(facts, &mut results));
     results.count(history);
     if observations.has_malformed_reply {
-        // The operations that it left unanswered are no outage.
+        // The operations that it left unanswered are not outages.
         checks.push(Check::found(Cause::Violation, malformed::replies(history)));
     } else {
         checks.extend(service(facts, &mut results));
@@ -188,7 +188,7 @@ fn analyze_run(
     results
 }
 
-/// Whether the system answered as soon as it claims, and its replicas ended alike.
+/// Whether the system answered as soon as it claims, and its replicas converged.
 fn service(facts: Facts<'_>, results: &mut Results) -> Vec<Check> {
     let Facts { test, history, observations } = facts;
     let mut checks = availability::after_healing(facts, results);

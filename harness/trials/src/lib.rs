@@ -1,10 +1,10 @@
 //! Trials: settings, execution and judgement of a run.
 //!
-//! [`Settings`] say what to run, and the [`Registry`] of the program finds the system that they name. With a seed they give a [`Case`], which
-//! is everything needed to run a trial again, and [`run()`] runs it in either world.
+//! [`Settings`] say what to run, and the [`Registry`] of the program finds the system that they name. With a seed they give a [`Case`],
+//! which is everything needed to run a run again, and [`run()`] runs it in either world.
 //!
-//! The [`interpreter`] draws operations from a
-//! [`workload`], writes them to the journal, and applies the [`interpreter::faults`] of the schedule. [`judge`] turns the journal into a [`AnalyzedRun`].
+//! The [`interpreter`] draws operations from a [`workload`], writes them to the journal, and applies the [`interpreter::faults`] of the
+//! schedule. [`judge`] turns the journal into an [`AnalyzedRun`].
 
 #[cfg(feature = "builtin")]
 mod builtin;

@@ -1,8 +1,9 @@
-//! Mutation tests of the tester: every workload runs against a correct store that lies in one way, and must not call it valid.
+//! Mutation tests of the harness: every workload runs against a store that misbehaves in exactly one way, and must not call it valid.
 //!
-//! A run takes the real course: the workload's generator, the interpreter, the parser of replies, and the judge. Only the cluster is
-//! replaced, by a [`store`] in virtual time. A lie that leaves a run valid must stand with its reason in `docs/reference/coverage.md`.
-//! The workloads come from the registries, and the store refuses an operation that it does not know, so a new workload joins this test.
+//! A run takes the usual path: the workload's generator, the interpreter, the parser of replies, and the judge. Only the cluster is
+//! replaced, by a [`store`] in virtual time. A misbehavior that leaves a run valid must be listed with its reason in
+//! `docs/reference/coverage.md`. The workloads come from the registries, and the store refuses an operation that it does not know, so a new
+//! workload joins this test.
 
 mod cluster;
 mod misbehavior;
@@ -59,7 +60,7 @@ fn a_node_that_refuses_one_kind_of_operation_is_named() {
     }
 }
 
-/// The lies that leave a run valid are exactly those in the reference.
+/// The misbehaviors that leave a run valid are exactly those in the reference.
 fn check_misbehaviors(protocol: Protocol) {
     let mut survivors = Survivors::in_reference(protocol);
     let mut unexplained = Vec::new();
@@ -70,7 +71,7 @@ fn check_misbehaviors(protocol: Protocol) {
             let is_valid = |subject: &Subject| {
                 subject.run(Some(&mutation), Spelling::Plain).verdict == VerdictKind::Valid
             };
-            // A lie may have no effect in a short run, as when the dropped additions add up to 0. So it gets a second, longer run.
+            // A misbehavior may have no effect in a short run, as when the dropped additions add up to 0. So it gets a second, longer run.
             if is_valid(&subject)
                 && !survivors.explain(&subject.name(), &mutation)
                 && is_valid(&subject.longer())

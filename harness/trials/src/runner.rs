@@ -1,4 +1,4 @@
-//! The course of every run, in both worlds: [`execute`] the case, then [`finish`] from what is left.
+//! The steps of every run, in both worlds: [`execute`] the case, then [`finish`] by judging what was recorded.
 
 pub(crate) mod anomaly_watch;
 pub(crate) mod artifacts;

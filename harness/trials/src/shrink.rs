@@ -81,9 +81,9 @@ pub struct Shrunk {
 pub enum End {
     /// No smaller case that was proposed fails.
     LocalMinimum,
-    /// The limit of tried cases was reached.
+    /// The limit on attempts was reached.
     OutOfTries,
-    /// The time was over.
+    /// The time limit was reached.
     OutOfTime,
     Interrupted,
 }
@@ -131,7 +131,7 @@ impl<'a, C: Reproducer> Shrinker<'a, C> {
         Ok(Shrunk { case, results, tried: self.tried, end })
     }
 
-    /// Any change can alter the rest of a simulated run, and a try takes milliseconds. So every step is tried.
+    /// Any change can alter the rest of a simulated run, and an attempt takes milliseconds. So every step is tried.
     fn simulated(
         &mut self,
         mut case: Case,
@@ -152,7 +152,7 @@ impl<'a, C: Reproducer> Shrinker<'a, C> {
         Ok((case, results))
     }
 
-    /// What did not happen before the anomaly of a real run is dropped without a try.
+    /// What did not happen before the anomaly of a real run is dropped without an attempt.
     fn real(
         &mut self,
         mut case: Case,

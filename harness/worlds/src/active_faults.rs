@@ -39,8 +39,8 @@ impl ActiveFaults {
         self.healed.extend(affected.into_iter().map(|node| (node, now)));
     }
 
-    /// Whether no fault affects `node`, or has affected it recently. Cuts between a node and the `clients` do not count, because the nodes
-    /// still reach each other.
+    /// Whether `node` is healthy: no fault affects it, or has done so recently. Cuts between a node and the `clients` do not count, because
+    /// the nodes still reach each other.
     pub(crate) fn is_sound(&self, node: NodeId, now: Duration, clients: NodeId) -> bool {
         let between_nodes = |link: &Link| link.from != clients && link.to != clients;
         let mut links = self.actions.values().flat_map(links_of).filter(between_nodes);
@@ -51,7 +51,7 @@ impl ActiveFaults {
         !recently && !is_affected && !is_failing && is_right && self.node_state(node) == NodeState::Running
     }
 
-    /// What the disk of `node` does wrong.
+    /// The active failures of the disk of `node`.
     pub(crate) fn disk_failures(&self, node: NodeId) -> Vec<Failure> {
         let failure =
             |action| if let &Action::FailDisk { failure, .. } = action { Some(failure) } else { None };
@@ -64,7 +64,7 @@ impl ActiveFaults {
         self.on(node).filter_map(shift).last().unwrap_or_default()
     }
 
-    /// What `node` has too little of.
+    /// The resource limits of `node`.
     pub(crate) fn limits(&self, node: NodeId) -> Limits {
         let limit = |action| if let &Action::Limit { limit, .. } = action { Some(limit) } else { None };
         self.on(node).filter_map(limit).collect()

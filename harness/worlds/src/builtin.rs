@@ -1,4 +1,4 @@
-//! What both worlds need to know about a system whose code is part of this program. Each is a key-value service.
+//! What both worlds need to know about a built-in system. Each is a key-value service.
 
 pub mod kv;
 mod node;
@@ -25,7 +25,7 @@ use replication::{Conclusion, NodeId, Replica, Session, SessionInput, SessionOut
 
 type Config<S> = <<S as BuiltinSystem>::Replica as Replica>::Config;
 
-/// Describes a system whose code is part of this program.
+/// Describes a built-in system.
 pub trait BuiltinSystem: Send + Sync + 'static {
     type Replica: Replica;
     /// How a client finds the right node and repeats its requests.
@@ -46,10 +46,10 @@ pub trait BuiltinSystem: Send + Sync + 'static {
     /// Returns one of [`BuiltinSystem::KINDS`].
     fn kind(message: &<Self::Replica as Replica>::Message) -> &'static str;
 
-    /// The known bugs. Each comes with settings with which real processes show it within a minute, if there are any.
+    /// The flaws. Each comes with settings with which real processes show it within a minute, if there are any.
     fn flaws() -> Vec<(&'static Description, Option<FlawSettings>)>;
 
-    /// The known bug that is part of the one of this name, if runs find both for the same reason.
+    /// The flaw that is part of the one of this name, if runs find both for the same reason.
     fn variant_of(_flaw: &str) -> Option<&'static str> {
         None
     }
@@ -65,7 +65,7 @@ pub trait BuiltinSystem: Send + Sync + 'static {
     /// Sets the options that the user has chosen.
     ///
     /// # Errors
-    /// If there is no such bug or no such way to answer reads.
+    /// If there is no such flaw or no such way to answer reads.
     fn configure(config: &mut Config<Self>, options: &NodeOptions) -> io::Result<()>;
 
     /// Adapts the configuration to the conditions of a simulation. Options that the user has not chosen may depend on the seed.

@@ -38,28 +38,28 @@ pub(crate) trait Machine: Cluster {
     fn time(&self) -> Duration;
     /// Nodes that have not been killed.
     fn running(&self) -> BTreeSet<NodeId>;
-    /// The witness, after it has read everything that the nodes reported.
+    /// The observer, after it has read everything that the nodes reported.
     fn witness(&mut self) -> &dyn ClusterObserver;
     /// Whether an administrator can ask the group to change its members.
     fn has_administrator(&self) -> bool;
 
     fn set_node(&mut self, node: NodeId, wanted: NodeState) -> io::Result<()>;
-    /// Asks a node to end by itself.
+    /// Asks a node to shut down.
     fn stop(&mut self, node: NodeId) -> io::Result<()>;
     fn set_link(&mut self, link: Link, wanted: LinkState) -> io::Result<()>;
     fn disturb(&mut self, id: FaultId, disturbance: &Disturbance) -> io::Result<()>;
     fn end_disturbance(&mut self, id: FaultId, disturbance: &Disturbance) -> io::Result<()>;
     fn ask_for_members(&mut self, members: &BTreeSet<NodeId>);
 
-    /// These nodes lose power at once, and what they had not synced.
+    /// These nodes lose power at once, and with it their unsynced data.
     fn lose_power(&mut self, nodes: &BTreeSet<NodeId>, loss: Loss) -> io::Result<()>;
-    /// Replaces everything that the disk of a node does wrong.
+    /// Replaces the active failures of a node's disk.
     fn set_disk_failures(&mut self, node: NodeId, failures: Vec<Failure>) -> io::Result<()>;
 
     /// Sets the clock of a node, which only it reads.
     fn set_clock(&mut self, node: NodeId, shift: Shift) -> io::Result<()>;
 
-    /// Sets what a node has too little of.
+    /// Sets the resource limits of a node.
     fn set_limits(&mut self, node: NodeId, limits: Limits) -> io::Result<()>;
 
     /// The state of a node, once it had time to reach `wanted`.
@@ -73,7 +73,7 @@ pub(crate) trait Machine: Cluster {
     fn check_disk(&mut self, node: NodeId, failure: Failure) -> Result<(), String>;
     /// Lets a program read the clock of a node.
     fn check_clock(&mut self, node: NodeId) -> Result<(), String>;
-    /// Looks whether the processes of a node have this limit.
+    /// Checks whether the processes of a node have this limit.
     fn check_limit(&mut self, node: NodeId, limit: Limit) -> Result<(), String>;
 }
 
@@ -121,7 +121,7 @@ pub(crate) fn heal(machine: &mut impl Machine, id: FaultId, action: &Action) -> 
     demands.faults.remove(now, id);
     demands.members.remove(now, id);
     match action {
-        // A node may still be busy with its end.
+        // A node may still be shutting down.
         Action::Stop(nodes) => set(machine, nodes, |_, _| NodeState::Down, Machine::set_node)?,
         Action::Limit { nodes, limit } if limit.needs_new_start() => {
             set(machine, nodes, |_, _| NodeState::Down, Machine::set_node)?;

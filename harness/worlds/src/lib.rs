@@ -1,4 +1,4 @@
-//! Where trials happen.
+//! The two worlds in which a run can take place.
 //!
 //! [`real`] starts processes in network namespaces of their own; [`sim`] runs the same protocol code in one thread under virtual time.
 //! Both offer the interpreter the same [`contract::World`], so that generators, schedules, faults and judges cannot tell them apart.

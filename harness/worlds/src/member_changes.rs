@@ -1,4 +1,4 @@
-//! Changes of members, each demanded by a fault as long as the fault is active.
+//! Membership changes. Each is requested by a fault, for as long as the fault is active.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -7,7 +7,7 @@ use contract::Group;
 use nemesis::{Action, Change, ClusterState, FaultId, Roster, Verification};
 use replication::{NodeId, quorum};
 
-/// Longest time that a change of members may take if no other fault is active: the time in which such a system claims to recover.
+/// Longest time that a membership change may take if no other fault is active: the time in which such a system claims to recover.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The changes that active faults demand.

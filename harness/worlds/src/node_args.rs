@@ -18,7 +18,7 @@ pub struct PlaceArgs {
     /// Name and address of a node, as NAME=ADDRESS:PORT; once for each node, including this one
     #[arg(long = "peer")]
     peers: Vec<Peer>,
-    /// Data folder, which survives the death of the process
+    /// Data directory, which survives the death of the process
     #[arg(long)]
     data: PathBuf,
     /// Path of its event log

@@ -41,8 +41,8 @@ pub use contract::event_log;
 
 pub use self::network_log::NetworkLog;
 
-/// Time between two reads of the nodes' logs while the cluster starts, or while a fault waits for an event; and between two
-/// checks for the result of an order to the clients.
+/// Time between two reads of the nodes' logs while the cluster starts, or while a fault waits for an event; and between two checks for the
+/// result of a command to the clients.
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// Longest time until a client's program has stopped.
@@ -53,28 +53,28 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 pub struct RealConfig {
     pub setting: Setting,
     pub seed: u64,
-    /// Every node gets a folder in here, with its own name.
+    /// Every node gets a directory in here, with its own name.
     pub folder: PathBuf,
     pub disks: Disks,
     pub clocks: Clocks,
-    /// The longest time that TCP waits before it sends again, if the kernel's is not to be used.
+    /// The maximum TCP retransmission timeout, if the kernel's default is not to be used.
     pub tcp_rto_max: Option<Duration>,
 }
 
 /// Where the nodes keep their data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Disks {
-    /// In the folder of the run.
+    /// In the directory of the run.
     OfTheMachine,
     /// On disks that can lose power and fail. They are in memory until the run is over.
     ThatFail,
 }
 
-/// Which time of day the nodes read.
+/// Which wall-clock time the nodes read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Clocks {
     OfTheMachine,
-    /// Each node has its own, which is right until it is set.
+    /// Each node has its own, which shows the real time until it is set.
     Separate,
 }
 
@@ -103,8 +103,8 @@ impl RealWorld {
     /// Starts the network, the nodes and the clients. Returns when the cluster serves requests.
     ///
     /// # Errors
-    /// When the lab fails, a node exits, the cluster does not serve in time, or a client fails its rehearsal;
-    /// [`io::ErrorKind::Interrupted`] when the user ends the run.
+    /// When the lab fails, a node exits, the cluster does not serve in time, or a client fails its warm-up; [`io::ErrorKind::Interrupted`]
+    /// when the user ends the run.
     pub fn open(system: &dyn System, config: &RealConfig) -> io::Result<Self> {
         let world = Self::open_without_warm_up(system, config)?;
         if let Err(reason) = world.clients.rehearse(|| world.check_running())? {
@@ -112,7 +112,7 @@ impl RealWorld {
             world.check_running()?;
             return Err(world.cluster.failed_start(reason));
         }
-        // How the nodes are installed is not on trial.
+        // How the nodes are installed is not under test.
         world.cluster.lab.sync_disks();
         let processors = StarvationMonitor::start(&world.cluster);
         let start = Instant::now();
@@ -140,10 +140,10 @@ impl RealWorld {
         Ok(Self { start, clients, cluster, processors, notes, interrupted })
     }
 
-    /// Whether the user lets the run go on, and all nodes run that were started. Only before the load.
+    /// Checks that the user has not interrupted the run, and that all started nodes are running. Only before the load.
     ///
     /// # Errors
-    /// [`io::ErrorKind::Interrupted`], or which node has ended by itself, with its last line.
+    /// [`io::ErrorKind::Interrupted`], or which node has exited on its own, with its last line.
     pub fn check_running(&self) -> io::Result<()> {
         go_on_unless(&self.interrupted)?;
         self.cluster.check_running()

@@ -103,11 +103,11 @@ enum Due<R: Replica, A: Session> {
     PassesSlowLink(Link),
     /// A node's timer, unless it was armed again or disarmed.
     Timer { host_id: HostId, instance: InstanceNumber, timer: R::Timer, arming: Arming },
-    /// A timer of a client may have run out.
+    /// A timer of a client may have expired.
     Alarm { process: Process, moment: Moment },
     /// A timer of the administrator.
     AdminTimer { timer: A::Timer, arming: Arming },
-    /// A node with a share of a processor has its turn.
+    /// A throttled node gets its time slice.
     Turn(HostId),
     /// A node's disk has finished a write.
     Synced { host_id: HostId, instance: InstanceNumber },

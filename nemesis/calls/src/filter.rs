@@ -1,4 +1,4 @@
-//! The parts of a filter: which calls pass, and which wait until a [`Listener`](crate::Listener) has answered.
+//! Building blocks of a seccomp BPF filter: which system calls pass, and which block until a [`Listener`](crate::Listener) responds.
 //!
 //! A filter is inherited by every process that a program starts, and cannot be removed. Calls that pass have no delay.
 
@@ -10,23 +10,23 @@ use libc::{
     SECCOMP_RET_ERRNO, SECCOMP_RET_USER_NOTIF, sock_filter, sock_fprog,
 };
 
-/// Where `struct seccomp_data` has the number of the call.
+/// Offset of the system call number in `struct seccomp_data`.
 pub const NUMBER: u32 = 0;
-/// Where it has the kind of processor.
+/// Offset of the architecture.
 pub const ARCH: u32 = 4;
-/// Where it has the address of the call, the lower half first.
+/// Offset of the instruction pointer, low half first.
 pub const INSTRUCTION: u32 = 8;
-/// Where it has the arguments, each with its lower half first.
+/// Offset of the arguments, each with its low half first.
 pub const ARGUMENTS: u32 = 16;
 
-/// Installs `filter` for the calling thread and all that it starts, and returns the descriptor at which a listener hears of the calls.
+/// Installs `filter` for the calling thread and its descendants, and returns the notification descriptor.
 ///
-/// Without the capability `CAP_SYS_ADMIN` the kernel asks for a promise in return: setuid programs give no rights any more.
+/// Without `CAP_SYS_ADMIN` the kernel requires `no_new_privs`, so setuid programs no longer gain privileges.
 ///
 /// # Errors
 /// When the kernel refuses the filter, for example because the thread has one with a listener.
 pub fn install(mut filter: Vec<sock_filter>) -> io::Result<OwnedFd> {
-    // Signals interrupt a call only until the listener has seen it. Linux knows this flag since 5.19.
+    // Signals interrupt a call only until the listener has received it. This flag needs Linux 5.19.
     let flags = libc::SECCOMP_FILTER_FLAG_NEW_LISTENER | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
     let mut install = |extra| match try_install(&mut filter, flags | extra) {
         Err(error) if error.raw_os_error() == Some(libc::EACCES) => {
@@ -81,31 +81,31 @@ pub fn only_if(values: &[u32], then: Vec<sock_filter>) -> Vec<sock_filter> {
     jumps.chain([statement(BPF_JMP | BPF_JA, over)]).chain(then).collect()
 }
 
-/// Loads the value at this place of `struct seccomp_data`.
+/// Loads the value at this offset of `struct seccomp_data`.
 #[must_use]
 pub fn load(offset: u32) -> sock_filter {
     statement(BPF_LD | BPF_W | BPF_ABS, offset)
 }
 
-/// Keeps these bits of the loaded value.
+/// Masks the loaded value with these bits.
 #[must_use]
 pub fn and(mask: u32) -> sock_filter {
     statement(BPF_ALU | BPF_AND | BPF_K, mask)
 }
 
-/// Lets the kernel run the call at once.
+/// Allows the call.
 #[must_use]
 pub fn pass() -> Vec<sock_filter> {
     vec![statement(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)]
 }
 
-/// Lets the call wait for the listener.
+/// Blocks the call and notifies the listener.
 #[must_use]
 pub fn hold() -> Vec<sock_filter> {
     vec![statement(BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF)]
 }
 
-/// Lets the call fail at once.
+/// Fails the call with an errno.
 #[must_use]
 pub fn refuse(errno: i32) -> Vec<sock_filter> {
     vec![statement(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | errno.cast_unsigned())]

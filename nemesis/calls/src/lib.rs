@@ -1,4 +1,5 @@
-//! System calls of programs that wait for an answer. A [`filter`] holds some calls, and a [`Listener`] answers them (see `seccomp(2)`).
+//! seccomp user notifications: a [`filter`] blocks some system calls of a program, and a [`Listener`] responds to them (see
+//! `seccomp_unotify(2)`).
 
 pub mod filter;
 mod listener;

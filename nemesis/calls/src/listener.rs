@@ -1,4 +1,4 @@
-//! The listener: where a process hears of the calls that a filter holds, and answers them.
+//! Receives the system calls that a filter has blocked, and responds to them.
 
 use std::fs;
 use std::io;
@@ -7,11 +7,11 @@ use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd, RawFd};
 use libc::{seccomp_notif, seccomp_notif_addfd, seccomp_notif_resp};
 use rustix::process::{Pid, PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
 
-/// The receiver of held system calls.
+/// A seccomp notification descriptor.
 #[derive(Debug)]
 pub struct Listener(pub OwnedFd);
 
-/// A held system call.
+/// A blocked system call.
 #[derive(Debug, Clone, Copy)]
 pub struct Call {
     id: u64,
@@ -19,7 +19,7 @@ pub struct Call {
     pub thread: i32,
     pub number: u32,
     pub args: [u64; 6],
-    /// The address behind the instruction that makes the call.
+    /// The address after the `syscall` instruction.
     pub instruction: u64,
 }
 
@@ -27,7 +27,7 @@ impl Listener {
     /// The next call. `None` when its thread was interrupted or killed meanwhile.
     #[must_use]
     pub fn next(&self) -> Option<Call> {
-        // SAFETY: the kernel wants zeros, which are valid.
+        // SAFETY: the kernel requires a zeroed struct, and all zeros are a valid value.
         let mut held: seccomp_notif = unsafe { std::mem::zeroed() };
         self.control(libc::SECCOMP_IOCTL_NOTIF_RECV, &mut held).ok()?;
         Some(Call {
@@ -45,17 +45,17 @@ impl Listener {
         self.respond(seccomp_notif_resp { id: call.id, val: 0, error: 0, flags });
     }
 
-    /// Lets the call return this value.
+    /// Makes the call return this value.
     pub fn return_value(&self, call: Call, value: i64) {
         self.respond(seccomp_notif_resp { id: call.id, val: value, error: 0, flags: 0 });
     }
 
-    /// Lets the call fail.
+    /// Makes the call fail.
     pub fn refuse(&self, call: Call, errno: i32) {
         self.respond(seccomp_notif_resp { id: call.id, val: 0, error: -errno, flags: 0 });
     }
 
-    /// Opens `file` in the process, and returns the descriptor as the result of the call.
+    /// Installs `file` in the calling process, and returns the new descriptor as the result of the call.
     pub fn hand_over(&self, call: Call, file: BorrowedFd) {
         let mut file = seccomp_notif_addfd {
             id: call.id,
@@ -85,7 +85,7 @@ impl Listener {
 }
 
 impl Call {
-    /// A copy of the descriptor that this argument names.
+    /// Duplicates the descriptor in this argument of the call.
     ///
     /// # Errors
     /// When the kernel does not let this process trace the calling one.

@@ -1,4 +1,4 @@
-//! Measures how long a program takes to read a clock of its own: `cargo bench -p clocks`.
+//! Measures how long a program takes to read a separate clock: `cargo bench -p clocks`.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #![expect(clippy::disallowed_methods, reason = "this measures clocks")]
 

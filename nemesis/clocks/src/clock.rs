@@ -1,7 +1,7 @@
-//! The clock of a node: one page of memory that its owner writes, and every program that runs by it reads.
+//! The wall clock of a node: a page of shared memory that its owner writes and the node's programs read.
 //!
-//! A change is one 8-byte store: it counts the changes, and the number selects the setting that is in force. So readers never wait for a
-//! writer, even if it is killed.
+//! A change is published by one 8-byte store to a counter, which also selects the current setting. So readers never wait for the writer,
+//! even if it is killed.
 
 use std::fs::File;
 use std::io;
@@ -28,22 +28,22 @@ const SETTINGS: usize = 32;
 /// The shared memory. The code in [`code`](crate::code) reads it too.
 #[repr(C)]
 pub(crate) struct Page {
-    /// How often the clock was set. The setting in force is this number modulo [`SETTINGS`].
+    /// How often the clock was set. The setting in effect is this number modulo [`SETTINGS`].
     changes: AtomicU64,
     /// How many programs were started with this clock.
     started: AtomicU64,
-    /// How many programs were started and kept the true time.
+    /// How many programs were started but read the real time.
     missed: AtomicU64,
     unused: [u64; 5],
     settings: [Setting; SETTINGS],
 }
 
-/// One setting: how far the clock is ahead, as a function of the time since `since`.
+/// One setting: the offset of the clock, as a function of the time elapsed after `since`.
 #[repr(C)]
 struct Setting {
     /// Nanoseconds.
     ahead: AtomicI64,
-    /// Nanoseconds gained in 2^32 nanoseconds.
+    /// The drift, in nanoseconds per 2^32 nanoseconds.
     gained: AtomicI64,
     /// Nanoseconds to add in every second half period.
     swing: AtomicI64,
@@ -54,12 +54,12 @@ struct Setting {
     unused: [u64; 3],
 }
 
-/// Where the code finds the parts of the page.
+/// Offsets within the page, for the injected code.
 pub(crate) mod layout {
     use super::{Page, SETTINGS, Setting, offset_of};
 
     pub(crate) const LAST_SETTING: usize = SETTINGS - 1;
-    /// A setting takes 2 to the power of this bytes.
+    /// The base-2 logarithm of a setting's size in bytes.
     pub(crate) const SETTING_BITS: usize = size_of::<Setting>().ilog2() as usize;
     pub(crate) const SETTINGS_AT: usize = offset_of!(Page, settings);
     pub(crate) const AHEAD: usize = offset_of!(Setting, ahead);
@@ -71,7 +71,7 @@ pub(crate) mod layout {
     const _: () = assert!(size_of::<Page>() <= super::PAGE_BYTES);
 }
 
-/// The clock of a node. It is right until it is [set](Clock::set).
+/// The wall clock of a node. It shows the real time until it is [set](Clock::set).
 #[derive(Debug)]
 pub struct Clock {
     file: File,
@@ -84,7 +84,7 @@ unsafe impl Send for Clock {}
 unsafe impl Sync for Clock {}
 
 impl Clock {
-    /// A new clock, which is right.
+    /// A new clock that shows the real time.
     ///
     /// # Errors
     /// When the machine has no memory for it.
@@ -97,7 +97,7 @@ impl Clock {
     /// The clock that the parent of this process has passed with [`Clock::pass_to`]. Call it only once.
     ///
     /// # Errors
-    /// When this number is no clock.
+    /// When this descriptor is not a clock.
     pub fn inherited(number: RawFd) -> io::Result<Self> {
         // SAFETY: changes the flags of a descriptor, if there is one, so that no child inherits it again.
         if unsafe { libc::fcntl(number, libc::F_SETFD, libc::FD_CLOEXEC) } < 0 {
@@ -137,7 +137,7 @@ impl Clock {
         Ok(Self { file, page: page.cast() })
     }
 
-    /// Sets the clock. Every program that runs by it reads the new time from now on.
+    /// Sets the clock. Every program that uses it reads the new time from now on.
     pub fn set(&self, shift: Shift) {
         let page = self.page();
         let change = page.changes.load(Ordering::Relaxed) + 1;
@@ -158,13 +158,13 @@ impl Clock {
         page.changes.store(change, Ordering::Release);
     }
 
-    /// By how many nanoseconds it is ahead now.
+    /// Its current offset in nanoseconds.
     #[must_use]
     pub fn nanos_ahead(&self) -> i64 {
         self.nanos_ahead_at(monotonic_nanos())
     }
 
-    /// By how many nanoseconds it is ahead when the monotonic clock shows this time. The same function as in [`code`](crate::code).
+    /// Its offset in nanoseconds at this monotonic time. [`code`](crate::code) computes the same function.
     #[must_use]
     pub fn nanos_ahead_at(&self, monotonic_nanos: i64) -> i64 {
         let page = self.page();
@@ -183,7 +183,7 @@ impl Clock {
         self.page().started.load(Ordering::Relaxed)
     }
 
-    /// How many programs were started and kept the true time, because they are 32-bit programs or another program traces them.
+    /// How many programs were started but read the real time, because they are 32-bit programs or another program traces them.
     #[must_use]
     pub fn missed(&self) -> u64 {
         self.page().missed.load(Ordering::Relaxed)

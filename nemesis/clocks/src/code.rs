@@ -1,7 +1,7 @@
-//! The machine code that runs inside of the programs, and where it lies there.
+//! The machine code that is injected into programs, and its addresses there.
 //!
-//! Programs read the time through functions that the kernel maps into every process, the vDSO. A program with a clock of its own finds
-//! another one: a copy whose time functions are those below. They call the true ones and add what the [clock](crate::clock) is ahead.
+//! Programs read the time through the vDSO, which the kernel maps into every process. A program with a separate clock gets a copy of the
+//! vDSO whose time functions are those below. They call the original functions and add the offset of the [clock](crate::clock).
 //!
 //! ```text
 //! CLOCK    the page of the clock, shared and read-only
@@ -16,38 +16,38 @@ use std::arch::global_asm;
 
 use crate::clock::{PAGE_BYTES, layout};
 
-/// Where the page of the clock lies.
+/// The address of the clock's page.
 pub(crate) const CLOCK: usize = 0x2_0000;
 
-/// Where the copy of the vDSO lies.
+/// The address of the copy of the vDSO.
 pub(crate) const IMAGE: usize = CLOCK + PAGE_BYTES;
 
-/// The longest vDSO that can be copied. Today's have two pages.
+/// The size of the largest vDSO that can be copied. Current kernels use two pages.
 pub(crate) const IMAGE_BYTES: usize = 8 * PAGE_BYTES;
 
-/// Where the code lies.
+/// The address of the injected code.
 pub(crate) const CODE: usize = IMAGE + IMAGE_BYTES;
 
 /// The size of the code with its table.
 pub(crate) const CODE_BYTES: usize = PAGE_BYTES;
 
-/// Where the table lies, in the same page as the code.
+/// The address of the table of original functions, in the same page as the code.
 pub(crate) const TABLE: usize = CODE + CODE_BYTES - 8 * TABLE_LENGTH;
 
 /// How many functions a vDSO can have.
 pub(crate) const TABLE_LENGTH: usize = 16;
 
-/// The place of the true `clock_gettime` in the table.
+/// The index of the original `clock_gettime` in the table.
 pub(crate) const CLOCK_GETTIME: usize = 0;
 
-/// The place of the true `gettimeofday` in the table.
+/// The index of the original `gettimeofday` in the table.
 pub(crate) const GETTIMEOFDAY: usize = 1;
 
-/// The clocks that show the time of day: `CLOCK_REALTIME`, `CLOCK_REALTIME_COARSE` and `CLOCK_TAI`.
+/// The wall clocks: `CLOCK_REALTIME`, `CLOCK_REALTIME_COARSE` and `CLOCK_TAI`.
 pub(crate) const TIMES_OF_DAY: [i32; 3] =
     [libc::CLOCK_REALTIME, libc::CLOCK_REALTIME_COARSE, libc::CLOCK_TAI];
 
-/// A system call that does not exist. A program that is being prepared asks with it for the files that it maps.
+/// An unused system call number. The loader calls it to request the descriptors that it maps.
 pub(crate) const ASK: u32 = 0x1c_10c5;
 
 unsafe extern "C" {
@@ -69,18 +69,19 @@ pub(crate) struct Functions {
     pub(crate) clock_gettime: usize,
     pub(crate) gettimeofday: usize,
     pub(crate) time: usize,
-    /// The first of [`TABLE_LENGTH`] functions, [`OTHER_BYTES`] apart, which only call the true one of the same place in the table.
+    /// The first of [`TABLE_LENGTH`] trampolines, [`OTHER_BYTES`] apart. Each jumps to the original function with the same index in the
+    /// table.
     pub(crate) others: usize,
     /// Reads a clock by a system call, without adding anything.
     pub(crate) system_call: usize,
-    /// Where a thread makes a call with another time. The stack has the registers and addresses of [`Frame`](crate::wait::Frame).
+    /// Repeats a system call with an adjusted deadline. The stack holds the registers and addresses of [`Frame`](crate::wait::Frame).
     pub(crate) wait: usize,
 }
 
-/// The distance of two functions that only call the true one.
+/// The distance between two trampolines.
 pub(crate) const OTHER_BYTES: usize = 8;
 
-/// Where the functions lie in a program.
+/// The addresses of the functions in a program.
 pub(crate) fn functions() -> Functions {
     let address = |symbol: *const u8| CODE + symbol.addr() - (&raw const clocks_code).addr();
     Functions {
@@ -93,14 +94,14 @@ pub(crate) fn functions() -> Functions {
     }
 }
 
-/// The code, which belongs to [`CODE`].
+/// The code that is mapped at [`CODE`].
 pub(crate) fn code() -> &'static [u8] {
     // SAFETY: the bytes between two symbols of one section.
     unsafe { between(&raw const clocks_code, &raw const clocks_code_end) }
 }
 
 /// The code that a new program runs first. It maps everything, and ends with a trap. It leaves the addresses of the two mappings in `r12`
-/// and `r13`, and runs at any address.
+/// and `r13`, and is position-independent.
 pub(crate) fn loader() -> &'static [u8] {
     // SAFETY: the bytes between two symbols of one section.
     unsafe { between(&raw const clocks_loader, &raw const clocks_loader_end) }
@@ -109,7 +110,7 @@ pub(crate) fn loader() -> &'static [u8] {
 /// # Safety
 /// Both must be in the same section, in this order.
 unsafe fn between(start: *const u8, end: *const u8) -> &'static [u8] {
-    // SAFETY: the caller's.
+    // SAFETY: guaranteed by the caller.
     unsafe { std::slice::from_raw_parts(start, end.addr() - start.addr()) }
 }
 
@@ -192,7 +193,7 @@ global_asm!(
     "1:  add rsp, 16",
     "    pop rbx",
     "    ret",
-    // By how many nanoseconds the clock is ahead: `Clock::nanos_ahead`.
+    // The offset of the clock in nanoseconds: `Clock::nanos_ahead`.
     "    .balign 16",
     "clocks_ahead:",
     "    push r12",
@@ -246,13 +247,13 @@ global_asm!(
     "    .byte 0xcc",
     ".set clocks_place, clocks_place + 8",
     ".endr",
-    // A clock as the kernel shows it, where the vDSO does not know it.
+    // Reads a clock that the vDSO does not support with a system call.
     "    .balign 16",
     "clocks_system_call:",
     "    mov eax, {clock_gettime}",
     "    syscall",
     "    ret",
-    // A call with another time than the program's. Then everything is as if the program had made it.
+    // Makes the call with the adjusted deadline, then returns as if the program had made it.
     "    .balign 16",
     "clocks_wait:",
     "    syscall",

@@ -1,4 +1,4 @@
-//! How the keeper's process ends: as the program did.
+//! Lets the tracer exit in the same way as its program.
 
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
@@ -6,14 +6,14 @@ use std::process::ExitStatus;
 use nix::sys::resource::{Resource, setrlimit};
 use nix::sys::signal::{SigHandler, SigSet, Signal, raise, signal};
 
-/// Ends the calling process as a program ended that a signal killed, or returns the program's exit code.
+/// Returns the program's exit code or, if a signal killed the program, kills the calling process with the same signal.
 #[must_use]
 pub fn exit_like(program: ExitStatus) -> u8 {
     if let Some(number) = program.signal() {
         // The program has written its core dump already.
         let _ = setrlimit(Resource::RLIMIT_CORE, 0, 0);
         if let Ok(killer) = Signal::try_from(number) {
-            // SAFETY: the default action is no handler of ours. SIGKILL has no other.
+            // SAFETY: the default action installs no handler. That of SIGKILL cannot be changed.
             let _ = unsafe { signal(killer, SigHandler::SigDfl) };
             let _ = SigSet::from(killer).thread_unblock();
             let _ = raise(killer);

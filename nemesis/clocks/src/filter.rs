@@ -1,4 +1,4 @@
-//! The filter of system calls: which calls of the programs wait until the keeper has answered.
+//! The seccomp filter: which system calls block until the tracer responds.
 //!
 //! The filter is inherited by every process that a program starts, and cannot be removed. All other calls pass without any delay.
 
@@ -15,18 +15,18 @@ const ARCH_32: u32 = 0x4000_0003;
 const EXECS_32: [u32; 2] = [11, 358];
 const EXECS_64: [u32; 2] = [libc::SYS_execve as u32, libc::SYS_execveat as u32];
 
-/// The flags of timers that end at a time, and not after one.
+/// The flags of timers with an absolute deadline.
 const TIMERS_UNTIL: [u32; 2] =
     [libc::TFD_TIMER_ABSTIME as u32, (libc::TFD_TIMER_ABSTIME | libc::TFD_TIMER_CANCEL_ON_SET) as u32];
 
-/// Which calls of the programs wait until the keeper has answered.
+/// Selects the system calls that block until the tracer responds.
 pub(crate) fn filter() -> Vec<sock_filter> {
     let execs_32 = only_if(&EXECS_32, hold());
     let of_32 = [vec![load(NUMBER)], execs_32, pass()].concat();
     [vec![load(ARCH)], only_if(&[ARCH_64], of_64()), only_if(&[ARCH_32], of_32), pass()].concat()
 }
 
-/// Calls that execute programs, read the time of day, or wait until a time of day.
+/// The calls that execute a program, read the wall clock, or wait for a wall-clock deadline.
 fn of_64() -> Vec<sock_filter> {
     let of_day = |clock, then| argument(clock, &TIMES_OF_DAY.map(i32::cast_unsigned), then);
     let until = argument(1, &[libc::TIMER_ABSTIME.cast_unsigned()], hold_unless_ours());
@@ -48,7 +48,7 @@ fn of_64() -> Vec<sock_filter> {
     .concat()
 }
 
-/// Operations of futex(2) that wait until a time of day, if they have a limit at all.
+/// The futex(2) operations whose timeout, if any, is a wall-clock deadline.
 fn until_time_of_day() -> Vec<sock_filter> {
     let operations = [
         libc::FUTEX_WAIT_BITSET | libc::FUTEX_CLOCK_REALTIME,
@@ -64,7 +64,7 @@ fn until_time_of_day() -> Vec<sock_filter> {
     [operation.to_vec(), only_if(&operations, limited), pass()].concat()
 }
 
-/// Holds the call unless our own code makes it.
+/// Blocks the call unless the injected code makes it.
 fn hold_unless_ours() -> Vec<sock_filter> {
     let page = !u32::try_from(CODE_BYTES - 1).expect("a page is small");
     let code = u32::try_from(CODE).expect("the code is at a low address");

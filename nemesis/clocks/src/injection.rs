@@ -1,6 +1,8 @@
-//! The preparation of a program that was just executed: it maps the clock and the code, and finds them where it looks for the vDSO.
+//! Injects the clock into a program right after `execve`: maps the clock page and the code, and points `AT_SYSINFO_EHDR` to the copy of the
+//! vDSO.
 //!
-//! A few instructions at the program's first address do the mapping. Then the old ones are written back, and the program begins.
+//! A small loader, written over the program's entry point, does the mapping. Then the original instructions are restored, and the program
+//! starts.
 
 use std::io;
 
@@ -13,20 +15,20 @@ use crate::vdso::Vdso;
 /// The code segment of 64-bit programs.
 const SEGMENT_64: u64 = 0x33;
 
-/// A program that maps its clock.
+/// An injection in progress.
 #[derive(Debug)]
 pub(crate) struct Injection {
     tracee: Tracee,
     /// As the kernel had set them.
     registers: user_regs_struct,
-    /// What was at the program's first address.
+    /// The original words at the entry point.
     replaced: Vec<u64>,
     vdso: Entry,
-    /// The signals that the program blocks. Meanwhile it blocks all.
+    /// The program's signal mask. During the injection all signals are blocked.
     blocked: u64,
 }
 
-/// The entry that tells the program where its vDSO is.
+/// The `AT_SYSINFO_EHDR` entry of the auxiliary vector.
 #[derive(Debug, Clone, Copy)]
 struct Entry {
     place: u64,
@@ -34,10 +36,10 @@ struct Entry {
 }
 
 impl Injection {
-    /// Lets a program that stopped after its execution map the clock.
+    /// Starts the loader in a program that has stopped after `execve`.
     ///
     /// # Errors
-    /// When it cannot have one, for example because it is a 32-bit program. Nothing was changed then.
+    /// When the program cannot have a clock, for example because it is a 32-bit program. It is then left unchanged.
     pub(crate) fn begin(tracee: Tracee) -> io::Result<Self> {
         let registers = tracee.registers()?;
         if registers.cs != SEGMENT_64 {
@@ -54,10 +56,10 @@ impl Injection {
         Ok(Self { tracee, registers, replaced, vdso, blocked })
     }
 
-    /// Lets the program begin after it has mapped the clock.
+    /// Restores and starts the program after the loader has run.
     ///
     /// # Errors
-    /// When it could not. It begins with the true time then, or was killed.
+    /// When the mapping failed. The program then reads the real time, unless it was killed.
     pub(crate) fn finish(self, vdso: &Vdso) -> io::Result<()> {
         let result = self.install(vdso);
         self.tracee.detach(0);
@@ -91,8 +93,8 @@ fn places(first: u64) -> impl Iterator<Item = (u64, u64)> {
     (first..).step_by(WORD as usize).zip(code::loader().chunks(WORD as usize).map(word))
 }
 
-/// Finds the entry on the stack of a new program. There are the number of arguments, the arguments, the environment, each with a zero behind
-/// it, and then pairs of a kind and a value.
+/// Finds the vDSO in the auxiliary vector. The initial stack holds `argc`, the null-terminated `argv` and `envp`, and then pairs of a type
+/// and a value.
 fn find_vdso(tracee: Tracee, stack: u64) -> io::Result<Entry> {
     let mut place = stack + WORD * (tracee.read(stack)? + 2);
     while tracee.read(place)? != 0 {

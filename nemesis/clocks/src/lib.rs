@@ -1,7 +1,7 @@
-//! A time of day of its own for any program on Linux, without root.
+//! A separate wall clock for any program on Linux, without root.
 //!
-//! [`spawn`] starts a program with a [`Clock`]. That program and all that it starts read their time of day from it, whatever language they
-//! are written in, and its owner moves it while they run. Their monotonic clock stays as it is.
+//! [`spawn`] starts a program with a [`Clock`]. That program and its descendants read the wall-clock time from it, whatever language they
+//! are written in, and the owner can change it while they run. Their monotonic clock is not affected.
 //!
 //! It works for 64-bit programs on x86-64. nemesis/README.md explains how, and docs/explanation/clocks.md lists the limits.
 #![cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "there is no code for this processor"))]
@@ -32,7 +32,7 @@ mod wait;
 #[cfg(target_arch = "x86_64")]
 mod waits;
 
-/// The programs of processors for which there is no code.
+/// The fallback for unsupported architectures.
 #[cfg(not(target_arch = "x86_64"))]
 mod program {
     use std::io;
@@ -42,7 +42,7 @@ mod program {
 
     use crate::clock::Clock;
 
-    /// Refuses to start a program, because it would keep the true time.
+    /// Refuses to start a program, because it would read the real time.
     ///
     /// # Errors
     /// Always.

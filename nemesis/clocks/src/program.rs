@@ -1,4 +1,4 @@
-//! A program with a clock of its own, and how it starts.
+//! Starts a program with a separate clock.
 
 use std::io::{self, IoSlice, IoSliceMut, Read, Write};
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
@@ -22,16 +22,16 @@ use crate::filter;
 use crate::tracer::Tracer;
 use crate::vdso::Vdso;
 
-/// The exit code of a keeper whose program could not be executed. Its parent has the reason.
+/// The exit code of a tracer whose program could not be executed. Its parent has the reason.
 const NOT_EXECUTED: u8 = 127;
 
-/// Starts a program that runs by this clock, with all programs that it starts, and returns when it is executed.
+/// Starts a program that uses this clock, as do its descendants. Returns once `execve` has succeeded.
 ///
-/// The returned process is the program's keeper, and ends when the program ends, in the same way. It ignores all signals but SIGKILL and
-/// SIGSTOP, and adopts the orphans among the program's processes. The calling process must have a single thread.
+/// The returned process is the program's tracer, which exits when and as the program does. It ignores all signals but SIGKILL and SIGSTOP,
+/// and is the subreaper of the program's processes. The calling process must be single-threaded.
 ///
 /// # Errors
-/// When the program cannot be executed, or the machine does not allow it a clock.
+/// When the program cannot be executed, or the machine does not support separate clocks.
 pub fn spawn(clock: &Clock, program: &mut Command) -> io::Result<Pid> {
     let (ours, theirs) = UnixStream::pair()?;
     // SAFETY: there is only one thread, so the child may do anything.
@@ -52,7 +52,7 @@ pub fn spawn(clock: &Clock, program: &mut Command) -> io::Result<Pid> {
     }
 }
 
-/// Runs in the keeper: starts the program, and returns how it ended.
+/// Runs in the tracer: starts the program, and returns how it ended.
 fn run(clock: &Clock, program: &mut Command, parent: UnixStream) -> io::Result<ExitStatus> {
     let start = || {
         let vdso = Vdso::copy()?;
@@ -74,7 +74,7 @@ fn run(clock: &Clock, program: &mut Command, parent: UnixStream) -> io::Result<E
             leave(NOT_EXECUTED)
         }
     };
-    // The parent waits until nobody has this end any more: the program loses it when it is executed.
+    // The parent waits until this end is closed everywhere. The program closes it on `execve`.
     drop((parent, theirs));
     Tracer::of(child, clock, vdso, image, receive_listener(&ours)?).watch(&children)
 }
@@ -84,10 +84,10 @@ fn become_program(program: &mut Command, mask: &SigSet, tracer: &UnixStream) -> 
     let install = || {
         mask.thread_set_mask()?;
         prctl::set_pdeathsig(Signal::SIGKILL)?;
-        // A process that gave up rights could not be traced.
+        // A process that has dropped privileges is not dumpable, and so could not be traced.
         prctl::set_dumpable(true)?;
         send_listener(tracer, calls::filter::install(filter::filter())?)?;
-        // The keeper hears of this only if the vDSO makes a system call.
+        // The tracer is notified of this only if the vDSO makes a system call.
         clock_gettime(ClockId::CLOCK_REALTIME)?;
         Ok(())
     };
@@ -115,7 +115,7 @@ fn receive_listener(program: &UnixStream) -> io::Result<OwnedFd> {
     }
 }
 
-/// Tells the parent why the program does not start: the number of the error, or 0 and its text.
+/// Tells the parent why the program does not start: the errno, or 0 and its text.
 fn send_failure(mut parent: &UnixStream, error: &io::Error) {
     let number = error.raw_os_error().unwrap_or(0).to_le_bytes();
     let message = [&number, error.to_string().as_bytes()].concat();
@@ -134,7 +134,7 @@ fn receive_failure(mut tracer: UnixStream) -> io::Result<()> {
     }
 }
 
-/// Ends a forked process at once: buffers and handlers belong to its parent.
+/// Exits a forked process with `_exit`, because buffers and exit handlers belong to its parent.
 fn leave(code: u8) -> ! {
     // SAFETY: passes a number only.
     unsafe { libc::_exit(code.into()) }

@@ -1,4 +1,4 @@
-//! Reading the time of day by a system call, as few programs do: the keeper answers instead of the kernel.
+//! Emulates the system calls that read the wall clock, for the few programs that bypass the vDSO.
 
 use std::io::IoSlice;
 
@@ -10,7 +10,7 @@ use nix::unistd::Pid;
 
 const SECOND: i64 = 1_000_000_000;
 
-/// Writes what a clock shows that is ahead by so many nanoseconds, and returns the result of the call.
+/// Writes the time of a clock with this offset in nanoseconds, and returns the result of the call.
 pub(crate) fn read(call: Call, ahead: i64) -> Result<i64, Errno> {
     let [first, second, ..] = call.args;
     let clock = match i64::from(call.number) {
@@ -31,7 +31,7 @@ pub(crate) fn read(call: Call, ahead: i64) -> Result<i64, Errno> {
         }
         _ => {
             write(first, &[seconds, nanos / 1000])?;
-            // The time zone, which Linux does not know.
+            // The time zone, which Linux does not use.
             write(second, &[0])?;
         }
     }

@@ -1,14 +1,14 @@
-//! How a clock differs from the true time of day.
+//! How a clock deviates from the real time.
 
 use std::fmt;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// The longest time by which a clock is ahead or behind.
+/// The largest offset of a clock, in either direction.
 pub const AHEAD_MAX: Duration = Duration::from_secs(40 * 365 * 24 * 3600);
 
-/// By how much a clock is ahead of the true time; negative when it is behind. At most [`AHEAD_MAX`] either way.
+/// The offset of a clock from the real time; negative when it is behind. At most [`AHEAD_MAX`] either way.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
 #[serde(from = "i64", into = "i64")]
 pub struct Ahead(i64);
@@ -34,7 +34,7 @@ impl Ahead {
 }
 
 impl From<i64> for Ahead {
-    /// Ahead by so many nanoseconds.
+    /// Ahead by this many nanoseconds.
     fn from(nanos: i64) -> Self {
         let time = Duration::from_nanos(nanos.unsigned_abs());
         if nanos < 0 { Self::behind(time) } else { Self::by(time) }
@@ -47,16 +47,16 @@ impl From<Ahead> for i64 {
     }
 }
 
-/// By how much a clock goes faster than it should, in millionths; negative when it goes slower. It never stands still or goes backwards.
+/// The drift of a clock in parts per million; negative when it runs slow. It never stops or runs backwards.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(from = "i32", into = "i32")]
 pub struct Drift(i32);
 
 impl Drift {
-    /// The fastest clock goes at twice the speed, the slowest at a thousandth of it.
+    /// The fastest clock runs at twice the normal rate, the slowest at a thousandth of it.
     const MILLIONTHS: std::ops::RangeInclusive<i32> = -999_000..=1_000_000;
 
-    /// So many millionths faster, or the nearest possible number of them.
+    /// A drift of this many parts per million, clamped to the possible range.
     #[must_use]
     pub fn millionths(number: i32) -> Self {
         Self(number.clamp(*Self::MILLIONTHS.start(), *Self::MILLIONTHS.end()))
@@ -80,18 +80,18 @@ impl From<Drift> for i32 {
     }
 }
 
-/// How a clock differs from the true time of day, from the moment at which it is set.
+/// How a clock deviates from the real time, from the moment at which it is set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Shift {
-    /// It is right.
+    /// It shows the real time.
     #[default]
     None,
-    /// It is ahead or behind, always by the same time. Setting this is a jump.
+    /// It has a constant offset. Setting this makes the clock jump.
     Ahead(Ahead),
-    /// It is right at first, and gets ahead or behind more and more.
+    /// It starts at the real time and drifts away.
     Drift(Drift),
-    /// It jumps forth or back by `swing`, and returns after the same time, again and again.
+    /// It alternates at equal intervals between the real time and an offset of `swing`.
     Strobe { swing: Ahead, half_period: Duration },
 }
 

@@ -1,7 +1,7 @@
-//! The keeper: the parent of a program with a clock of its own, which prepares everything that the program starts.
+//! The tracer: the parent of a program with a separate clock. It injects the clock into every program that is executed below it.
 //!
-//! Every call that executes a program waits for the keeper, which traces the calling thread until the new program is prepared, and then lets
-//! it go. So no process is traced while it works: it can be stopped, killed and debugged as ever.
+//! Every `execve` blocks until the tracer has attached to the calling thread. It detaches as soon as the clock is injected. So a running
+//! process is not traced, and can be stopped, killed and debugged as usual.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -24,10 +24,10 @@ use crate::vdso::Vdso;
 use crate::wait::Wait;
 use crate::waits::Waits;
 
-/// How often to look whether the clock was set, while a thread waits until a time of day.
+/// How often to check whether the clock was set, while a thread waits for a wall-clock deadline.
 const CHECK_INTERVAL_MS: u8 = 5;
 
-/// Keeps the clock of a program: prepares all that it starts until it ends, and returns how it ended.
+/// Injects the clock into a program and its descendants until the program exits.
 #[derive(Debug)]
 pub(crate) struct Tracer<'a> {
     clock: &'a Clock,
@@ -35,7 +35,7 @@ pub(crate) struct Tracer<'a> {
     image: OwnedFd,
     listener: Listener,
     program: i32,
-    /// Whether the program runs, and is not still the child that becomes it.
+    /// Whether the forked child has executed the program.
     has_begun: bool,
     /// The threads that are traced now.
     threads: BTreeMap<Tracee, Activity>,
@@ -45,15 +45,15 @@ pub(crate) struct Tracer<'a> {
 /// What a traced thread does.
 #[derive(Debug)]
 enum Activity {
-    /// It executes a program. If that fails, it is released at its next stop.
+    /// It is in `execve`. If that fails, the tracer detaches at its next stop.
     Executes,
     Prepares(Injection),
-    /// It is about to wait until a time of day.
+    /// It is about to wait for a wall-clock deadline.
     Waits(Wait),
 }
 
 impl<'a> Tracer<'a> {
-    /// The keeper of a child that becomes the program.
+    /// The tracer of a forked child that is about to execute the program.
     pub(crate) fn of(program: i32, clock: &'a Clock, vdso: Vdso, image: OwnedFd, listener: OwnedFd) -> Self {
         let listener = Listener(listener);
         let threads = BTreeMap::new();
@@ -61,7 +61,7 @@ impl<'a> Tracer<'a> {
         Self { clock, vdso, image, listener, program, has_begun: false, threads, waits }
     }
 
-    /// Prepares all that the program starts until it ends, and returns how it ended. `children` has the signal SIGCHLD.
+    /// Serves the program and its descendants until it exits, and returns its status. `children` receives SIGCHLD.
     pub(crate) fn watch(mut self, children: &SignalFd) -> io::Result<ExitStatus> {
         loop {
             while children.read_signal()?.is_some() {}
@@ -102,7 +102,7 @@ impl<'a> Tracer<'a> {
         }
     }
 
-    /// Gives a program that is being prepared what it maps.
+    /// Passes the loader the descriptors that it maps.
     fn hand_over(&self, call: Call) {
         let is_preparing = matches!(self.threads.get(&Tracee(call.thread)), Some(Activity::Prepares(_)));
         match (is_preparing, call.args[0]) {
@@ -124,7 +124,7 @@ impl<'a> Tracer<'a> {
     /// Answers a program that reads the clock by a system call.
     fn read(&mut self, call: Call) {
         if !self.has_begun {
-            // The child that becomes the program tries this before.
+            // The forked child probes this before it executes the program.
             self.vdso.reads_by_system_call();
             return self.listener.pass(call);
         }
@@ -134,7 +134,7 @@ impl<'a> Tracer<'a> {
         }
     }
 
-    /// Lets a thread wait until a time of this clock, which the kernel does not know.
+    /// Translates the deadline of a wait from this clock to the kernel's.
     fn let_wait(&mut self, call: Call) {
         let Some(wait) = Wait::of(call) else { return self.listener.pass(call) };
         self.waits.begin(Tracee(call.thread), wait, self.clock.changes());
@@ -156,7 +156,7 @@ impl<'a> Tracer<'a> {
         if self.threads.contains_key(&Tracee(thread)) { Ok(Tracee(thread)) } else { Tracee::seize(thread) }
     }
 
-    /// Acts on the change of a process. Returns its status if it has ended.
+    /// Handles a status from `waitpid`. Returns it if the process has exited.
     fn follow(&mut self, thread: Tracee, status: i32) -> Option<ExitStatus> {
         if !libc::WIFSTOPPED(status) {
             self.threads.remove(&thread);
@@ -165,7 +165,7 @@ impl<'a> Tracer<'a> {
         let signal = libc::WSTOPSIG(status);
         let event = status >> 16;
         if event == libc::PTRACE_EVENT_EXEC {
-            // Any thread may execute a program, and takes the id of the process.
+            // Any thread may call `execve`. It then takes over the id of the thread group leader.
             thread.former_id().map(|former| self.threads.remove(&Tracee(former))).ok();
             self.prepare(thread);
             return None;
@@ -191,7 +191,7 @@ impl<'a> Tracer<'a> {
                 let _ = wait.begin(thread, self.clock.nanos_ahead());
                 thread.detach(if event == 0 { signal } else { 0 });
             }
-            // It did not execute a program after all.
+            // Its `execve` has failed.
             Some(Activity::Executes) | None => thread.detach(if event == 0 { signal } else { 0 }),
         }
         None

@@ -5,7 +5,7 @@ use std::io;
 
 use crate::code::{self, CLOCK_GETTIME, CODE, GETTIMEOFDAY, IMAGE, IMAGE_BYTES, OTHER_BYTES, TABLE_LENGTH};
 
-/// Sizes and places of an ELF file with 64 bits.
+/// Sizes and offsets in a 64-bit ELF file.
 mod elf {
     pub(super) const PROGRAM_HEADERS: usize = 32;
     pub(super) const PROGRAM_HEADER_COUNT: usize = 56;
@@ -15,22 +15,23 @@ mod elf {
     pub(super) const DYNAMIC: u32 = 2;
     pub(super) const STRING_TABLE: u64 = 5;
     pub(super) const SYMBOL_TABLE: u64 = 6;
-    /// The type of a symbol that is a function, in the low bits of its byte 4.
+    /// `STT_FUNC`, in the low bits of a symbol's `st_info`.
     pub(super) const FUNCTION: u8 = 2;
 }
 
-/// The copy, and what it must know of a process.
+/// The patched copy of the vDSO.
 #[derive(Debug)]
 pub(crate) struct Vdso {
-    /// What belongs to [`IMAGE`]: the copy and the code behind it.
+    /// What is mapped at [`IMAGE`]: the copy, followed by the injected code.
     pub(crate) image: Vec<u8>,
-    /// For each place in the table, where the true function is in the true vDSO.
+    /// For each table entry, the offset of the original function in the real vDSO.
     functions: Vec<u64>,
-    /// Whether the true `clock_gettime` reads the time of day by itself, or makes a system call. That depends on the machine's hardware.
+    /// Whether the original `clock_gettime` reads the time in user space or makes a system call. That depends on the machine's clock
+    /// source.
     reading: Reading,
 }
 
-/// How the vDSO reads the time of day.
+/// How the vDSO reads the wall-clock time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Reading {
     ByItself,
@@ -63,13 +64,13 @@ impl Vdso {
         Ok(Self { image, functions, reading: Reading::ByItself })
     }
 
-    /// The vDSO of this machine makes a system call to read the time of day. From now on programs make it directly, because the filter
+    /// The vDSO of this machine makes a system call to read the wall-clock time. From now on programs make it directly, because the filter
     /// could not tell the vDSO's call from one of the program.
     pub(crate) fn reads_by_system_call(&mut self) {
         self.reading = Reading::BySystemCall;
     }
 
-    /// The table for a process whose true vDSO is at `address`.
+    /// The table for a process whose real vDSO is at `address`.
     pub(crate) fn table(&self, address: u64) -> impl Iterator<Item = u64> {
         let by_system_call = code::functions().system_call as u64;
         self.functions.iter().enumerate().map(move |(place, function)| match (place, self.reading) {
@@ -86,13 +87,13 @@ fn mapped_at(line: &str, address: usize) -> Option<usize> {
     (number(start)? == address).then(|| number(end).map(|end| end - address))?
 }
 
-/// Gives the functions of the vDSO other addresses, and returns the true ones in the order of the table.
+/// Redirects the function symbols of the vDSO, and returns their original addresses in the order of the table.
 fn redirect(image: &mut [u8]) -> Option<Vec<u64>> {
     let DynamicTables { symbols, names } = dynamic_tables(image)?;
     let ours = code::functions();
     let mut others: BTreeMap<u64, usize> = BTreeMap::new();
     let mut functions = vec![0; 2];
-    // The table of names follows that of symbols in every vDSO.
+    // The string table follows the symbol table in every vDSO.
     for symbol in (symbols..names).step_by(elf::SYMBOL_BYTES) {
         let value = read(image, symbol + 8)?;
         if image.get(symbol + 4)? & 15 != elf::FUNCTION || value == 0 {
@@ -124,7 +125,7 @@ fn redirect(image: &mut [u8]) -> Option<Vec<u64>> {
     (is_complete && functions.len() <= TABLE_LENGTH).then_some(functions)
 }
 
-/// Where the tables of symbols and of their names begin. Lets the image end after the code.
+/// The offsets of the symbol table and the string table. Also extends the image to include the injected code.
 fn dynamic_tables(image: &mut [u8]) -> Option<DynamicTables> {
     let headers = usize::try_from(read(image, elf::PROGRAM_HEADERS)?).ok()?;
     let count = usize::from(*image.get(elf::PROGRAM_HEADER_COUNT)?);

@@ -1,7 +1,8 @@
-//! A wait until a time of day. The kernel waits by its own clock, so it gets the time that its clock will show then.
+//! A wait with a wall-clock deadline. The kernel uses the real clock, so the deadline has to be translated.
 //!
-//! The thread makes the call again, from our code and with a changed copy of the time, which lies on its stack. It is traced only until
-//! that begins. When the clock jumps meanwhile, this is repeated, so that the wait ends earlier or later, as on a machine whose clock was set.
+//! The thread repeats the call from the injected code, with an adjusted copy of the deadline on its stack. It is traced only until the call
+//! begins. If the clock jumps during the wait, this is done again, so that the wait ends earlier or later, as on a machine whose clock was
+//! set.
 
 use std::fs;
 use std::io;
@@ -14,19 +15,19 @@ use crate::tracee::{Tracee, WORD};
 
 const SECOND: i64 = 1_000_000_000;
 
-/// What the functions of a program may keep below the end of its stack.
+/// The red zone: the area below the stack pointer that functions may use.
 const RED_ZONE: u64 = 128;
 
-/// Where a call has the time, a `struct timespec`.
+/// Where a call has its deadline, a `struct timespec`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct TimeArgument {
     /// The argument that points to it.
     argument: usize,
-    /// How many words are in front of it.
+    /// Its offset from that pointer, in words.
     words_before: u64,
 }
 
-/// A call that waits until a time of day.
+/// A system call that waits for a wall-clock deadline.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Wait {
     call: Call,
@@ -34,13 +35,13 @@ pub(crate) struct Wait {
 }
 
 impl Wait {
-    /// The wait of this call; `None` when it follows another clock, or has no limit.
+    /// The wait of this call; `None` if it uses another clock, or has no deadline.
     pub(crate) fn of(call: Call) -> Option<Self> {
         let (argument, words_before) = match i64::from(call.number) {
             libc::SYS_clock_nanosleep => (2, 0),
             libc::SYS_futex | libc::SYS_futex_waitv => (3, 0),
             libc::SYS_mq_timedsend | libc::SYS_mq_timedreceive => (4, 0),
-            // In front of the time is the interval of a timer that repeats.
+            // The interval of a periodic timer precedes the deadline.
             libc::SYS_timerfd_settime if shows_time_of_day(call) => (2, 2),
             _ => return None,
         };
@@ -59,8 +60,8 @@ impl Wait {
         is_it && (instruction == Some(self.call.instruction) || instruction.is_some_and(is_ours))
     }
 
-    /// Lets the stopped thread make the call, or make it again, with the time that the kernel's clock will show. That depends on how many
-    /// nanoseconds the thread's clock is ahead. Does nothing if the call has just returned.
+    /// Makes the stopped thread start or restart the call, with the deadline translated by the clock's offset in nanoseconds. Does nothing
+    /// if the call has just returned.
     ///
     /// # Errors
     /// When the thread was killed.
@@ -89,7 +90,7 @@ impl Wait {
             rip: code::functions().wait as u64,
             rsp: stack,
             rax: self.call.number.into(),
-            // This is no system call that could be repeated.
+            // Keeps the kernel from restarting the call.
             orig_rax: u64::MAX,
             ..registers
         };
@@ -103,20 +104,20 @@ impl Wait {
     }
 }
 
-/// Whether the call has not returned by itself.
+/// Whether the call was interrupted before it returned.
 fn was_interrupted(registers: &user_regs_struct) -> bool {
-    /// What the kernel notes to repeat a call after a signal: `ERESTARTSYS` and the like, from `linux/errno.h`.
+    /// The kernel's internal codes for restarting a call after a signal: `ERESTARTSYS` and the like, from `linux/errno.h`.
     const REPEATED: std::ops::RangeInclusive<i64> = -516..=-512;
     let result = registers.rax.cast_signed();
     result == i64::from(-libc::EINTR) || REPEATED.contains(&result)
 }
 
-/// Whether this is in our own code.
+/// Whether this address is in the injected code.
 fn is_ours(instruction: u64) -> bool {
     (CODE as u64..(CODE + CODE_BYTES) as u64).contains(&instruction)
 }
 
-/// The registers of a thread that waits in our code, as they were when the program made the call.
+/// The registers of a thread that waits in the injected code, as they were when the program made the call.
 fn before(thread: Tracee, registers: user_regs_struct) -> io::Result<user_regs_struct> {
     let word = |place| thread.read(registers.rsp + WORD * place);
     Ok(user_regs_struct {
@@ -129,21 +130,20 @@ fn before(thread: Tracee, registers: user_regs_struct) -> io::Result<user_regs_s
     })
 }
 
-/// Changes the time of a clock that is ahead to that of the kernel's clock. A time that is not valid stays as it is, and so does 0, which
-/// stops a timer.
+/// Translates a deadline to the kernel's clock. An invalid time is left unchanged, and so is 0, which disarms a timer.
 fn shift(time: &mut [u64], ahead: i64) {
     let seconds = time[0].cast_signed();
     let nanos = time[1].cast_signed();
     if (seconds, nanos) == (0, 0) || !(0..SECOND).contains(&nanos) || seconds < 0 {
         return;
     }
-    // The first nanosecond of 1970 is long over too, and is no 0.
+    // The first nanosecond of 1970 is also long past, but does not disarm the timer.
     let real = (i128::from(seconds) * i128::from(SECOND) + i128::from(nanos) - i128::from(ahead)).max(1);
     time[0] = u64::try_from(real / i128::from(SECOND)).unwrap_or(i64::MAX.cast_unsigned());
     time[1] = (real % i128::from(SECOND)) as u64;
 }
 
-/// Whether the timer of this call follows the time of day.
+/// Whether the timer of this call uses the wall clock.
 fn shows_time_of_day(call: Call) -> bool {
     let thread = call.thread;
     let file = call.args[0];

@@ -1,18 +1,18 @@
-//! The waits that have to begin again when the clock jumps.
+//! The waits that must be restarted when the clock jumps.
 
 use std::collections::BTreeMap;
 
 use crate::tracee::Tracee;
 use crate::wait::Wait;
 
-/// How often a thread may be seen outside of its wait until that counts as over. It may need a moment to begin it.
+/// How often a thread may be seen outside its wait before the wait counts as finished. It may need a moment to enter it.
 const ABSENCES_MAX: u8 = 20;
 
 /// The last wait of each thread.
 #[derive(Debug, Default)]
 pub(crate) struct Waits(BTreeMap<Tracee, Begun>);
 
-/// A wait that began, and may be over.
+/// A wait that has started, and may have finished.
 #[derive(Debug)]
 struct Begun {
     wait: Wait,
@@ -23,7 +23,7 @@ struct Begun {
 }
 
 impl Waits {
-    /// A thread begins a wait, by a clock that was set so many times.
+    /// Records that a thread starts a wait after this many changes of the clock.
     pub(crate) fn begin(&mut self, thread: Tracee, wait: Wait, changes: u64) {
         self.0.insert(thread, Begun { wait, changes, absences: 0 });
     }
@@ -32,7 +32,7 @@ impl Waits {
         self.0.is_empty()
     }
 
-    /// The waits that began before the clock was set for the last time, and go on. Each is returned once.
+    /// The pending waits that started before the last change of the clock. Each is returned once.
     pub(crate) fn outdated(&mut self, changes: u64) -> Vec<(Tracee, Wait)> {
         let mut outdated = Vec::new();
         self.0.retain(|thread, begun| {

@@ -1,4 +1,4 @@
-//! How fast the disk is, compared with the folder underneath: `cargo bench -p disks`.
+//! How fast the disk is, compared with the directory underneath: `cargo bench -p disks`.
 
 use std::fs::{File, OpenOptions};
 use std::io::Write;
@@ -21,7 +21,7 @@ static MEMORY: MiMalloc = MiMalloc;
 /// Where a file is written.
 #[derive(Debug, Clone, Copy)]
 enum Where {
-    /// In a folder of the machine.
+    /// In a directory of the machine.
     Native,
     /// On a disk that knows what was synced.
     Disk,

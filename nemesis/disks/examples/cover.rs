@@ -1,4 +1,4 @@
-//! Runs a command in a new folder on a disk that knows what was synced: `cargo run -p disks --example cover -- COMMAND ..`
+//! Runs a command in a new directory on a disk that knows what was synced: `cargo run -p disks --example cover -- COMMAND ..`
 
 use std::fs::{self, Permissions};
 use std::io;

@@ -1,4 +1,4 @@
-//! What a file system knows of a file beside its bytes.
+//! The metadata of a file.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -6,10 +6,10 @@ use std::time::SystemTime;
 
 use nix::unistd::{getegid, geteuid};
 
-/// What a file system knows of a file beside its bytes.
+/// The metadata of a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Attributes {
-    /// The permissions, without the kind of file.
+    /// The permission bits, without the file type.
     pub permissions: u16,
     pub owner: Owner,
     pub times: Times,
@@ -24,7 +24,7 @@ pub struct Owner {
     pub group: u32,
 }
 
-/// When a file was read, written, and changed in any way.
+/// The atime, mtime and ctime of a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Times {
     pub read: SystemTime,
@@ -33,7 +33,7 @@ pub struct Times {
 }
 
 impl Attributes {
-    /// Those of a file that is made at `now`.
+    /// The metadata of a file created at `now`.
     #[must_use]
     pub fn new(permissions: u16, owner: Owner, now: SystemTime) -> Self {
         let times = Times { read: now, written: now, changed: now };
@@ -50,7 +50,7 @@ impl Owner {
 }
 
 impl Owner {
-    /// The owner of a new file in `folder`: a folder with the set-group-id bit hands its group down.
+    /// The owner of a new file in `folder`. A setgid directory passes on its group.
     #[must_use]
     pub fn in_folder(self, folder: &Attributes) -> Self {
         let hands_down = folder.permissions & 0o2000 != 0;

@@ -1,7 +1,7 @@
-//! The bytes of a file, and which of them the disk has.
+//! The contents of a file, and which parts of them are durable.
 //!
-//! A file consists of pages. The first change of a page after a sync keeps the old page, so a sync forgets the old pages, and a power loss
-//! puts them back. Pages that were never written are holes.
+//! A file consists of pages. The first change to a page after an fsync saves the old page. An fsync discards the saved pages, and a power
+//! loss restores them. Pages that were never written are holes.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -13,24 +13,24 @@ use rand_chacha::ChaCha8Rng;
 /// The unit in which the kernel writes to a disk.
 pub const PAGE_BYTES: usize = 4096;
 
-/// The unit that a disk writes as a whole, even when it loses power.
+/// The unit that a disk writes atomically, even when it loses power.
 pub const SECTOR_BYTES: usize = 512;
 
 type Page = Arc<[u8; PAGE_BYTES]>;
 
-/// The bytes of a file, and which of them the disk has.
+/// The contents of a file, and which parts of them are durable.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Contents {
     length: u64,
     pages: BTreeMap<u64, Page>,
-    /// What the disk has instead of the current pages.
+    /// The durable versions of the dirty pages.
     unsynced: BTreeMap<u64, Old>,
     length_synced: u64,
-    /// The shortest length since the last sync: what is behind it was cut off once.
+    /// The shortest length since the last fsync: everything beyond it has been truncated once.
     length_min: u64,
 }
 
-/// The page that the disk has.
+/// The durable version of a page.
 #[derive(Debug, Clone)]
 struct Old {
     page: Option<Page>,
@@ -41,7 +41,7 @@ struct Old {
 enum PageState {
     /// The next sync writes it.
     Dirty,
-    /// A failed sync has marked it as written. No sync writes it until it changes again.
+    /// A failed fsync has marked it clean. No fsync writes it until it changes again.
     Forgotten,
 }
 
@@ -63,7 +63,7 @@ impl Contents {
         self.pages.len() as u64
     }
 
-    /// All pages that are no holes, with their offsets.
+    /// All pages that are not holes, with their offsets.
     pub(crate) fn pages(&self) -> impl Iterator<Item = (u64, &[u8; PAGE_BYTES])> {
         self.pages.iter().map(|(number, page)| (number * PAGE_BYTES as u64, &**page))
     }
@@ -94,10 +94,10 @@ impl Contents {
         self.length = self.length.max(offset + bytes.len() as u64);
     }
 
-    /// Cuts the file off, or makes it longer with zeros.
+    /// Truncates the file, or extends it with zeros.
     pub(crate) fn set_length(&mut self, length: u64) {
         if length < self.length {
-            // The last page goes as a whole.
+            // The last page is dropped as a whole.
             self.clear(length, self.length.next_multiple_of(PAGE_BYTES as u64) - length);
         }
         self.length = length;
@@ -122,16 +122,16 @@ impl Contents {
         }
     }
 
-    /// Everything reaches the disk, except for pages that a failed sync has forgotten.
+    /// Makes everything durable, except for pages that a failed fsync has marked clean.
     pub(crate) fn sync(&mut self) {
         self.unsynced.retain(|_, old| old.state == PageState::Forgotten);
         (self.length_synced, self.length_min) = (self.length, self.length);
     }
 
-    /// The pages of this part reach the disk, as after a write with `O_DSYNC`.
+    /// Makes the pages of this range durable, as after a write with `O_DSYNC`.
     pub(crate) fn sync_part(&mut self, offset: u64, length: u64) {
         if self.length_min < self.length_synced {
-            // The file system writes its journal, and with it that the file was cut off.
+            // The file system commits its journal, which includes the truncation.
             return self.sync();
         }
         for Piece { number, .. } in pieces(offset, length) {
@@ -142,13 +142,13 @@ impl Contents {
         self.length_min = self.length;
     }
 
-    /// A sync fails. As on Linux, the pages count as written from now on, although they are not.
+    /// An fsync fails. As on Linux, the pages are marked clean although they were not written.
     pub(crate) fn fail_sync(&mut self) {
         self.unsynced.values_mut().for_each(|old| old.state = PageState::Forgotten);
     }
 
-    /// Loses everything that the disk does not have. With a `tear`, some of it has reached the disk by chance: some sectors of what was
-    /// overwritten, and a beginning of what was appended. Ext4 and xfs make a file longer only when its new pages are written.
+    /// Loses everything that is not durable. With a `tear`, a random part survives: some overwritten sectors, and a prefix of the appended
+    /// data. Ext4 and XFS extend a file only after its new pages are written.
     pub(crate) fn lose(&mut self, mut tear: Option<&mut ChaCha8Rng>) {
         if self.length_min < self.length_synced {
             tear = None;
@@ -167,7 +167,7 @@ impl Contents {
             };
             self.pages.extend(page.map(|page| (number, page)));
         }
-        // The last sector that was overwritten may go on behind the end.
+        // The last overwritten sector may extend beyond the end of the file.
         self.set_length(length);
         self.unsynced.clear();
         (self.length_synced, self.length_min) = (length, length);
@@ -183,7 +183,7 @@ impl Contents {
         }
     }
 
-    /// Whether the disk has everything.
+    /// Whether everything is durable.
     #[cfg(test)]
     fn is_synced(&self) -> bool {
         self.unsynced.is_empty() && self.length == self.length_synced
@@ -205,7 +205,7 @@ impl Contents {
         Arc::make_mut(page)
     }
 
-    /// Keeps the page that the disk has, unless that was done since the last sync.
+    /// Saves the durable version of a page, unless it has been saved since the last fsync.
     fn keep(&mut self, number: u64, before: impl FnOnce() -> Option<Page>) {
         match self.unsynced.entry(number) {
             Entry::Occupied(mut old) => old.get_mut().state = PageState::Dirty,

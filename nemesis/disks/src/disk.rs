@@ -1,4 +1,4 @@
-//! A mounted disk, and what can be done to it.
+//! A mounted disk, and the faults that can be injected into it.
 
 #![expect(clippy::disallowed_methods, reason = "the test of a slow sync must not wait for it")]
 
@@ -27,19 +27,19 @@ use crate::mount::{Cache, bind, detach, serve};
 use crate::state::Shared;
 use crate::volume::{DirEntry, FileId, ROOT, Volume};
 
-/// A file that no program sees, with which the disk is tested.
+/// A hidden file that is used to verify faults.
 const TEST_FILE: &str = "test";
 
-/// One that no sync writes.
+/// A hidden file that is never synced.
 const UNSYNCED_FILE: &str = "unsynced";
 
-/// One that only an honest sync writes.
+/// A hidden file that survives only if fsync works.
 const PROMISED_FILE: &str = "promised";
 
 /// How long it may take until a sync reaches the disk.
 const TEST_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// What the power loss of a disk leaves of the bytes that were not synced.
+/// What survives of the unsynced data when a disk loses power.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Loss {
@@ -56,15 +56,14 @@ pub enum Evidence {
     Missing,
 }
 
-/// A disk that covers folders of the machine. Dropping it uncovers them, with what the disk had.
+/// A disk that is mounted over directories of the machine. Dropping it unmounts it and copies its files back.
 ///
-/// The process that has it must not map files of the disk into its memory: while one thread waits for a page, the threads that serve the
-/// disk could wait for that thread.
+/// The owning process must not `mmap` files of the disk: a thread in a page fault could deadlock with the threads that serve the disk.
 #[derive(Debug)]
 pub struct Disk {
     shared: Arc<Shared>,
     folders: Vec<Covered>,
-    /// The topmost folder, which is itself covered.
+    /// The root directory, which is hidden by a mount.
     root: Option<File>,
     cache: Option<Cache>,
 }
@@ -76,12 +75,12 @@ struct Covered {
 }
 
 impl Disk {
-    /// Covers `folders` with one disk that has room for `bytes_max` and has all their files. Needs a mount namespace of one's own.
+    /// Mounts one disk of `bytes_max` over `folders`, and copies their files to it. Needs a private mount namespace.
     ///
     /// # Errors
     /// When the files cannot be read, or the machine refuses to mount.
     pub fn mount(folders: &[PathBuf], bytes_max: u64) -> io::Result<Self> {
-        // This never tells a program anything: it cannot see the topmost folder.
+        // Programs cannot observe this, because they cannot see the root directory.
         let attributes = Attributes::new(0o755, Owner::of_this_process(), SystemTime::UNIX_EPOCH);
         let mut volume = Volume::new(attributes, bytes_max);
         let cover = |(number, path): (usize, &PathBuf)| {
@@ -95,7 +94,7 @@ impl Disk {
         Ok(disk)
     }
 
-    /// The power fails: what was not synced is gone. No program may use the disk any more. Afterwards the disk is there again.
+    /// Simulates a power loss: unsynced data is lost, and the disk is mounted again. No program may still be using the disk.
     ///
     /// # Errors
     /// When the machine refuses to mount it again.
@@ -113,7 +112,7 @@ impl Disk {
         Ok(if is_gone { Evidence::Seen } else { Evidence::Missing })
     }
 
-    /// Replaces everything that the disk does wrong.
+    /// Replaces the set of active failures.
     pub fn set_failures(&self, failures: Vec<Failure>) {
         let flips = |failures: &[Failure]| -> Vec<Failure> {
             failures.iter().copied().filter(|it| matches!(it, Failure::FlippedBits { .. })).collect()
@@ -123,30 +122,30 @@ impl Disk {
         state.failures = failures;
         if reads_differ && let Some(cache) = &self.cache {
             let files = state.volume.all_files();
-            // The kernel may write its copies to the disk before it drops them.
+            // The kernel may flush its page cache to the disk before it drops it.
             drop(state);
             cache.invalidate(files);
         }
     }
 
-    /// Notices what programs are about to do to files, as far as `filter` selects it. They are held until [`Disk::pass`], or for 200 ms.
+    /// Reports the file operations that `filter` selects before they happen. Each blocks until [`Disk::pass`], or for 200 ms.
     pub fn watch(&self, filter: Option<Box<dyn Filter>>) {
         self.shared.lock().notices.watch(filter);
     }
 
-    /// The notices since the last call.
+    /// The file events since the last call.
     #[must_use]
     pub fn notices(&self) -> Vec<FileEvent> {
         self.shared.lock().notices.take()
     }
 
-    /// Lets programs go on with what was noticed up to this number.
+    /// Unblocks the operations of all events up to this number.
     pub fn pass(&self, number: u64) {
         self.shared.pass(number);
     }
 
-    /// Tests with a file that no program sees whether the disk fails like this. While it refuses to write or sync, that hides its other
-    /// failures, and stands for them.
+    /// Uses a hidden file to verify that the disk fails in this way. A failure to write or sync masks the other failures, and counts as
+    /// evidence for them.
     pub fn test(&self, failure: Failure) -> Evidence {
         let all = self.shared.lock().failures.clone();
         let hides = |other: &Failure| {
@@ -184,7 +183,7 @@ impl Disk {
         self.shared.lock().volume.sync_all();
     }
 
-    /// Ends all waiting syncs without success. Otherwise a program that waits for one could not be killed.
+    /// Fails all pending fsyncs. Otherwise a program that waits for one could not be killed.
     pub fn release(&self) {
         self.shared.release();
     }
@@ -207,7 +206,7 @@ impl Disk {
         self.attach()
     }
 
-    /// The file that was written last loses so many bytes at its end. No program may use the disk any more.
+    /// Removes this many bytes from the end of the most recently written file. No program may still be using the disk.
     ///
     /// # Errors
     /// When the machine refuses to mount it again.
@@ -223,7 +222,8 @@ impl Disk {
         Path::new("/proc/self/fd").join(root.to_string()).join(name)
     }
 
-    /// Mounts the disk over the first folder, and shows its parts where they belong. The first comes last, because it covers the others.
+    /// Mounts the disk over the first directory, and bind-mounts its parts in their places. The first comes last, because it hides the
+    /// others.
     fn attach(&mut self) -> io::Result<()> {
         let Some(first) = self.folders.first().map(|covered| covered.path.clone()) else { return Ok(()) };
         self.cache = Some(serve(FuseAdapter::new(&self.shared), &first)?);
@@ -246,7 +246,7 @@ impl Drop for Disk {
         self.release();
         self.detach();
         for Covered { path, folder } in &self.folders {
-            // What cannot be written is missing in the folder of the run, which is for people only.
+            // A file that cannot be written is only missing from the run's directory, which no check reads.
             let _ = save(&self.shared.lock().volume, *folder, path);
         }
     }
@@ -262,7 +262,7 @@ fn flips_bits(path: &Path) -> bool {
     let write = || {
         let file = File::options().create(true).truncate(true).read(true).write(true).open(path)?;
         file.write_all_at(&zeros, 0)?;
-        // Otherwise the kernel would answer from its copy.
+        // Otherwise the kernel would serve the read from its page cache.
         posix_fadvise(&file, 0, 0, PosixFadviseAdvice::POSIX_FADV_DONTNEED)?;
         fs::read(path)
     };
@@ -275,7 +275,7 @@ fn flips_bits(path: &Path) -> bool {
 /// When the machine refuses.
 pub fn can_mount() -> io::Result<()> {
     let folder = std::env::temp_dir();
-    // Only what is covered is used, and nothing is copied.
+    // Only the mounted directories are used, and nothing is copied.
     let attributes = Attributes::new(0o755, Owner::of_this_process(), SystemTime::UNIX_EPOCH);
     let shared = Shared::new(Volume::new(attributes, 1 << 20));
     serve(FuseAdapter::new(&shared), &folder)?;

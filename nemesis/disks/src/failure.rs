@@ -1,36 +1,37 @@
-//! What a disk can do wrong while it has power.
+//! The ways in which a disk can fail while it has power.
 
 use std::fmt;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// What a disk does wrong.
+/// A way in which a disk fails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Failure {
     /// Each sync takes this much longer.
     SlowSync { ms: u64 },
-    /// Each sync fails with `EIO`. As on Linux, the pages count as written afterwards, although they are lost.
+    /// Each fsync fails with `EIO`. As on Linux, the pages are then marked clean, although they are lost.
     FailedSync,
     /// Syncs succeed without writing anything.
     LyingSync,
-    /// There is no room (`ENOSPC`).
+    /// The disk is full (`ENOSPC`).
     Full,
     /// Nothing can be changed (`EROFS`).
     ReadOnly,
-    /// Some pages are read with a wrong bit. The seed decides which.
+    /// Some pages are read with a flipped bit. The seed decides which.
     FlippedBits { seed: u64 },
-    /// The disk forgets what was written meanwhile. Its owner does that at the end, with [`Disk::restore`](crate::Disk::restore).
+    /// The disk is rolled back to the state before the failure. Its owner does that at the end, with
+    /// [`Disk::restore`](crate::Disk::restore).
     OldState,
     /// The file that was written last loses its end. The owner of the disk does that at the end, with [`Disk::truncate`](crate::Disk::truncate).
     Truncation { bytes: u64 },
 }
 
-/// One page in N is read with a wrong bit.
+/// One page in N is read with a flipped bit.
 const FLIPPED_ONE_IN: u64 = 8;
 
-/// Mixes the bits of a number, so that neighbours have nothing in common (the last step of `splitmix64`).
+/// Hashes a number, so that adjacent inputs give unrelated results (the finalizer of `splitmix64`).
 fn mixed(number: u64) -> u64 {
     let number = (number ^ (number >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     let number = (number ^ (number >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
@@ -38,7 +39,7 @@ fn mixed(number: u64) -> u64 {
 }
 
 impl Failure {
-    /// Whether programs end because of it, or must not go on with what they have in memory.
+    /// Whether programs exit because of it, or must be restarted to drop their in-memory state.
     #[must_use]
     pub fn ends_programs(self) -> bool {
         !matches!(self, Self::SlowSync { .. })
@@ -58,7 +59,7 @@ impl Failure {
         }
     }
 
-    /// Changes what is read from `offset` of a file.
+    /// Corrupts what is read from `offset` of a file.
     pub fn spoil(self, file: u64, offset: u64, bytes: &mut [u8]) {
         let Self::FlippedBits { seed } = self else { return };
         let page = crate::PAGE_BYTES as u64;

@@ -1,41 +1,41 @@
-//! What programs are about to do to files, for an owner who waits for it.
+//! Reports file operations to the owner of the disk before they happen.
 //!
-//! The program is held until the owner has seen the notice. So a fault can begin at that very moment.
+//! The program blocks until the owner has handled the event, so a fault can begin at exactly that point.
 
 use std::fmt;
 
-/// What a program is about to do to a file.
+/// An operation on a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FileOp {
     Write,
     Sync,
-    /// The file gets another name.
+    /// The file is renamed.
     Rename,
 }
 
-/// A program is about to do something to a file.
+/// A file operation that is about to happen.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FileEvent {
-    /// Counts the notices of a disk.
+    /// The sequence number of the event on its disk.
     pub number: u64,
     pub deed: FileOp,
     /// The last part of the file's path; the new one for a rename.
     pub name: String,
 }
 
-/// Selects what is noticed.
+/// Selects the operations to report.
 pub trait Filter: fmt::Debug + Send {
-    /// Whether it is noticed when a program does this to a file with this name.
+    /// Whether this operation on a file with this name is reported.
     fn selects(&self, op: FileOp, name: &str) -> bool;
 }
 
-/// The notices of a disk.
+/// The file events of a disk.
 #[derive(Debug, Default)]
 pub(crate) struct FileEvents {
     filter: Option<Box<dyn Filter>>,
     fresh: Vec<FileEvent>,
     last: u64,
-    /// The programs go on with everything up to this number.
+    /// The operations of all events up to this number are unblocked.
     passed: u64,
 }
 
@@ -45,7 +45,7 @@ impl FileEvents {
         self.filter = filter;
     }
 
-    /// The number of the notice, if there is one.
+    /// The number of the new event, if the filter selects the operation.
     pub(crate) fn add(&mut self, op: FileOp, name: &str) -> Option<u64> {
         self.filter.as_ref()?.selects(op, name).then(|| {
             self.last += 1;
@@ -54,7 +54,7 @@ impl FileEvents {
         })
     }
 
-    /// The notices since the last call.
+    /// The events since the last call.
     pub(crate) fn take(&mut self) -> Vec<FileEvent> {
         std::mem::take(&mut self.fresh)
     }

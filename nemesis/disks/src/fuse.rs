@@ -1,4 +1,4 @@
-//! Answers the kernel's requests with what the disk says.
+//! Serves the kernel's FUSE requests from the state of the disk.
 #![expect(
     clippy::disallowed_methods,
     reason = "a slow sync is answered by a thread of its own, while the disk serves others"
@@ -25,13 +25,13 @@ use crate::file_event::FileOp;
 use crate::state::{Rights, Shared, State, permissions};
 use crate::volume::{Body, DirEntry, FileId, NewFile, RenameMode, Sync, Volume};
 
-/// How long the kernel may keep what it was told: for ever, because nobody else changes anything.
+/// How long the kernel may cache replies: indefinitely, because all changes go through it.
 const KEPT: Duration = Duration::from_secs(365 * 24 * 60 * 60);
 
-/// Numbers of files are not used again.
+/// Inode numbers are never reused.
 const GENERATION: Generation = Generation(0);
 
-/// Tells that the kernel's copy of a file stays right when the file is opened again.
+/// Tells the kernel to keep its page cache when a file is opened again.
 const OPENED: FopenFlags = FopenFlags::FOPEN_KEEP_CACHE;
 
 /// The disk as one mount sees it, until the next power loss.
@@ -90,7 +90,7 @@ impl FuseAdapter {
         answer(reply, self.on(act));
     }
 
-    /// Does something now, or when the owner has seen its notice.
+    /// Runs an operation now, or once the owner has handled its event.
     fn after(&self, event: Option<u64>, act: impl FnOnce(&Self) + Send + 'static) {
         let Some(number) = event else { return act(self) };
         let disk = self.clone();
@@ -119,7 +119,7 @@ impl FuseAdapter {
         self.sync(file, move |volume| volume.sync_part(file, offset, length as u64), answer);
     }
 
-    /// Syncs as `write_down` says, and answers when that is done.
+    /// Runs `write_down` as an fsync, and replies when it is done.
     fn sync(
         &self,
         file: FileId,
@@ -399,7 +399,7 @@ impl Filesystem for FuseAdapter {
     }
 
     fn flush(&self, _: &Request, _: INodeNo, _: FileHandle, _: LockOwner, reply: ReplyEmpty) {
-        // Closing a file promises nothing.
+        // Closing a file guarantees no durability.
         reply.ok();
     }
 
@@ -564,7 +564,7 @@ fn answer(reply: ReplyEmpty, done: Result<(), Refusal>) {
     }
 }
 
-/// Answers with a value, or with its length if the program has no `room` for it yet.
+/// Replies with a value, or with its length if the caller has only asked for the size.
 fn give(reply: ReplyXattr, room: u32, value: Result<Vec<u8>, Refusal>) {
     match value {
         Ok(value) if room == 0 => {
@@ -598,7 +598,7 @@ fn attributes(volume: &Volume, id: FileId) -> Result<FileAttr, Errno> {
         Body::Special { device, .. } => (0, 0, *device),
     };
     let names = match &file.body {
-        // Each folder is also named by itself and by those in it.
+        // A directory is also linked by its own `.` and by the `..` of each subdirectory.
         Body::Folder(_) if 0 < file.names => 2 + volume.subfolder_count(id)?,
         _ => file.names,
     };

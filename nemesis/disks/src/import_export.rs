@@ -1,4 +1,4 @@
-//! Copies folders of the machine to a disk, and back when the disk is unmounted.
+//! Copies directories of the machine to a disk, and back when the disk is unmounted.
 
 use std::ffi::OsStr;
 use std::fs::{self, File, Metadata, Permissions};
@@ -13,7 +13,7 @@ use crate::volume::{Body, DirEntry, FileId, NewFile, Volume};
 /// How many bytes are copied at once.
 const PART_BYTES: usize = 1 << 20;
 
-/// Copies the folder at `path` to `place`.
+/// Copies the directory at `path` to `place`.
 pub(crate) fn load(volume: &mut Volume, place: DirEntry<'_>, path: &Path) -> io::Result<FileId> {
     let metadata = path.symlink_metadata()?;
     let attributes = attributes(&metadata);
@@ -54,7 +54,7 @@ fn attributes(metadata: &Metadata) -> Attributes {
     Attributes::new(permissions, owner, metadata.modified().unwrap_or(SystemTime::UNIX_EPOCH))
 }
 
-/// Replaces what is in the folder at `path` by what is in `folder`.
+/// Replaces what is in the directory at `path` by what is in `folder`.
 pub(crate) fn save(volume: &Volume, folder: FileId, path: &Path) -> io::Result<()> {
     for entry in fs::read_dir(path)? {
         let entry = entry?;
@@ -76,7 +76,7 @@ fn save_file(volume: &Volume, file: FileId, folder: &Path, name: &OsStr) -> io::
             return save(volume, file, &path);
         }
         Body::Link(target) => return symlink(target, &path),
-        // A pipe or a socket means nothing without the program that made it.
+        // A FIFO or a socket means nothing without the program that made it.
         Body::Special { .. } => return Ok(()),
         Body::File(_) => save_bytes(volume, file, &File::create(&path)?)?,
     }
@@ -94,7 +94,7 @@ fn save_bytes(volume: &Volume, file: FileId, to: &File) -> io::Result<()> {
 
 fn adopt(attributes: &Attributes, path: &Path) -> io::Result<()> {
     let Owner { user, group } = attributes.owner;
-    // Only root may give a file away.
+    // Only root may change the owner of a file.
     let _ = chown(path, Some(user), Some(group));
     fs::set_permissions(path, Permissions::from_mode(attributes.permissions.into()))
 }

@@ -1,9 +1,9 @@
-//! A disk that knows what was synced, for programs that do not know that they are tested.
+//! A disk that tracks what has been synced, for unmodified programs.
 //!
-//! A [`Disk`] covers folders with a FUSE file system. When its power fails, every byte and every name is lost that was not synced, as on a
-//! machine whose plug is pulled. It can also be slow, full or read-only, fail or lie.
+//! A [`Disk`] mounts a FUSE file system over directories. When it loses power, all unsynced data and directory entries are lost. It can
+//! also be slow, full or read-only, fail an fsync, or ignore one.
 //!
-//! [`Volume`] is the pure part: files, folders, and what of them would survive. It knows neither FUSE nor a clock. All contents are in
+//! [`Volume`] is the pure part: files, directories, and what of them would survive. It knows neither FUSE nor a clock. All contents are in
 //! memory while the disk is mounted, so nothing waits for the real disk.
 
 mod attributes;

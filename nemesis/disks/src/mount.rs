@@ -1,8 +1,8 @@
 //! Mounts a FUSE file system with mount(2), which needs no helper program, only a user namespace.
 //!
-//! A thread that waits for an answer of the file system cannot be killed. Only closing the device ends its wait, and a killed process closes
-//! its files when the last thread that shares them has ended. So the threads that serve the file system have a table of file descriptors of
-//! their own, and no other thread of the process has the device open. When the process is killed, they end, and that frees all others.
+//! A thread that waits for a FUSE reply cannot be killed. Only closing the device ends its wait, and a killed process closes its files only
+//! when the last thread that shares them has exited. So the threads that serve the file system have a private descriptor table, and no
+//! other thread has the device open. When the process is killed they exit, which unblocks all others.
 
 use std::fs::{self, File, OpenOptions};
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
@@ -20,7 +20,7 @@ use crate::volume::FileId;
 /// The device through which the kernel passes requests.
 const DEVICE: &str = "/dev/fuse";
 
-/// The kernel's copies of the files of a mounted file system.
+/// The kernel's page cache of a mounted file system.
 #[derive(Debug)]
 pub(crate) struct Cache(Sender<Invalidation>);
 
@@ -62,11 +62,11 @@ fn start(filesystem: impl Filesystem, path: &Path) -> io::Result<Notifier> {
     let device = OpenOptions::new().read(true).write(true).open(DEVICE)?;
     attach(&device, path)?;
     let session = Session::from_fd(filesystem, OwnedFd::from(device), SessionACL::All, Config::default());
-    // The thread ends when the kernel has no more use of the file system.
+    // The thread exits when the kernel releases the file system.
     session.and_then(Session::spawn).map(|session| session.notifier()).inspect_err(|_| detach(path))
 }
 
-/// Gives this thread, and those that it starts, a table of file descriptors with nothing but the standard streams.
+/// Gives this thread and its children a private descriptor table that holds only the standard streams.
 fn leave_descriptor_table() -> io::Result<()> {
     unshare(CloneFlags::CLONE_FILES)?;
     let entries = fs::read_dir("/proc/thread-self/fd")?.collect::<io::Result<Vec<_>>>()?;
@@ -82,7 +82,7 @@ fn leave_descriptor_table() -> io::Result<()> {
 fn invalidate(kernel: &Notifier, invalidations: &Receiver<Invalidation>) {
     for Invalidation { files, done } in invalidations {
         for FileId(file) in files {
-            // This fails if the kernel has no copy.
+            // This fails if the kernel has not cached the file.
             let _ = kernel.inval_inode(INodeNo(file), 0, 0);
         }
         let _ = done.send(());
@@ -100,13 +100,13 @@ fn attach(device: &File, path: &Path) -> io::Result<()> {
     mount(Some("tribunal"), path, Some("fuse"), flags, Some(options.as_str())).map_err(io::Error::from)
 }
 
-/// Shows the folder `source` also at `path`.
+/// Bind-mounts the directory `source` at `path`.
 pub(crate) fn bind(source: &Path, path: &Path) -> io::Result<()> {
     let nothing = None::<&str>;
     mount(Some(source), path, nothing, MsFlags::MS_BIND, nothing).map_err(io::Error::from)
 }
 
-/// Takes away what was mounted last at `path`. Processes that still use it keep it.
+/// Lazily unmounts the topmost mount at `path`. Processes that still use it keep it.
 pub(crate) fn detach(path: &Path) {
     // This fails only if nothing is mounted there.
     let _ = umount2(path, MntFlags::MNT_DETACH);

@@ -13,23 +13,23 @@ use crate::failure::Failure;
 use crate::file_event::{FileEvents, FileOp};
 use crate::volume::{DirEntry, FileId, NewFile, Volume};
 
-/// Set-user-id and set-group-id.
+/// The setuid and setgid bits.
 const IDENTITY_BITS: u16 = 0o6000;
 
-/// Lets a folder hand its group down to what is made in it.
+/// The setgid bit, which makes new files inherit the group of their directory.
 const GROUP_BIT: u16 = 0o2000;
 
 /// The extended attribute with the capabilities of a program.
 const CAPABILITIES: &str = "security.capability";
 
-/// How long a program is held at most until its owner has seen what it is about to do.
+/// The longest time that an operation blocks until the owner has handled its event.
 const HELD_MAX: Duration = Duration::from_millis(200);
 
 /// The state of a disk, and the syncs that wait for it.
 #[derive(Debug)]
 pub(crate) struct Shared {
     state: Mutex<State>,
-    /// Wakes everybody who waits for a change.
+    /// Wakes all threads that wait for a change.
     changed: Condvar,
 }
 
@@ -38,19 +38,19 @@ pub(crate) struct Shared {
 pub(crate) struct State {
     pub(crate) volume: Volume,
     pub(crate) failures: Vec<Failure>,
-    /// Counts the power losses. Requests from before the last one come too late.
+    /// Counts the power losses. Requests from before the last one are stale.
     pub(crate) boot: u64,
-    /// Counts how often waiting syncs were given up.
+    /// Counts how often the pending fsyncs were aborted.
     releases: u64,
-    /// Number of syncs that wait.
+    /// Number of pending fsyncs.
     waiting: u32,
     pub(crate) notices: FileEvents,
-    /// The entries of the folders that programs are reading.
+    /// The entries of the directories that programs are reading.
     listings: BTreeMap<u64, Vec<(OsString, FileId)>>,
     last_listing: u64,
 }
 
-/// What a write takes from a program file, so that nobody gets the rights of its owner for a program of his own.
+/// Whether a write clears the setuid and setgid bits and the capabilities of a file, as it does for unprivileged users.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Rights {
     Kept,
@@ -73,7 +73,7 @@ impl Shared {
     }
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, State> {
-        // Every method leaves the volume as it should be, or does not change it.
+        // Every method leaves the volume consistent, or does not change it.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -88,13 +88,13 @@ impl Shared {
         self.changed.notify_all();
     }
 
-    /// Gives up all syncs that wait.
+    /// Aborts all pending fsyncs.
     pub(crate) fn release(&self) {
         self.lock().releases += 1;
         self.changed.notify_all();
     }
 
-    /// Waits for `delay`. Fails if the syncs were given up meanwhile.
+    /// Waits for `delay`. Fails if the syncs were aborted meanwhile.
     pub(crate) fn wait(&self, delay: Duration) -> Result<(), Errno> {
         let mut state = self.lock();
         let releases = state.releases;
@@ -109,13 +109,13 @@ impl Shared {
 }
 
 impl Shared {
-    /// Lets programs go on with what was noticed up to this number.
+    /// Unblocks the operations of all events up to this number.
     pub(crate) fn pass(&self, number: u64) {
         self.lock().notices.pass(number);
         self.changed.notify_all();
     }
 
-    /// Waits until the owner has seen a notice, or too long. Fails if the program was given up meanwhile.
+    /// Waits until the owner has handled an event, or for the time limit. Fails if the operation was aborted meanwhile.
     pub(crate) fn await_pass(&self, number: u64) -> Result<(), Errno> {
         let state = self.lock();
         let releases = state.releases;
@@ -134,7 +134,7 @@ impl Shared {
 }
 
 impl State {
-    /// The number of the notice that a program is about to do this to a file, if the owner waits for it.
+    /// Reports this operation if the owner watches for it, and returns the number of the event.
     pub(crate) fn notice(&mut self, op: FileOp, file: FileId) -> Option<u64> {
         let name = &self.volume.file(file).ok()?.name;
         self.notices.add(op, &name.to_string_lossy())
@@ -145,7 +145,7 @@ impl State {
         self.failures.iter().map(|failure| failure.delay()).max().unwrap_or_default()
     }
 
-    /// Does what `write_down` says, as far as the disk does not fail.
+    /// Runs `write_down`, unless a failure of the disk prevents it.
     pub(crate) fn sync(
         &mut self,
         file: FileId,
@@ -162,7 +162,7 @@ impl State {
         self.volume.find(place).inspect(|file| self.volume.hold(*file))
     }
 
-    /// Makes a file that the kernel knows from now on.
+    /// Creates a file, and counts the kernel's reference to it.
     pub(crate) fn make(
         &mut self,
         place: DirEntry<'_>,
@@ -181,7 +181,7 @@ impl State {
         Ok(file)
     }
 
-    /// Lets `act` change the entries at these places.
+    /// Lets `act` change these directory entries.
     pub(crate) fn change_entries(
         &mut self,
         places: &[DirEntry<'_>],
@@ -235,7 +235,7 @@ impl State {
         self.take(file, rights)
     }
 
-    /// Takes the rights of the owner from a program file.
+    /// Clears the setuid and setgid bits and the capabilities of a file.
     pub(crate) fn take(&mut self, file: FileId, rights: Rights) -> Result<(), Errno> {
         let Attributes { permissions, extended, .. } = self.volume.attributes(file)?;
         let has_rights = permissions & IDENTITY_BITS != 0 || extended.contains_key(OsStr::new(CAPABILITIES));
@@ -253,7 +253,7 @@ impl State {
         Ok(bytes)
     }
 
-    /// Keeps the entries of a folder as they are now. Returns the number of the list.
+    /// Takes a snapshot of a directory's entries, and returns its handle.
     pub(crate) fn list(&mut self, folder: FileId) -> Result<u64, Errno> {
         let above = self.volume.file(folder)?.parent().unwrap_or(folder);
         let mut entries = vec![(".".into(), folder), ("..".into(), above)];
@@ -271,7 +271,7 @@ impl State {
         self.listings.remove(&number);
     }
 
-    /// Free and total number of pages, as programs are told.
+    /// The numbers of free and total pages, for `statfs`.
     pub(crate) fn room(&self) -> (u64, u64) {
         let (free, total) = self.volume.room();
         (if self.failures.contains(&Failure::Full) { 0 } else { free }, total)

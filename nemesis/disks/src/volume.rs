@@ -1,14 +1,15 @@
-//! The files and folders of a disk, as programs see them and as they would be after a power loss.
+//! The files and directories of a disk, as programs see them and as they would be after a power loss.
 //!
-//! Every folder has its entries twice: the current ones, and those that the disk has. A change of entries (create, rename, link, unlink and
-//! the like) waits in a list. It reaches the disk as a whole, so a renamed file is never lost and never there twice:
+//! Every directory has two sets of entries: the current ones and the durable ones. A change of entries (create, rename, link, unlink and
+//! the like) waits in a list. It becomes durable atomically, so a renamed file is neither lost nor duplicated:
 //!
-//! * when one of its folders is synced;
-//! * when a file is synced that it concerns. Ext4 and xfs write their journal then, so a new file keeps its name, and so do the new folders
+//! * when one of its directories is synced;
+//! * when a file is synced that it concerns. Ext4 and xfs write their journal then, so a new file keeps its name, and so do the new directories
 //!   above it. Databases rely on that;
 //! * when a later change needs it that reaches the disk.
 //!
-//! Ext4 and xfs would write more: all earlier changes, and everything after some seconds. Nothing promises that, so nothing here does it.
+//! Ext4 and XFS would write more: all earlier changes, and everything after a few seconds. POSIX does not guarantee that, so this disk does
+//! not do it.
 
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
@@ -24,39 +25,39 @@ mod pending;
 
 use pending::{Cause, Change, slot};
 
-/// The number of a file or a folder.
+/// The inode number of a file or directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct FileId(pub u64);
 
-/// The topmost folder.
+/// The root directory.
 pub const ROOT: FileId = FileId(1);
 
 /// The longest name.
 const NAME_BYTES_MAX: usize = 255;
 
-/// The files and folders of a disk.
+/// The files and directories of a disk.
 #[derive(Debug, Clone)]
 pub struct Volume {
     files: BTreeMap<FileId, File>,
-    /// Changes of entries that the disk does not have, in their order.
+    /// The changes of entries that are not durable yet, oldest first.
     pending: Vec<Change>,
     last_id: u64,
     pages_max: u64,
     pages: u64,
 }
 
-/// A file or a folder.
+/// A file or a directory.
 #[derive(Debug, Clone)]
 pub(crate) struct File {
     pub(crate) body: Body,
     pub(crate) attributes: Attributes,
-    /// The attributes that the disk has, if they differ.
+    /// The durable attributes, if they differ.
     attributes_synced: Option<Attributes>,
-    /// Number of its names.
+    /// Its number of hard links.
     pub(crate) names: u32,
     /// The last name that it got.
     pub(crate) name: OsString,
-    /// Entries, waiting changes and users of the file. It is removed with the last.
+    /// Its reference count: entries, pending changes and open handles. The file is removed when this reaches zero.
     holds: u64,
 }
 
@@ -73,7 +74,7 @@ pub(crate) enum Body {
     },
 }
 
-/// The entries of a folder.
+/// The entries of a directory.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Directory {
     pub(crate) entries: BTreeMap<OsString, FileId>,
@@ -81,7 +82,7 @@ pub(crate) struct Directory {
     pub(crate) parent: Option<FileId>,
 }
 
-/// What is to be made.
+/// The kind of file to create.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum NewFile {
     File,
@@ -95,7 +96,7 @@ pub enum NewFile {
     },
 }
 
-/// An entry of a folder, which may not exist.
+/// An entry of a directory, which may not exist.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DirEntry<'a> {
     pub folder: FileId,
@@ -123,7 +124,7 @@ pub enum Sync {
 }
 
 impl Volume {
-    /// An empty disk that has room for `bytes_max`.
+    /// An empty disk with a capacity of `bytes_max`.
     #[must_use]
     pub fn new(root: Attributes, bytes_max: u64) -> Self {
         let root = File {
@@ -155,7 +156,7 @@ impl Volume {
         self.folder(place.folder)?.entries.get(place.name).copied().ok_or(Errno::ENOENT)
     }
 
-    /// The names in a folder, with their files.
+    /// The names in a directory, with their files.
     ///
     /// # Errors
     /// `ENOTDIR`.
@@ -164,7 +165,7 @@ impl Volume {
         Ok(entries.iter().map(|(name, file)| (name.clone(), *file)).collect())
     }
 
-    /// Makes a file, a folder or something else.
+    /// Creates a file, a directory, a symbolic link or a special file.
     ///
     /// # Errors
     /// `EEXIST`, and those of [`Volume::find`].
@@ -182,15 +183,15 @@ impl Volume {
         Ok(id)
     }
 
-    /// Makes a file without a name. The caller holds it.
+    /// Creates a file without a name, as `O_TMPFILE` does. The caller holds a reference.
     pub fn make_nameless(&mut self, attributes: Attributes) -> FileId {
         self.add(NewFile::File, attributes, ROOT)
     }
 
-    /// Gives a file a further name.
+    /// Adds a hard link to a file.
     ///
     /// # Errors
-    /// `EPERM` for a folder, `EEXIST`, and those of [`Volume::find`].
+    /// `EPERM` for a directory, `EEXIST`, and those of [`Volume::find`].
     pub fn link(&mut self, file: FileId, place: DirEntry<'_>) -> Result<(), Errno> {
         if matches!(self.file(file)?.body, Body::Folder(_)) {
             return Err(Errno::EPERM);
@@ -202,7 +203,7 @@ impl Volume {
         Ok(())
     }
 
-    /// Removes the name of a file that is no folder.
+    /// Removes a name of a file that is not a directory.
     ///
     /// # Errors
     /// `EISDIR`, and those of [`Volume::find`].
@@ -215,7 +216,7 @@ impl Volume {
         Ok(())
     }
 
-    /// Removes an empty folder.
+    /// Removes an empty directory.
     ///
     /// # Errors
     /// `ENOTEMPTY`, and those of [`Volume::find`].
@@ -228,10 +229,10 @@ impl Volume {
         Ok(())
     }
 
-    /// Gives a file another name, in the same or another folder.
+    /// Gives a file another name, in the same or another directory.
     ///
     /// # Errors
-    /// `EEXIST`, `ENOTEMPTY`, `EISDIR`, `EINVAL` for a folder that would lie in itself, and those of [`Volume::find`].
+    /// `EEXIST`, `ENOTEMPTY`, `EISDIR`, `EINVAL` for a directory that would become its own descendant, and those of [`Volume::find`].
     pub fn rename(&mut self, from: DirEntry<'_>, to: DirEntry<'_>, taken: RenameMode) -> Result<(), Errno> {
         let file = self.find(from)?;
         let other = match self.find(to) {
@@ -245,7 +246,7 @@ impl Volume {
         match (taken, other) {
             (RenameMode::Refuse, Some(_)) => return Err(Errno::EEXIST),
             (RenameMode::Exchange, None) => return Err(Errno::ENOENT),
-            // Two names of one file: POSIX demands that nothing happens.
+            // Both names link to the same file: POSIX requires that nothing happens.
             (_, Some(other)) if other == file => return Ok(()),
             (RenameMode::Exchange, Some(other)) if self.is_above(other, from.folder) => {
                 return Err(Errno::EINVAL);
@@ -294,7 +295,7 @@ impl Volume {
     /// The target of a symbolic link.
     ///
     /// # Errors
-    /// `EINVAL` if it is none.
+    /// `EINVAL` if it is not a symbolic link.
     pub fn target(&self, file: FileId) -> Result<&OsStr, Errno> {
         match &self.file(file)?.body {
             Body::Link(target) => Ok(target),
@@ -305,7 +306,7 @@ impl Volume {
     /// The length of a file in bytes.
     ///
     /// # Errors
-    /// `EISDIR` or `EINVAL` if it has no bytes.
+    /// `EISDIR` or `EINVAL` if it is not a regular file.
     pub fn length(&self, file: FileId) -> Result<u64, Errno> {
         self.contents(file).map(Contents::length)
     }
@@ -313,7 +314,7 @@ impl Volume {
     /// Reads from a file.
     ///
     /// # Errors
-    /// `EISDIR` or `EINVAL` if it has no bytes.
+    /// `EISDIR` or `EINVAL` if it is not a regular file.
     pub fn read(&self, file: FileId, offset: u64, length: usize) -> Result<Vec<u8>, Errno> {
         self.contents(file).map(|contents| contents.read(offset, length))
     }
@@ -330,7 +331,7 @@ impl Volume {
         self.edit(file, now, |contents| contents.write(offset, bytes))
     }
 
-    /// Cuts a file off, or makes it longer with zeros.
+    /// Truncates a file, or extends it with zeros.
     ///
     /// # Errors
     /// Those of [`Volume::read`].
@@ -348,7 +349,7 @@ impl Volume {
         })
     }
 
-    /// A file or the entries of a folder reach the disk.
+    /// Makes a file, or the entries of a directory, durable.
     ///
     /// # Errors
     /// `ENOENT`.
@@ -373,7 +374,7 @@ impl Volume {
         Ok(())
     }
 
-    /// A part of a file reaches the disk, as after a write with `O_DSYNC`.
+    /// Makes a range of a file durable, as after a write with `O_DSYNC`.
     ///
     /// # Errors
     /// Those of [`Volume::read`].
@@ -386,14 +387,14 @@ impl Volume {
         Ok(())
     }
 
-    /// The sync of a file fails. Its pages count as written from now on, although they are not.
+    /// Fails an fsync. The pages of the file are marked clean although they were not written.
     pub fn fail_sync(&mut self, file: FileId) {
         if let Ok(contents) = self.contents_mut(file) {
             contents.fail_sync();
         }
     }
 
-    /// Everything reaches the disk, as after `sync`.
+    /// Makes everything durable, as `sync` does.
     pub fn sync_all(&mut self) {
         self.settle(|_| true);
         for file in self.files.values_mut() {
@@ -404,8 +405,7 @@ impl Volume {
         }
     }
 
-    /// The power fails: everything is lost that the disk does not have. With a `tear`, some sectors have reached it by chance. Nobody uses
-    /// a file afterwards.
+    /// Loses everything that is not durable. With a `tear`, some random sectors survive. All files are closed afterwards.
     pub fn lose_power(&mut self, mut tear: Option<&mut ChaCha8Rng>) {
         self.pending.clear();
         for file in self.files.values_mut() {
@@ -421,7 +421,7 @@ impl Volume {
         self.count_again();
     }
 
-    /// Of the files below the topmost folder that have bytes, the one that was written last loses so many at its end, for good.
+    /// Durably removes this many bytes from the end of the most recently written non-empty file below the root directory.
     pub(crate) fn truncate(&mut self, bytes: u64) {
         let topmost = self.entries(ROOT).unwrap_or_default();
         let below = self.files.iter().filter(|(id, _)| topmost.iter().all(|(_, entry)| entry != *id));
@@ -433,14 +433,14 @@ impl Volume {
         }
     }
 
-    /// A user of a file that keeps it from being removed.
+    /// Takes a reference that keeps a file from being removed.
     pub fn hold(&mut self, file: FileId) {
         if let Some(file) = self.files.get_mut(&file) {
             file.holds += 1;
         }
     }
 
-    /// The end of `count` users of a file.
+    /// Drops `count` references to a file.
     pub fn release_many(&mut self, file: FileId, count: u64) {
         (0..count).for_each(|_| self.release(file));
     }
@@ -455,7 +455,7 @@ impl Volume {
         self.files.get(&file).ok_or(Errno::ENOENT)
     }
 
-    /// The pages of a file that are no holes, with their offsets.
+    /// The pages of a file that are not holes, with their offsets.
     pub(crate) fn pages(
         &self,
         file: FileId,
@@ -463,20 +463,20 @@ impl Volume {
         self.contents(file).map(Contents::pages)
     }
 
-    /// Number of folders in a folder.
+    /// Number of subdirectories.
     pub(crate) fn subfolder_count(&self, folder: FileId) -> Result<u32, Errno> {
         let entries = self.folder(folder)?.entries.values();
         let count = entries.filter(|file| self.folder(**file).is_ok()).count();
         Ok(u32::try_from(count).unwrap_or(u32::MAX))
     }
 
-    /// All files that have bytes.
+    /// All regular files.
     pub(crate) fn all_files(&self) -> Vec<FileId> {
         let has_bytes = |(_, file): &(&FileId, &File)| matches!(file.body, Body::File(_));
         self.files.iter().filter(has_bytes).map(|(id, _)| *id).collect()
     }
 
-    /// Whether the topmost folder has an entry with this name.
+    /// Whether the root directory has an entry with this name.
     pub(crate) fn has(&self, name: &str) -> bool {
         self.find(DirEntry { folder: ROOT, name: OsStr::new(name) }).is_ok()
     }
@@ -519,7 +519,7 @@ impl Volume {
     fn check_free(&self, place: DirEntry<'_>) -> Result<(), Errno> {
         match self.find(place) {
             Ok(_) => Err(Errno::EEXIST),
-            // Nothing can be made in a folder that was removed.
+            // Nothing can be created in a deleted directory.
             Err(Errno::ENOENT) if self.file(place.folder)?.names == 0 => Err(Errno::ENOENT),
             Err(Errno::ENOENT) => Ok(()),
             Err(errno) => Err(errno),
@@ -536,7 +536,7 @@ impl Volume {
         }
     }
 
-    /// Whether `folder` is `file`, or lies in it.
+    /// Whether `folder` is `file` or one of its descendants.
     fn is_above(&self, file: FileId, folder: FileId) -> bool {
         let parent = |folder: &FileId| self.folder(*folder).ok()?.parent;
         std::iter::successors(Some(folder), parent).any(|folder| folder == file)
@@ -572,7 +572,7 @@ impl Volume {
         }
     }
 
-    /// Ends a hold, and removes the file with the last.
+    /// Drops a reference, and removes the file with the last one.
     fn release(&mut self, id: FileId) {
         let Some(file) = self.files.get_mut(&id) else { return };
         file.holds = file.holds.saturating_sub(1);
@@ -592,7 +592,7 @@ impl Volume {
         }
     }
 
-    /// Removes the files that no folder has, and counts names, holds and pages anew. Nothing waits, and nobody uses a file.
+    /// Removes unreachable files, and recounts links, references and pages. No change is pending, and no file is open.
     fn count_again(&mut self) {
         let mut names: BTreeMap<FileId, u32> = BTreeMap::new();
         let mut open = vec![ROOT];
@@ -611,7 +611,7 @@ impl Volume {
         self.pages = 0;
         for (id, file) in &mut self.files {
             file.names = names.get(id).copied().unwrap_or(1);
-            // One for the current entry, and one for that of the disk.
+            // One for the current entry, and one for the durable one.
             file.holds = 2 * u64::from(file.names);
             if let Body::File(contents) = &file.body {
                 self.pages += contents.page_count();
@@ -621,7 +621,7 @@ impl Volume {
 }
 
 impl File {
-    /// The folder in which a folder lies.
+    /// The parent of a directory.
     pub(crate) fn parent(&self) -> Option<FileId> {
         match &self.body {
             Body::Folder(folder) => folder.parent,

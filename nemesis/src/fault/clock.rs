@@ -1,4 +1,4 @@
-//! Clock faults: a node has another time of day than the others. Its monotonic clock stays right, as on any machine.
+//! Clock faults: a node's wall clock differs from those of the others. Its monotonic clock is not affected, as on any machine.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use crate::action::{Action, Plan};
 use crate::effect::{Effect, Impact};
 use crate::target::{Choice, ChoiceContext, Pool, Target};
 
-/// What the clock of a node does wrong until the end of the fault, when it is set right.
+/// How the clock of a node is wrong until the end of the fault, when it is reset.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, VariantArray, IntoStaticStr, EnumMessage,
 )]
@@ -24,9 +24,9 @@ pub enum ClockFault {
     Skew,
     /// Clocks jump by a minute to a month.
     Jump,
-    /// Clocks jump forth and back, many times in a second.
+    /// Clocks jump back and forth, many times a second.
     Strobe,
-    /// Clocks go too fast or too slow, by up to a half.
+    /// Clocks run too fast or too slow, by up to 50 %.
     Drift,
 }
 

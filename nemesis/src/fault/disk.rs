@@ -15,7 +15,7 @@ use crate::action::{Action, Plan};
 use crate::target::{Choice, ChoiceContext, Pool, Target};
 use crate::trigger::Visibility;
 
-/// What the disk of a node does wrong.
+/// How the disk of a node fails.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, VariantArray, IntoStaticStr, EnumMessage,
 )]
@@ -31,7 +31,7 @@ pub enum DiskFault {
     ReadOnly,
     /// Syncs succeed without writing anything, and at the end the node loses power.
     LyingSync,
-    /// Some pages are read with a wrong bit.
+    /// Some pages are read with a flipped bit.
     FlippedBits,
     /// At the end, the node finds its data as it was when the fault began.
     OldState,
@@ -39,7 +39,7 @@ pub enum DiskFault {
     Truncation,
 }
 
-/// How much longer a slow sync takes, in milliseconds; one is drawn. A failure detector's time-out lies somewhere between them.
+/// How much longer a slow sync takes, in milliseconds; one is drawn. A failure detector's timeout lies somewhere between them.
 const SLOW_MS: [u64; 4] = [10, 50, 200, 800];
 
 /// How much a truncated file loses.

@@ -40,7 +40,7 @@ pub enum PacketFault {
     ReplyLoss,
     /// A link has little bandwidth, so that long messages take long.
     Slow,
-    /// Some packets arrive with a wrong bit. The receiver's checksum finds it.
+    /// Some packets arrive with a flipped bit. The receiver's checksum detects it.
     Corrupt,
     /// Delays vary from message to message, so that messages overtake each other.
     Jitter,
@@ -62,7 +62,7 @@ impl PacketFault {
             Self::Hold => &[&[One, Primaries, Primaries]],
             Self::ReplyLoss | Self::Slow => &[&[One, Primaries]],
             Self::Corrupt | Self::Jitter | Self::Flapping => &[&[One, Primaries, All]],
-            // Half of the times, `hold` does the same.
+            // Half of the time, `hold` does the same.
             Self::HoldKind => &[],
             // They are steps of the scenarios of real runs.
             Self::Latency | Self::HoldIn | Self::HoldLink => &[],
@@ -94,7 +94,7 @@ impl PacketFault {
     }
 }
 
-/// The longest delay, in milliseconds; one is drawn. A failure detector's time-out lies somewhere between them.
+/// The longest delay, in milliseconds; one is drawn. A failure detector's timeout lies somewhere between them.
 const SPREADS_MS: [u64; 5] = [10, 50, 200, 800, 2_000];
 
 /// The bandwidth of a slow link; one is drawn.
@@ -169,7 +169,7 @@ fn cable(nodes: &[NodeId], all: &[NodeId], rng: &mut ChaCha8Rng) -> Reach {
 
 fn one_kind(fault: PacketFault, now: &mut ChoiceContext<'_>) -> Option<&'static str> {
     if fault == PacketFault::Corrupt {
-        // A wire knows no messages.
+        // A physical link cannot tell kinds of messages apart.
         return None;
     }
     let is_one = now.rng.random_range(0..ONE_KIND_ONE_IN) == 0 || fault == PacketFault::HoldKind;

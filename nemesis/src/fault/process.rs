@@ -24,7 +24,7 @@ pub(super) const PAUSE: Spec = Spec {
     ..Spec::UNBOUND
 };
 
-/// Only who names it gets it, because its name came later.
+/// It is used only when named, because it was added later.
 pub(super) const FREEZE: Spec = Spec { targets: ANY, drawn: &[], ..Spec::UNBOUND };
 
 pub(super) const KILL: Spec = Spec {
@@ -45,7 +45,7 @@ pub(super) const KILL_LAST_COPY: Spec = Spec { targets: ANY, drawn: &[&[Primarie
 
 pub(super) const KILL_ALL: Spec = Spec { targets: &[All], named_max: 0, drawn: &[&[All]], ..Spec::UNBOUND };
 
-/// All nodes lose power together more often than they crash together, and only then no other node has what one of them has lost.
+/// All nodes lose power together more often than they crash together, and only then can no other node make up for what one has lost.
 pub(super) const POWER: Spec = Spec {
     targets: ANY,
     drawn: &[&[One], &[Primaries], &[Minority], &[Majority, All], &[All]],
@@ -65,7 +65,7 @@ pub(super) fn pause_one(target: &Target, now: &mut ChoiceContext<'_>) -> Result<
     Ok(plan(Action::Pause, nodes, words))
 }
 
-/// A host that stands still receives nothing and answers nothing, while the kernel of a paused node still does.
+/// A frozen host receives nothing and answers nothing, while the kernel of a paused node still does.
 pub(super) fn freeze(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
     let Choice { nodes, words } = target.choose(Pool::Replicas, now)?;
     let hosts: Vec<NodeId> = now.roster.all_nodes().into_iter().chain([now.roster.clients]).collect();
@@ -89,7 +89,7 @@ pub(super) fn kill_one(target: &Target, now: &mut ChoiceContext<'_>) -> Result<P
 
 pub(super) fn lose_power(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
     let choice = target.choose(Pool::Replicas, now)?;
-    // Half of the times, some of what was being written has reached the disk.
+    // Half of the time, some of what was being written has reached the disk.
     let loss = [Loss::Whole, Loss::Torn { seed: now.rng.random() }][now.rng.random_range(0..2)];
     end(|nodes| Action::LosePower { nodes, loss }, choice, target, now)
 }
@@ -138,7 +138,7 @@ pub(super) fn kill_expendable(target: &Target, now: &mut ChoiceContext<'_>) -> R
     Ok(plan(Action::Kill, nodes, words))
 }
 
-/// The node to spare because `nodes` hold all copies of the data: killing them all would lose it for good, and the rest of the run would
+/// The node to spare because `nodes` hold all copies of the data: killing them all would lose it permanently, and the rest of the run would
 /// show nothing. Nodes that the schedule names regardless of their roles are never spared.
 fn last_copy(target: &Target, nodes: &[NodeId], now: &mut ChoiceContext<'_>) -> Option<NodeId> {
     let copies: Vec<NodeId> = now.standing.copies.iter().copied().collect();

@@ -1,6 +1,6 @@
-//! Resource faults: a node has little of a processor, of memory, or of file descriptors.
+//! Resource faults: a node is short of CPU time, memory or file descriptors.
 //!
-//! A program that cannot have more memory or open a file usually ends. That does not count against it, and it is started again when the
+//! A program that cannot allocate memory or open a file usually exits. That does not count against it, and it is started again when the
 //! fault is over.
 
 use std::collections::BTreeSet;
@@ -14,17 +14,17 @@ use crate::action::{Action, Plan};
 use crate::limit::Limit;
 use crate::target::{Choice, ChoiceContext, Pool, Target};
 
-/// What a node has too little of.
+/// The resource that is limited.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, VariantArray, IntoStaticStr, EnumMessage,
 )]
 #[strum(serialize_all = "kebab-case")]
 pub enum ResourceFault {
-    /// Nodes run for a small share of the time only.
+    /// Nodes are throttled to a small share of a CPU.
     Cpu,
-    /// Nodes get hardly more memory than they have.
+    /// Nodes can allocate little more memory than they already use.
     Memory,
-    /// Nodes can open hardly more files and connections than they have open.
+    /// Nodes can open few more files and connections than they already have open.
     Descriptors,
 }
 

@@ -1,4 +1,4 @@
-//! The doctor: tries in a child process what this machine can do, and says what to type where something is missing.
+//! Probes the features of this machine in a child process, and suggests a command for each missing one.
 
 pub(super) mod feature;
 pub(super) mod missing;
@@ -23,23 +23,23 @@ use super::node::clock;
 use super::sandbox::role::Role;
 use super::sandbox::{EngineCommand, confine_to_namespaces, share};
 
-/// The result of trying a part.
+/// The result of probing a feature.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Outcome {
     Works,
     Missing(MissingFeature),
-    /// It could not be tried, because it needs this other part, which is missing.
+    /// It could not be probed, because it depends on this missing feature.
     Untried(Feature),
 }
 
-/// One part of the machine, and how trying it went.
+/// A feature of the machine, and the result of probing it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Probe {
     pub part: Feature,
     pub outcome: Outcome,
 }
 
-/// Tries all parts in a process of its own. The caller may have threads.
+/// Probes all features in a child process. The caller may have threads.
 ///
 /// # Errors
 /// When no child can be started to try anything.
@@ -67,7 +67,7 @@ pub fn examine() -> Result<Vec<Probe>, LabError> {
 /// Whether a lab can be opened here, with namespaces or without. Enters one completely and leaves it again.
 ///
 /// # Errors
-/// [`LabError::Missing`] with the first part that is missing and what to type.
+/// [`LabError::Missing`] with the first missing feature and its remedy.
 pub fn check() -> Result<(), LabError> {
     match run_child(Attempt::Enter)? {
         Some(missing) if !missing.part.is_for_separation() || run_child(Attempt::Share)?.is_some() => {
@@ -80,7 +80,7 @@ pub fn check() -> Result<(), LabError> {
 /// Whether the nodes of a lab have namespaces here, so that every fault is possible.
 ///
 /// # Errors
-/// [`LabError::Missing`] with the first part that is missing and what to type.
+/// [`LabError::Missing`] with the first missing feature and its remedy.
 pub fn check_namespaces() -> Result<(), LabError> {
     run_child(Attempt::Enter)?.map_or(Ok(()), |missing| Err(missing.into()))
 }
@@ -88,35 +88,35 @@ pub fn check_namespaces() -> Result<(), LabError> {
 /// Whether nodes can have disks here that lose power and fail.
 ///
 /// # Errors
-/// [`LabError::Missing`] with what to type.
+/// [`LabError::Missing`] with the remedy.
 pub fn check_disks() -> Result<(), LabError> {
     run_child(Attempt::EnterWithDisks)?.map_or(Ok(()), |missing| Err(missing.into()))
 }
 
-/// Whether nodes can have clocks of their own here.
+/// Whether nodes can have separate clocks here.
 ///
 /// # Errors
-/// [`LabError::Missing`] with what to type.
+/// [`LabError::Missing`] with the remedy.
 pub fn check_clocks() -> Result<(), LabError> {
-    // A program has either a clock of its own or redirected connections.
+    // A program has either a separate clock or redirected connections.
     check_namespaces()?;
     clock::check_machine().map_err(LabError::from)
 }
 
-/// Whether the time can be limited here that TCP waits before it sends again.
+/// Whether TCP's retransmission timeout can be capped on this machine.
 ///
 /// # Errors
-/// [`LabError::Missing`] with what to do.
+/// [`LabError::Missing`] with the remedy.
 pub fn check_tcp_waits() -> Result<(), LabError> {
     run_child(Attempt::EnterWithTcpWaits)?.map_or(Ok(()), |missing| Err(missing.into()))
 }
 
-/// The part that nodes lack to be separate from the machine.
+/// The missing feature that keeps nodes from being isolated from the machine.
 fn separation(missing: Option<&MissingFeature>) -> Option<Feature> {
     missing.map(|missing| missing.part).filter(|part| part.is_for_separation())
 }
 
-/// The outcome for `part`, derived from one attempt to enter a lab. The attempt stopped at a missing part, or succeeded.
+/// The outcome for `part`, derived from one attempt to enter a lab. The attempt stopped at a missing feature, or succeeded.
 fn entering_outcome(part: Feature, stopped_at: Option<&MissingFeature>) -> Outcome {
     match stopped_at {
         Some(missing) if missing.part == part => Outcome::Missing(missing.clone()),
@@ -147,19 +147,19 @@ fn needs(part: Feature, other: Feature) -> bool {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Attempt {
     Enter,
-    /// To make the network card of a host.
+    /// Create the network interface of a host.
     Card,
     EnterWithTun,
     Tun,
-    /// To give a program a clock of its own.
+    /// Give a program a separate clock.
     Clock,
-    /// To read it.
+    /// Read that clock.
     Time,
     EnterWithDisks,
     Disks,
     EnterWithTcpWaits,
     TcpWaits,
-    /// To open a lab without namespaces.
+    /// Open a lab without namespaces.
     Share,
     Relay,
 }

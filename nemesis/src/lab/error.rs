@@ -1,4 +1,4 @@
-//! The errors of the lab: one sentence each, with what to type where that helps.
+//! The errors of the lab: one sentence each, with a remedy where there is one.
 
 use std::fmt;
 use std::io;

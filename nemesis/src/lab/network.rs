@@ -1,4 +1,4 @@
-//! The network of a lab: between hosts with cards of their own, or between addresses of the machine.
+//! The network of a lab: a switch between network namespaces or, as a fallback, a relay between loopback addresses.
 
 pub(super) mod address;
 pub(super) mod capture;
@@ -56,14 +56,14 @@ pub fn name_hosts(file: &Path) -> io::Result<()> {
 /// What carries the packets or connections between the hosts of a lab.
 #[derive(Debug)]
 pub(super) enum Network {
-    /// Between hosts with network cards. First the switch is dropped, then the cards.
+    /// Between hosts with their own interfaces. The switch is dropped before the interfaces.
     Switched(Switch, Vec<Host>),
     /// Between addresses of the machine, because this is missing.
     Relayed(Relay, MissingFeature),
 }
 
 impl Network {
-    /// Connects the hosts of a lab. Its record begins at `started`.
+    /// Connects the hosts of a lab. The packet capture begins at `started`.
     pub(super) fn open(config: &LabConfig, links: &Arc<Links>, started: Instant) -> Result<Self, LabError> {
         let LabConfig { nodes, clients, seed, tcp_rto_max } = config;
         match Isolation::of_engine() {
@@ -86,7 +86,7 @@ impl Network {
         }
     }
 
-    /// Stops the packets, and returns what was recorded of them.
+    /// Stops forwarding, and returns the packet capture.
     pub(super) fn stop(&mut self) -> Recorder {
         match self {
             Self::Switched(switch, _) => switch.stop(),
@@ -109,7 +109,7 @@ impl Network {
         }
     }
 
-    /// What the machine lacks; something else has taken its place.
+    /// The missing feature for which a fallback is used.
     pub(super) fn replaced(&self) -> Option<&MissingFeature> {
         match self {
             Self::Switched(_, hosts) => hosts.iter().find_map(|host| match &*host.nic {
@@ -120,7 +120,7 @@ impl Network {
         }
     }
 
-    /// Says that a link was cut or mended.
+    /// Says that a link was cut or healed.
     pub(super) fn note_change(&self) {
         if let Self::Relayed(relay, _) = self {
             relay.note_change();

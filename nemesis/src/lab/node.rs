@@ -42,12 +42,11 @@ use crate::limit::{Limit, Limits};
 /// How long it may take until a program is executed.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How long it may take until all processes have stopped or continue.
+/// How long it may take until all processes have stopped or resumed.
 const PAUSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How long a node that was seen stopped may take until it is seen stopped again. A thread that waits for the disk with a pending stop
-/// counts as stopped. When the disk has answered, the thread needs a processor once more before it stops, and on a busy machine it waits
-/// for one.
+/// counts as stopped. When the disk has answered, the thread needs a CPU once more before it stops, and on a busy machine it waits for one.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How long it may take until all processes are gone.
@@ -56,7 +55,7 @@ pub(super) const KILL_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often the states of processes are read while waiting.
 const CHECK_INTERVAL: Duration = Duration::from_micros(100);
 
-/// Stands for the number of the clock of a node that has the machine's.
+/// The descriptor number that stands for the machine's real clock.
 const SHARED_CLOCK: &str = "shared";
 
 /// A program to run on a node.
@@ -94,7 +93,7 @@ pub(super) struct Node {
     end_sent: Arc<AtomicBool>,
     gone: Arc<AtomicBool>,
     is_paused: AtomicBool,
-    /// What it has too little of. The limits of memory and descriptors are those of its processes, so a new start ends them.
+    /// Its resource limits. Those on memory and descriptors belong to its processes, so a restart ends them.
     limits: Limits,
     watcher: Option<JoinHandle<()>>,
 }
@@ -166,13 +165,13 @@ impl Node {
             return NodeState::Down;
         }
         match node_state(self.supervisor) {
-            // It waits for its next turn.
+            // It is in the stopped phase of CPU throttling.
             NodeState::Paused if !self.is_paused.load(Ordering::Acquire) => NodeState::Running,
             state => state,
         }
     }
 
-    /// How long its threads have waited for a processor.
+    /// How long its threads have waited for a CPU.
     pub(super) fn processor_waits(&self) -> CpuWaits {
         if self.is_gone() { CpuWaits::default() } else { CpuWaits::of_node(self.supervisor) }
     }
@@ -187,7 +186,7 @@ impl Node {
         self.request(Request::Continue, NodeState::Running)
     }
 
-    /// Replaces what it has too little of.
+    /// Replaces its resource limits.
     pub(super) fn set_limits(&mut self, limits: Limits) -> Result<(), LabError> {
         let former = std::mem::replace(&mut self.limits, limits);
         let more = |more: Option<u64>| more.unwrap_or(UNLIMITED);
@@ -224,7 +223,7 @@ impl Node {
         self.await_state(wanted)
     }
 
-    /// Sends a request to the supervisor, and returns when it has been carried out.
+    /// Sends a request to the supervisor, and returns when it has been executed.
     fn ask(&self, request: Request) -> Result<(), LabError> {
         // A late answer to the last request is not the answer to this one.
         while self.reports.try_recv().is_ok() {}
@@ -252,7 +251,7 @@ impl Node {
         }
     }
 
-    /// Asks all processes to end, and does not wait. Their exit is not reported.
+    /// Sends SIGTERM to all processes, and does not wait. Their exit is not reported.
     pub(super) fn send_terminate(&self) {
         self.end_sent.store(true, Ordering::Release);
         // If this fails, the supervisor has ended already.
@@ -371,8 +370,8 @@ fn supervisor_command(
     Ok(supervisor)
 }
 
-/// Starts a process as the first of a new process namespace, on this network. Moves the calling thread to both. A host without a network of
-/// its own has no process namespace either.
+/// Starts a process as the first of a new PID namespace, on this network. Moves the calling thread to both. A host without a network of its
+/// own has no PID namespace either.
 fn spawn_in(network: Option<&File>, mut command: Command) -> io::Result<Child> {
     if let Some(network) = network {
         setns(network, CloneFlags::CLONE_NEWNET)?;

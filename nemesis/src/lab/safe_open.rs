@@ -1,4 +1,5 @@
-//! Opens files that a program on trial can replace: no link is followed, and neither a pipe nor a device stops anybody.
+//! Safely opens files that a program under test can replace: symbolic links are not followed, and neither a FIFO nor a device can block the
+//! caller.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom};

@@ -9,7 +9,7 @@
 //!           server, and whatever it has started                      dies with its supervisor
 //! ```
 //!
-//! The kernel ends a process namespace with its first process, and network namespaces, mounts and TUN devices with their last user. None of
+//! The kernel ends a PID namespace with its first process, and network namespaces, mounts and TUN devices with their last user. None of
 //! them is ever bound to a file, so there is nothing to clean up, no matter which process is killed and when.
 
 pub(super) mod capabilities;
@@ -110,7 +110,7 @@ fn enter(first: Role, argument: String, engine: &EngineCommand) -> Result<u8, La
         start_first(first, argument, engine).map_err(LabError::os("start the lab's first process"))?;
     // If this fails, the lifeline is closed, which ends the chain.
     let signals = Signals::take(&signals).map_err(LabError::os("take signals"))?;
-    // A warden has no ids to map.
+    // A subreaper has no ids to map.
     let mapped = first == Role::Subreaper;
     Outer { signals, lifeline, chain_speaks: true, launcher, mapped, asked_to_end: None, failure: None }
         .watch()
@@ -198,13 +198,13 @@ impl Outer {
     }
 
     fn kill(&mut self) {
-        // The gate is our child and has not been waited for, so this fails only if it has already ended.
+        // The launcher is our child and has not been waited for, so this fails only if it has already ended.
         let _ = self.launcher.kill();
     }
 
     /// The run is over only after the chain's last messages have been read.
     fn conclude(mut self, status: ExitStatus) -> Result<u8, LabError> {
-        // A gate that was killed may have left an init behind that was not yet set to die with it.
+        // A launcher that was killed may have left an init behind that was not yet set to die with it.
         self.lifeline.shut_down().map_err(LabError::os("end the lab"))?;
         self.lifeline.limit_reads(EXIT_TIMEOUT).map_err(LabError::os("wait for the lab"))?;
         while self.chain_speaks {

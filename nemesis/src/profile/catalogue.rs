@@ -36,7 +36,7 @@ pub enum Cadence {
     Apart,
     /// Each fault begins a moment before the last one ends.
     Unbroken,
-    /// The primary's role goes round, while messages of one node are held.
+    /// The primary role rotates through the nodes, while the messages of one node are held.
     Round,
     /// The same, but the messages arrive when that node tries again to become primary.
     LateVotes,
@@ -53,7 +53,7 @@ pub const SPLITS: &str = "splits";
 /// The nemesis that leaves the nodes alone.
 pub const PAUSE_CLIENTS: &str = "pause-clients";
 
-/// The nemesis that lets nodes end by themselves.
+/// The nemesis that shuts nodes down gracefully.
 pub const STOP: &str = "stop";
 
 /// The nemesis that holds a node's messages until it is primary again.
@@ -150,7 +150,7 @@ impl Nemesis {
         self.attacks_on(roster, Visibility::Inside).is_ok()
     }
 
-    /// Its faults that a world with this sight can do to a system of these nodes, each with the targets that exist there.
+    /// Its faults that a world with this visibility can do to a system of these nodes, each with the targets that exist there.
     ///
     /// # Errors
     /// The reason why there is none.
@@ -242,7 +242,7 @@ fn ordered() -> [Nemesis; 4] {
     ]
 }
 
-/// Disks that break promises on which every system relies. Only who names them gets them.
+/// Disks that break promises on which every system relies. They are used only when named.
 fn broken_disks() -> impl Iterator<Item = Nemesis> {
     let faults = [DiskFault::LyingSync, DiskFault::FlippedBits, DiskFault::OldState, DiskFault::Truncation];
     faults.into_iter().map(|fault| {

@@ -141,7 +141,7 @@ pub(super) async fn outdated_messages(script: &Script) -> Option<()> {
     script.disturb_all_links(Fault::Packet(PacketFault::Reorder)).await;
     script.writes(script.number(5..=20)).await;
     let primary = [script.primary()?];
-    // A partition would drop the messages that are under way.
+    // A partition would drop the messages that are in progress.
     if script.crash(&primary).await.is_none() {
         script.inject(Fault::Pause, &primary).await?;
     }

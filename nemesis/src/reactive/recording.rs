@@ -1,7 +1,7 @@
-//! Writes the faults of a reactive run down as a schedule.
+//! Records the faults of a reactive run as a schedule.
 //!
-//! Elections take another time in every run. So a fault that began or ended at an event is recorded with that event and not with its time.
-//! Events are counted from the start of the scenario: `on = "2 new-primary"` stays right however long the first election takes.
+//! Elections take a different time in every run. So a fault that began or ended at an event is recorded with that event and not with its
+//! time. Events are counted from the start of the scenario: `on = "2 new-primary"` stays right however long the first election takes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Scenarios that test what nodes keep across a restart, and how they catch up. Each returns `None` if it cannot go on.
+//! Scenarios that test what nodes keep across a restart, and how they catch up. Each returns `None` if it cannot continue.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use crate::fault::Fault;
 use crate::target::Target;
 use crate::trigger::{Event, Trigger};
 
-/// All nodes crash just after a write was acknowledged. Half of the times the backups restart first and elect one of them, so that the
+/// All nodes crash just after a write was acknowledged. Half of the time the backups restart first and elect one of them, so that the
 /// primary's disk cannot make up for theirs.
 pub(super) async fn total_crash(script: &Script) -> Option<()> {
     script.writes(script.number(1..=5)).await;
@@ -17,7 +17,7 @@ pub(super) async fn total_crash(script: &Script) -> Option<()> {
     if restarts_late && let Some(primary) = primary {
         script.crash(&[primary]).await;
         script.end([crash]).await;
-        // A start takes time of its own, so this says nothing about the time of a failover.
+        // A restart takes additional time, so this says nothing about the time of a failover.
         let timeout = script.failover_time().timeout();
         script.until(timeout, |observed| observed.starting.len() <= 1).await;
         if script.primary() == Some(primary) {

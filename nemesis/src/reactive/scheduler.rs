@@ -165,12 +165,12 @@ impl Scheduler {
         }
     }
 
-    /// Plays a scenario, heals its faults, and waits until the next one may begin.
+    /// Runs a scenario, heals its faults, and waits until the next one may begin.
     async fn play(&mut self, scenario: Scenario) {
         let script = self.script.clone();
         let begin = script.now();
         script.begin_scenario();
-        // A scenario that cannot go on ends early. Its faults so far still count.
+        // A scenario that cannot continue ends early. Its faults so far still count.
         let _ = self.steps(scenario).await;
         script.end_all().await;
         let took = script.now() - begin;

@@ -86,7 +86,8 @@ impl Attacks {
         Some(())
     }
 
-    /// Injects the next fault of the deck that has an effect now. A fault on one node hits `that_node`, the node of the last event.
+    /// Injects the next fault from the shuffle bag that has an effect now. A fault on one node hits `that_node`, the node of the last
+    /// event.
     async fn inject(&self, script: &Script, that_node: Option<NodeId>) -> Option<(Fault, Injected)> {
         let cards = self.deck.borrow().len();
         for _ in 0..2 * cards {
@@ -171,7 +172,7 @@ async fn await_reaction(script: &Script, fault: Fault, injected: &Injected) {
     }
 }
 
-/// Waits until the system has done what the fault asks of it, such as a change of members.
+/// Waits until the system has done what the fault asks of it, such as a membership change.
 async fn await_completion(script: &Script, Injected { id, .. }: &Injected) {
     let is_pending = script.observed().snapshot.pending.contains(id);
     if is_pending {

@@ -133,7 +133,7 @@ impl Script {
 
     /// Takes `nodes` out of the cluster in some way. Returns no fault if there is none.
     ///
-    /// A partition comes first, because only that also stops messages that are under way.
+    /// A partition comes first, because only that also stops messages that are in progress.
     pub(super) async fn remove(&self, nodes: &[NodeId]) -> Vec<Injected> {
         let cut = self.cut_off(nodes).await;
         let mut stop = None;
@@ -189,7 +189,7 @@ impl Script {
         }
     }
 
-    /// Cuts the clients off, and lets the writes that are under way finish. All logs are then equal, so any node can win an election.
+    /// Cuts the clients off, and lets the writes that are in progress finish. All logs are then equal, so any node can win an election.
     pub(super) async fn stop_writes(&self) -> Option<Injected> {
         let cut = self.inject(Fault::Partition(Shape::ClientToNode), &self.replicas()).await?;
         self.sleep(self.failovers(0.1..=0.1)).await;

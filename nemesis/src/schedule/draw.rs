@@ -39,7 +39,7 @@ const STAGED_ONE_IN: u32 = 3;
 /// If there is at least this much time for faults, every nemesis begins at least two, otherwise at least one.
 const TWICE_FROM_MS: u64 = 8_000;
 
-/// The shortest down-time, unless the detector's time-out is too short for it.
+/// The shortest down-time, unless the detector's timeout is too short for it.
 const DOWN_MS_MIN: u64 = 50;
 
 /// A fault waits for at most this many events.
@@ -188,7 +188,7 @@ fn millis(span: Duration) -> u64 {
     u64::try_from(span.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// Whether a pause or a down-time is shorter or longer than the time-out of the failure detector.
+/// Whether a pause or a down-time is shorter or longer than the timeout of the failure detector.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Band {
     Below,
@@ -317,7 +317,7 @@ impl FaultStream {
         Some(if at_event { draw.at(event(pace.sight, rng), pace) } else { draw })
     }
 
-    /// How long a fault lasts: above or below the detector's time-out, as `bands` deals, or below it if there is no time for more.
+    /// How long a fault lasts: above or below the detector's timeout, as `bands` deals, or below it if there is no time for more.
     fn length_ms(&mut self, pace: &Pace, room_ms: u64, rng: &mut ChaCha8Rng) -> Option<u64> {
         let band = self.bands.deal(rng);
         [band, Band::Below].into_iter().find_map(|band| {
@@ -348,7 +348,7 @@ fn risk_the_last_copy(draws: &mut [Draw], pace: &Pace, rng: &mut ChaCha8Rng) {
 /// How the two faults of a composition follow each other.
 #[derive(Clone, Copy)]
 enum Pattern {
-    /// The second begins while the first is in force.
+    /// The second begins while the first is in effect.
     Within,
     /// The second begins right after the first, when the system may not have recovered.
     Behind,

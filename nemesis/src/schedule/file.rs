@@ -17,7 +17,7 @@ use crate::target::Target;
 use crate::toml_error::TomlError;
 use crate::trigger::Trigger;
 
-/// The version of the file format. In the first version, `kill` hits only nodes that the system claims to go on without. The third has
+/// The version of the file format. In the first version, `kill` hits only nodes that the system claims to continue without. The third has
 /// `reactive` and `primary`.
 const FORMAT: i64 = 3;
 
@@ -93,10 +93,10 @@ enum RawTarget {
 impl Schedule {
     /// Reads the `text` of `file` as a schedule for the system of `roster`.
     ///
-    /// The defaults are: for `id` the fault's place in the file, for `target` the fault's first, for `seed` the id.
+    /// The defaults are: for `id` the fault's position in the file, for `target` the fault's first, for `seed` the id.
     ///
     /// # Errors
-    /// The first mistake, with file, line and fault.
+    /// The first error, with file, line and fault.
     pub fn parse(file: &str, text: &str, roster: &Roster) -> Result<Self, ScheduleError> {
         let at = SourcePosition { file, text };
         if BYTES_MAX < text.len() {
@@ -201,7 +201,7 @@ fn check_format(format: Option<&Spanned<i64>>, at: &SourcePosition<'_>) -> Resul
 
 /// A fault as the file describes it.
 struct Entry {
-    /// Where it stands in the file.
+    /// Its offset in the file.
     start: usize,
     episode: Episode,
     repetition: Option<Repetition>,
@@ -253,7 +253,7 @@ fn entry(
             .transpose()
     };
     let fault = match fault.parse().map_err(|error| wrong(format!("{error}")))? {
-        // Files that name events are younger than what `kill` means now.
+        // Files that name events were written after `kill` got its current meaning.
         Fault::Kill if on.is_none() && off.is_none() && every.is_none() => kill,
         fault => fault,
     };
@@ -301,7 +301,7 @@ fn relative(target: Target, primary: Option<String>, roster: &Roster) -> Result<
     }
 }
 
-/// The schedule of a file with these `names` of reactive nemeses, and so many `faults` besides.
+/// The schedule of a file with these `names` of reactive nemeses, and this many `faults` besides.
 fn reactive(names: &str, faults: usize, roster: &Roster) -> Result<Schedule, String> {
     if 0 < faults {
         return Err("a file has either this or faults".to_owned());

@@ -1,4 +1,4 @@
-//! Nodes with clocks of their own.
+//! Nodes with separate clocks.
 
 use std::os::unix::process::ExitStatusExt;
 use std::time::Duration;

@@ -102,7 +102,7 @@ pub(crate) fn link(from: NodeId, to: NodeId) -> Link {
     Link { from, to }
 }
 
-/// The folder where this scenario may write.
+/// The directory where this scenario may write.
 pub(crate) fn scratch() -> PathBuf {
     std::env::var_os(SCRATCH).expect("the runner sets it").into()
 }

@@ -1,4 +1,4 @@
-//! Nodes with too little of a processor, of memory or of descriptors.
+//! Nodes with too little of a CPU, of memory or of descriptors.
 
 use std::fs;
 use std::net::TcpStream;

@@ -101,7 +101,7 @@ fn remedy_of_missing(part: Feature) -> String {
     }
 }
 
-/// The kernel setting for the longest retransmission time-out, since Linux 6.15.
+/// The kernel setting for the longest retransmission timeout, since Linux 6.15.
 pub(crate) const TCP_RTO_MAX: &str = "/proc/sys/net/ipv4/tcp_rto_max_ms";
 
 pub(crate) fn retransmission_timeout() {

@@ -214,7 +214,7 @@ pub(crate) fn busy_processors() {
     let before = lab.processor_waits(n1());
     let mut busy = server("echo");
     busy.program = "sh".into();
-    // Twice as many processes as processors.
+    // Twice as many processes as CPUs.
     let script = "for i in $(seq $(($(nproc) * 2))); do yes > /dev/null & done; wait";
     busy.args = ["-c", script].map(Into::into).to_vec();
     lab.start(n1(), &busy).unwrap();

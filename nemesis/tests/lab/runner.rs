@@ -15,7 +15,7 @@ use crate::{DOCTOR, OUTER, chain, engine};
 /// The id of `nobody`.
 const UNPRIVILEGED: u32 = 65_534;
 
-/// The environment variable with the folder where a scenario may write.
+/// The environment variable with the directory where a scenario may write.
 pub(crate) const SCRATCH: &str = "LAB_TEST_SCRATCH";
 
 /// The user as whom a test runs.
@@ -87,7 +87,7 @@ fn missing(user: User) -> Option<String> {
     (!missing.is_empty()).then_some(missing)
 }
 
-/// Starts this executable as that user, even if the user may not read its folder.
+/// Starts this executable as that user, even if the user may not read its directory.
 pub(crate) fn this_binary(user: User) -> Command {
     let mut command = Command::new("/proc/self/exe");
     command.arg0("lab-test");
@@ -97,7 +97,7 @@ pub(crate) fn this_binary(user: User) -> Command {
     command
 }
 
-/// A folder that every user may write to; removed when this is dropped.
+/// A directory that every user may write to; removed when this is dropped.
 #[derive(Debug)]
 pub(crate) struct Scratch(pub(crate) PathBuf);
 

@@ -60,7 +60,7 @@ fn serve(talk: fn(TcpStream) -> io::Result<()>) -> io::Result<()> {
     Ok(())
 }
 
-/// Needs a whole processor.
+/// Needs a whole CPU.
 fn spin() -> ! {
     loop {
         std::hint::spin_loop();
@@ -92,7 +92,7 @@ fn stay() -> io::Result<()> {
     }
 }
 
-/// Appends a line to a file in its folder and keeps running.
+/// Appends a line to a file in its directory and keeps running.
 fn diary() -> io::Result<()> {
     let mut diary = OpenOptions::new().create(true).append(true).open("diary")?;
     diary.write_all(b"started\n")?;
@@ -119,7 +119,7 @@ pub(crate) fn descriptors_of_outer() -> usize {
     std::env::var(DESCRIPTORS).expect("the outer process tells").parse().expect("a number")
 }
 
-/// How many descriptors this process has, without the one that reads the folder.
+/// How many descriptors this process has, without the one that reads the directory.
 pub(crate) fn descriptors() -> usize {
     std::fs::read_dir("/proc/self/fd").expect("/proc is mounted").count() - 1
 }

@@ -1,4 +1,4 @@
-//! A client of the key-value service. It gives its locks back at once, or keeps them until other clients want them.
+//! A client of the key-value service. It releases its locks at once, or keeps them until other clients want them.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +23,7 @@ pub struct LockCachingClient {
     flaw: Option<Flaw>,
     /// The lock that the last call was about.
     lock: String,
-    /// The fence of its last grant of each lock.
+    /// The fencing token of its last grant of each lock.
     fences: BTreeMap<String, Token>,
 }
 
@@ -47,7 +47,7 @@ impl LockCachingClient {
     fn answer(&mut self, answer: LockReturn) -> Answer {
         match answer {
             LockReturn::Acquired(fence) if self.fences.insert(self.lock.clone(), fence) == Some(fence) => {
-                // The service has not granted it anew, so there is no new fence.
+                // The service has not granted it anew, so there is no new fencing token.
                 Answer::Value(None)
             }
             LockReturn::Acquired(fence) => Answer::Lock(lock::Answer::Granted(fence)),

@@ -96,7 +96,7 @@ impl Node {
             if sends_heartbeat {
                 ranges.push((peer, progress.matched..progress.matched));
             }
-            // Entries may have been lost. Then the follower refuses the next ones, and says where to go on.
+            // Entries may have been lost. Then the follower refuses the next ones, and says where to continue.
             let is_stuck =
                 is_due && progress.matched == progress.matched_before && progress.matched < progress.sent;
             let has_room = progress.matched == 0 || progress.sent < progress.matched + WINDOW_MAX;

@@ -1,4 +1,4 @@
-//! Simulated runs on all processors. The last run and some of each kind of failure are kept in folders.
+//! Simulated runs on all CPUs. The last run and some of each kind of failure are kept in directories.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -15,7 +15,7 @@ use crate::plan::Candidates;
 use crate::pool::{self, End, Scheduler, processors};
 use crate::reorder_buffer::ReorderBuffer;
 
-/// The most runs of one kind of failure that are kept in folders.
+/// The most runs of one kind of failure that are kept in directories.
 const KEPT_PER_FAILURE: usize = 5;
 
 struct Sweep<'a> {

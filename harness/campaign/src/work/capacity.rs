@@ -1,5 +1,5 @@
-//! How many real runs this machine bears at a time. A thread that sleeps again and again measures how late the machine wakes it: the servers of
-//! a run wait for their timers and packets in the same way. As long as it is woken in time, one more run may begin.
+//! How many real runs this machine can sustain at a time. A thread that sleeps again and again measures how late the machine wakes it: the
+//! servers of a run wait for their timers and packets in the same way. As long as it is woken in time, one more run may begin.
 #![expect(clippy::disallowed_methods, reason = "the machine is measured here, not a run")]
 
 use std::sync::Arc;
@@ -16,7 +16,7 @@ const SLEEP_TIME: Duration = Duration::from_millis(5);
 /// Time between two decisions.
 const ADJUST_INTERVAL: Duration = Duration::from_secs(2);
 
-/// If no wake-up was later than this, there is room for another run. Time-outs of the systems here are ten times as long.
+/// If no wake-up was later than this, there is room for another run. Timeouts of the systems here are ten times as long.
 const IN_TIME: Duration = Duration::from_millis(15);
 
 /// If a wake-up was later than this, there are too many runs.

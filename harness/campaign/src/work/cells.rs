@@ -19,18 +19,18 @@ use crate::reorder_buffer::ReorderBuffer;
 /// The assumed cost of a run before the first one has ended.
 const COST_S: f64 = 0.01;
 
-/// The least that a run counts for. The processor time of a short run may be measured as zero.
+/// The least that a run counts for. The CPU time of a short run may be measured as zero.
 const COST_S_MIN: f64 = 0.001;
 
 /// The runs of all cells of one world.
 pub(super) struct Cells<'a, 'b> {
-    /// By the place of the cell in the plan.
+    /// By the index of the cell in the plan.
     queues: BTreeMap<usize, Queue>,
     /// Share of the budget after which these cells end.
     share: f64,
     /// Number of runs that take place now.
     under_way: usize,
-    /// How many the machine bears, if their timing depends on it.
+    /// How many the machine can sustain, if their timing depends on it.
     capacity: Option<Capacity>,
     work: &'a mut Work<'b>,
 }
@@ -45,7 +45,7 @@ struct Queue {
     lost: Duration,
 }
 
-/// A run by its cell, and its place among the runs of that cell in this shard.
+/// A run by its cell, and its index among the runs of that cell in this shard.
 pub(super) struct Run {
     cell: usize,
     index: u64,

@@ -1,4 +1,4 @@
-//! The last part of the work: the first run of each new signature is repeated with the nodes' event logs, kept, and made smaller.
+//! The last part of the work: the first run of each new signature is repeated with the nodes' event logs, kept, and shrunk.
 
 use std::collections::VecDeque;
 use std::io;
@@ -15,13 +15,13 @@ use super::Work;
 use crate::job::{Answer, Job};
 use crate::pool::Scheduler;
 
-/// How long a simulated case may be made smaller, unless the campaign says otherwise. It is shorter if the budget ends before.
+/// How long a simulated case may be shrunk, unless the campaign says otherwise. It is shorter if the budget ends before.
 const SHRINK_SIMULATED: Duration = Duration::from_mins(1);
 
-/// The same for a real case. Each try takes as long as its load.
+/// The same for a real case. Each attempt takes as long as its load.
 const SHRINK_REAL: Duration = Duration::from_mins(10);
 
-/// The failures that are still to be kept or made smaller.
+/// The failures that are still to be kept or shrunk.
 pub(super) struct Failures<'a, 'b> {
     to_do: VecDeque<Signature>,
     /// The share of the remaining budget that each failure has.

@@ -1,4 +1,4 @@
-//! The same work in three simulators, and how much processor time it takes.
+//! The same work in three simulators, and how much CPU time it takes.
 //!
 //! Ten clients send 500 requests a second to the first of five nodes, for ten simulated seconds. It tells the others, and answers when two
 //! of them know the request: 5,000 operations and 50,000 messages. tribunal also records the history and judges it.

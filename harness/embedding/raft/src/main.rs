@@ -83,7 +83,7 @@ impl<const MISTAKE: u8> Node<MISTAKE> {
             self.send(rest.take_messages(), io);
             self.apply(rest.take_committed_entries(), io);
             self.raft.advance_apply();
-            // Without a report raft would wait for ever for a follower whose snapshot was lost.
+            // Without a report raft would wait forever for a follower whose snapshot was lost.
             for follower in std::mem::take(&mut self.sent_snapshots) {
                 self.raft.report_snapshot(follower, SnapshotStatus::Finish);
             }
@@ -226,7 +226,7 @@ impl<const MISTAKE: u8> Protocol for Node<MISTAKE> {
         self.raft.tick();
         self.propose_voters(io);
         if self.raft.raft.election_elapsed <= 1 {
-            // Raft would draw its own time-outs, and no run could be repeated.
+            // Raft would draw its own timeouts, and no run could be repeated.
             let ticks = io.random(TICK * ELECTION_TICKS as u32, TICK * 2 * ELECTION_TICKS as u32).as_millis();
             self.raft.raft.set_randomized_election_timeout((ticks / TICK.as_millis()) as usize);
         }

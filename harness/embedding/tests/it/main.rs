@@ -8,9 +8,9 @@ use tribunal_test::{Io, NodeId, Protocol, Request, Store, Trial};
 const NONE: u8 = 0;
 /// It stores a request after it has answered it.
 const LATE: u8 = 1;
-/// It takes the time of day for a number that only grows.
+/// It takes the wall-clock time for a number that only grows.
 const TRUSTS_CLOCK: u8 = 2;
-/// Its timer runs out at once, again and again.
+/// Its timer expires at once, again and again.
 const RESTLESS: u8 = 3;
 
 /// The first node decides alone.

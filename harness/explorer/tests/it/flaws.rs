@@ -1,4 +1,4 @@
-//! Searches find known bugs. The command in `systems/docs/protocol-testing.md` searches for all of them.
+//! Searches find flaws. The command in `systems/docs/protocol-testing.md` searches for all of them.
 
 use explorer::{Explored, detect};
 use systems::service::kv::KeyValue;

@@ -25,15 +25,15 @@ struct Answer {
     ok: Option<Value>,
     fail: Option<String>,
     info: Option<String>,
-    /// The question that it answers.
+    /// The request that it answers.
     id: Option<Value>,
-    /// The name or the address of the node that has answered, if that is not the one in the question.
+    /// The name or the address of the node that has answered, if that is not the one in the request.
     node: Option<String>,
     /// The value that a failed compare-and-set found.
     saw: Option<Value>,
 }
 
-/// Tells a null value from a missing one.
+/// Distinguishes a null value from a missing one.
 fn present<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<Value>, D::Error> {
     Value::deserialize(deserializer).map(Some)
 }
@@ -46,10 +46,10 @@ pub struct Reply {
     pub node: Option<String>,
 }
 
-/// The outcome of `invocation`, which was the question `id`, that `line` reports.
+/// The outcome of `invocation`, which was the request `id`, that `line` reports.
 ///
 /// # Errors
-/// When the line is no answer to this question: a sentence that shows it.
+/// When the line is not an answer to this request: a sentence that shows it.
 pub fn read(line: &[u8], id: u64, invocation: &Invocation, object: Object) -> Result<Reply, String> {
     let no_answer = || {
         let shown: String = String::from_utf8_lossy(line).chars().take(SHOWN_MAX).collect();
@@ -96,7 +96,7 @@ fn success(value: Value, invocation: &Invocation, object: Object) -> Outcome {
         (_, Function::Cas) if value == 0 || value == "0" => {
             Outcome::Info { error: AMBIGUOUS_ZERO.to_owned() }
         }
-        // The lock service has no fences.
+        // The lock service has no fencing tokens.
         (_, Function::Acquire) if value == true => Outcome::Ok(Value::Null),
         (_, f) if ANSWERED.contains(&f) => Outcome::Ok(reply::normalized(value, object)),
         _ => Outcome::Ok(invocation.value.clone()),

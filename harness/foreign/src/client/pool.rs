@@ -18,7 +18,7 @@ use super::program::Program;
 use crate::template::Template;
 use crate::{Manifest, lock};
 
-/// How long a program that exceeded the time-out may still take before it is killed. Its library may be waiting for a time-out of its own.
+/// How long a program that exceeded the timeout may still take before it is killed. Its library may be waiting for a timeout of its own.
 const LATE_ANSWER_MAX: Duration = Duration::from_secs(10);
 
 #[derive(Debug)]
@@ -63,7 +63,7 @@ impl Pool {
         lock(&self.idle).programs.entry(program.node).or_default().push(program);
     }
 
-    /// Takes back a program that exceeded the time-out, as soon as it has given its late answer.
+    /// Takes back a program that exceeded the timeout, as soon as it has given its late answer.
     pub(super) fn await_late_answer(self: &Arc<Self>, mut program: Program) {
         let pool = Arc::clone(self);
         tokio::task::spawn_local(async move {

@@ -41,9 +41,9 @@ pub(super) struct Program {
     answers: BufReader<ChildStdout>,
     /// The beginning of a line that it has not finished.
     line: Vec<u8>,
-    /// Whether it has read a question. Until then it may still be loading its libraries.
+    /// Whether it has read a request. Until then it may still be loading its libraries.
     has_read: bool,
-    /// How many bytes of the next question it has got already.
+    /// How many bytes of the next request it has got already.
     sent_ahead: usize,
     errors: PathBuf,
     /// Length of the error file when the program was started.
@@ -76,7 +76,7 @@ impl Program {
         })
     }
 
-    /// Waits until the program reads its input, without asking it anything: it gets only the brace with which every question begins.
+    /// Waits until the program reads its input, without sending a request: it gets only the brace with which every request begins.
     pub(super) async fn await_start(&mut self) -> Result<(), String> {
         if !self.has_read {
             self.ask(b"{").await?;
@@ -89,7 +89,7 @@ impl Program {
         matches!(self.child.try_wait(), Ok(Some(_)))
     }
 
-    /// Sends a question, and returns when the program has read it: until then the operation has not begun.
+    /// Sends a request, and returns when the program has read it: until then the operation has not begun.
     pub(super) async fn ask(&mut self, line: &[u8]) -> Result<(), String> {
         let rest = &line[std::mem::take(&mut self.sent_ahead)..];
         if self.questions.write_all(rest).await.is_err() {
@@ -111,14 +111,14 @@ impl Program {
         Ok(())
     }
 
-    /// Whether it has printed something that nobody asked for. Its next answer would belong to another question.
+    /// Whether it has printed something that nobody asked for. Its next answer would belong to another request.
     pub(super) fn has_extra_output(&self) -> bool {
         !self.line.is_empty()
             || !self.answers.buffer().is_empty()
             || ioctl_fionread(self.answers.get_ref()).is_ok_and(|waiting| 0 < waiting)
     }
 
-    /// The next line of its output. If this is cancelled the next call goes on with the same line.
+    /// The next line of its output. If this is cancelled the next call continues with the same line.
     pub(super) async fn answer(&mut self) -> Result<Vec<u8>, String> {
         let room = (ANSWER_BYTES_MAX + 1 - self.line.len()) as u64;
         // After an error the line is incomplete, as at the end of the output.

@@ -1,4 +1,4 @@
-//! Tries every client before the load begins, so that mistakes in a client are reported at once, and operations do not include a program's
+//! Warms up every client before the load begins, so that bugs in a client are reported at once, and operations do not include a program's
 //! start-up time.
 
 use std::sync::LazyLock;
@@ -12,16 +12,16 @@ use tokio::time::{Instant, sleep};
 
 use super::{ExternalClient, NOT_OFFERED};
 
-/// Prefix of the key that the rehearsal uses, followed by the kind of object. No workload uses such keys.
+/// Prefix of the key that the warm-up uses, followed by the kind of object. No workload uses such keys.
 const KEY: &str = "rehearsal";
 
 /// Time between two attempts.
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
-/// How long a program gets to stumble over the first byte of a question.
+/// How long to wait for a program to crash on the first byte of a request.
 const EARLY_EXIT_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// Parts of error messages that only a mistake in a client's code causes.
+/// Parts of error messages that only a bug in a client's code causes.
 const CLIENT_BUGS: [&str; 8] = [
     "ImportError",
     "IndentationError",
@@ -33,7 +33,7 @@ const CLIENT_BUGS: [&str; 8] = [
     "instead of ok, fail or info",
 ];
 
-/// These errors show a mistake too, unless they are about something that a cluster may not have yet, such as a leader or a connection.
+/// These errors show a bug too, unless they are about something that a cluster may not have yet, such as a leader or a connection.
 const TYPE_ERRORS: [&str; 2] = ["AttributeError", "TypeError"];
 const NOT_YET: [&str; 4] = ["NoneType", "undefined", "null", "fetch failed"];
 
@@ -43,11 +43,11 @@ static NOT_STARTED: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(&format!("^the client died: ({ways})")).expect("it is a regular expression")
 });
 
-/// Whether an error shows a mistake in the client, so that waiting does not help.
+/// Whether an error shows a bug in the client, so that waiting does not help.
 #[must_use]
 pub fn is_client_bug(error: &str) -> bool {
     let has = |parts: &[&str]| parts.iter().any(|part| error.contains(part));
-    // JavaScript reports a response that is no JSON, such as the error page of a starting server, as a SyntaxError.
+    // JavaScript reports a response that is not JSON, such as the error page of a starting server, as a SyntaxError.
     let is_bad_response = error.contains("SyntaxError") && error.contains("JSON");
     (has(&CLIENT_BUGS) && !is_bad_response)
         || (has(&TYPE_ERRORS) && !has(&NOT_YET))
@@ -71,7 +71,7 @@ pub(super) async fn warm_up(
         Object::Text => {
             ((Function::Get, Value::Null), &[(Function::Put, json!("p0")), (Function::Append, json!("t0"))])
         }
-        // The fence of the rehearsal's own lock is not known, and it need not be free again.
+        // The fencing token of the warm-up's lock is not known, and the lock need not be released.
         Object::Lock => ((Function::Acquire, json!(KEY)), &[]),
         Object::Database => (
             (Function::Txn, json!([["r", KEY, null]])),
@@ -128,7 +128,7 @@ async fn await_start(client: &mut ExternalClient) -> Result<(), String> {
     program.await_start().await?;
     sleep(EARLY_EXIT_TIMEOUT).await;
     if program.has_extra_output() || program.has_ended() {
-        // It takes whatever one read returns for a whole question. Its successor gets as much time to start.
+        // It treats whatever one read returns as a whole request. Its successor gets as much time to start.
         program = client.ready_program()?;
         sleep(begin.elapsed()).await;
     }

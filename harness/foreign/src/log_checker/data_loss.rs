@@ -29,7 +29,7 @@ impl DataLosses {
     /// Those among the `faults` of a load that began when the machine's clock showed `began_ns`.
     pub(super) fn of(faults: &[FaultRecord], began_ns: u64) -> Self {
         let loss = |fault: &FaultRecord| {
-            // A fault has no end yet if the run is judged while it goes on.
+            // A fault has no end yet if the run is judged while it is running.
             let end_ns = if fault.begin_ns < fault.end_ns { fault.end_ns } else { u64::MAX };
             let during = began_ns.saturating_add(fault.begin_ns)..=began_ns.saturating_add(end_ns);
             Some(DataLoss { nodes: fault.nodes.clone(), during, lost: lost(fault.action.as_ref()?)? })

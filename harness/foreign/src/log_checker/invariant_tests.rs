@@ -1,4 +1,4 @@
-//! Each test writes the event logs of a run as a script, and compares what the examiner finds.
+//! Each test writes the event logs of a run as a script, and compares what the checker finds.
 
 use contract::log_checker::PropertyStatus;
 use histories::History;

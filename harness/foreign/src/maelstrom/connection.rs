@@ -1,4 +1,4 @@
-//! Connections that carry messages. What a cut link swallows for a second is lost, as in Maelstrom's own network.
+//! Connections that carry messages. A message that a cut link blocks for a second is lost, as in Maelstrom's own network.
 
 use std::io;
 use std::net::{SocketAddr, TcpStream};
@@ -24,7 +24,7 @@ pub(super) fn prepare(stream: &TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
     let milliseconds = u32::try_from(LOST_AFTER.as_millis()).expect("it is a moment");
     sockopt::set_tcp_user_timeout(stream, milliseconds)?;
-    // Who only reads notices it by these.
+    // A side that only reads detects the cut through keepalives.
     sockopt::set_socket_keepalive(stream, true)?;
     sockopt::set_tcp_keepidle(stream, LOST_AFTER)?;
     sockopt::set_tcp_keepintvl(stream, LOST_AFTER)?;

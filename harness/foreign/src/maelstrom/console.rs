@@ -1,4 +1,4 @@
-//! Prints the logs of the nodes while a run goes on, if the settings ask for that.
+//! Prints the logs of the nodes during a run, if the settings ask for that.
 
 use std::io::{self, Write};
 use std::path::Path;
@@ -15,7 +15,7 @@ use super::settings::Settings;
 /// Time between two reads of the logs.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Starts a thread that copies the logs of the nodes in `folder` to standard error, each line behind the name of its node.
+/// Starts a thread that copies the logs of the nodes in `folder` to standard error, each line prefixed with the name of its node.
 pub(crate) fn follow(settings: &Settings, addresses: &Addresses, folder: &Path) {
     let mut names = Vec::new();
     if settings.log_stderr {

@@ -80,7 +80,7 @@ impl Inbox {
         }
     }
 
-    /// Messages of clients take no time. The answer of a service takes the time of the question, too.
+    /// Messages of clients take no time. The answer of a service takes the time of the request, too.
     fn key(&mut self, now: Instant, message: &Message) -> (Instant, u64) {
         let ways = match message.src.as_str() {
             src if is_client(src) => 0,

@@ -16,7 +16,7 @@ pub(super) const BYTES_MAX: usize = 64 << 20;
 /// The longest message on a connection, where it has a header.
 const FRAME_BYTES_MAX: usize = BYTES_MAX + (1 << 10);
 
-/// The length of a message precedes it, in so many bytes.
+/// The length of a message precedes it, in this many bytes.
 const LENGTH_BYTES: usize = 4;
 
 /// How much of a `type` and of a body reports show, in characters.

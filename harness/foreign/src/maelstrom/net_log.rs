@@ -9,7 +9,7 @@ use super::settings::Settings;
 /// Its name in the node's home.
 pub(super) const NET_LOG: &str = "net.log";
 
-/// A longer log is emptied.
+/// A longer log is truncated.
 const BYTES_MAX: u64 = 256 << 20;
 
 /// Logs the directions that the settings ask for.

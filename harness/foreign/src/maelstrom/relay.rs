@@ -34,8 +34,8 @@ const INIT_CLIENT: &str = "c0";
 /// The longest part of a wrong line that is shown, in characters.
 const SHOWN_MAX: usize = 200;
 
-/// Programs that ask each other before they answer `init` would wait for ever. So a program that has sent a peer something gets the
-/// requests of its peers after this time at the latest.
+/// Programs that ask each other before they answer `init` would wait forever. So a program that has sent a peer something gets the requests
+/// of its peers after this time at the latest.
 const HOLD_TIME_MAX: Duration = Duration::from_secs(3);
 
 /// The longest wait for the rest of the output of a program that has ended. A child of it may keep the pipe open.
@@ -45,7 +45,7 @@ const OUTPUT_DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub(crate) struct Relay {
     node: NodeId,
-    /// The way to the program itself.
+    /// The channel to the program itself.
     inbox: Sender<Incoming>,
     peers: BTreeMap<String, Sender<(Instant, Message)>>,
     clients: Sender<Outgoing>,
@@ -126,11 +126,11 @@ impl Relay {
         let mut output = BufReader::new(output);
         let end = self.carry(&mut output);
         self.end.get_or_init(|| end);
-        // The program's complaint about a closed pipe would hide its mistake.
+        // The program's error about a closed pipe would hide its protocol violation.
         let _ = io::copy(&mut output, &mut io::sink());
     }
 
-    /// Carries everything that the program says. The error describes a line that breaks the protocol.
+    /// Forwards everything that the program prints. The error describes a line that breaks the protocol.
     fn carry(&self, output: &mut impl BufRead) -> Result<(), String> {
         let mut line = Vec::new();
         while let Ok(1..) = output.take(BYTES_MAX as u64 + 1).read_until(b'\n', &mut line) {

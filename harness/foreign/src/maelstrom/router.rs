@@ -112,7 +112,7 @@ impl Router {
         }
     }
 
-    /// Hears `node` until the connection ends.
+    /// Reads from `node` until the connection ends.
     fn converse(&self, node: NodeId, address: SocketAddr) -> io::Result<()> {
         let mut stream = connection::open(address)?;
         send(&mut stream, &Message::new(CLIENTS, node.as_str(), &json!({"type": "hello"})))?;

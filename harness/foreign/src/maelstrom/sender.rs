@@ -9,7 +9,7 @@ use std::time::Instant;
 use super::connection::{self, LOST_AFTER, RETRY_INTERVAL};
 use super::message::{Message, send};
 
-/// So many messages wait for a connection from the clients' host.
+/// The most messages that wait for a connection from the clients' host.
 const WAITING_MAX: usize = 10_000;
 
 /// What the sender to the clients' host gets.

@@ -1,4 +1,4 @@
-//! The services that Maelstrom offers to programs. The weak ones use the freedom that their promise leaves.
+//! The services that Maelstrom offers to programs. The weakly consistent ones really return stale values.
 //!
 //! Which state a weak service shows follows from the request alone, so that the same requests see the same states.
 
@@ -35,7 +35,7 @@ struct Addressed<'a> {
 }
 
 impl Services {
-    /// Carries out a `request`, and returns the reply. `None` if it is not for a service, or has no `msg_id`.
+    /// Executes a `request`, and returns the reply. `None` if it is not for a service, or has no `msg_id`.
     pub(super) fn answer(&mut self, request: &Message) -> Option<Message> {
         let fields = request.fields();
         let reply = match (request.dest.as_str(), key(&fields)) {
@@ -62,7 +62,7 @@ fn apply(store: &mut Store, key: String, request: &Message) -> Reply {
     answer
 }
 
-/// A number that follows from `message`.
+/// A pseudo-random number derived from `message`.
 fn chance(message: &Message) -> usize {
     let mut hasher = DefaultHasher::new();
     (&message.src, message.body.get()).hash(&mut hasher);
@@ -108,7 +108,7 @@ impl Sequential {
     }
 }
 
-/// Several nodes that answer alone. They exchange the values of a key when it is used, and its latest write wins.
+/// Several replicas that answer independently. They exchange the values of a key when it is used, and its latest write wins.
 #[derive(Debug, Default)]
 struct LastWriteWins {
     /// Values by key, each with the time of its write.

@@ -27,20 +27,20 @@ pub struct Settings {
     pub log_net_recv: bool,
 }
 
-/// How the times of messages differ.
+/// The distribution of message latencies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Distribution {
-    /// Not at all.
+    /// Always the mean.
     #[default]
     Constant,
-    /// From nothing to twice the mean.
+    /// From zero to twice the mean.
     Uniform,
     Exponential,
 }
 
 impl Settings {
-    /// The names in a cluster of so many `nodes`, in ascending order. Maelstrom counts from `n0`, and programs rely on that.
+    /// The names in a cluster of this many `nodes`, in ascending order. Maelstrom counts from `n0`, and programs rely on that.
     pub(crate) fn names_of(&self, nodes: usize) -> Vec<NodeId> {
         let mut names = match self.names.get(..nodes) {
             Some(names) => names.to_vec(),
@@ -50,7 +50,7 @@ impl Settings {
         names
     }
 
-    /// Draws the time of one message.
+    /// Draws the latency of one message.
     pub(super) fn draw_latency(&self, rng: &mut impl Rng) -> Duration {
         let factor = match self.latency_dist {
             Distribution::Constant => 1.0,

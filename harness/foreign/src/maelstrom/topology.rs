@@ -34,7 +34,7 @@ impl Topology {
         (0..nodes.len()).map(|place| (nodes[place].to_string(), json!(of(place)))).collect()
     }
 
-    /// Whether the nodes at the places `first` and `later` are neighbours, among so many `nodes`.
+    /// Whether the nodes with the indexes `first` and `later` are neighbours, among so many `nodes`.
     fn links(self, first: usize, later: usize, nodes: usize) -> bool {
         let width = (nodes - 1).isqrt() + 1;
         let is_child = |children: usize| (later - 1) / children == first;

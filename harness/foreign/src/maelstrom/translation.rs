@@ -1,4 +1,4 @@
-//! How the operations of a workload are called in messages, and what the answers mean.
+//! Translates the operations of a workload to Maelstrom's messages, and their replies to outcomes.
 
 use contract::{ClientsConfig, Object};
 use histories::history::PRECONDITION_FAILED;
@@ -45,7 +45,7 @@ pub fn request(object: Object, invocation: &Invocation) -> Map<String, Value> {
     }
 }
 
-/// A request that a workload of the user's own makes. An argument without a name gets the one that Maelstrom's workloads give it.
+/// A request that a custom workload makes. An argument without a name gets the one that Maelstrom's workloads give it.
 fn own(name: &str, value: &Value) -> Body {
     let mut request = Map::from_iter([("type".to_owned(), json!(name))]);
     match value {

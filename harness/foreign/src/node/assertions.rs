@@ -1,7 +1,7 @@
 //! Follows the file to which the server's Antithesis SDK writes, and turns its lines into events.
 //!
-//! Each incarnation has a file of its own, because some SDKs empty the file when they open it. The folder is not on the node's disk, so
-//! no fault touches it. The server can write anything there.
+//! Each incarnation has a file of its own, because some SDKs truncate the file when they open it. The directory is not on the node's disk,
+//! so no fault touches it. The server can write anything there.
 
 use std::collections::BTreeSet;
 use std::fs::OpenOptions;
@@ -14,10 +14,10 @@ use replication::replica::Incarnation;
 use crate::antithesis::{self, Assertion, Outcome};
 use crate::event::Event;
 
-/// The folder in a node's home with the files.
+/// The directory in a node's home with the files.
 pub(crate) const FOLDER: &str = "assertions";
 
-/// Reading ends when this much of a file has been read. From then on the file is emptied.
+/// Reading ends when this much of a file has been read. From then on the file is truncated.
 const FILE_BYTES_MAX: u64 = 64 << 20;
 
 /// A longer line may be dropped.

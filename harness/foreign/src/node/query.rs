@@ -15,7 +15,7 @@ use crate::event::Event;
 use crate::manifest::{Pattern, ValueCommand};
 use crate::report::{Report, Source};
 
-/// The folder in a node's home with the last output of each command.
+/// The directory in a node's home with the last output of each command.
 const FOLDER: &str = "values";
 
 /// Longer output is not searched.

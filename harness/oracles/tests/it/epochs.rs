@@ -1,6 +1,6 @@
 //! Changes of members: n1, n2 and n3 are members of the first epoch, n2, n3 and n4 of the second.
 //!
-//! Commands are letters, and a log is the text of its commands. `!` is the change of members.
+//! Commands are letters, and a log is the text of its commands. `!` is the membership change.
 
 use histories::AnomalyKind::{BrokenSuccession, NotReplicated, OutOfTurn, ViewRegressed};
 use oracles::vr::VrOracle;
@@ -21,7 +21,7 @@ fn epoch_started(members: &[usize], log: &str) -> Event {
     Event::EpochBegan { view: SECOND, members, former, op: op(log), prefix: digest(log) }
 }
 
-/// Four replicas have started; n4 is not a member yet. n1 and n2 have appended a command and the change of members.
+/// Four replicas have started; n4 is not a member yet. n1 and n2 have appended a command and the membership change.
 fn change_committed() -> Script {
     Script::new(VrOracle::new(&Config { reserve: nodes(&[4]), ..Config::new(nodes(&[1, 2, 3])) }))
         .each(&[1, 2, 3, 4], started(V0, V0, ""))

@@ -139,7 +139,7 @@ impl<R: Replica<Response = Response<Answer>>> Script<R> {
     }
 }
 
-/// Whether the sentence says when it happened, and at which node. Too many messages or view changes have no single node.
+/// Whether the message says when it happened, and at which node. Too many messages or view changes have no single node.
 fn names_time_and_node(Anomaly { kind, sentence, .. }: &Anomaly) -> bool {
     let words: Vec<&str> = sentence.split(|char: char| !char.is_alphanumeric()).collect();
     let has_time = words.windows(2).any(|pair| pair[0].parse::<u64>().is_ok() && pair[1] == "s");

@@ -24,7 +24,7 @@ pub struct Outcome {
     pub redrawn: u32,
     /// Length of the run, in simulated time if it was simulated.
     pub length_s: f64,
-    /// Processor time of the run, judging included.
+    /// CPU time of the run, judging included.
     pub cpu_s: f64,
     /// Why it is not valid.
     pub red: Option<FailureInfo>,
@@ -40,7 +40,7 @@ pub struct Outcome {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct FailureInfo {
     pub signature: Signature,
-    /// Those of all its anomalies.
+    /// The signatures of all its anomalies.
     pub shows: BTreeSet<Signature>,
     pub cause: Cause,
     /// The cause, and the kinds of the anomalies.
@@ -48,7 +48,7 @@ pub struct FailureInfo {
     pub reason: String,
     /// Digest of the history, to check that the run is the same when it is repeated.
     pub digest: Option<u64>,
-    /// Folder of the run, if it was kept.
+    /// Directory of the run, if it was kept.
     pub record: Option<PathBuf>,
 }
 

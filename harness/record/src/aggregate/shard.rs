@@ -25,7 +25,7 @@ pub struct Shard {
     pub cells: Vec<Counts>,
     /// The results of the recorded cases, by name.
     pub regressions: BTreeMap<String, Outcome>,
-    /// How the search for each canary ended, by its place in the plan.
+    /// How the search for each expected flaw ended, by its index in the plan.
     pub canaries: BTreeMap<usize, Finding>,
     pub failures: BTreeMap<Signature, Group>,
     /// How long it was worked on.
@@ -34,7 +34,7 @@ pub struct Shard {
     pub finished: bool,
 }
 
-/// How the search for a known bug ended.
+/// How the search for a flaw ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Finding {
@@ -42,7 +42,7 @@ pub enum Finding {
     Found { runs: u64, clients: Option<u64> },
     /// No run showed it.
     Missed,
-    /// The search broke off, for example because the system without the bug was invalid.
+    /// The search was aborted, for example because the system without the flaw was invalid.
     Failed(String),
 }
 
@@ -57,7 +57,7 @@ pub struct Counts {
     pub faults: u64,
     /// Length of all runs together, in simulated time if they were simulated.
     pub length_s: f64,
-    /// Processor time of all runs together.
+    /// CPU time of all runs together.
     pub cpu_s: f64,
     /// For each situation, the number of runs that did not reach it.
     #[serde(default)]
@@ -94,7 +94,7 @@ pub struct FailingRun {
     pub seed: u64,
 }
 
-/// A failing case that was made smaller.
+/// A failing case that was shrunk.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Shrunk {
     pub record: PathBuf,
@@ -109,7 +109,7 @@ impl Shard {
         Self { cells: vec![Counts::default(); cells], ..Self::default() }
     }
 
-    /// Counts the next run of a cell. Returns a folder that is not needed any more: of each signature only the first run is kept.
+    /// Counts the next run of a cell. Returns a directory that is not needed any more: of each signature only the first run is kept.
     pub fn add(&mut self, cell: usize, outcome: Outcome) -> Option<PathBuf> {
         self.cells[cell].add(&outcome);
         let failure = outcome.red?;

@@ -58,7 +58,7 @@ impl Signature {
     }
 }
 
-/// Ends of signatures that earlier versions wrote, and what they are now.
+/// Suffixes of signatures that earlier versions wrote, and what they are now.
 const FORMER: [(&str, &str); 2] = [("/two-holders", "/mutual-exclusion"), ("/stale-answer", "/stale-read")];
 
 /// The name of this kind in a signature. Of reads from an old state, some runs show the answer of the node and some only the client's read.

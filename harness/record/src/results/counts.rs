@@ -118,7 +118,7 @@ impl Refused {
     }
 }
 
-/// Why an operation was refused. A compare-and-set that did not match was carried out.
+/// Why an operation was refused. A compare-and-set that did not match was executed.
 fn refusal<'a>(operation: &Operation<'a>) -> Option<&'a str> {
     match operation.ending {
         Ending::Fail { error, .. } if error != PRECONDITION_FAILED => Some(error),

@@ -1,4 +1,4 @@
-//! Transactions that contradict every order: each comes before the next, and the last before the first.
+//! A dependency cycle: each transaction must precede the next, and the last must precede the first.
 
 use serde::{Deserialize, Serialize};
 
@@ -28,7 +28,7 @@ pub struct Transaction {
     pub reason: String,
 }
 
-/// An operation of a transaction.
+/// A micro-operation of a transaction: a read, a write or an append.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct MicroOp {

@@ -39,7 +39,7 @@ pub enum VerdictKind {
 pub enum Cause {
     /// The answers or the nodes' event logs contradict what the system promises.
     Violation,
-    /// The system did not answer, or a node exited by itself, although its claims exclude that.
+    /// The system did not answer, or a node exited on its own, although its claims exclude that.
     Unavailable,
     /// The run was interrupted.
     Interrupted,

@@ -85,7 +85,7 @@ impl Speed {
     }
 }
 
-/// The ranges in the order of time, without overlaps.
+/// The ranges in chronological order, without overlaps.
 fn merged(ranges: &[Range<u64>]) -> Vec<Range<u64>> {
     let mut sorted = ranges.to_vec();
     sorted.sort_by_key(|range| range.start);

@@ -6,7 +6,7 @@ use histories::Operation;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OperationNaming {
     Function,
-    /// In a workload of the user's own, every operation is a transaction, and its key is its name.
+    /// In a custom workload, every operation is a transaction, and its key is its name.
     Key,
 }
 

@@ -1,6 +1,6 @@
 //! The large files in the copy of the system that each run keeps. Runs that have ended share equal ones through hard links.
 //!
-//! A file is never linked to the user's original or to that of a run that goes on, because those may still change.
+//! A file is never linked to the user's original or to that of a run that is in progress, because those may still change.
 
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader};
@@ -12,7 +12,7 @@ use crate::store::RunFolder;
 /// Smaller files stay separate, so that users can edit the scripts of one run.
 const LARGE_BYTES: u64 = 1 << 20;
 
-/// How many other runs are searched for an equal file. The most recent ones may still go on.
+/// How many other runs are searched for an equal file. The most recent ones may still continue.
 const CANDIDATES_MAX: usize = 8;
 
 /// Replaces the large files in the system of `run`, which has ended, by links to equal ones of other runs of its kind.
@@ -37,7 +37,7 @@ pub fn share(run: &RunFolder) -> io::Result<()> {
     Ok(())
 }
 
-/// The large files in the system of `run`, as paths within its folder. No link is followed.
+/// The large files in the system of `run`, as paths within its directory. No link is followed.
 pub(crate) fn large_files(run: &RunFolder) -> Vec<PathBuf> {
     let mut files = Vec::new();
     let mut pending = vec![run.system()];

@@ -1,7 +1,7 @@
-//! `written.json`: the list of what a command wrote into a folder. Nothing else is ever removed from there.
+//! `written.json`: the list of what a command wrote into a directory. Nothing else is ever removed from there.
 //!
-//! Removing walks the folder and looks each entry up in the list. It follows no link, and so no list can make it leave the folder. A file
-//! that was changed after it was listed is the user's, and stays.
+//! Removing walks the directory and looks each entry up in the list. It follows no link, and so no list can make it leave the directory. A
+//! file that was changed after it was listed is the user's, and stays.
 
 use std::collections::BTreeMap;
 use std::fs::{self, Metadata};
@@ -16,7 +16,7 @@ use twox_hash::XxHash64;
 
 use crate::store::files;
 
-/// The name of the list in its folder.
+/// The name of the list in its directory.
 pub const LIST: &str = "written.json";
 
 /// Files up to this size are recognised by their contents, and larger ones by their size. Settings always count as small.
@@ -25,10 +25,10 @@ const DIGESTED_BYTES_MAX: u64 = 64 << 10;
 /// The unit in which a file system counts, in bytes.
 const BLOCK_BYTES: u64 = 512;
 
-/// What was written into a folder.
+/// What was written into a directory.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FileList {
-    /// By their paths within the folder, with escapes for bytes that are not ASCII.
+    /// By their paths within the directory, with escapes for bytes that are not ASCII.
     entries: BTreeMap<String, Entry>,
 }
 

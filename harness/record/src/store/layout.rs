@@ -1,4 +1,4 @@
-//! Which entries of its folder a run writes. From that comes the list of what may be removed later. A file that is not named here is
+//! Which entries of its directory a run writes. From that comes the list of what may be removed later. A file that is not named here is
 //! never removed, so a run that writes a new kind of file needs its name here.
 
 use std::fs::Metadata;
@@ -57,10 +57,10 @@ const NODE_TREES: [&str; 4] = ["data", "private", "assertions", "values"];
 /// More than the `hosts` file of the largest cluster has.
 const HOSTS_BYTES_MAX: u64 = 16 << 10;
 
-/// The longest time between naming the folder of a run and creating it.
+/// The longest time between naming the directory of a run and creating it.
 const CREATION_WINDOW: Duration = Duration::from_secs(1);
 
-/// What a path within the folder of a run is to that run.
+/// What a path within the directory of a run is to that run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role {
     /// `test.toml` or `schedule.toml`.
@@ -74,7 +74,7 @@ pub enum Role {
 }
 
 impl Role {
-    /// The role of `path`, which is relative to the folder. `None` if no run writes it.
+    /// The role of `path`, which is relative to the directory. `None` if no run writes it.
     #[must_use]
     pub fn of(path: &Path) -> Option<Self> {
         Self::with_nodes(path, &[])
@@ -136,7 +136,7 @@ pub(crate) fn written(run: &RunFolder) -> io::Result<FileList> {
     }))
 }
 
-/// Whether the folder was created at the time that its name begins with.
+/// Whether the directory was created at the time that its name begins with.
 fn is_original(run: &RunFolder) -> bool {
     let age = || {
         let (time, _seed) = run.path().file_name()?.to_str()?.split_once('-')?;

@@ -30,10 +30,10 @@ pub struct NodeOutput {
 }
 
 impl NodeOutput {
-    /// What lies in the folder of a run. A file that is missing is empty.
+    /// What lies in the directory of a run. A file that is missing is empty.
     ///
     /// # Errors
-    /// When the folder cannot be read.
+    /// When the directory cannot be read.
     pub fn read(folder: &Path) -> io::Result<Self> {
         let mut traces = Self::default();
         for entry in fs::read_dir(folder)? {

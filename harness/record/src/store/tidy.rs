@@ -1,6 +1,8 @@
-//! Makes room in a store. Only what a run has listed as [`written`](crate::store::file_list) is removed, and no run that failed.
+//! Frees disk space in a store. Only what a run has recorded in its [file list](crate::store::file_list) is removed, and never a run that
+//! failed.
 //!
-//! First go the data folders of databases, which are by far the largest, then valid runs; the oldest first. The latest run of each kind stays.
+//! The data directories of databases, which are by far the largest, are removed first, then valid runs, oldest first. The latest run of
+//! each kind stays.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -14,13 +16,14 @@ use crate::store::files::optional;
 use crate::store::layout::{Role, named_nodes, written};
 use crate::store::{RunFolder, Store};
 
-/// The most that the data folders of databases and the large files in the systems of valid runs take up in a store, in bytes. Those of older runs are removed.
+/// The most that the data directories of databases and the large files in the systems of valid runs take up in a store, in bytes. Those of
+/// older runs are removed.
 pub const DATA_BYTES_MAX: u64 = 10 << 30;
 
 /// What may be removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Extent {
-    /// The data folders of databases, and then the large files in the systems of valid runs.
+    /// The data directories of databases, and then the large files in the systems of valid runs.
     Data,
     /// These, and valid runs.
     ValidRuns,
@@ -32,7 +35,7 @@ pub struct Tidied {
     /// Size of the store before, in bytes, as far as it may be removed.
     pub bytes_before: u64,
     pub bytes_removed: u64,
-    /// Number of runs without their data folders now.
+    /// Number of runs without their data directories now.
     pub data: usize,
     /// Number of runs that are gone.
     pub runs: usize,
@@ -41,7 +44,7 @@ pub struct Tidied {
 /// Removes the oldest files of the store at `root` until it has at most `bytes_max`, or nothing is left that may be removed.
 ///
 /// # Errors
-/// When a folder cannot be read. What cannot be removed stays.
+/// When a directory cannot be read. What cannot be removed stays.
 pub fn tidy(root: &Path, bytes_max: u64, extent: Extent) -> io::Result<Tidied> {
     let runs = finished_runs(root)?;
     let size = |run: &RunFolder| match extent {
@@ -75,12 +78,12 @@ pub fn tidy(root: &Path, bytes_max: u64, extent: Extent) -> io::Result<Tidied> {
     Ok(tidied)
 }
 
-/// Removes the data folders of the nodes of `run`, and returns how many bytes that made free.
+/// Removes the data directories of the nodes of `run`, and returns how many bytes that freed.
 pub fn drop_data(run: &RunFolder) -> u64 {
     drop_listed(run, &data_of(run))
 }
 
-/// Removes what `run` wrote at `paths` within its folder, and returns how many bytes that made free.
+/// Removes what `run` wrote at `paths` within its directory, and returns how many bytes that freed.
 fn drop_listed(run: &RunFolder, paths: &[PathBuf]) -> u64 {
     if paths.is_empty() {
         return 0;
@@ -88,7 +91,7 @@ fn drop_listed(run: &RunFolder, paths: &[PathBuf]) -> u64 {
     written(run).map_or(0, |written| paths.iter().map(|path| written.remove(run.path(), path)).sum())
 }
 
-/// Removes what `run` wrote, and returns how many bytes that made free. Its folder stays if it has anything else. Everything stays if its
+/// Removes what `run` wrote, and returns how many bytes that freed. Its directory stays if it has anything else. Everything stays if its
 /// list cannot be read.
 pub fn remove_run(run: &RunFolder) -> u64 {
     if !is_folder(run.path()) {
@@ -102,7 +105,7 @@ pub fn remove_run(run: &RunFolder) -> u64 {
 /// Removes a `store` that a command has made for itself: all runs in it, their links, and the directories that are empty then.
 ///
 /// # Errors
-/// When a folder cannot be read.
+/// When a directory cannot be read.
 pub fn remove_store(store: &Store) -> io::Result<()> {
     let kinds = folders(store.root())?;
     for kind in &kinds {
@@ -141,7 +144,7 @@ fn finished_runs(root: &Path) -> io::Result<Vec<RunFolder>> {
     Ok(runs)
 }
 
-/// The folders in `folder`, but no links. None if there is no such folder.
+/// The directories in `folder`, but no links. None if there is no such directory.
 fn folders(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let entries =
         optional(fs_err::read_dir(folder))?.into_iter().flatten().collect::<io::Result<Vec<_>>>()?;
@@ -161,7 +164,7 @@ fn latest(root: &Path) -> io::Result<BTreeSet<PathBuf>> {
     Ok(latest.collect())
 }
 
-/// The data folders of its nodes, as paths within its folder.
+/// The data directories of its nodes, as paths within its directory.
 fn data_of(run: &RunFolder) -> Vec<PathBuf> {
     let folders = folders(run.path()).unwrap_or_default();
     let names = folders.iter().filter_map(|folder| folder.file_name()).map(Path::new);

@@ -1,4 +1,4 @@
-//! Words for a number of things.
+//! Pluralizes a noun with its count.
 
 /// `1 client`, `2 clients`.
 #[must_use]

@@ -9,7 +9,7 @@ use crate::text::quantity::DURATION_MAX;
 /// Reads a duration. A number without a unit is in seconds.
 ///
 /// # Errors
-/// When it is no duration, or not above 0 and up to 30 days.
+/// When it is not a duration, or not above 0 and up to 30 days.
 pub fn parse(text: &str) -> Result<Duration, String> {
     let span = text.parse().or_else(|_| format!("{text}s").parse()).ok().map(|Span(span)| span);
     span.filter(|span| !span.is_zero() && *span <= DURATION_MAX).ok_or_else(|| {

@@ -9,7 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize, de};
 /// The longest allowed duration: 30 days.
 pub const DURATION_MAX: Duration = Duration::from_hours(30 * 24);
 
-/// A whole number from 1 to `MAX`.
+/// An integer from 1 to `MAX`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "i64", into = "u64")]
 pub struct Count<const MAX: u64>(u64);
@@ -141,7 +141,7 @@ impl fmt::Display for Rate {
 /// Reads a share, compared with other shares.
 ///
 /// # Errors
-/// When it is no number above 0.
+/// When it is not a number above 0.
 pub fn weight<'de, D: Deserializer<'de>>(deserializer: D) -> Result<f64, D::Error> {
     let weight = f64::deserialize(deserializer)?;
     let is_share = weight.is_finite() && 0.0 < weight;

@@ -1,4 +1,4 @@
-//! Text from elsewhere as part of another format. There is one function for each format:
+//! Escapes untrusted text for another format. There is one function for each format:
 //!
 //! * [`plain`] for terminals,
 //! * [`shell`] for commands that people paste,
@@ -84,7 +84,7 @@ pub fn xml(text: &str) -> String {
         .collect()
 }
 
-/// Text as it may stand in HTML.
+/// Escapes text for HTML.
 #[must_use]
 pub fn html(text: &str) -> String {
     let text = text.replace(char::is_control, "\u{fffd}").replace('&', "&amp;");

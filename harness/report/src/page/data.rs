@@ -50,7 +50,7 @@ pub(super) struct Data<'a> {
     /// The nodes that answered operations.
     servers: Vec<&'a str>,
     operations: Columns,
-    /// Why operations failed, by their place.
+    /// Why operations failed, by their index.
     errors: BTreeMap<usize, &'a str>,
     nodes: Vec<Node>,
     messages: &'a [Message],
@@ -67,13 +67,13 @@ struct Columns {
     /// One more than the time it took; 0 if it was never answered.
     took: Numbers,
     process: Numbers,
-    /// One more than the place in `keys`, or 0.
+    /// One more than the index in `keys`, or 0.
     key: Numbers,
     /// Four times the function, and the outcome: 0 ok, 1 fail, 2 unknown, 3 never answered.
     kind: Numbers,
-    /// One more than the place in `servers` of the node that answered, or 0.
+    /// One more than the index in `servers` of the node that answered, or 0.
     node: Numbers,
-    /// The argument, or the answer of a question.
+    /// The argument, or the result of a read.
     value: Vec<Brief>,
 }
 
@@ -85,7 +85,7 @@ struct Labelled<'a> {
     fault: &'a FaultRecord,
 }
 
-/// Names, each with its place.
+/// Interned names, each with its index.
 #[derive(Debug, Default)]
 struct Names<'a> {
     names: Vec<&'a str>,
@@ -118,7 +118,7 @@ struct Node {
 #[derive(Debug, Serialize)]
 struct PositionRow(i64, Option<String>, Option<String>, Option<u64>);
 
-/// Places of operations in the columns.
+/// Indexes of operations in the columns.
 #[derive(Debug, Serialize)]
 struct Explained {
     order: Vec<usize>,
@@ -169,7 +169,7 @@ impl<'a> Data<'a> {
 }
 
 impl<'a> Names<'a> {
-    /// One more than the place of `name`, or 0 without one.
+    /// One more than the index of `name`, or 0 without one.
     fn place(&mut self, name: Option<&'a str>) -> u64 {
         let Some(name) = name else { return 0 };
         *self.places.entry(name).or_insert_with(|| {

@@ -1,11 +1,11 @@
-//! Numbers as text that a page reads quickly, half as long as in JSON.
+//! A compact text encoding of numbers: quick to decode, and half as long as JSON.
 
 use serde::Serialize;
 
 /// Each character stands for a digit from 0 to 63.
 const DIGITS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
-/// Numbers one after another. A character holds five bits, the lowest first; 32 is added as long as the number goes on.
+/// Numbers as variable-length quantities. A character holds five bits, the lowest first; 32 is added if more follow.
 #[derive(Debug, Default, Serialize)]
 #[serde(transparent)]
 pub(super) struct Numbers(String);

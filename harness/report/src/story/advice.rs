@@ -15,7 +15,7 @@ pub(super) fn on(run: &Run, finding: &Finding, suspects: &[&FaultRecord]) -> Str
     let special = paused_holder(run, finding)
         .or_else(|| split_brain(run, finding))
         .or_else(|| idle_primary(run, finding));
-    // The history of another program does not tell its nodes and faults.
+    // The history of another program does not record its nodes and faults.
     let is_known = !run.results.system.is_empty();
     let fitting = || missing_write(run, finding, suspects).or_else(|| without_failover(run, finding));
     let general = finding.kind.meaning().advice;
@@ -69,7 +69,7 @@ fn is_single_node(run: &Run) -> bool {
     run.logs.len() == 1
 }
 
-/// Whether a node became primary before `finding`. If the nodes do not tell their roles, any fault may have caused that.
+/// Whether a node became primary before `finding`. If the nodes do not report their roles, any fault may have caused that.
 fn may_have_failed_over(run: &Run, finding: &Finding) -> bool {
     let at = finding.at.unwrap_or(Moment(i64::MAX));
     let took_over = |log: &NodeLog| {
@@ -98,7 +98,7 @@ fn paused_holder(run: &Run, finding: &Finding) -> Option<String> {
     ))
 }
 
-/// Where to look when clients got contradicting answers while several nodes took themselves for primary.
+/// Where to look when clients got contradicting answers while several nodes considered themselves primary.
 fn split_brain(run: &Run, finding: &Finding) -> Option<String> {
     if finding.seen != EvidenceSource::ByClients {
         return None;
@@ -115,7 +115,7 @@ fn split_brain(run: &Run, finding: &Finding) -> Option<String> {
     ))
 }
 
-/// Where to look when nobody answered: at the node that took itself for primary, or at those that should have taken over.
+/// Where to look when nobody answered: at the node that considered itself primary, or at those that should have taken over.
 fn idle_primary(run: &Run, finding: &Finding) -> Option<String> {
     // A system without a primary, or whose manifest does not say how to find it, never logs one.
     if finding.seen != EvidenceSource::Silence

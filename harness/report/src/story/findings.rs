@@ -96,7 +96,7 @@ impl Symptom {
         Self { anomaly: anomaly.clone(), at, stopped: exit.map(|exit| exit.node.to_string()) }
     }
 
-    /// A node logged that it has stopped working, though its process went on.
+    /// A node logged that it has stopped working, though its process continued.
     fn halted(node: &str, at: Moment) -> Self {
         let before = if at < Moment(0) { ", before the load began" } else { "" };
         let kind = AnomalyKind::Departed;
@@ -109,7 +109,7 @@ impl Symptom {
     }
 }
 
-/// What a node that stopped by itself said last: why, if it logged that, and what came before.
+/// The last output of a node that stopped by itself: the reason, if it logged one, and what came before.
 fn exit_details(run: &Run, Symptom { at, stopped, .. }: &Symptom) -> String {
     let log = run.logs.iter().find(|log| stopped.as_ref() == Some(&log.name));
     let Some((log, at)) = log.zip(*at) else { return String::new() };

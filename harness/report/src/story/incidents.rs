@@ -1,4 +1,4 @@
-//! Groups the findings of a run: one that is a symptom of another is told with it, and every other one by itself.
+//! Groups the findings of a run: one that is a symptom of another is reported with it, and every other one by itself.
 
 use record::story::EvidenceSource;
 
@@ -43,7 +43,7 @@ fn explains(run: &Run, cause: &Found, other: &Found) -> bool {
     }
     let is_later = times.is_none_or(|(cause, other)| cause <= other);
     match (cause.finding.seen, other.finding.seen) {
-        // Copies that differ at the end of the run have no time.
+        // Divergent replicas at the end of the run have no time.
         (_, EvidenceSource::Inside) if other.finding.at.is_none() => true,
         (EvidenceSource::Inside, EvidenceSource::Silence) => is_later,
         (EvidenceSource::Inside, EvidenceSource::Inside | EvidenceSource::ByClients) => {

@@ -11,7 +11,7 @@ use crate::run::Run;
 /// Further changes are only counted.
 const TERMS_MAX: usize = 6;
 
-/// A time in which a node took itself for primary. An end that lies outside the time in question is missing.
+/// A time in which a node considered itself primary. An end that lies outside the time in question is missing.
 struct LeaderTerm<'a> {
     node: &'a str,
     from: Option<Moment>,
@@ -26,7 +26,7 @@ enum Change {
 }
 
 /// `Primary from 2.303 s to 5.100 s: n1 until it was killed at 3.200 s, n2 from 3.410 s.` `None` if no client saw the finding, or the nodes
-/// do not tell.
+/// do not report their roles.
 pub(super) fn describe(run: &Run, Found { finding, loss, .. }: &Found) -> Option<String> {
     let (from, to) = match loss {
         Some(loss) => (loss.called, loss.until),
@@ -43,7 +43,7 @@ pub(super) fn describe(run: &Run, Found { finding, loss, .. }: &Found) -> Option
     is_told.then(|| format!("Primary from {from} to {to}: {}.", words.join(", ")))
 }
 
-/// The times between `from` and `to` in which the node of `log` took itself for primary and was alive.
+/// The times between `from` and `to` in which the node of `log` considered itself primary and was alive.
 fn terms<'a>(run: &Run, log: &'a NodeLog, from: Moment, to: Moment) -> Vec<LeaderTerm<'a>> {
     let reign = |from| LeaderTerm { node: &log.name, from, until: String::new() };
     let is_up = ["kill", "power"].iter().all(|family| since(run, &log.name, family, from).is_none());
@@ -63,7 +63,7 @@ fn terms<'a>(run: &Run, log: &'a NodeLog, from: Moment, to: Moment) -> Vec<Leade
     past.into_iter().chain(current).collect()
 }
 
-/// What the node logged about its role, and when it was killed, in the order of time.
+/// What the node logged about its role, and when it was killed, in chronological order.
 fn changes(run: &Run, log: &NodeLog) -> Vec<(Moment, Change)> {
     let noted = log.notable().filter_map(|event| match event.position(&log.name) {
         Some(position) if position.leads() => Some((event.at, Change::Leads)),

@@ -74,14 +74,14 @@ impl<'a> Reads<'a> {
         Some(Loss { called, acknowledged, from: from.into(), until: until.into() })
     }
 
-    /// When the first fault began that can lose data and was in force between the two moments.
+    /// When the first fault began that can lose data and was in effect between the two moments.
     fn first_disruption(&self, from: Moment, until: Moment) -> Option<Moment> {
         let faults = self.run.results.applied_faults().filter(|fault| is_disruptive(fault));
         faults.filter(|fault| from <= fault.end() && fault.begin() <= until).map(|fault| fault.begin()).min()
     }
 }
 
-/// Whether a read lacks a write for good, and not only for a while.
+/// Whether a read lacks a write permanently, and not only for a while.
 pub(super) const fn is_permanent(kind: AnomalyKind) -> bool {
     matches!(kind, AnomalyKind::LostAppend | AnomalyKind::LostElement)
 }

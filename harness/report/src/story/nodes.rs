@@ -9,10 +9,10 @@ use crate::event::Position;
 use crate::node_log::NodeLog;
 use crate::run::Run;
 
-/// So many events before the moment are told of each node; equal ones in a row count as one.
+/// The number of events before the moment that are shown for each node; consecutive equal ones count as one.
 const EVENTS_MAX: usize = 3;
 
-/// Equal events are looked for among so many.
+/// The number of events that are searched for equal ones.
 const LOOK_BACK_MAX: usize = 60;
 
 /// Times in sentences are rounded to milliseconds.
@@ -49,7 +49,7 @@ fn last_events(log: &NodeLog, at: Moment) -> Vec<String> {
     describe
 }
 
-/// The nodes that took themselves for primary or leader at `at`, and could answer.
+/// The nodes that considered themselves primary or leader at `at`, and could answer.
 pub(crate) fn primaries(run: &Run, at: Moment) -> Vec<&str> {
     let is_up =
         |node: &&str| ["kill", "power", "pause"].iter().all(|family| since(run, node, family, at).is_none());

@@ -1,4 +1,4 @@
-//! The faults that can have caused a finding: those in force when it happened, which may be long before it became visible.
+//! The faults that can have caused a finding: those in effect when it happened, which may be long before it became visible.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,7 @@ const JUST_BEFORE_NS: i64 = 1_500_000_000;
 /// More faults than this are only counted.
 const FAULTS_MAX: usize = 4;
 
-/// The most likely causes of `found`, in the order of time.
+/// The most likely causes of `found`, in chronological order.
 pub(super) fn of<'a>(run: &'a Run, found: &Found) -> Vec<&'a FaultRecord> {
     let Some(at) = found.at() else { return Vec::new() };
     let earlier: Vec<&FaultRecord> =
@@ -27,7 +27,7 @@ pub(super) fn of<'a>(run: &'a Run, found: &Found) -> Vec<&'a FaultRecord> {
         (Some(loss), _) => nearest(&earlier, loss.from),
         (None, EvidenceSource::ByClients) => of_proof(run, &earlier, found, at),
         (None, EvidenceSource::Inside) => nearest(&at_its_nodes(run, &earlier, found, at), at),
-        // A silence is noticed only after a while, so what led to it came before its beginning.
+        // An outage is noticed only after a while, so what led to it came before its beginning.
         (None, EvidenceSource::Silence) => {
             nearest(&earlier, at.minus(Moment::after_begin(run.results.longest_unavailable_ns).0))
         }
@@ -46,7 +46,8 @@ fn destroys_data(fault: &FaultRecord) -> bool {
     fault.is_kill() || fault.family == "disk"
 }
 
-/// The faults in force while the write was acknowledged or disappeared. A write is most at risk while it is new, so earlier ones come first.
+/// The faults in effect while the write was acknowledged or disappeared. A write is most at risk while it is new, so earlier ones come
+/// first.
 fn of_loss<'a>(earlier: &[&'a FaultRecord], loss: Loss) -> Vec<&'a FaultRecord> {
     let is_during_write =
         |fault: &FaultRecord| fault.begin() <= loss.acknowledged && loss.called <= fault.end();
@@ -63,7 +64,7 @@ fn of_loss<'a>(earlier: &[&'a FaultRecord], loss: Loss) -> Vec<&'a FaultRecord> 
     faults
 }
 
-/// The faults in force during an operation of the proof, then those just before its end.
+/// The faults in effect during an operation of the proof, then those just before its end.
 fn of_proof<'a>(run: &Run, earlier: &[&'a FaultRecord], found: &Found, at: Moment) -> Vec<&'a FaultRecord> {
     let proof: Vec<_> = found.finding.ops.iter().filter_map(|index| run.operation(*index)).collect();
     let is_during_proof = |fault: &&FaultRecord| {
@@ -81,7 +82,8 @@ fn of_proof<'a>(run: &Run, earlier: &[&'a FaultRecord], found: &Found, at: Momen
     [faults, others].concat()
 }
 
-/// The faults that were in force just before `since` or later, the most harmful first. If there is none, the last one may still be the cause.
+/// The faults that were in effect just before `since` or later, the most harmful first. If there is none, the last one may still be the
+/// cause.
 fn nearest<'a>(earlier: &[&'a FaultRecord], since: Moment) -> Vec<&'a FaultRecord> {
     let mut faults = earlier.to_vec();
     faults.sort_by_key(|fault| fault.end());

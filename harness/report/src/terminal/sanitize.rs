@@ -1,9 +1,9 @@
-//! The last guard before the terminal: whatever text came from elsewhere, a screen has only lines and colours.
+//! Sanitizes terminal output: of all control sequences in untrusted text, only newlines and colours remain.
 
-/// The begin of a line that GitHub takes for a command, such as `::error::`.
+/// The prefix of a line that GitHub interprets as a workflow command, such as `::error::`.
 const COMMAND: &str = "::";
 
-/// `text` with escapes for everything that a terminal obeys, except ends of lines and colours, and without commands for GitHub.
+/// `text` with escapes for all control characters except newlines and colours, and without commands for GitHub.
 pub(super) fn sanitize(text: &str) -> String {
     let mut shown = String::with_capacity(text.len());
     for line in text.split_inclusive('\n') {

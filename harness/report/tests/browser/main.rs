@@ -156,7 +156,7 @@ fn has(seen: &Value, field: &str, part: &str) -> Result<(), Failed> {
     if text.contains(part) { Ok(()) } else { Err(format!("{field} has no {part:?}: {seen}").into()) }
 }
 
-/// A run that goes on, before its first operation.
+/// A run that is in progress, before its first operation.
 fn begun() -> io::Result<Run> {
     let journal = r#"{"format":1,"seed":7,"test":{"system":"vr"}}"#;
     Run::parse(None, format!("{journal}\n").as_bytes(), NodeOutput::default()).map(Run::going_on)

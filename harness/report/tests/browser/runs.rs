@@ -17,7 +17,7 @@ pub(crate) fn page(run: &Run) -> String {
     report::page(run, &run.story(), "tribunal replay latest")
 }
 
-/// A run of so many nodes in which the last read of a register does not see what was written; one write has an unknown outcome.
+/// A run of this many nodes in which the last read of a register does not see what was written; one write has an unknown outcome.
 pub(crate) fn stale_read(operations: usize, nodes: usize) -> io::Result<Run> {
     let mut journal = "{\"format\":1,\"test\":{\"system\":\"shop\"}}\n".to_owned();
     let mut add = |number: usize, process: usize, outcome: &str, f: &str, key: usize, value: Value| {
@@ -57,7 +57,7 @@ fn traces(at: i64, nodes: usize) -> NodeOutput {
     }
 }
 
-/// The log of a node that carries out operations until `at`, and installs a new view now and then.
+/// The log of a node that executes operations until `at`, and installs a new view now and then.
 fn log(at: i64) -> Vec<u8> {
     let event = |number: i64| {
         let name = if number % EVENTS_A_VIEW == 0 { "installed" } else { "executed" };

@@ -1,4 +1,4 @@
-//! The index of a store: single runs, campaigns, and what changes while they go on.
+//! The index of a store: single runs, campaigns, and what changes while they continue.
 
 use std::fs;
 use std::path::Path;

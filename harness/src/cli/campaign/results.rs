@@ -28,11 +28,11 @@ const STEP_SUMMARY_BYTES_MAX: usize = 1 << 20;
 /// Options for the results.
 #[derive(Debug, Default, Args)]
 pub(super) struct ResultArgs {
-    /// Write the results as JUnit XML to this file, too
+    /// Also write the results as JUnit XML to this file
     #[arg(long)]
     junit: Option<PathBuf>,
-    /// Another build of tribunal, or the manifest of another build of your system, such as that of the base branch: what fails there, too,
-    /// does not count
+    /// Another build of tribunal, or the manifest of another build of your system, such as that of the base branch: failures that it also
+    /// shows do not count
     #[arg(long)]
     base: Option<PathBuf>,
 }
@@ -81,7 +81,7 @@ impl ResultArgs {
 }
 
 impl Base {
-    /// Refuses what cannot be started, before it is taken for a base under which nothing fails.
+    /// Refuses what cannot be started, so that it is not errorn for a base under which nothing fails.
     fn at(path: &Path, registry: &Registry) -> Result<Self, CliError> {
         let refused = |reason: String| CliError::arguments(format!("--base {}: {reason}", path.display()));
         if foreign::is_manifest(path) {
@@ -123,7 +123,7 @@ impl Base {
     }
 
     /// Repeats the first run of `group`, which is of `cell`, with this base until it fails in the same way. The repetitions are kept in the
-    /// folder of the `campaign`.
+    /// directory of the `campaign`.
     fn compare(&self, group: &Group, cell: &Cell, campaign: &CampaignFolder) -> Compared {
         let store = campaign.path().join("base");
         let repeat = || match self {
@@ -148,7 +148,7 @@ fn run(program: &Path, cell: &Cell, seed: u64, store: &Path) -> Option<Results> 
     serde_json::from_slice(&output.stdout).ok()
 }
 
-/// The results of the run in the folder `record` when it is repeated with `system`.
+/// The results of the run in the directory `record` when it is repeated with `system`.
 fn replay(record: &Path, system: &SystemUnderTest, store: &Path) -> Option<Results> {
     let latest = || std::fs::read_link(store.join("latest")).ok();
     let before = latest();

@@ -20,13 +20,13 @@ use super::PROCESSORS_MAX;
 use super::results::ResultArgs;
 use crate::cli::CliError;
 
-/// How often the engine gets shards that it did not finish.
+/// How often the scheduler gets shards that it did not finish.
 const ROUNDS_MAX: u32 = 5;
 
-/// The longest part of a folder's name in the name of a job, which has at most 63 characters.
+/// The longest part of a directory's name in the name of a job, which has at most 63 characters.
 const JOB_NAME_CHARS_MAX: usize = 30;
 
-/// An engine for clusters.
+/// A cluster scheduler.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Scheduler {
     /// An array of jobs
@@ -37,27 +37,27 @@ enum Scheduler {
     Kubernetes,
 }
 
-/// Which campaign an engine is to work on, and with what.
+/// Which campaign a scheduler is to run, and with which resources.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: tribunal campaign submit slurm /shared/nightly --processors 8")]
 pub(super) struct SchedulerArgs {
     #[arg(value_enum)]
     engine: Scheduler,
-    /// Folder of the campaign, which all machines can reach
+    /// Directory of the campaign, which all machines can reach
     folder: PathBuf,
-    /// Number of processors for each shard
+    /// Number of CPUs for each shard
     #[arg(long, default_value = "2")]
     processors: Count<PROCESSORS_MAX>,
-    /// Further options for the engine, such as "--partition=test" [Slurm and HyperQueue]
+    /// Further options for the scheduler, such as "--partition=test" [Slurm and HyperQueue]
     #[arg(long, default_value = "", allow_hyphen_values = true)]
     options: String,
     /// Image that has this program [Kubernetes]
     #[arg(long, default_value = "tribunal")]
     image: String,
-    /// Volume claim with the folder [Kubernetes]
+    /// Volume claim with the directory [Kubernetes]
     #[arg(long, default_value = "tribunal")]
     claim: String,
-    /// Where the folder is in that volume, such as nights/nightly [Kubernetes; default: it is the whole volume]
+    /// Where the directory is in that volume, such as nights/nightly [Kubernetes; default: it is the whole volume]
     #[arg(long)]
     sub_path: Option<PathBuf>,
     #[command(flatten)]
@@ -65,7 +65,7 @@ pub(super) struct SchedulerArgs {
 }
 
 impl SchedulerArgs {
-    /// Prints what would be handed to the engine.
+    /// Prints what would be handed to the scheduler.
     pub(super) fn emit(&self) -> Result<u8, CliError> {
         let (path, shards) = self.campaign()?;
         let unfinished = Summary::of(&CampaignFolder::at(&path))?.unfinished;
@@ -77,8 +77,8 @@ impl SchedulerArgs {
         Ok(VALID)
     }
 
-    /// Hands the unfinished shards to the engine until all are finished, and returns the exit code of the campaign. The engine may give up
-    /// on shards whose machine died, so it gets them several times.
+    /// Hands the unfinished shards to the scheduler until all are finished, and returns the exit code of the campaign. The scheduler may
+    /// give up on shards whose machine died, so it gets them several times.
     pub(super) fn submit(&self, registry: &Registry) -> Result<u8, CliError> {
         let (path, shards) = self.campaign()?;
         self.check(shards)?;
@@ -98,7 +98,7 @@ impl SchedulerArgs {
         Ok(self.results.conclude(&CampaignFolder::at(path), registry)?.exit_code)
     }
 
-    /// Refuses at once what the engine would refuse each time.
+    /// Refuses at once what the scheduler would refuse each time.
     fn check(&self, shards: u64) -> Result<(), CliError> {
         let program = match self.engine {
             Scheduler::Slurm => "sbatch",
@@ -118,14 +118,14 @@ impl SchedulerArgs {
         }
     }
 
-    /// The folder of the campaign, and the number of its shards.
+    /// The directory of the campaign, and the number of its shards.
     fn campaign(&self) -> Result<(PathBuf, u64), CliError> {
         let path = fs_err::canonicalize(&self.folder).map_err(CliError::arguments)?;
         let shards = CampaignFolder::at(&path).plan().map_err(CliError::arguments)?.shards;
         Ok((path, shards))
     }
 
-    /// The command that has these shards worked on, and waits until they are finished or given up. `None` if the engine has no command.
+    /// The command that has these shards worked on, and waits until they are finished or given up. `None` if the scheduler has no command.
     fn round(&self, folder: &Path, shards: &[u64]) -> Option<String> {
         let processors = self.processors;
         let options = &self.options;
@@ -192,7 +192,7 @@ impl SchedulerArgs {
         Ok(format!("{job:#}\n"))
     }
 
-    /// The command that works on a shard. `number` is the engine's variable.
+    /// The command that works on a shard. `number` is the scheduler's variable.
     fn work(&self, folder: &Path, number: &str) -> String {
         let program = program();
         let folder = shell(folder);
@@ -229,7 +229,7 @@ fn array_size_max() -> Option<u64> {
     line.trim_start_matches([' ', '=']).trim().parse().ok()
 }
 
-/// `0-2,5`, as engines name the tasks of an array.
+/// `0-2,5`, as schedulers name the tasks of an array.
 fn ranges(numbers: &[u64]) -> String {
     let follows = |one: &u64, other: &u64| one + 1 == *other;
     let range = |run: &[u64]| match run {

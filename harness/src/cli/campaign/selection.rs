@@ -20,7 +20,7 @@ use crate::cli::{CliError, duration};
 /// The budget of a campaign that would never end otherwise.
 const BUDGET_DEFAULT: Duration = Duration::from_mins(10);
 
-/// The most searches for a known bug.
+/// The most searches for a flaw.
 pub(in crate::cli) const STARTS_MAX: u64 = 1_000;
 
 /// The most runs of a cell.
@@ -32,7 +32,7 @@ pub(super) struct Selection {
     /// File that says what to run, such as nightly.toml
     #[arg(conflicts_with_all = ["systems", "workloads", "nemeses", "world", "runs", "flaws"])]
     file: Option<PathBuf>,
-    /// Systems on trial: names or manifests, separated by commas [default: all of this program]
+    /// Systems to test: names or manifests, separated by commas [default: all built-in systems]
     #[arg(long)]
     systems: Option<String>,
     /// Workloads, separated by commas [default: all that a system offers]
@@ -41,19 +41,19 @@ pub(super) struct Selection {
     /// Faults to inject, separated by commas [default: all]
     #[arg(long)]
     nemeses: Option<String>,
-    /// Where the trials take place
+    /// Real processes or a simulation
     #[arg(long, value_enum)]
     world: Option<WorldKind>,
     /// Maximum number of runs of each system with each workload [default: no limit]
     #[arg(long)]
     runs: Option<Count<RUNS_MAX>>,
-    /// Inject every known bug of these systems instead, and tell how many of them are found
+    /// Inject every flaw of these systems instead, and report how many of them are found
     #[arg(long, conflicts_with_all = ["workloads", "nemeses", "world", "runs"])]
     flaws: bool,
-    /// With --flaws: only the bug of this name
+    /// With --flaws: only the flaw with this name
     #[arg(long, requires = "flaws")]
     flaw: Option<String>,
-    /// With --flaws: number of searches for each bug, each from another seed
+    /// With --flaws: number of searches for each flaw, each from a different seed
     #[arg(long, requires = "flaws", default_value = "1")]
     starts: Count<STARTS_MAX>,
     /// How long the campaign may take [default: 10m, unless --runs is given]
@@ -71,14 +71,14 @@ pub(super) struct Selection {
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Machines {
     This,
-    /// Machines that may have nothing but the folder of the campaign.
+    /// Machines that may have nothing but the directory of the campaign.
     Others {
         shards: u64,
     },
 }
 
 impl Selection {
-    /// Searches for the known bugs of `system`, or only for `flaw`.
+    /// Searches for the flaws of `system`, or only for `flaw`.
     pub(super) fn for_flaws(system: &SystemName, flaw: Option<String>, starts: Count<STARTS_MAX>) -> Self {
         Self {
             file: None,
@@ -168,7 +168,7 @@ impl Selection {
         let commits = systems.iter().filter_map(|system| Some((system.name().to_owned(), system.commit()?)));
         let commits = commits.collect();
         let regressions = match file.regressions {
-            // The usual folder is made when the first case is kept. Any other name is a mistake.
+            // The usual directory is made when the first case is kept. Any other name is an error.
             Some(cases) if cases.ends_with("regressions") && !cases.exists() => {
                 terminal::print(&format!("{} does not exist yet: no recorded cases\n", cases.display()))?;
                 Vec::new()

@@ -48,7 +48,7 @@ const NO_CERTIFICATE: &str = "none";
     before 0. A valid history gets a certificate, which `tribunal verify` checks without the checker.")]
 /// Options of `tribunal check`.
 pub struct CheckArgs {
-    /// Files, also packed, or folders of runs
+    /// Files, which may be compressed, or directories of runs
     #[arg(required_unless_present = "expect")]
     histories: Vec<PathBuf>,
     /// Kind of the objects in the history [default: recognised from the operations]
@@ -60,7 +60,7 @@ pub struct CheckArgs {
     /// What a queue promises: in-order, exactly-once (in any order), at-least-once, or at-least-once-in-order [default: as the run says]
     #[arg(long, value_name = "PROMISE", conflicts_with = "model")]
     delivery: Option<Delivery>,
-    /// Let bank accounts have debts
+    /// Allow negative balances in bank accounts
     #[arg(long)]
     negative_balances: bool,
     /// Initial value of registers as JSON, or permits of a semaphore [default: null, or else whatever explains the answers]
@@ -71,10 +71,10 @@ pub struct CheckArgs {
     initial_of: Vec<(String, Value)>,
     #[command(flatten)]
     read: ReadArgs,
-    /// The limit on memory, not counting the history itself
+    /// Memory limit, not counting the history itself
     #[arg(long, default_value = "1GiB", value_parser = memory::parse)]
     memory: u64,
-    /// The limit on time for each history
+    /// Time limit for each history
     #[arg(long, default_value = "60s", value_parser = duration::parse)]
     timeout: Duration,
     /// Where to write the certificate of a valid history, or none [default: beside the history; with --expect none]
@@ -89,7 +89,7 @@ pub struct CheckArgs {
     /// Compare with expected verdicts: a file of lines PATH, tab, ok, illegal or refused, with paths relative to it; exit code 0 if all agree
     #[arg(long)]
     expect: Option<PathBuf>,
-    /// Set by Ctrl-C. Then the search under way ends, and no further one begins.
+    /// Set by Ctrl-C. Then the search in progress ends, and no further one begins.
     #[arg(skip)]
     interrupted: Arc<AtomicBool>,
 }

@@ -20,7 +20,7 @@ use crate::cli::{CliError, output};
     The operations stay as they are, in the same order. Events of the nemesis are left out.")]
 /// Options of `tribunal convert`.
 pub struct ConvertArgs {
-    /// The history: a file, also packed, or the folder of a run
+    /// The history: a file, which may be compressed, or the directory of a run
     history: PathBuf,
     /// Where to write it [default: standard output]
     out: Option<PathBuf>,
@@ -35,7 +35,7 @@ impl ConvertArgs {
     /// Writes the history.
     ///
     /// # Errors
-    /// When the history cannot be read, or has no form in that format.
+    /// When the history cannot be read, or cannot be expressed in that format.
     pub fn execute(self) -> Result<u8, CliError> {
         // No handler is installed, so Ctrl-C ends the program at once.
         let found = source::read(&self.history, self.read.into(), &AtomicBool::new(false))?;

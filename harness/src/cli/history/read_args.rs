@@ -8,13 +8,13 @@ pub(crate) struct ReadArgs {
     /// The format of the files: auto, jsonl, edn or porcupine
     #[arg(long, default_value = "auto")]
     format: Format,
-    /// What `[3 5]` is in Jepsen's formats
+    /// What `[3 5]` means in Jepsen's formats
     #[arg(long, value_enum, default_value_t)]
     pairs: PairsArg,
-    /// What events of the same time are in Jepsen's formats
+    /// How events with equal times are ordered in Jepsen's formats
     #[arg(long, value_enum, default_value_t)]
     ties: TiesArg,
-    /// What the answer of a write or an addition is, if it differs from the call
+    /// What the answer of a write or an addition means, if it differs from the argument
     #[arg(long, value_enum, default_value_t)]
     answers: AnswersArg,
 }
@@ -26,7 +26,7 @@ enum PairsArg {
     Auto,
     /// The value 5 for the key 3
     Keys,
-    /// A value of its own
+    /// A single value
     Values,
 }
 

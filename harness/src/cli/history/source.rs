@@ -20,7 +20,7 @@ use trials::{SystemName, Test};
 use super::threads::Threads;
 use crate::cli::{CliError, memory};
 
-/// Time between two looks at the flag.
+/// Time between two checks of the flag.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A history, and the name under which users know its file.
@@ -115,7 +115,7 @@ impl HistorySource {
         RunFolder::open(self.recording.path.parent().unwrap_or(Path::new("")))
     }
 
-    /// The header of the journal. A run's `history.edn` has none, but stands beside the journal.
+    /// The header of the journal. A run's `history.edn` has none, but is next to the journal.
     pub(crate) fn header(&self) -> Option<Header> {
         let run = self.run();
         if self.recording.header.is_some() || self.recording.path != run.edn() {

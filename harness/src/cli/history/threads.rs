@@ -17,7 +17,7 @@ const THREADS_MAX: usize = 8;
 pub(crate) struct Threads(usize);
 
 impl Threads {
-    /// One for each processor.
+    /// One for each CPU.
     pub(crate) fn of_machine() -> Self {
         Self(thread::available_parallelism().map_or(1, NonZero::get).min(THREADS_MAX))
     }

@@ -32,13 +32,13 @@ use crate::cli::{CliError, memory};
     Exit codes: 0 the certificate is valid, 1 it is not, 2 unknown, 254 no such history or certificate.")]
 /// Options of `tribunal verify`.
 pub struct VerifyArgs {
-    /// The history: a file, also packed, or the folder of a run
+    /// The history: a file, which may be compressed, or the directory of a run
     history: PathBuf,
     /// Its certificate [default: where `check` and `run` write it]
     certificate: Option<PathBuf>,
     #[command(flatten)]
     read: ReadArgs,
-    /// The limit on memory, not counting the history itself
+    /// Memory limit, not counting the history itself
     #[arg(long, default_value = "2GiB", value_parser = memory::parse)]
     memory: u64,
 }

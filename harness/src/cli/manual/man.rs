@@ -13,7 +13,7 @@ use crate::cli::{Cli, CliError};
 #[derive(Debug, Args)]
 #[command(after_help = "Example: tribunal man ~/.local/share/man/man1 && man tribunal-run")]
 pub struct ManArgs {
-    /// Folder for the pages, one for each command
+    /// Directory for the pages, one for each command
     folder: PathBuf,
 }
 
@@ -21,7 +21,7 @@ impl ManArgs {
     /// Writes a page for each command.
     ///
     /// # Errors
-    /// If the folder cannot be written.
+    /// If the directory cannot be written.
     pub fn execute(self) -> Result<u8, CliError> {
         let write = || {
             std::fs::create_dir_all(&self.folder)?;

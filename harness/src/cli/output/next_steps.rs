@@ -34,7 +34,7 @@ pub(crate) fn same_with_seed(seed: u64) -> String {
 /// The command with these `arguments`, and with other options for seed and count.
 fn with_options(options: &str, arguments: impl Iterator<Item = String>) -> String {
     let mut words: Vec<String> = without_seed(arguments).iter().map(shell).collect();
-    // What follows `--` belongs to the program on trial.
+    // What follows `--` belongs to the program under test.
     let end = words.iter().position(|word| word == "--").unwrap_or(words.len());
     words.insert(end, options.to_owned());
     format!("tribunal {}", words.join(" "))

@@ -1,4 +1,4 @@
-//! `tribunal doctor`: tries whether this machine can run trials.
+//! `tribunal doctor`: checks whether this machine can run real clusters.
 
 use anstyle::{AnsiColor, Style};
 use clap::Args;
@@ -15,7 +15,7 @@ use crate::cli::CliError;
 pub struct DoctorArgs {}
 
 impl DoctorArgs {
-    /// Tries everything and prints the results. Returns 0 if a trial can be run.
+    /// Probes every feature and prints the results. Returns 0 if real runs are possible.
     ///
     /// # Errors
     /// If standard output cannot be written.

@@ -1,4 +1,4 @@
-//! `tribunal init`: writes the manifest and the client for testing a system of the user's own.
+//! `tribunal init`: writes the manifest and the client for testing a user's system.
 
 use std::fs;
 use std::io::{self, BufRead, IsTerminal, Write};
@@ -39,7 +39,7 @@ pub struct InitArgs {
     /// Write a workload instead, to copy and change: bank, broadcast, echo, g-counter, g-set, kafka, log, pn-counter or unique-ids
     #[arg(long, conflicts_with_all = ["name", "run", "nodes", "language", "from"])]
     workload: Option<String>,
-    /// Folder for the files
+    /// Directory for the files
     #[arg(long, default_value = ".")]
     folder: PathBuf,
 }

@@ -34,7 +34,7 @@ const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct TryArgs {
     /// A manifest, or the name of a system (see: tribunal list systems)
     system: SystemName,
-    /// Number of nodes [default: the system's own]
+    /// Number of nodes [default: depends on the system]
     #[arg(short, long)]
     nodes: Option<Count<NODES_MAX>>,
     /// The file of a workload of your own, whose operations are tried

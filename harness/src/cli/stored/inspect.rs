@@ -21,7 +21,7 @@ use crate::cli::output::next_steps;
 #[command(after_help = "Examples:\n  tribunal inspect latest\n  tribunal inspect latest --key k1\n  \
     tribunal inspect latest --node n2 --around 9.4s")]
 pub struct InspectArgs {
-    /// A run's folder, its name in the store, or latest
+    /// A run's directory, its name in the store, or latest
     run: String,
     /// Show the operations on this key
     #[arg(long)]

@@ -33,14 +33,14 @@ use crate::summary;
 /// The most repetitions.
 const TIMES_MAX: u64 = 1_000_000;
 
-/// How long the load goes on after the last fault of a run that had stopped early, or after that stop.
+/// How long the load continues after the last fault of a run that had stopped early, or after that stop.
 const AFTER_STOP: Duration = Duration::from_secs(5);
 
 /// Which run to replay, and how often.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: tribunal replay latest --times 10")]
 pub struct ReplayArgs {
-    /// Folder of the run, its name in the store, or latest
+    /// Directory of the run, its name in the store, or latest
     run: String,
     /// Number of repetitions
     #[arg(long, default_value = "1")]
@@ -57,7 +57,7 @@ pub struct ReplayArgs {
     /// Let a real run go to its end, whatever it shows
     #[arg(long, conflicts_with = "fail_fast")]
     no_fail_fast: bool,
-    /// Folder in which runs are kept
+    /// Directory in which runs are kept
     #[arg(long, default_value = "store")]
     store: PathBuf,
     #[command(flatten)]
@@ -95,7 +95,7 @@ impl ReplayArgs {
         }
     }
 
-    /// Puts the system on trial that stands where it was when the case was recorded. It may have been mended since.
+    /// Switches to the current version of the system, at the path where it was when the case was recorded. It may have been fixed since.
     fn take_current_system(&self, case: &mut Case, registry: &Registry) -> Result<(), CliError> {
         let Some(origin) = case.test.origin.clone() else { return Ok(()) };
         let which = if self.recorded {

@@ -37,13 +37,13 @@ pub struct ServeArgs {
     /// Where runs are kept
     #[arg(long, default_value = "store")]
     store: PathBuf,
-    /// The address to listen on; it has to be one of this machine only
+    /// The address to listen on; it must be a loopback address
     #[arg(long, default_value = "127.0.0.1:8080")]
     listen: SocketAddr,
 }
 
-/// The end of the page of a run that goes on. It is loaded again after a pause that is long compared with the time to load and draw it. What
-/// the reader chose stands in the address, so it stays.
+/// The end of the page of a run that is in progress. It is loaded again after a pause that is long compared with the time to load and draw
+/// it. What the reader chose is in the URL, so it stays.
 const LIVE: &str = "<script>
 window.addEventListener(\"load\", () => setTimeout(() => window.location.reload(), Math.max(3000, 4 * performance.now())));
 </script>
@@ -52,7 +52,7 @@ window.addEventListener(\"load\", () => setTimeout(() => window.location.reload(
 struct Response {
     status: &'static str,
     kind: &'static str,
-    /// By which a browser tells whether it has this body already.
+    /// The ETag, by which a browser tells whether it already has this body.
     version: Option<String>,
     body: Vec<u8>,
 }
@@ -180,7 +180,7 @@ fn within(store: &Path, name: &str) -> io::Result<PathBuf> {
     if is_plain && path.starts_with(store) { Ok(path) } else { Err(io::ErrorKind::NotFound.into()) }
 }
 
-/// A file as it is. For a folder the page of its run, which is written again on each request while the run is in progress.
+/// A file as it is. For a directory the page of its run, which is written again on each request while the run is in progress.
 fn file_or_page(path: &Path) -> io::Result<Response> {
     if path.is_dir() {
         let page = path.join("report.html");
@@ -204,7 +204,7 @@ fn file_or_page(path: &Path) -> io::Result<Response> {
     Ok(Response::ok(kind, safe_open::read_begin(path, FILE_BYTES_MAX)?))
 }
 
-/// A path without its percent signs.
+/// A path with its percent-encoding decoded.
 fn decoded(path: &str) -> String {
     let mut bytes = Vec::new();
     let mut rest = path.as_bytes();

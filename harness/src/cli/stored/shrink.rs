@@ -1,6 +1,7 @@
 //! `tribunal shrink`: finds the smallest case that fails in the same way as a recorded run.
 //!
-//! Each try of a real case takes seconds, so several run at a time, and the time is limited. The command reports how often the smallest case failed.
+//! Each attempt of a real case takes seconds, so several run at a time, and the time is limited. The command reports how often the smallest
+//! case failed.
 
 mod conditions;
 mod goal;
@@ -49,7 +50,7 @@ const REPETITIONS_TIME_MAX: Duration = Duration::from_mins(1);
 const TRIES_SIM: u64 = 4_000;
 const TRIES_REAL: u64 = 400;
 
-/// Real runs mostly wait, so by default there are more of them than processors.
+/// Real runs mostly wait, so by default there are more of them than CPUs.
 const JOBS_PER_PROCESSOR: usize = 2;
 const JOBS_DEFAULT_MAX: usize = 8;
 const JOBS_MAX: u64 = 64;
@@ -58,12 +59,12 @@ const JOBS_MAX: u64 = 64;
 #[derive(Debug, Args)]
 #[command(after_help = "Example: tribunal shrink latest")]
 pub struct ShrinkArgs {
-    /// Folder of the run, its name in the store, or latest
+    /// Directory of the run, its name in the store, or latest
     run: String,
     /// Kind of anomaly that smaller cases must show, such as alarm [default: the first one of the report]
     #[arg(long, value_name = "KIND")]
     anomaly: Option<String>,
-    /// Number of real runs at a time [default: two for each processor, at most 8]
+    /// Number of real runs at a time [default: two for each CPU, at most 8]
     #[arg(short, long)]
     jobs: Option<Count<JOBS_MAX>>,
     /// Maximum number of cases to try [default: 4000 simulated ones, 400 real ones]
@@ -75,7 +76,7 @@ pub struct ShrinkArgs {
     /// How long smaller cases are tried [default: 10m for real ones, no limit for simulated ones]
     #[arg(long, value_parser = duration::parse)]
     within: Option<Duration>,
-    /// Folder in which runs are kept
+    /// Directory in which runs are kept
     #[arg(long, default_value = "store")]
     store: PathBuf,
 }

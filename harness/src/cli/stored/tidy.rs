@@ -1,4 +1,4 @@
-//! `tribunal tidy`: makes room in a store.
+//! `tribunal tidy`: frees disk space in a store.
 
 use std::path::PathBuf;
 
@@ -23,7 +23,7 @@ pub struct TidyArgs {
     /// Where runs are kept
     #[arg(long, default_value = "store")]
     store: PathBuf,
-    /// How much may stay
+    /// The size to which the store is reduced
     #[arg(long, default_value = "1GB", value_parser = memory::parse)]
     to: u64,
 }

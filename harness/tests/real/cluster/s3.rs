@@ -51,7 +51,7 @@ fn documented(when: &str) -> String {
     commands.join("\n")
 }
 
-/// Runs commands in a folder of the site, which stands for a machine.
+/// Runs commands in a directory of the site, which stands for a machine.
 fn shell(site: &Site, machine: &str, commands: &str) {
     let folder = site.place.path(machine);
     fs::create_dir_all(&folder).expect("the folder can be written");

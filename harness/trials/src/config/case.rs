@@ -1,4 +1,4 @@
-//! A case: a test and its schedule of faults. It is everything needed to run a trial again.
+//! A case: a test and its schedule of faults. It is everything needed to repeat a run.
 
 use std::io;
 
@@ -13,7 +13,7 @@ use crate::config::legacy_kills::KilledNodes;
 use crate::config::test::{Test, WorldKind};
 use crate::config::test_file::{self, TestFile, invalid};
 
-/// Everything needed to run a trial again.
+/// Everything needed to repeat a run.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Case {
     pub test: Test,
@@ -24,7 +24,7 @@ impl Case {
     /// Reads the case of the run in `folder`, and looks its system up in `registry`.
     ///
     /// # Errors
-    /// When a file cannot be read, or has a mistake; the sentence names the file and the line.
+    /// When a file cannot be read, or has an error; the message names the file and the line.
     pub fn load(folder: &RunFolder, registry: &Registry) -> io::Result<Self> {
         let test = TestFile::read(folder)?.load(registry)?;
         let path = folder.schedule();
@@ -36,7 +36,7 @@ impl Case {
         Ok(Self { test, schedule })
     }
 
-    /// Writes the case to the folder of a new run in `store`.
+    /// Writes the case to the directory of a new run in `store`.
     ///
     /// # Errors
     /// When a file cannot be written.
@@ -45,7 +45,7 @@ impl Case {
         self.write(&folder).map(|()| folder)
     }
 
-    /// Writes the case to `folder`, with the files of a system that is not part of this program.
+    /// Writes the case to `folder`, with the files of an external system.
     ///
     /// # Errors
     /// When a file cannot be written.

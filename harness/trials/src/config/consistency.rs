@@ -36,9 +36,9 @@ pub enum Consistency {
     Causal,
     /// Transactions read from a snapshot, and two that change the same key do not overlap
     SnapshotIsolation,
-    /// Transactions have the same effect as one after the other, as long as they read single keys
+    /// Transactions are serializable as long as they read single keys
     RepeatableRead,
-    /// Transactions have the same effect as one after the other
+    /// Transactions have the same effect as if they ran one after the other
     Serializable,
     /// Snapshots that contain everything the same client did before
     StrongSessionSnapshotIsolation,
@@ -46,7 +46,7 @@ pub enum Consistency {
     StrongSessionSerializable,
     /// Snapshots that contain everything that was committed before
     StrongSnapshotIsolation,
-    /// Serializable, in the order of time
+    /// Serializable, in real-time order
     #[value(alias = "strong-serializable")]
     #[serde(alias = "strong-serializable")]
     StrictSerializable,
@@ -73,13 +73,13 @@ impl Consistency {
         Level::ALL.into_iter().find(|level| level.name() == <&str>::from(self))
     }
 
-    /// The same as a promise of a run, if runs can make it.
+    /// The consistency for this isolation level, if runs support it.
     #[must_use]
     pub fn of(promised: promise::Consistency) -> Option<Self> {
         Self::value_variants().iter().copied().find(|custom| promise::Consistency::from(*custom) == promised)
     }
 
-    /// For files, which leave the usual one out.
+    /// Whether it is the default, which files omit.
     #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]
     pub(crate) fn is_usual(&self) -> bool {
         *self == Self::default()

@@ -20,7 +20,7 @@ pub enum FailFast {
 }
 
 impl FailFast {
-    /// Whether a run stops in which these kinds have been `found`.
+    /// Whether a run stops once these kinds have been `found`.
     #[must_use]
     pub fn stops_at(&self, found: &BTreeSet<AnomalyKind>) -> bool {
         match self {

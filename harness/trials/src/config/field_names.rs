@@ -7,7 +7,7 @@ use serde::forward_to_deserialize_any;
 /// The names of the fields of `T`, as serde spells them.
 pub(crate) fn of<T: DeserializeOwned>() -> &'static [&'static str] {
     let mut names: &[&str] = &[];
-    // It always fails, once it has been told the names.
+    // It always fails after it has captured the names.
     drop(T::deserialize(FieldNames(&mut names)));
     names
 }

@@ -1,7 +1,7 @@
 //! The nodes that the kills of an older run hit.
 //!
-//! In the first version of schedule files, `kill` hit only nodes that the system claimed to go on without. What it claimed at that moment depends
-//! on everything before, and the protocols have changed since. So a simulated run is repeated with the nodes that its record names.
+//! In the first version of schedule files, `kill` hit only nodes that the system claimed it could lose. What it claimed at that moment
+//! depends on everything before, and the protocols have changed since. So a simulated run is repeated with the nodes that its record names.
 
 use std::collections::BTreeMap;
 use std::io;

@@ -44,7 +44,7 @@ impl Registry {
         self.added.iter().any(|system| system.name() == name)
     }
 
-    /// Every system whose code is part of this program.
+    /// Every built-in system.
     #[must_use]
     pub fn systems(&self) -> Vec<SystemUnderTest> {
         self.all_compiled().map(|system| SystemUnderTest(system.clone())).collect()
@@ -60,7 +60,7 @@ impl Registry {
     /// The system that `name` stands for. This executes no command, and the system need not be installed.
     ///
     /// # Errors
-    /// When there is no such system, or its manifest has a mistake.
+    /// When there is no such system, or its manifest has an error.
     pub fn look_up(&self, name: &SystemName) -> Result<SystemUnderTest, SystemError> {
         if let Some(path) = name.manifest() {
             return Ok(SystemUnderTest::of_manifest(path)?);

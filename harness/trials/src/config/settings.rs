@@ -59,7 +59,7 @@ pub struct Settings {
     /// Faults to inject: none, all, or names separated by commas (see: tribunal list nemeses)
     #[arg(long, default_value = "none")]
     pub nemesis: String,
-    /// Number of replicas [default: the system's own]
+    /// Number of replicas [default: depends on the system]
     #[arg(short, long)]
     #[serde(deserialize_with = "value::parsed")]
     pub nodes: Option<Count<NODES_MAX>>,
@@ -102,7 +102,7 @@ pub struct Settings {
     #[arg(long, value_parser = duration::parse)]
     #[serde(serialize_with = "value::write_duration", deserialize_with = "value::duration")]
     pub lease: Option<Duration>,
-    /// Workload lock: how long clients keep a lock, up to half as long again [default: up to 20ms, one in 20 up to 1.5s]
+    /// Workload lock: how long clients keep a lock, plus up to 50% [default: up to 20ms, one in 20 up to 1.5s]
     #[arg(long, value_parser = duration::parse)]
     #[serde(serialize_with = "value::write_duration", deserialize_with = "value::duration")]
     pub hold: Option<Duration>,
@@ -118,7 +118,7 @@ pub struct Settings {
     /// Stop a real run at its first anomaly, and --test-count at the first invalid run
     #[arg(long)]
     pub fail_fast: bool,
-    /// Known bug to inject, to see it detected (see: tribunal list flaws)
+    /// Flaw to inject, to see it detected (see: tribunal list flaws)
     #[arg(long)]
     pub flaw: Option<String>,
     /// How the system answers reads, if it offers several ways (see: tribunal list systems). `lease` relies on clocks that run at
@@ -132,15 +132,14 @@ pub struct Settings {
     #[arg(long, value_parser = duration::parse)]
     #[serde(serialize_with = "value::write_duration", deserialize_with = "value::duration")]
     pub recovery: Option<Duration>,
-    /// Longest time that TCP waits before it sends again, from 1s to 2m. With 1s, connections recover sooner after a partition
-    /// [default: the kernel's, 2m]
+    /// Maximum TCP retransmission timeout, from 1s to 2m. With 1s, connections recover sooner after a partition [default: the kernel's, 2m]
     #[arg(long, value_parser = value::parse_tcp_rto_max)]
     #[serde(serialize_with = "value::write_duration", deserialize_with = "value::tcp_rto_max")]
     pub tcp_rto_max: Option<Duration>,
     /// Write all packets of a real run to packets.pcapng, for Wireshark
     #[arg(long)]
     pub pcap: bool,
-    /// Had a meaning in earlier versions, which could use another network
+    /// Ignored; earlier versions could use another network
     #[arg(long, hide = true)]
     pub net: Option<String>,
 }
@@ -247,7 +246,7 @@ impl Settings {
     /// The settings that these options of `tribunal run` give. The plans of earlier versions have nothing else.
     ///
     /// # Errors
-    /// When they are no such options.
+    /// When they are not valid options.
     pub fn from_arguments(arguments: &[String]) -> Result<Self, clap::Error> {
         let command = Self::augment_args(Command::new("run").no_binary_name(true));
         Self::from_arg_matches(&command.try_get_matches_from(arguments)?)
@@ -256,7 +255,7 @@ impl Settings {
     /// What the cases of these settings are made from, with the system from `registry`.
     ///
     /// # Errors
-    /// When the system is not installed, a file has a mistake, or the settings do not go together.
+    /// When the system is not installed, a file has an error, or the settings are inconsistent.
     pub fn template(&self, registry: &Registry) -> Result<CaseTemplate, SettingsError> {
         let system = registry
             .installed(&self.system)
@@ -337,7 +336,7 @@ impl Settings {
     fn free(&self, workload: &WorkloadChoice) -> Randomized {
         let unless = |given: bool| if given { Choice::Given } else { Choice::Drawn };
         let schedule_given = self.schedule.is_some();
-        // The workloads of the course define their number of replicas and clients, and their rate.
+        // The log workloads define their number of replicas and clients, and their rate.
         let preset = workload.kind().definition().defaults.nodes.is_some();
         Randomized {
             conditions: Choice::Drawn,
@@ -384,12 +383,12 @@ impl SettingsError {
         Self { option: option.to_owned(), message: message.to_string() }
     }
 
-    /// The refusal of the `value` of `option`: `--rate 0: 0 is not a rate above 0`.
+    /// The error for the `value` of `option`: `--rate 0: 0 is not a rate above 0`.
     pub fn of_value(option: &str, value: &impl Display, reason: &impl Display) -> Self {
         Self::new(option, &format!("--{option} {value}: {reason}"))
     }
 
-    /// The refusal of `--system`. A mistake in a manifest names its file already.
+    /// The error for `--system`. An error in a manifest already names its file.
     #[must_use]
     pub fn of_system(name: &SystemName, error: &SystemError) -> Self {
         match error {

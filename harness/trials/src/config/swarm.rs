@@ -1,4 +1,4 @@
-//! Swarm testing: each seed draws its own settings (faults, sizes, rates, time-outs) within the limits that the user gave.
+//! Swarm testing: each seed draws its own settings (faults, sizes, rates, timeouts) within the limits that the user gave.
 //!
 //! Runs with different settings find more bugs than runs with all faults at once. After Groce and others, *Swarm testing* (2012).
 
@@ -25,7 +25,7 @@ const SINGLE_PERCENT: u32 = 35;
 /// Share of runs with partitions, in percent, in which these follow each other without a break.
 const TURNS_PERCENT: u32 = 25;
 
-/// Share of runs, in percent, with up to 200 clients and a high rate: some bugs show only when many operations are under way.
+/// Share of runs, in percent, with up to 200 clients and a high rate: some bugs show only when many operations are in progress.
 const CROWD_PERCENT: u32 = 2;
 
 /// The rate of such runs. Bursts of a varied load reach up to three times as much.
@@ -44,7 +44,7 @@ const WORDS_PER_DRAW: u128 = 1 << 20;
 /// The settings that each seed draws. The others were given on the command line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Randomized {
-    /// Network, disks, clocks and time-outs.
+    /// Network, disks, clocks and timeouts.
     pub conditions: Choice,
     /// Which of the nemeses are used.
     pub nemeses: Choice,

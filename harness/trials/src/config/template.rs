@@ -17,7 +17,7 @@ use crate::runner::sim::{SimRun, SimRunOptions};
 /// How many times a seed draws new settings because the previous ones gave vacuous runs.
 const REDRAWN_MAX: u32 = 4;
 
-/// A run without operations costs as much processor time as this many operations a second.
+/// A run without operations costs as much CPU time as this many operations a second.
 const BASE_RATE: f64 = 100.0;
 
 /// A template for cases.
@@ -64,8 +64,8 @@ impl CaseTemplate {
         Ok(Case { test, schedule })
     }
 
-    /// The seed whose run probably shows a bug for the least processor time: it has the most faults for its rate of operations. More
-    /// operations take more time, but hardly find more. Returns `fallback` if there are no others.
+    /// The seed whose run probably shows a bug for the least CPU time: it has the most faults for its rate of operations. More operations
+    /// take more time, but hardly find more. Returns `fallback` if there are no others.
     ///
     /// # Errors
     /// When no case can be made.

@@ -1,4 +1,4 @@
-//! A test: the settings of a trial, as `test.toml` keeps them.
+//! A test: the settings of a run, as stored in `test.toml`.
 
 mod workload;
 
@@ -47,7 +47,7 @@ pub const RESERVE: usize = 2;
 /// The largest cluster.
 pub const NODES_MAX: u64 = foreign::manifest::NODES_MAX as u64;
 
-/// The longest name of a folder for runs, in bytes. File systems have a limit of 255.
+/// The longest name of a directory for runs, in bytes. File systems have a limit of 255.
 const NAME_BYTES_MAX: usize = 200;
 
 /// The most clients at a time.
@@ -65,7 +65,7 @@ pub const TXN_LENGTH_MAX: u64 = 1_000;
 /// By default a system may take as long to recover as it claims, and at least this.
 pub const RECOVERY_MIN: Duration = Duration::from_secs(10);
 
-/// The settings of a trial. Together with a schedule of faults they make a [`crate::config::case::Case`].
+/// The settings of a run. Together with a schedule of faults they make a [`crate::config::case::Case`].
 ///
 /// As it is stored, a test only names its system and the file of its workload: reading a `Test<SystemName, PathBuf>` opens no other file
 /// and needs no registry. A plain `Test` has both loaded, and can be run.
@@ -73,14 +73,14 @@ pub const RECOVERY_MIN: Duration = Duration::from_secs(10);
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct Test<S = SystemUnderTest, W = CustomWorkload> {
     pub system: S,
-    /// Where the manifest was of which a run has a copy.
+    /// The original path of the manifest of which a run has a copy.
     #[serde(rename = "manifest", skip_serializing_if = "Option::is_none", default)]
     pub origin: Option<PathBuf>,
-    /// The commit of a system that is not part of this program.
+    /// The commit of an external system.
     #[serde(skip_serializing_if = "Option::is_none", default)]
     pub system_commit: Option<String>,
     pub workload: Workload,
-    /// The file of a workload of the user's own.
+    /// The file of a custom workload.
     #[serde(rename = "workload-file", skip_serializing_if = "Option::is_none")]
     pub own: Option<W>,
     /// The consistency that the system has to provide.
@@ -91,7 +91,7 @@ pub struct Test<S = SystemUnderTest, W = CustomWorkload> {
     pub delivery: Delivery,
     /// Names of the nemeses that the schedule was drawn from.
     pub nemesis: Vec<String>,
-    /// Name of the known bug to inject.
+    /// Name of the flaw to inject.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub flaw: Option<String>,
     /// How the system answers reads, by the name it gives it. By default the seed decides in simulated runs, the system in real ones.
@@ -135,7 +135,7 @@ pub struct Test<S = SystemUnderTest, W = CustomWorkload> {
     /// What clients do with a lock that they no longer use.
     #[serde(skip_serializing_if = "Locks::is_usual", default)]
     pub locks: Locks,
-    /// The longest time that TCP waits before it sends again. By default as long as the kernel's, which is two minutes.
+    /// The maximum TCP retransmission timeout. By default the kernel's, which is two minutes.
     #[serde(rename = "tcp-rto-max-s", with = "optional_seconds")]
     #[serde(skip_serializing_if = "Option::is_none", default)]
     pub tcp_rto_max: Option<Duration>,
@@ -153,17 +153,17 @@ pub struct Test<S = SystemUnderTest, W = CustomWorkload> {
     pub version: String,
     /// Commit of the program that made the test.
     pub commit: String,
-    /// Network, disks, clocks and time-outs of a simulated run.
+    /// Network, disks, clocks and timeouts of a simulated run.
     #[serde(skip_serializing_if = "Option::is_none", default)]
     pub conditions: Option<Conditions>,
 }
 
-/// The system on trial. Files and options have its name, or the path of its manifest if it is not part of this program.
+/// The system under test. Files and options have its name, or the path of its manifest if it is not part of this program.
 #[derive(Debug, Clone, Serialize)]
 #[serde(into = "String")]
 pub struct SystemUnderTest(pub(crate) Arc<dyn System>);
 
-/// Where a trial takes place.
+/// Where a run takes place.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, IntoStaticStr, clap::ValueEnum)]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
@@ -174,7 +174,7 @@ pub enum WorldKind {
     Sim,
 }
 
-/// A system that cannot be put on trial here.
+/// A system that cannot be tested here.
 #[derive(Debug, thiserror::Error)]
 pub enum SystemError {
     #[error(transparent)]
@@ -185,7 +185,7 @@ pub enum SystemError {
     MissingProgram(String),
 }
 
-/// Settings that do not go together.
+/// Settings that contradict each other.
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
 pub struct TestError {
@@ -251,7 +251,7 @@ impl Test {
         }
     }
 
-    /// Puts another build of the system on trial.
+    /// Replaces the system under test with another build.
     pub fn take_system(&mut self, system: SystemUnderTest) {
         self.system_commit = system.commit();
         self.system = system;
@@ -260,7 +260,7 @@ impl Test {
     /// Checks that the system has the flaw, the way to answer reads and the operations that the test needs.
     ///
     /// # Errors
-    /// When it has not, or other settings do not go together.
+    /// When it does not, or other settings contradict each other.
     pub fn check(&self) -> Result<(), TestError> {
         let Self { system, workload, consistency, reserve, .. } = self;
         let flaws = system.flaws().into_iter().map(|flaw| flaw.name);
@@ -302,7 +302,7 @@ impl Test {
     /// Reads the schedule `text`, which errors call `name`.
     ///
     /// # Errors
-    /// When it is no schedule for this cluster, or has a fault that is impossible in this world.
+    /// When it is not a schedule for this cluster, or has a fault that is impossible in this world.
     pub fn parse_schedule(&self, name: &str, text: &str) -> Result<Schedule, TestError> {
         let refuse = |message| TestError { option: "schedule", message };
         let schedule =
@@ -384,7 +384,7 @@ impl Test {
         Header { seed: Some(self.seed), began_ns: Some(began_ns), test }
     }
 
-    /// How long no client may get an answer while a quorum is connected, by the system's own claims.
+    /// The longest outage that the system's claims allow while a quorum is connected.
     #[must_use]
     pub fn answers_within(&self) -> Duration {
         let conditions = self.conditions.unwrap_or_default();
@@ -398,7 +398,7 @@ impl Test {
         operations as u64 * self.workload.definition().operation_bytes
     }
 
-    /// The name of the folder for runs of this kind: system, workload and nemeses.
+    /// The name of the directory for runs of this kind: system, workload and nemeses.
     #[must_use]
     pub fn name(&self) -> String {
         let nemesis = if self.nemesis.is_empty() { "none".to_owned() } else { self.nemesis.join("+") };
@@ -411,7 +411,7 @@ impl Test {
 }
 
 impl Test<SystemName> {
-    /// The settings in the `header` of a journal, with the user's workload `custom` that they name.
+    /// The settings in the `header` of a journal, with the custom workload `custom` that they name.
     ///
     /// # Errors
     /// When one is missing or has an impossible value.
@@ -529,7 +529,7 @@ impl SystemUnderTest {
     /// The system that the manifest at `path` describes. This executes no command, and the system need not be installed.
     ///
     /// # Errors
-    /// When the manifest cannot be read, or has a mistake.
+    /// When the manifest cannot be read, or has an error.
     pub fn of_manifest(path: &Path) -> Result<Self, ManifestError> {
         Ok(Self::of(ExternalSystem::new(Package::load(path)?)))
     }
@@ -537,7 +537,7 @@ impl SystemUnderTest {
     /// Checks that this machine can start the system. This runs the commands in `needs` of its manifest.
     ///
     /// # Errors
-    /// When a program is missing: the sentence says how to install it.
+    /// When a program is missing: the message says how to install it.
     pub fn check_installed(&self) -> Result<(), SystemError> {
         match self.missing_program() {
             Some(missing) => Err(SystemError::MissingProgram(missing)),
@@ -580,7 +580,7 @@ impl fmt::Display for SystemUnderTest {
     }
 }
 
-/// The families of faults that can be done to `system`.
+/// The families of faults that can be injected into `system`.
 #[must_use]
 pub fn families(system: &dyn System) -> Vec<Family> {
     let can = |family: &Family| *family != Family::Membership || system.can_change_members();
@@ -594,7 +594,7 @@ impl WorldKind {
         self.into()
     }
 
-    /// What it can see of the system.
+    /// How much of the system's internals it can observe.
     #[must_use]
     pub const fn sight(self) -> Visibility {
         match self {

@@ -18,7 +18,7 @@ use crate::config::test::{COMMIT, Test, VERSION};
 use crate::workload::custom::CustomWorkload;
 use crate::{Registry, SystemName};
 
-/// How the file names the copies in its own folder, so that the folder can be moved.
+/// How the file names the copies in its own directory, so that the directory can be moved.
 const SYSTEM_HERE: &str = "./system";
 const WORKLOAD_HERE: &str = "./workload";
 
@@ -50,7 +50,7 @@ impl TestFile {
     /// Reads the file of the run in `folder`, and no other.
     ///
     /// # Errors
-    /// When it cannot be read, or has a mistake; the sentence names the line.
+    /// When it cannot be read, or has an error; the message names the line.
     pub fn read(folder: &RunFolder) -> io::Result<Self> {
         Self::parse(folder, fs_err::read_to_string(folder.test())?)
     }
@@ -114,7 +114,7 @@ impl Source {
         if let Ok(inside) = written.strip_prefix(SYSTEM_HERE) {
             return SystemName::from(self.folder.system().join(inside).as_path());
         }
-        // Earlier versions wrote the whole path. If the run was moved, its manifest is still in its own folder.
+        // Earlier versions wrote the absolute path. If the run was moved, its manifest is still in its own directory.
         let copy = self.folder.system().join(written.file_name().unwrap_or_default());
         if written.is_file() || !copy.is_file() { name.clone() } else { SystemName::from(copy.as_path()) }
     }
@@ -126,8 +126,8 @@ impl Source {
         }
     }
 
-    /// Removes from `table` the settings that only the build knows that wrote it, each with a warning. One that looks like a typo of a
-    /// `known` one stays, and is reported as a mistake.
+    /// Removes from `table` the settings that only the build that wrote it knows, each with a warning. One that looks like a typo of a
+    /// `known` setting stays, and is reported as an error.
     fn ignore_unknown(&self, table: &mut DeTable<'_>, known: &[&str]) {
         let is_unknown = |key: &str| !known.iter().any(|name| resembles(key, name));
         let unknown: Vec<_> = table.keys().filter(|key| is_unknown(key.get_ref())).cloned().collect();
@@ -159,7 +159,7 @@ fn resembles(key: &str, name: &str) -> bool {
     strsim::damerau_levenshtein(&key.to_lowercase().replace('_', "-"), name) <= typos_max
 }
 
-/// The number of a version such as `0.1.0`, in a form that has the same order.
+/// Parses a version such as `0.1.0` into a form that can be compared.
 fn version(text: &str) -> Vec<u64> {
     text.split('.').map_while(|part| part.parse().ok()).collect()
 }

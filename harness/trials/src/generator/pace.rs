@@ -11,7 +11,7 @@ use record::text::quantity::Rate;
 
 use super::{Generator, Next, Phases};
 
-/// At any lower rate a run has only its first operation, too. The limit keeps times from overflowing.
+/// At any lower rate a run would also have just one operation. The limit keeps times from overflowing.
 const MEAN_GAP_MAX_S: f64 = 1e15;
 
 /// Passes on the operations of `inner` at a given rate.

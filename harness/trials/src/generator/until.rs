@@ -22,7 +22,7 @@ impl Until {
         Self { inner, limit, deadline: Duration::MAX }
     }
 
-    /// After the limit, processes get the time `grace` to finish what they began. A system may refuse to release a lock for ever.
+    /// After the limit, processes get the time `grace` to finish what they began. A system may refuse to release a lock forever.
     pub(super) fn with_grace(self, grace: Duration) -> Self {
         Self { deadline: self.limit + grace, ..self }
     }

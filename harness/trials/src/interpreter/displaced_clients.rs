@@ -13,7 +13,7 @@ const AWAY_WITHOUT_FAULTS: Duration = Duration::from_millis(250);
 /// How long it stays away otherwise. Each attempt to return may cost it a timeout.
 const AWAY_UNDER_FAULTS: Duration = Duration::from_secs(2);
 
-/// The clients that have left their node, by their place among the clients, and since when.
+/// The clients that have left their node, by client index, and since when.
 #[derive(Debug, Default)]
 pub(crate) struct DisplacedClients(BTreeMap<u64, Duration>);
 

@@ -1,5 +1,5 @@
-//! Injects the faults of a schedule. When a fault is due, its target is resolved; then it is recorded, injected, verified and
-//! healed. The faults of a reactive schedule take the same way, when its nemesis asks for them.
+//! Injects the faults of a schedule. When a fault is due, its target is resolved; then it is recorded, injected, verified and healed. The
+//! faults of a reactive schedule take the same path, when its nemesis asks for them.
 
 mod injection;
 mod reactive;
@@ -42,7 +42,7 @@ pub struct FaultContext<'run> {
 #[derive(Debug)]
 pub struct Faults {
     agenda: Agenda,
-    /// `None` unless the schedule is reactive and the load is under way.
+    /// `None` unless the schedule is reactive and the load is in progress.
     reactive: Option<Reactive>,
     /// What `reactive` has drawn, once the load is over.
     drawn: Option<Schedule>,
@@ -81,7 +81,7 @@ struct Active {
     record: usize,
 }
 
-/// Who carries out a fault.
+/// Who executes a fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Executor {
     World,
@@ -223,7 +223,7 @@ impl Faults {
         }
     }
 
-    /// Kills a primary for good as soon as the system claims to survive that. Returns false if that does not happen within `bound`.
+    /// Kills a primary permanently as soon as the system claims to survive that. Returns false if that does not happen within `bound`.
     pub(crate) fn kill_primary(
         &mut self,
         context: &mut FaultContext<'_>,

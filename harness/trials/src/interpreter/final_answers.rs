@@ -1,4 +1,4 @@
-//! Which nodes have answered the last operations of a user's workload.
+//! Which nodes have answered the last operations of a custom workload.
 
 use std::collections::{BTreeMap, BTreeSet};
 

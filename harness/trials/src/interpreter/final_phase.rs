@@ -21,7 +21,7 @@ use crate::runner::progress::Phase;
 use crate::workload::custom::File;
 use crate::workload::{Attempt, Recovered};
 
-/// A system that has lost its data for good is asked for this share of the time in which others must recover.
+/// A system that has lost its data permanently is asked for this share of the time in which others must recover.
 const LOST_DATA_WAIT_DIVISOR: u32 = 3;
 
 /// The longest pause before a node that has not answered the last operations is asked again.
@@ -126,7 +126,7 @@ impl Interpreter<'_> {
         Ok(copies)
     }
 
-    /// Waits until a system may have caught up. Returns the last operations of a workload of the user's own.
+    /// Waits until a system may have caught up. Returns the last operations of a custom workload.
     fn settled(&mut self, File { settle, last, .. }: &File) -> Reads {
         self.sleep(*settle);
         self.final_answers = Some(FinalAnswers::default());
@@ -160,7 +160,7 @@ impl Interpreter<'_> {
         Ok(FinalWrite { begin, took: self.since(begin), accepted: accepted.get() })
     }
 
-    /// Waits until all nodes have applied the same number of log positions, at most for the time of recovery.
+    /// Waits until all nodes have applied the same number of log positions, at most for the recovery time.
     fn await_convergence(&mut self) -> AppliedIndexes {
         let begin = self.now();
         loop {
@@ -189,7 +189,7 @@ impl Interpreter<'_> {
     }
 
     /// Whether a system that has been silent since `begin` gets more time. One that says that it can never answer again gets a share of the
-    /// time of recovery, because some bugs let it answer with an empty state.
+    /// recovery time, because some bugs let it answer with an empty state.
     fn keeps_asking(&mut self, begin: Duration) -> bool {
         let silence = self.since(begin);
         let bound = self.test.recovery;
@@ -198,7 +198,7 @@ impl Interpreter<'_> {
             && !self.must_stop()
     }
 
-    /// Repeats `reads` until all are answered, at most for the time of recovery.
+    /// Repeats `reads` until all are answered, at most for the recovery time.
     fn read_all(&mut self, mut reads: Reads) -> io::Result<FinalReads> {
         let begin = self.now();
         while !reads.are_answered() && self.keeps_asking(begin) {

@@ -10,7 +10,7 @@ use crate::generator::Op;
 use crate::workload::custom::Step;
 use crate::workload::lock;
 
-/// The last reads that have not been answered yet.
+/// The final reads that have not been answered yet.
 #[derive(Debug, Clone)]
 pub(crate) struct Reads {
     f: Function,
@@ -24,7 +24,7 @@ pub(crate) struct Reads {
 struct Read {
     key: Key,
     value: Value,
-    /// The place of the client that has to do it. `None` if any client may.
+    /// The index of the client that has to do it. `None` if any client may.
     client: Option<u64>,
 }
 
@@ -35,7 +35,7 @@ impl Reads {
         Self::new(f, keys.iter().map(|key| Read { key: key.clone(), value: value(key), client: None }))
     }
 
-    /// Each of so many `clients` does all `operations` of a user's workload, in their order.
+    /// Each of this many `clients` does all `operations` of a custom workload, in their order.
     pub(crate) fn by_each(clients: u64, operations: &[Step]) -> Self {
         let reads = operations.iter().flat_map(|Step { f, value }| {
             (0..clients).map(|place| Read {
@@ -65,7 +65,7 @@ impl Reads {
         std::mem::take(&mut self.releases)
     }
 
-    /// The next read of `process`, which has this `place` among the clients.
+    /// The next read of `process`, whose client index is `place`.
     pub(crate) fn take(&mut self, process: Process, place: u64) -> Option<Invocation> {
         let next = self.waiting.iter().position(|read| read.client.is_none_or(|client| client == place))?;
         let Read { key, value, .. } = self.waiting.remove(next)?;
@@ -93,7 +93,7 @@ impl Reads {
                 self.releases.push(lock::release(key.clone(), *process, fence).by(*process));
             }
             Outcome::Ok(_) => self.unanswered = self.unanswered.saturating_sub(1),
-            // That a lock is taken is an answer.
+            // A refusal because the lock is held is also an answer.
             Outcome::Fail { error, .. } if self.f == Function::Acquire && error == PRECONDITION_FAILED => {
                 self.unanswered = self.unanswered.saturating_sub(1);
             }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use nemesis::{Action, ClusterState, FaultId};
 use replication::NodeId;
 
-/// A write that succeeds within this time after a fault may have been under way before it.
+/// A write that succeeds within this time after a fault may have been in progress before it.
 const UNDER_WAY_MAX: Duration = Duration::from_millis(100);
 
 /// Follows the primary through its events.

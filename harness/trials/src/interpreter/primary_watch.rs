@@ -8,21 +8,21 @@ use std::time::Duration;
 use contract::World;
 use replication::NodeId;
 
-/// Time between two looks.
+/// Time between two checks.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The primaries, and the clients that have not yet been replaced since they changed.
 #[derive(Debug, Default)]
 pub(crate) struct PrimaryWatch {
-    /// When to look next; `None` before the first look.
+    /// When to check next; `None` before the first check.
     due: Option<Duration>,
     primaries: BTreeSet<NodeId>,
-    /// By their place among the clients.
+    /// By client index.
     to_replace: BTreeSet<u64>,
 }
 
 impl PrimaryWatch {
-    /// Looks who is primary, if it is time. There are `clients` at a time.
+    /// Checks who is primary, if a check is due. There are `clients` at a time.
     pub(crate) fn look(&mut self, world: &mut dyn World, clients: u64) {
         let now = world.now();
         if now < self.due.unwrap_or(CHECK_INTERVAL) {
@@ -32,7 +32,7 @@ impl PrimaryWatch {
         self.note(world.cluster().standing().primaries.into_keys().collect(), clients);
     }
 
-    /// Makes the next look due, because a node has just become primary.
+    /// Makes the next check due, because a node has just become primary.
     pub(crate) fn look_at_once(&mut self) {
         self.due = Some(Duration::ZERO);
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use histories::{Completion, Invocation, Outcome, Process};
 
-/// The free processes, those that rest, and the operations of the busy ones.
+/// The free processes, the idle ones that must wait, and the operations of the busy ones.
 #[derive(Debug)]
 pub(crate) struct ProcessPool {
     size: u64,
@@ -63,7 +63,7 @@ impl ProcessPool {
         self.size
     }
 
-    /// The place of `process` among the clients. Its successors have the same.
+    /// The client index of `process`. Its successors have the same index.
     pub(crate) const fn place(&self, process: Process) -> u64 {
         process.0 % self.size
     }
@@ -76,7 +76,7 @@ impl ProcessPool {
         successor
     }
 
-    /// Retires a free process. Its successor talks to the same of so many `nodes` as the first process in its place did.
+    /// Retires a free process. Its successor talks to the same one of the `nodes` as the first process with its index did.
     pub(crate) fn restart(&mut self, process: Process, nodes: u64) {
         self.free.retain(|free| *free != process);
         let life = (process.0 / self.size + 1).next_multiple_of(nodes);

@@ -62,7 +62,7 @@ impl RunRecord {
     /// What is in `journal`.
     ///
     /// # Errors
-    /// When it is no journal.
+    /// When it is not a journal.
     pub fn read(journal: Vec<u8>) -> io::Result<Self> {
         if journal.is_empty() {
             return Ok(Self::default());

@@ -45,7 +45,7 @@ impl Outages {
     }
 }
 
-/// After the last fault has ended, every key can be read, also after the final kill; and no node exited by itself.
+/// After the last fault has ended, every key can be read, also after the final kill; and no node exited on its own.
 pub(super) fn after_healing(facts: Facts<'_>, results: &mut Results) -> Vec<Check> {
     let mut killed = None;
     for exit @ UnexpectedExit { node, status, at } in &facts.observations.departures {
@@ -62,7 +62,7 @@ pub(super) fn after_healing(facts: Facts<'_>, results: &mut Results) -> Vec<Chec
     killed.into_iter().chain([exits, unless_busy(unanswered(facts), facts, Cause::Unavailable)]).collect()
 }
 
-/// A node that the kernel has killed for lack of memory is missing from then on. Silence says nothing about the system in such a run.
+/// A node that the OOM killer has ended is missing from then on, so an outage in such a run says nothing about the system.
 pub(super) fn excuse_killed_nodes(observations: &Observations, checks: &mut [Check]) {
     let Some(killed) = observations.departures.iter().find(|exit| exit.status == ExitReason::OutOfMemory)
     else {
@@ -158,7 +158,7 @@ pub(super) fn under_faults(
     };
     let left_ns =
         |Outage { from, to }| nanos(busy::time_left(&observations.starvations, &busy::period(from, to)));
-    // A silence without an excuse decides, even if another one was longer.
+    // An outage that CPU contention does not explain takes precedence, even if another one was longer.
     let (kind, QuorumOutage { outage, quorum }) =
         too_long(&left_ns).or_else(|| too_long(&Outage::length_ns))?;
     let waited = busy::period(outage.from, outage.to);
@@ -208,9 +208,9 @@ pub(super) fn measure(
     }
 }
 
-/// A client or a key that is never served does not show among all others.
+/// Measures outages per client and per key, which the overall outages would hide.
 fn measure_groups(test: &Test<SystemFacts>, history: &History, results: &mut Results) {
-    // A lock that another client holds is no outage.
+    // A lock that another client holds is not an outage.
     let others = |operation: &Operation<'_>| operation.f != Function::Acquire && !is_last_write(operation);
     let client = availability::longest_outage_of_a_group(history, |operation| {
         others(operation).then(|| operation.process.0 % test.concurrency.get())

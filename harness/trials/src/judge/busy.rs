@@ -1,7 +1,7 @@
 //! Whether the machine was too busy to judge how soon the system answers.
 //!
-//! A system claims to answer within some time. That assumes that its processes run. So time in which one of them waited for a processor does
-//! not count. If less than the claimed time is left of a silence, nobody can say whether the system would have answered.
+//! A system claims to answer within some time. That assumes that its processes run. So time in which one of them waited for a CPU does not
+//! count. If less than the claimed time is left of an outage, it is unknown whether the system would have answered.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -46,7 +46,7 @@ mod tests {
     use super::*;
     use crate::fixtures::starvation;
 
-    /// Whether a silence from 10 s to 20 s is excused, with a claim of 3 s, if n1 waited for so many milliseconds in these seconds.
+    /// Whether an outage from 10 s to 20 s is excused, with a claim of 3 s, if n1 waited for this many milliseconds in these seconds.
     fn is_excused(waits: &[(u64, u64)]) -> bool {
         let starvations: Vec<Starvation> = waits.iter().map(|&(second, ms)| starvation(second, ms)).collect();
         excuse(&starvations, &(Duration::from_secs(10)..Duration::from_secs(20)), Duration::from_secs(3))

@@ -82,8 +82,8 @@ pub(super) fn of_oracles(log: &RunLog, results: &mut Results) -> Option<Check> {
     Some(check)
 }
 
-/// The time from the end of the last fault to the final kill. `None` if processes waited for a processor for half of it or longer, because
-/// late heartbeats look like a fault to the nodes.
+/// The time from the end of the last fault to the final kill. `None` if processes waited for a CPU for half of it or longer, because late
+/// heartbeats look like a fault to the nodes.
 pub(crate) fn quiet(observations: &Observations) -> Option<Window> {
     let FinalReads { begin, took, .. } = observations.aftermath.healed;
     let is_quiet = took / 2 <= busy::time_left(&observations.starvations, &(begin..begin + took))

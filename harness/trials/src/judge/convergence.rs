@@ -1,4 +1,4 @@
-//! Compares the copies of all replicas at the end, each read separately.
+//! Checks that all replicas have converged at the end, by reading each separately.
 
 use contract::ReplicaStates;
 use contract::observations::Observations;

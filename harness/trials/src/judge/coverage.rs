@@ -55,7 +55,7 @@ fn too_few_operations(Facts { test, history, observations }: Facts<'_>) -> Optio
     MINIMUMS.iter().any(is_below).then(|| CoverageGap::TooFewOperations { answered, planned }.essential())
 }
 
-/// The nodes that never carried out an operation of some kind, although they were asked and other nodes did.
+/// The nodes that never executed an operation of some kind, although they were asked and other nodes did.
 fn refusing_nodes(Facts { test, history, observations }: Facts<'_>) -> Vec<Gap> {
     let equal_nodes = &observations.aftermath.equal_nodes;
     if equal_nodes.len() < 2 {
@@ -92,7 +92,7 @@ fn refusing_nodes(Facts { test, history, observations }: Facts<'_>) -> Vec<Gap> 
     gaps
 }
 
-/// The nodes that did not answer the last operations of a user's workload.
+/// The nodes that did not answer the last operations of a custom workload.
 fn silent_nodes(Facts { test, observations, .. }: Facts<'_>) -> Option<Gap> {
     let final_phase = &observations.aftermath;
     let silent = final_phase.silent_nodes.as_ref()?;
@@ -106,7 +106,7 @@ fn silent_nodes(Facts { test, observations, .. }: Facts<'_>) -> Option<Gap> {
     Some(if must_converge && is_untested { gap.essential() } else { gap.minor() })
 }
 
-/// A compare-and-set that found another value was carried out, too.
+/// A compare-and-set that found another value was executed, too.
 fn is_answered(operation: &Operation<'_>) -> bool {
     matches!(operation.ending, Ending::Ok(_) | Ending::Fail { error: PRECONDITION_FAILED, .. })
 }

@@ -1,4 +1,4 @@
-//! The names of `--nemesis` of which no fault happened in a real run.
+//! Finds the names in `--nemesis` that injected no fault in a real run.
 
 use nemesis::{Nemesis, catalogue};
 use record::fault::FaultRecord;

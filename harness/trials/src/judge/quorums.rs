@@ -2,7 +2,7 @@
 //!
 //! A system that replicates to majorities claims to answer whenever any majority is connected. It does not claim to answer clients that
 //! cannot reach the leader, and any node may lead; so it need not answer while a node is cut off from the clients. What counts is how long
-//! *one* set of nodes was undisturbed. After the first change of members, nothing is required any more.
+//! *one* set of nodes was undisturbed. After the first membership change, nothing is required any more.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -47,7 +47,7 @@ fn error<'a>(operation: &Operation<'a>) -> Option<&'a str> {
     }
 }
 
-/// A time-out says nothing if processes waited for a processor during half of it.
+/// A timeout says nothing if processes waited for a CPU during half of it.
 fn excuse(operation: &Operation<'_>, observations: &Observations) -> Option<Excuse> {
     let Ending::Info { .. } = operation.ending else { return None };
     let waited = busy::period(operation.call, operation.completed?);
@@ -62,7 +62,7 @@ mod tests {
     use super::*;
     use crate::fixtures::{failure, history, starvation, timeout};
 
-    /// Of four operations of a second each, the last one times out. Meanwhile a node waited for a processor.
+    /// Of four operations of a second each, the last one times out. Meanwhile a node waited for a CPU.
     fn cause(claimed: f64, waited_ms: u64) -> Option<Cause> {
         let outcomes =
             [Outcome::Ok(Value::Null), Outcome::Ok(Value::Null), failure(PRECONDITION_FAILED), timeout()];

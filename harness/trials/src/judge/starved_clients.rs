@@ -1,7 +1,7 @@
 //! Whether every client was answered.
 //!
 //! A system can answer most clients and never answer one of them. The outcome of that client's operation is unknown, and a new client takes
-//! its place, so the outages of the whole system do not show it. An operation counts as forgotten if its client waited for a long time
+//! its place, so the outages of the whole system do not show it. An operation counts as starved if its client waited for a long time
 //! without an answer after the last fault, and operations of the same kind by other clients were answered during that time.
 
 use std::time::Duration;
@@ -73,8 +73,8 @@ pub(super) fn clients(Facts { test, history, observations }: Facts<'_>) -> Check
     Check::found(Cause::Unavailable, forgotten)
 }
 
-/// Since when connections have had the time to recover from every fault before `end`. The kernel sends a lost packet again after a time that
-/// doubles, so a connection may be silent for as long as the fault lasted.
+/// Since when connections have had the time to recover from every fault before `end`. TCP retransmits with exponential backoff, so a
+/// connection may be silent for as long as the fault lasted.
 fn quiet_since(observations: &Observations, end: Time) -> Time {
     let before =
         observations.faults.iter().filter(|fault| fault.skipped.is_none() && fault.begin_ns <= end.0);

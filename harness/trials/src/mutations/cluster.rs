@@ -1,4 +1,4 @@
-//! A world in virtual time whose nodes share one store, and lie about it.
+//! A world in virtual time whose nodes share one store, and misbehave in one way.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -18,10 +18,10 @@ use super::store::{Precondition, Request, Response, Store};
 use super::subject::Subject;
 use super::wire::{Protocol, Spelling};
 
-/// A stale node keeps the state after so many requests.
+/// A stale node keeps the state after this many requests.
 const STALE_AFTER: u64 = 30;
 
-/// An operation is applied again after so many further requests.
+/// An operation is applied again after this many further requests.
 const REPEAT_AFTER: u64 = 5;
 
 pub(super) struct FaultyCluster<'a> {

@@ -1,4 +1,4 @@
-//! The ways in which the store lies.
+//! The ways in which the store misbehaves.
 
 use std::fmt;
 
@@ -47,7 +47,7 @@ pub(super) struct Mutation {
 }
 
 impl Mutation {
-    /// Every lie that can be told about each of `operations`.
+    /// Every misbehavior that applies to each of `operations`.
     pub(super) fn all(operations: &[String], protocol: Protocol) -> Vec<Self> {
         let mut all = Vec::new();
         for operation in operations {

@@ -10,7 +10,7 @@ const BALANCE: i64 = 10;
 #[derive(Debug, Clone, Default)]
 pub(super) struct Store {
     objects: BTreeMap<String, Value>,
-    /// The last id or fence.
+    /// The last id or fencing token.
     last: u64,
 }
 
@@ -37,7 +37,7 @@ pub(super) enum Precondition {
     Ignored,
 }
 
-/// What an operation does, and so which lies can be told about it.
+/// What an operation does, and so which misbehaviors apply to it.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Kind {
     pub(super) changes: bool,

@@ -1,4 +1,4 @@
-//! The table of the reference that explains which lies leave a run valid.
+//! The table of the reference that explains which misbehaviors leave a run valid.
 
 use std::path::Path;
 
@@ -14,7 +14,7 @@ pub(super) struct Survivors {
     explained: usize,
 }
 
-/// One lie in one row of the table. An empty list stands for `any`.
+/// One misbehavior in one row of the table. An empty list stands for `any`.
 #[derive(Debug)]
 struct Entry {
     workloads: Vec<String>,

@@ -24,7 +24,7 @@ pub(super) enum Spelling {
     Strings,
     /// `"1.00"` for `1`.
     DecimalStrings,
-    /// Ids, fences and balances are integers of 128 bits.
+    /// Ids, fencing tokens and balances are integers of 128 bits.
     Wide,
     /// The fields of every object are in reverse order.
     Reordered,
@@ -67,7 +67,7 @@ impl Spelling {
 }
 
 impl Protocol {
-    /// The line that answers `request`. Of all lies, it tells only those about the form of a reply.
+    /// The line that answers `request`. Only the misbehaviors that concern the format of a reply apply here.
     pub(super) fn reply(
         self,
         request: &Request,

@@ -1,6 +1,6 @@
-//! Judges a real run from time to time while it goes on, so that it can stop at an anomaly.
+//! Judges a real run from time to time while it is running, so that it can stop at an anomaly.
 //!
-//! A thread reads a beginning of the journal and of the event logs, and gives it to the checkers and the examiner that also judge the
+//! A thread reads a prefix of the journal and of the event logs, and gives it to the checkers and the log checker that also judge the
 //! finished run. Operations that are still open count as unknown. The watch decides only when the run stops, never its verdict.
 
 use std::collections::BTreeSet;
@@ -32,7 +32,7 @@ use crate::runner::artifacts::log_checker_of;
 /// The shortest pause between two checks.
 const PAUSE_MIN: Duration = Duration::from_millis(200);
 
-/// A pause is this many times as long as the processor time of the check before it, so the watch takes at most a tenth of a processor.
+/// A pause is this many times as long as the CPU time of the check before it, so the watch takes at most a tenth of a CPU.
 const PAUSE_PER_CHECK: u32 = 9;
 
 /// The checkers give up after this time, or after a tenth of the run so far if that is longer.
@@ -115,7 +115,7 @@ impl AnomalyWatch {
         }
         if self.due.is_some_and(|due| due <= machine_time()) {
             self.due = None;
-            // If the thread has ended, the run goes on to its end and is judged then.
+            // If the thread has ended, the run continues to its end and is judged then.
             drop(self.requests.send(self.prefix(world, faults)));
         }
         self.fail_fast.stops_at(&self.found)
@@ -188,7 +188,7 @@ impl Worker {
     }
 }
 
-/// The processor time of this thread so far.
+/// The CPU time of this thread so far.
 fn thread_time() -> Duration {
     Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).unwrap_or_default()
 }

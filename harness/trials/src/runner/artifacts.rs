@@ -1,4 +1,4 @@
-//! What a world has left when the run is over.
+//! What the nodes leave behind when a run is over.
 
 use std::ops::RangeInclusive;
 
@@ -19,14 +19,14 @@ pub(crate) trait NodeArtifacts {
     /// Adds what only this world has measured to the `results` of the judge.
     fn add_measurements(&self, _history: &History, _results: &mut Results) {}
 
-    /// Gives away what the nodes wrote. `None` if it was not recorded, because nobody will read about this run.
+    /// Takes what the nodes wrote. `None` if it was not recorded, because nobody will read about this run.
     fn traces(&mut self) -> Option<NodeOutput>;
 
     /// The messages of these times, in nanoseconds since the load began.
     fn messages(&self, times: &[RangeInclusive<i64>]) -> Vec<Message>;
 }
 
-/// The examiner of the system, after it has read the event logs in `traces`. `None` if the system has none.
+/// The log checker of the system, after it has read the event logs in `traces`. `None` if the system has none.
 pub(crate) fn log_checker_of(
     test: &Test,
     traces: &NodeOutput,

@@ -1,4 +1,4 @@
-//! A real run, inside the lab: `tribunal engine` runs and judges the case in a folder.
+//! A real run, inside the lab: `tribunal engine` runs and judges the case in a directory.
 
 use std::cell::OnceCell;
 use std::ops::RangeInclusive;
@@ -36,7 +36,7 @@ use crate::{AnalyzedRun, Case, Registry, RunOptions, Test};
 /// The arguments of `tribunal engine`.
 #[derive(Debug, Args)]
 pub(crate) struct Engine {
-    /// The folder of the run, with test.toml and schedule.toml
+    /// The directory of the run, with test.toml and schedule.toml
     folder: PathBuf,
     /// When the program was started, by the machine's monotonic clock
     #[arg(long)]
@@ -54,15 +54,15 @@ struct Closed<'a> {
     shortages: Vec<Shortage>,
     totals: Option<MessageTotals>,
     faults: &'a [FaultRecord],
-    /// The examiner of the event logs, which has more to say than its anomalies.
+    /// The checker of the event logs, which also provides properties and warnings.
     log_checker: OnceCell<Box<dyn LogChecker>>,
 }
 
 impl Engine {
-    /// Runs the trial, judges it, and writes the results, also when the harness fails.
+    /// Executes the run, judges it, and writes the results, also when the harness fails.
     ///
     /// # Errors
-    /// When the folder has no case, or the results cannot be written.
+    /// When the directory has no case, or the results cannot be written.
     pub(crate) fn run(self, registry: &Registry) -> io::Result<u8> {
         let folder = RunFolder::open(&self.folder);
         let case = Case::load(&folder, registry)?;

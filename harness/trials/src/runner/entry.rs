@@ -25,8 +25,8 @@ enum Role {
     Node(NodeCommand),
 }
 
-/// Plays the role that the arguments of this process name, if they name one. A program that makes real runs calls it first in `main`:
-/// `if let Some(code) = trials::entry_with(&registry) { return code; }`.
+/// Runs the role that the arguments of this process name, if they name one. A program that makes real runs calls it first in `main`: `if
+/// let Some(code) = trials::entry_with(&registry) { return code; }`.
 #[must_use]
 pub fn entry_with(registry: &Registry) -> Option<ExitCode> {
     nemesis::lab::entry().or_else(|| {

@@ -7,10 +7,10 @@ pub use worlds::node_args::{NodeError, PlaceArgs, log_to_stderr};
 
 use crate::Registry;
 
-/// The words after `tribunal node`.
+/// The arguments after `tribunal node`.
 #[derive(Debug, Subcommand)]
 pub enum NodeCommand {
-    /// A node of a system that is part of this program
+    /// A node of a built-in system
     Own {
         /// Name of the system
         system: String,

@@ -20,10 +20,10 @@ use crate::{AnalyzedRun, Case, RunOptions, StoredRun};
 /// The exit codes of an engine that SIGHUP, SIGINT or SIGTERM ended before it could handle signals.
 const ENDED_BY_SIGNAL: [u8; 3] = [129, 130, 143];
 
-/// Tries whether this machine can run the `cases`.
+/// Checks whether this machine can run the `cases`.
 ///
 /// # Errors
-/// When it lacks something: the sentence says what needs it, and how to enable it.
+/// When it lacks something: the message says what needs it, and how to enable it.
 pub fn check(cases: &[Case], options: RunOptions) -> io::Result<()> {
     let needs = |is_needed: bool, by: &str, probe: fn() -> Result<(), _>| {
         if is_needed { probe().map_err(|missing| io::Error::other(format!("{by}{missing}"))) } else { Ok(()) }
@@ -63,7 +63,7 @@ pub(crate) fn run_in(
     started: Duration,
     options: RunOptions,
 ) -> io::Result<Results> {
-    // The processes of the lab have working folders of their own.
+    // The processes of the lab have working directories of their own.
     let engine = command(fs_err::canonicalize(folder.path())?, started, options);
     let results = results(case, folder, lab::confine(&engine));
     // The verdict counts, also if the list cannot be written. The run is then treated like one of an earlier version.
@@ -71,7 +71,7 @@ pub(crate) fn run_in(
     results
 }
 
-/// What an engine has left that `ended` with an exit code, or could not be started.
+/// Collects the results of an engine that `ended` with an exit code, or could not be started.
 fn results(case: &Case, folder: &RunFolder, ended: Result<u8, LabError>) -> io::Result<Results> {
     if folder.results().is_file() {
         return Results::read(&folder.results());

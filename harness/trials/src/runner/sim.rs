@@ -1,4 +1,4 @@
-//! A simulated trial, in memory.
+//! A simulated run, in memory.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -33,7 +33,7 @@ pub struct SimRun {
     pub events: BTreeMap<NodeId, Vec<u8>>,
 }
 
-/// How to run a simulated trial.
+/// How to execute a simulated run.
 #[derive(Debug, Clone)]
 pub struct SimRunOptions {
     pub recording: Recording,
@@ -42,7 +42,7 @@ pub struct SimRunOptions {
 }
 
 impl SimRun {
-    /// Runs `case` and judges it. A failure of the harness also gives a judgement.
+    /// Runs `case` and judges it. A failure of the harness also gives a result.
     pub fn run(case: &Case, options: &SimRunOptions, progress: &mut dyn Progress) -> Self {
         let mut record = RunRecord::default();
         Self::attempt(case, options, progress, &mut record).unwrap_or_else(|error| Self {
@@ -95,7 +95,7 @@ impl SimRun {
         Ok(Self { judgement: analyzed, events })
     }
 
-    /// Writes the run to a new folder in `store`.
+    /// Writes the run to a new directory in `store`.
     ///
     /// # Errors
     /// When a file cannot be written.
@@ -106,7 +106,7 @@ impl SimRun {
         Ok(folder)
     }
 
-    /// Writes the record, the judgement and the event logs to `folder`, which has the case already.
+    /// Writes the record, the results and the event logs to `folder`, which has the case already.
     ///
     /// # Errors
     /// When a file cannot be written.
@@ -119,10 +119,10 @@ impl SimRun {
         self.judgement.write(folder)
     }
 
-    /// The first file of `folder` that differs from what this trial would write.
+    /// The first file of `folder` that differs from what this run would write.
     ///
     /// # Errors
-    /// When the results have no form in JSON.
+    /// When the results cannot be serialized.
     pub fn first_difference(&self, folder: &RunFolder) -> io::Result<Option<PathBuf>> {
         let results = files::json(&self.judgement.results)?.into_bytes();
         let events = self.events.iter().map(|(node, events)| (folder.events(*node), events));

@@ -37,7 +37,7 @@ impl RunOptions {
     pub const SILENT: Self = Self { progress: ProgressMode::None, pcap: false };
 }
 
-/// Runs `case` in its world, judges it, and writes the run to a new folder in `store`.
+/// Runs `case` in its world, judges it, and writes the run to a new directory in `store`.
 ///
 /// A real run needs a process that has one thread, and whose `main` begins with [`entry_with`](crate::entry_with).
 ///

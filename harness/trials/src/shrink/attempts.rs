@@ -1,7 +1,7 @@
 //! Tries smaller cases in their world.
 //!
 //! A simulated case is tried with its own seed and the next ones, because fewer clients draw other operations. If it fails once, it always
-//! fails. Real cases are tried side by side, and only the folder of the last run that failed stays.
+//! fails. Real cases are tried side by side, and only the directory of the last run that failed stays.
 
 use std::io;
 use std::sync::Arc;
@@ -33,12 +33,12 @@ pub struct Attempts {
     pub seeds: u64,
     /// The signature that a smaller case must have, too.
     pub signature: Option<Signature>,
-    /// The time of the machine's clock at which the tries end.
+    /// The time of the machine's clock at which the attempts end.
     pub until: Option<Duration>,
     pub interrupted: Arc<AtomicBool>,
     /// The last real run that failed.
     pub failed: Option<RunFolder>,
-    /// The real runs that are under way.
+    /// The real runs that are in progress.
     pub jobs: Jobs,
 }
 
@@ -121,7 +121,7 @@ impl Attempts {
         })
     }
 
-    /// Runs `cases` side by side. When one fails, only the runs with fewer faults go on.
+    /// Runs `cases` side by side. When one fails, only the runs with fewer faults continue.
     fn real(
         &mut self,
         cases: &mut dyn Iterator<Item = Case>,
@@ -140,7 +140,7 @@ impl Attempts {
         Ok(None)
     }
 
-    /// Starts the next of `cases` if there is room. Returns whether any run is under way.
+    /// Starts the next of `cases` if there is room. Returns whether any run is in progress.
     fn start_next(&mut self, cases: &mut dyn Iterator<Item = Case>) -> io::Result<bool> {
         if self.jobs.has_room()
             && let Some(case) = cases.next()

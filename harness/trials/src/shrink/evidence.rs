@@ -13,7 +13,7 @@ use super::reduction::{AFTER_SHOWN, load_until, with_faults};
 use crate::Case;
 use crate::config::test::WorldKind;
 
-/// How long a real load goes on after the time at which the anomaly showed. Real processes may show it later the next time.
+/// How long a real load continues after the time at which the anomaly showed. Real processes may show it later the next time.
 const AFTER_SHOWN_REAL: Duration = Duration::from_secs(2);
 
 /// A run that failed, and the failure in question.

@@ -23,7 +23,7 @@ const THIS_PROGRAM: &str = "/proc/self/exe";
 /// Time between two checks whether a run has ended. The name of a run has milliseconds, so it also separates two starts.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// The real runs that are under way. They are cancelled and removed when this is dropped.
+/// The real runs that are in progress. They are cancelled and removed when this is dropped.
 #[derive(Debug)]
 pub struct Jobs {
     count_max: usize,

@@ -1,4 +1,4 @@
-//! The smaller cases to try for a real run. Each try takes seconds and may pass by chance, so the order matters: the proposals that are
+//! The smaller cases to try for a real run. Each attempt takes seconds and may pass by chance, so the order matters: the proposals that are
 //! short and likely to fail come first, and none is repeated before all have been tried.
 
 mod pauses;
@@ -20,7 +20,7 @@ use crate::generator::Load;
 const FAULT_MIN: Duration = Duration::from_millis(500);
 const RATE_MIN: f64 = 20.0;
 
-/// A case that keeps all faults is worth little if it fails less reliably. It gets a second try because its first may be cancelled.
+/// A case that keeps all faults is worth little if it fails less reliably. It gets a second attempt because its first may be cancelled.
 const SIMPLER_REPETITIONS_MAX: u64 = 2;
 
 /// Proposes smaller cases, and remembers what it has proposed.
@@ -101,13 +101,13 @@ fn simpler(case: &Case, evidence: Evidence<'_>) -> Vec<Step> {
 }
 
 impl Step {
-    /// `case` after this step. `None` if that is no valid case.
+    /// `case` after this step. `None` if that is not a valid case.
     fn apply(&self, case: &Case, round: u64) -> Option<Case> {
         match self {
             Self::OnlyFaults(ids) => {
                 let kept = case.schedule.episodes().iter().filter(|episode| ids.contains(&episode.id));
                 let smaller = with_faults(case, kept.cloned().collect())?;
-                // Some failures need time to pass, for example until a log is compacted. So every second try keeps the times.
+                // Some failures need time to pass, for example until a log is compacted. So every second attempt keeps the times.
                 if round.is_multiple_of(2) { pauses::close_gaps(case, &smaller) } else { Some(smaller) }
             }
             Self::OnlyNode(id, node) => {

@@ -12,7 +12,7 @@ use crate::config::case::Case;
 use crate::config::test::Test;
 use crate::generator::Load;
 
-/// All reductions, those that remove most first. After a shorter load, all other tries take less time.
+/// All reductions, those that remove most first. After a shorter load, all other attempts take less time.
 const REDUCTIONS: [fn(&Case) -> Vec<Case>; 10] = [
     shorter_load,
     fewer_faults,

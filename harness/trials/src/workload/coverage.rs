@@ -41,7 +41,7 @@ impl Checker for Coverage {
     }
 }
 
-/// What `history` did not exercise of `workload`. `custom` is the file of a user's workload.
+/// What `history` did not exercise of `workload`. `custom` is the file of a custom workload.
 pub(crate) fn gaps(workload: Workload, custom: Option<&CustomWorkload>, history: &History) -> Vec<Gap> {
     match custom {
         Some(custom) => of_file(custom, history),

@@ -1,5 +1,5 @@
 //! What the history of a run is judged by. `run` takes it from its test and `check` from the header of the journal, so both use the same
-//! checkers. Reading it neither looks up the system on trial nor executes a command.
+//! checkers. Reading it neither looks up the system under test nor executes a command.
 
 use std::path::{Path, PathBuf};
 

@@ -70,7 +70,7 @@ impl CustomWorkload {
     /// Reads the file at `path`.
     ///
     /// # Errors
-    /// When it cannot be read, or has a mistake; the sentence names the line.
+    /// When it cannot be read, or has an error; the message names the line.
     pub fn load(path: &Path) -> Result<Self, ManifestError> {
         let name = path.display().to_string();
         let refused = |message| ManifestError { file: name.clone(), line: None, message };
@@ -102,7 +102,7 @@ impl CustomWorkload {
         })
     }
 
-    /// Its name: that of the file, without the ending.
+    /// Its name: that of the file, without the extension.
     #[must_use]
     pub fn name(&self) -> String {
         self.0.path.file_stem().unwrap_or_default().to_string_lossy().into_owned()
@@ -114,7 +114,7 @@ impl CustomWorkload {
         &self.0.file
     }
 
-    /// The folder in which its commands run.
+    /// The directory in which its commands run.
     #[must_use]
     pub fn folder(&self) -> &Path {
         self.0.path.parent().unwrap_or(Path::new("/"))
@@ -133,7 +133,7 @@ impl CustomWorkload {
     }
 }
 
-/// The workload that a user has chosen: one of this program, or one of the user's own.
+/// The workload that a user has chosen: one of this program, or a custom one.
 #[derive(Debug, Clone)]
 pub enum WorkloadChoice {
     Known(Workload),
@@ -159,7 +159,7 @@ impl WorkloadChoice {
         }
     }
 
-    /// The workload of the user's own.
+    /// The custom workload.
     #[must_use]
     pub const fn own(&self) -> Option<&CustomWorkload> {
         match self {
@@ -168,7 +168,7 @@ impl WorkloadChoice {
         }
     }
 
-    /// What `--workload` can be to choose it. A file is named by its whole path, because other programs have other working directories.
+    /// What `--workload` can be to choose it. A file is named by its absolute path, because other programs have other working directories.
     #[must_use]
     pub fn argument(&self) -> String {
         match self {

@@ -52,11 +52,11 @@ pub struct Defaults {
 /// When a system counts as recovered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Recovered {
-    /// This operation has succeeded on every key. Queues are emptied, and locks are given back.
+    /// This operation has succeeded on every key. Queues are emptied, and locks are released.
     Answers(Function),
     /// Every key can be read, and all nodes have applied the same number of log positions.
     Level,
-    /// Every client has done the last operations of a workload of the user's own.
+    /// Every client has done the last operations of a custom workload.
     Settled,
 }
 
@@ -64,7 +64,7 @@ pub enum Recovered {
 #[derive(Debug, Clone, Copy)]
 pub struct Attempt {
     pub f: Function,
-    /// Its value, given the key and the number of the try. No two tries have the same.
+    /// Its value, given the key and the number of the attempt. No two attempts have the same.
     pub value: fn(&str, u64) -> Value,
 }
 
@@ -81,7 +81,7 @@ impl Attempt {
 /// The checkers of the model for the consistency of `criteria`. Linearizable objects are `also` checked for more.
 pub(super) fn of_model(criteria: &Criteria, also: Option<Box<dyn Checker>>) -> Vec<Box<dyn Checker>> {
     let second = match criteria.consistency {
-        // Alone, it would allow a system to hide acknowledged writes for ever from clients that have not seen them.
+        // Alone, it would allow a system to hide acknowledged writes forever from clients that have not seen them.
         Consistency::Sequential => Some(Consistency::Eventual.checker(criteria.model())),
         consistency if consistency.is_usual() => also,
         _ => None,

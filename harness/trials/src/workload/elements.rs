@@ -1,4 +1,4 @@
-//! A load for objects to which elements are added: lists, sets, queues and counters.
+//! A generator for objects to which elements are added: lists, sets, queues and counters.
 
 use histories::Function;
 use rand::RngExt;

@@ -1,4 +1,4 @@
-//! Locks: clients take one, keep it for a while as a critical section does, and give it back.
+//! Locks: clients acquire one, hold it for a critical section, and release it.
 //!
 //! A critical section lasts from the answer to `acquire` to the call of `release`. Some last longer than the time after which clients
 //! repeat their requests. A client that is refused a lock usually asks for the same one again, so that clients queue up.
@@ -6,7 +6,7 @@
 //! While a client has a lock it increments a counter that the lock protects ([`Counter`]). Its release contains the value that it wrote.
 //!
 //! With a *lease* it asks until it gets the lock. If the same holder has had the lock for longer than the lease, the client takes it over.
-//! Then two clients can be in their critical sections at the same time, and only their fences show which of them was replaced.
+//! Then two clients can be in their critical sections at the same time, and only their fencing tokens show which of them was replaced.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -35,7 +35,7 @@ pub(super) const LOCK: Definition = Definition {
     can_show: |consistency| consistency.is_usual(),
     checkers: |criteria| of_model(criteria, Some(Box::new(ProtectedCounter))),
     generator: |settings, rng| Box::new(LockGenerator::new(&settings.params(), rng)),
-    // Locks are taken and given back then.
+    // Locks are taken and released then.
     last_write: None,
     recovered: Recovered::Answers(Function::Acquire),
     ..REGISTER
@@ -70,7 +70,7 @@ struct LockGenerator {
     /// The clients that were refused a lock.
     waiting: BTreeMap<Process, Wait>,
     lease: Option<Duration>,
-    /// Critical sections last for this time, up to half as long again.
+    /// Critical sections last for this time, plus up to 50 %.
     hold: Option<Duration>,
     /// What each lock protects.
     counters: BTreeMap<Key, Counter>,
@@ -81,7 +81,7 @@ struct LockGenerator {
 #[derive(Debug)]
 struct Wait {
     lock: Key,
-    /// The fence of the client that has it, if that is known.
+    /// The fencing token of the client that has it, if that is known.
     holder: Value,
     /// When the client learned of this holder. Unknown until the client draws its next operation.
     since: Option<Duration>,
@@ -214,7 +214,7 @@ impl Generator for LockGenerator {
         }
     }
 
-    /// A client that has a lock gives it back.
+    /// A client that has a lock releases it.
     fn end(&mut self, now: Duration, process: Process) -> Next {
         match self.release(process) {
             Some(release) => release,

@@ -1,5 +1,5 @@
-//! Instances for a replicated log: appends of unique tokens as long as those of the course, and no reads before the end of the load. The
-//! oracles compare slot by slot what the nodes commit; the final reads show that no acknowledged append is missing.
+//! Instances for a replicated log: appends of unique tokens of a fixed length, and no reads before the end of the load. The oracles compare
+//! slot by slot what the nodes commit; the final reads show that no acknowledged append is missing.
 
 use std::time::Duration;
 

@@ -1,7 +1,7 @@
-//! What a lock protects: a counter that lies outside the system on trial.
+//! What a lock protects: a counter that lies outside the system under test.
 //!
-//! It remembers the greatest fence of all clients that have used it, and refuses those with a smaller one, because others have taken over their lock
-//! since. Reads count too: a slow client must not write after its successor has read.
+//! It remembers the highest fencing token of all clients that have used it, and refuses those with a smaller one, because others have taken
+//! over their lock since. Reads count too: a slow client must not write after its successor has read.
 
 use serde_json::Value;
 
@@ -13,12 +13,12 @@ pub(super) struct Counter {
 }
 
 impl Counter {
-    /// The value, for a client with this fence; none if it is refused.
+    /// The value, for a client with this fencing token; none if it is refused.
     pub(super) fn read(&mut self, fence: &Value) -> Option<u64> {
         self.admits(fence).then_some(self.value)
     }
 
-    /// A client with this fence writes `value`. Returns it unless the client is refused.
+    /// A client with this fencing token writes `value`. Returns it unless the client is refused.
     pub(super) fn write(&mut self, fence: &Value, value: u64) -> Option<u64> {
         let is_admitted = self.admits(fence);
         if is_admitted {
@@ -27,7 +27,7 @@ impl Counter {
         is_admitted.then_some(value)
     }
 
-    /// A lock service without fences cannot protect it, so then every client is admitted.
+    /// A lock service without fencing tokens cannot protect it, so then every client is admitted.
     fn admits(&mut self, fence: &Value) -> bool {
         let fence = fence.as_i64();
         let is_admitted = fence.is_none() || self.greatest <= fence;

@@ -35,7 +35,7 @@ pub(crate) const REGISTER: Definition = Definition {
 const READS_PERCENT: u32 = 20;
 const WRITES_PERCENT: u32 = 45;
 
-/// One compare-and-set in so many is meant to be refused, beginning with the second.
+/// One compare-and-set in N is meant to be refused, beginning with the second.
 const MISMATCH_ONE_IN: u64 = 4;
 
 /// Draws reads, unique writes, and compare-and-sets. Most of these expect the last seen value.

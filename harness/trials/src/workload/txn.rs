@@ -1,8 +1,8 @@
 //! Transactions on append-only lists or registers, as Elle's generator draws them: a few lists at a time, some of them used far more often than others.
 //!
-//! Some transactions stay open for seconds while the others go on. Such a transaction reads a list that the others change, waits, and then
-//! changes a list of its own. Soon after it has begun, another transaction reads that list and changes the first one. No order allows both, so
-//! one of the two has to fail. A database that forgets what transactions had read lets both commit.
+//! Some transactions stay open for seconds while the others continue. Such a transaction reads a list that the others change, waits, and
+//! then changes a list of its own. Soon after it has begun, another transaction reads that list and changes the first one. No order allows
+//! both, so one of the two has to fail. A database that forgets what transactions had read lets both commit.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -58,13 +58,13 @@ pub(super) const TXN_REGISTER: Definition = Definition {
 /// The most accesses of a transaction, unless the test says otherwise.
 const ACCESSES_MAX: usize = 4;
 
-/// One process in so many keeps its transactions open.
+/// One process in N keeps its transactions open.
 const PATIENT_ONE_IN: u64 = 5;
 
 /// How long, in milliseconds.
 const OPEN_MS: std::ops::RangeInclusive<u64> = 500..=5_000;
 
-/// How the names of the lists begin that only patient processes change.
+/// The name prefix of the lists that only long-running transactions change.
 const OWN: &str = "own";
 
 /// When the other transaction follows.
@@ -89,7 +89,7 @@ struct TxnGenerator {
     rng: ChaCha12Rng,
     last: u64,
     rival: Option<ConflictingTxn>,
-    /// The lists that only patient processes change, once they exist. What nobody has written yet may be remembered in another way.
+    /// The lists that only long-running transactions change, once they exist. What nobody has written yet may be remembered in another way.
     own: BTreeSet<Key>,
 }
 

@@ -1,4 +1,4 @@
-//! The interpreter, its record, and simulated trials.
+//! The interpreter, its record, and simulated runs.
 
 mod event_logs;
 mod interpreter;

@@ -1,4 +1,4 @@
-//! Cases are read back as they were written, and mistakes in them are refused.
+//! Cases are read back as they were written, and errors in them are refused.
 
 use std::fs;
 use std::time::Duration;

@@ -42,7 +42,7 @@ pub(crate) struct Stage {
     pub(crate) interrupted_from: Option<Duration>,
     /// The faults whose verification fails, and at which check, counted from 1.
     pub(crate) unseen: BTreeSet<(u64, usize)>,
-    /// Nodes that will exit by themselves.
+    /// Nodes that will exit on their own.
     pub(crate) leaving: Vec<UnexpectedExit>,
     /// The excuse of the system at the end.
     pub(crate) excuse: Option<String>,

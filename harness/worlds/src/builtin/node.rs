@@ -1,4 +1,4 @@
-//! Runs a node of one of our own systems as a process.
+//! Runs a node of one of the built-in systems as a process.
 
 use std::io;
 

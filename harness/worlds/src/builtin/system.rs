@@ -1,4 +1,4 @@
-//! Makes a [`System`] of an [`BuiltinSystem`]: its real clusters and its simulations both follow from that description.
+//! Makes a [`System`] of a [`BuiltinSystem`]: its real clusters and its simulations both follow from that description.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
@@ -29,7 +29,7 @@ use replication::{ClientId, NodeId, Session};
 use crate::builtin::{BuiltinSystem, is_settled, kv, timeouts};
 use crate::sim::SimWorld;
 
-/// One of our systems, as a [`System`] that can be put on trial.
+/// A built-in system, as a [`System`].
 pub struct Builtin<S>(pub S);
 
 impl<S: BuiltinSystem> Debug for Builtin<S> {

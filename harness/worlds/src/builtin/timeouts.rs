@@ -1,4 +1,4 @@
-//! How long the clients and the administrator of our own systems wait for answers.
+//! How long the clients and the administrator of the built-in systems wait for answers.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ const ADMIN_RESENDS_AFTER: Duration = Duration::from_millis(300);
 /// An administrator starts a new request after this time without an answer.
 const ADMIN_GIVES_UP_AFTER: Duration = Duration::from_secs(3);
 
-/// The patience of the client that is named after `process`.
+/// The timeouts of the client that is named after `process`.
 #[must_use]
 pub fn of_client(process: Process, clients: ClientsConfig, conditions: &Conditions) -> ClientTimeouts {
     let thread = process.0 % clients.concurrency;
@@ -33,7 +33,7 @@ pub fn of_client(process: Process, clients: ClientsConfig, conditions: &Conditio
     }
 }
 
-/// The patience of the administrator.
+/// The timeouts of the administrator.
 #[must_use]
 pub fn of_admin(conditions: &Conditions) -> ClientTimeouts {
     ClientTimeouts {

@@ -81,7 +81,7 @@ impl ClientThread {
         self.ask(order, || go_on_unless(interrupted)).ok()?
     }
 
-    /// Stops the clients that `pause` includes, and lets all others go on.
+    /// Stops the clients that `pause` includes, and lets all others continue.
     pub(super) fn pause(&self, pause: Pause) {
         self.order(ClientCommand::Pause(pause));
     }
@@ -96,7 +96,7 @@ impl ClientThread {
         self.orders.send(order).expect("the clients' thread lives as long as its handle");
     }
 
-    /// Gives an order, and waits for its result as long as `may_go_on` has no error.
+    /// Sends a command, and waits for its result as long as `may_go_on` has no error.
     fn ask<T>(
         &self,
         order: impl FnOnce(oneshot::Sender<T>) -> ClientCommand,
@@ -177,7 +177,7 @@ async fn read_copies(clients: &dyn Clients, nodes: &[NodeId], keys: &[Key]) -> O
     Some(copies)
 }
 
-/// Carries out `work`, which stands still while the client of `process` is paused.
+/// Executes `work`, which stands still while the client of `process` is paused.
 async fn unless_paused<T>(
     mut work: Pin<Box<dyn Future<Output = T> + '_>>,
     process: Process,

@@ -45,10 +45,10 @@ const LOG_TAIL_BYTES: u64 = 64 << 10;
 /// How much of that line is shown.
 const LOG_TAIL_CHARS: usize = 1_000;
 
-/// A program may need this long to log that it could not have memory or open a file.
+/// A program may need this long to log that it could not allocate memory or open a file.
 const LOG_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// A program may need this long to end after it could not have memory or open a file.
+/// A program may need this long to end after it could not allocate memory or open a file.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The processes of a real cluster, and the network between them.
@@ -66,24 +66,24 @@ pub(super) struct RealCluster {
     outputs: Vec<(NodeId, EventLog)>,
     witness: Box<dyn LogObserver>,
     starts: Starts,
-    /// What programs are about to do to files, until a fault could begin at that moment. They are held.
+    /// The blocked file operations, which wait until a fault could begin at that moment.
     held: Vec<NodeFileEvent>,
-    /// Those of which the nemesis was told last.
+    /// Those that were last reported to the nemesis.
     told: Vec<NodeFileEvent>,
     /// Nodes whose disks kept something at their last power loss that was not synced.
     kept: BTreeSet<NodeId>,
-    /// When disks failed. Their nodes may end by themselves meanwhile.
+    /// When disks failed. Their nodes may exit on their own meanwhile.
     without_disk: Shortages,
     /// When nodes had too little memory or too few file descriptors.
     without_resources: Shortages,
     log_limit: RefCell<LogLimit>,
     /// Whether the nodes run a user's program.
     is_external: bool,
-    /// Nodes that may end by themselves because they have too little of something, and until when.
+    /// Nodes that may exit because of a resource limit, and until when.
     limited: BTreeMap<NodeId, Duration>,
-    /// Nodes that have ended by themselves, until they are reported.
+    /// Nodes that have exited on their own, until they are reported.
     exits: Vec<NodeExit>,
-    /// Number of processes that the kernel had killed for lack of memory at the last look.
+    /// Number of processes that the kernel had killed for lack of memory at the last check.
     out_of_memory_kills: u64,
 }
 
@@ -133,12 +133,12 @@ impl RealCluster {
         })
     }
 
-    /// Empties logs that have become too long.
+    /// Truncates logs that have become too long.
     pub(super) fn limit_logs(&self) {
         self.log_limit.borrow_mut().poll(&self.lab);
     }
 
-    /// A warning for each log that was emptied since the last call.
+    /// A warning for each log that was truncated since the last call.
     pub(super) fn emptied_logs(&self) -> Vec<String> {
         self.log_limit.borrow_mut().take_warnings(&self.lab)
     }
@@ -154,7 +154,7 @@ impl RealCluster {
         if self.is_external { BrokenProgram::error(message) } else { io::Error::other(message) }
     }
 
-    /// What the machine lacks for this run, which works nevertheless.
+    /// The missing feature for which this run uses a fallback.
     pub(super) fn replaced(&self) -> Option<String> {
         self.lab.replaced().map(|missing| match missing.part.needed_for() {
             FeatureUse::Replaceable(other) => format!("{other}: {missing}"),
@@ -168,7 +168,7 @@ impl RealCluster {
         self.lab.close()
     }
 
-    /// How long the threads of each node and of the clients have waited for a processor.
+    /// How long the threads of each node and of the clients have waited for a CPU.
     pub(super) fn processor_waits(&self) -> BTreeMap<NodeId, CpuWaits> {
         let nodes = self.roster.all_nodes().into_iter().map(|node| (node, self.lab.processor_waits(node)));
         nodes.chain([(self.roster.clients, CpuWaits::of_this_process())]).collect()
@@ -197,8 +197,8 @@ impl RealCluster {
         Ok(())
     }
 
-    /// Whether all nodes run that were started. The error names one that has ended by itself, with its last line. Every wait before
-    /// the load calls this, so it also enforces the limits of logs.
+    /// Whether all nodes run that were started. The error names one that has exited on its own, with its last line. Every wait before the
+    /// load calls this, so it also enforces the limits of logs.
     pub(super) fn check_running(&self) -> io::Result<()> {
         self.limit_logs();
         let Ok(NodeExit { node, status, .. }) = self.lab.exits().try_recv() else { return Ok(()) };
@@ -246,7 +246,7 @@ impl RealCluster {
         }
     }
 
-    /// A node that had too little of something and ended is started again: at the end of the fault, or now if that is over.
+    /// Restarts a node that exited under a resource limit: at the end of the fault, or now if that is over.
     fn restart_limited(&mut self, exit: NodeExit, until: Duration) {
         self.note_death(exit.node);
         self.without_resources.prolong(exit.node, machine_time());
@@ -261,7 +261,7 @@ impl RealCluster {
         self.lab.start(node, &self.commands[&node]).map_err(io::Error::other)
     }
 
-    /// The witness learns of the death after everything that the node has reported.
+    /// The observer learns of the death after everything that the node has reported.
     fn note_death(&mut self, node: NodeId) {
         self.read_logs();
         self.witness.note_death(node);
@@ -269,7 +269,7 @@ impl RealCluster {
 
     fn read_logs(&mut self) {
         for (node, log) in &mut self.logs {
-            // An unreadable log reports nothing new. Every wait for a report has a time-out.
+            // An unreadable log reports nothing new. Every wait for a report has a timeout.
             for line in log.fresh_lines().unwrap_or_default() {
                 if let Some(milestone) = self.witness.note(*node, &line) {
                     self.demands.watch.notice(milestone, "", *node);
@@ -309,7 +309,7 @@ impl RealCluster {
     }
 }
 
-/// A node may end by itself at any moment, also while it gets a signal. Its exit is judged like any other.
+/// A node may exit on its own at any moment, also while it gets a signal. Its exit is judged like any other.
 fn unless_ended(signalled: Result<(), LabError>) -> io::Result<()> {
     match signalled {
         Ok(()) | Err(LabError::Down(_)) => Ok(()),
@@ -325,14 +325,14 @@ fn addresses(lab: &Lab, nodes: &[NodeId]) -> io::Result<Addresses> {
     nodes.iter().map(address).collect::<io::Result<_>>().map(Addresses)
 }
 
-/// Covers everything that `node` keeps with a disk of its own, but not its logs, which are ours.
+/// Mounts a separate disk over everything that `node` stores, but not over its logs, which belong to the harness.
 fn add_disk(lab: &mut Lab, node: NodeId, command: &NodeCommand) -> io::Result<()> {
     let folders = ["data", "private"].map(|name| command.directory.join(name));
     let folders: Vec<PathBuf> = folders.into_iter().filter(|folder| folder.is_dir()).collect();
     lab.add_disk(node, &folders).map_err(io::Error::other)
 }
 
-/// The command that starts each node. Creates the nodes' folders.
+/// The command that starts each node. Creates the nodes' directories.
 fn commands(
     system: &dyn System,
     config: &RealConfig,
@@ -553,7 +553,7 @@ impl Cluster for RealCluster {
     }
 
     fn occurrences(&mut self) -> Vec<Occurrence> {
-        // The faults have begun that waited for what was told the last time.
+        // The faults that waited for the previously reported events have begun.
         self.told.iter().for_each(|notice| self.lab.pass_file(notice));
         self.told = std::mem::take(&mut self.held);
         self.demands.watch.take()

@@ -1,4 +1,4 @@
-//! Empties logs that have become too long: a program that prints without a pause would fill the disk.
+//! Truncates logs that have become too long: a program that prints without a pause would fill the disk.
 
 use std::collections::BTreeSet;
 use std::fs::{self, OpenOptions};
@@ -14,7 +14,7 @@ const BYTES_MAX: u64 = 256 << 20;
 /// Time between two measurements.
 const INTERVAL: Duration = Duration::from_millis(100);
 
-/// Enforces the limits, and remembers which logs it has emptied.
+/// Enforces the limits, and remembers which logs it has truncated.
 #[derive(Debug)]
 pub(super) struct LogLimit {
     /// The directory with the logs of client programs.
@@ -35,7 +35,7 @@ impl LogLimit {
         }
     }
 
-    /// Enforces the limits, and returns a warning for each log that was emptied since the last call.
+    /// Enforces the limits, and returns a warning for each log that was truncated since the last call.
     pub(super) fn take_warnings(&mut self, lab: &Lab) -> Vec<String> {
         self.enforce(lab);
         std::mem::take(&mut self.warnings).into_iter().collect()
@@ -54,7 +54,7 @@ impl LogLimit {
     }
 }
 
-/// Empties the longest files in `directory` until the others have at most `bytes_max` together. Returns their paths.
+/// Truncates the longest files in `directory` until the others have at most `bytes_max` together. Returns their paths.
 fn shorten_together(directory: &Path, bytes_max: u64) -> Vec<PathBuf> {
     let entries = fs::read_dir(directory).into_iter().flatten().flatten();
     let mut logs: Vec<(u64, PathBuf)> = entries

@@ -1,4 +1,4 @@
-//! What went over the network of a real cluster, from the record of its switch.
+//! What went over the network of a real cluster, from the packet capture of its switch.
 //!
 //! Messages of systems whose protocol this program knows have names. Of others, and where a packet cannot be read, a message is what one
 //! packet carried, named by its port.
@@ -67,7 +67,7 @@ struct LastMessage {
 }
 
 impl LastMessage {
-    /// How many bytes of it are left at a sequence number; 0 if it does not go on there.
+    /// How many bytes of it are left at a sequence number; 0 if it does not continue there.
     const fn left_at(self, sequence: u32) -> usize {
         let inside = sequence.wrapping_sub(self.begin);
         if 0 < inside && inside < self.bytes { (self.bytes - inside) as usize } else { 0 }

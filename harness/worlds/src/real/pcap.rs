@@ -43,7 +43,7 @@ impl NetworkLog {
         Ok(())
     }
 
-    /// `began` is the time of day at which the load began.
+    /// `began` is the wall-clock time at which the load began.
     fn block<'a>(&self, packet: &Packet<'a>, began: Duration, note: Option<&str>) -> EnhancedPacketBlock<'a> {
         let since_begin = self.since_begin(packet.sent);
         let span = Duration::from_nanos(since_begin.unsigned_abs());

@@ -9,7 +9,7 @@ use replication::NodeId;
 /// How a node shows that it is ready.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Readiness {
-    /// It logs an event of its own for that, which the witness reads.
+    /// It logs an event of its own for that, which the observer reads.
     Reported,
     /// It serves as soon as it writes to its event log.
     AtFirstLine,

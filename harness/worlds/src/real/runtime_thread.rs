@@ -20,7 +20,7 @@ impl RuntimeThread {
 
 impl Drop for RuntimeThread {
     fn drop(&mut self) {
-        // If it panicked, an operation or a change of members was never completed, which the run reports.
+        // If it panicked, an operation or a membership change was never completed, which the run reports.
         drop(self.0.take().map(JoinHandle::join));
     }
 }

@@ -1,6 +1,6 @@
-//! Notices when the nodes or the clients of a real cluster get too little of the machine's processors.
+//! Detects CPU starvation of the nodes or the clients of a real cluster.
 //!
-//! A system whose processes do not run cannot answer in time. That is no fault of the system, so the judge has to know about it.
+//! A system whose processes do not run cannot answer in time. That is not the system's fault, so the judge has to know about it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,13 +11,13 @@ use replication::NodeId;
 
 use super::cluster::RealCluster;
 
-/// Time between two looks at the kernel's counters.
+/// Time between two reads of the kernel's counters.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
-/// A thread that waits this long between two looks is late for its heartbeats. On an idle machine it waits for some milliseconds.
+/// A thread that waits this long between two reads is late for its heartbeats. On an idle machine it waits for some milliseconds.
 const WAIT_MAX: Duration = Duration::from_millis(100);
 
-/// Reads from time to time how long each node has waited for a processor.
+/// Reads from time to time how long each node has waited for a CPU.
 #[derive(Debug)]
 pub(super) struct StarvationMonitor {
     looked: Duration,
@@ -31,7 +31,7 @@ impl StarvationMonitor {
         Self { looked: Duration::ZERO, waits: cluster.processor_waits(), starvations: Vec::new() }
     }
 
-    /// Looks again, if it is time.
+    /// Reads the counters again, if that is due.
     pub(super) fn look(&mut self, now: Duration, cluster: &RealCluster) {
         if now < self.looked + CHECK_INTERVAL {
             return;

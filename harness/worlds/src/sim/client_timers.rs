@@ -30,7 +30,7 @@ impl<T: Copy + Eq> ClientTimers<T> {
         self.rings.is_none_or(|rings| first < rings).then(|| *self.rings.insert(first))
     }
 
-    /// The timer that runs out at `moment`, if there is one.
+    /// The timer that expires at `moment`, if there is one.
     pub(super) fn ring(&mut self, moment: Moment) -> Option<T> {
         if self.rings != Some(moment) {
             return None;

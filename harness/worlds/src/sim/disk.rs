@@ -15,7 +15,7 @@ pub(super) struct Disk<R> {
     durable: Vec<R>,
     /// Being written; not durable yet.
     tail: Vec<Write<R>>,
-    /// The durable records when it began to forget, if it does.
+    /// The durable records to roll back to, during a rollback fault.
     kept: Option<Vec<R>>,
 }
 
@@ -57,12 +57,12 @@ impl<R: Clone> Disk<R> {
         }
     }
 
-    /// What is written from now on will be gone.
+    /// Starts a rollback fault: what is written from now on will be lost.
     pub(super) fn begin_to_forget(&mut self) {
         self.kept = Some(self.durable.clone());
     }
 
-    /// Everything is gone that was written meanwhile.
+    /// Rolls back to the start of the fault.
     pub(super) fn forget(&mut self) {
         if let Some(kept) = self.kept.take() {
             self.tail.clear();
@@ -70,7 +70,7 @@ impl<R: Clone> Disk<R> {
         }
     }
 
-    /// The last durable record is gone.
+    /// Drops the last durable record.
     pub(super) fn truncate(&mut self) {
         self.durable.pop();
     }

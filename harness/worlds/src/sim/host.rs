@@ -36,10 +36,10 @@ pub(super) struct InstanceNumber(pub(super) u64);
 #[derive(Debug)]
 pub(super) struct Host<R: Replica> {
     pub(super) node: NodeId,
-    /// The same as a text, for every answer that it gives.
+    /// The same as a string, for every reply that it sends.
     pub(super) name: Arc<str>,
     pub(super) disk: Disk<R::Record>,
-    /// What its disk does wrong.
+    /// The active failures of its disk.
     pub(super) failures: Vec<Failure>,
     pub(super) shortage: Shortage,
     pub(super) livelock: LivelockDetector,
@@ -74,8 +74,8 @@ pub(super) struct Instance<R: Replica> {
 pub(super) enum Dying {
     /// It performs this many more effects.
     AfterEffects(usize),
-    /// It handles inputs and writes to its disk, but its events and messages are lost. So ends a real server that is killed after the sync
-    /// of a batch of inputs.
+    /// It handles inputs and writes to its disk, but its events and messages are lost. That happens to a real server that is killed after
+    /// the sync of a batch of inputs.
     Unlogged,
 }
 
@@ -100,7 +100,7 @@ impl<R: Replica> Host<R> {
         }
     }
 
-    /// The records with which the node starts, unless their checksums show a wrong bit. A real server refuses to start then.
+    /// The records with which the node starts, unless their checksums show a flipped bit. A real server refuses to start then.
     pub(super) fn read_records(&self) -> Option<Vec<R::Record>> {
         let records = self.disk.records();
         let spoils = |failure: &Failure| {
@@ -125,7 +125,7 @@ impl<R: Replica> Host<R> {
         self.failures.iter().any(|it| matches!(it, Failure::FailedSync | Failure::Full | Failure::ReadOnly))
     }
 
-    /// Replaces what its disk does wrong.
+    /// Replaces the active failures of its disk.
     pub(super) fn set_disk_failures(&mut self, failures: Vec<Failure>) {
         let forgets = |failures: &[Failure]| {
             failures.iter().any(|failure| matches!(failure, Failure::LyingSync | Failure::OldState))

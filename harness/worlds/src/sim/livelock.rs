@@ -1,4 +1,4 @@
-//! Notices a node that does more than any processor could. A step takes no time here, so its run would never end.
+//! Detects a livelock: a node that does more work than any CPU could. A step takes no virtual time, so its run would never end.
 
 use super::clock::SimTime;
 

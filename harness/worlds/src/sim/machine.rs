@@ -69,7 +69,7 @@ impl<P: BuiltinSystem> Machine for SimWorld<P> {
         Ok(())
     }
 
-    /// These systems have nothing to do before they end.
+    /// These systems have no shutdown procedure.
     fn stop(&mut self, node: NodeId) -> io::Result<()> {
         self.set_node(node, NodeState::Down)
     }

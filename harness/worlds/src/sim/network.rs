@@ -158,7 +158,7 @@ impl<C: Payload> Network<C> {
         }
     }
 
-    /// Most messages take this short way.
+    /// Most messages take this fast path.
     fn undisturbed_arrival(&mut self, now: SimTime, envelope: Envelope) -> SimTime {
         let conditions = self.conditions;
         let line = self.line(envelope.link);
@@ -316,7 +316,7 @@ fn hold<C>(held: &mut Vec<(Envelope, C)>, envelope: Envelope, payload: C) {
     }
 }
 
-/// Whether a link is down that is up for `ms` after each `ms` in which it is not.
+/// Whether a flapping link is down. It alternates between down and up every `ms`.
 const fn is_down(now: SimTime, ms: u64) -> bool {
     (now.0 / 1_000_000 / ms).is_multiple_of(2)
 }

@@ -1,7 +1,7 @@
 //! The events to come, ordered by time. Events at the same time happen in the order in which they were scheduled.
 //!
-//! Most events are timers of some seconds that are armed again long before they run out, and messages that arrive within a millisecond.
-//! So only the events of the next few milliseconds are kept in order. The others wait in periods, each without an order.
+//! Most events are timers of some seconds that are armed again long before they run out, and messages that arrive within a millisecond. So
+//! only the events of the next few milliseconds are kept in order. The others wait in unsorted buckets, one for each period.
 
 use std::cmp::Reverse;
 use std::collections::binary_heap::PeekMut;

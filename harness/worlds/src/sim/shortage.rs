@@ -1,4 +1,4 @@
-//! What a simulated host has too little of. A simulation counts neither instructions nor allocations, so it imitates what others see.
+//! The resource limits of a simulated host. A simulation counts neither instructions nor allocations, so it imitates their visible effects.
 
 use std::collections::BTreeSet;
 
@@ -7,13 +7,13 @@ use nemesis::{Limit, Limits};
 
 use super::clock::SimTime;
 
-/// A node with a share of a processor has one turn in this time, as in the lab.
+/// A throttled node gets one time slice in this period, as in the lab.
 const PERIOD_NS: u64 = 20_000_000;
 
 #[derive(Debug, Default)]
 pub(super) struct Shortage {
     limits: Limits,
-    /// The node is taken to keep everything that it receives.
+    /// The node is assumed to keep everything that it receives.
     bytes_left: Option<u64>,
     connections: Option<Connections>,
 }
@@ -45,7 +45,7 @@ impl Shortage {
         (self.bytes_left, self.connections) = (None, None);
     }
 
-    /// When the node gets the processor again, if it does not have it at `now`.
+    /// When the node gets the CPU again, if it does not have it at `now`.
     pub(super) fn next_turn(&self, now: SimTime) -> Option<SimTime> {
         let turn_ns = PERIOD_NS * self.limits.processor_percent?.max(1) / 100;
         (turn_ns <= now.0 % PERIOD_NS).then(|| SimTime(now.0.next_multiple_of(PERIOD_NS)))

@@ -1,4 +1,4 @@
-//! The time of day of a simulated host. It is right unless a fault sets it, and survives crashes.
+//! The wall-clock time of a simulated host. It shows the true time unless a fault sets it, and survives crashes.
 
 use std::time::Duration;
 

@@ -1,9 +1,9 @@
-//! The timers of a node or of the administrator. The event queue still holds timers that were armed again or disarmed; the number of the arming shows
-//! which event counts.
+//! The timers of a node or of the administrator. The event queue still holds timers that were armed again or disarmed; a generation number
+//! shows which event counts.
 
 use std::collections::BTreeMap;
 
-/// Number of an arming.
+/// The generation of a timer: it changes whenever the timer is armed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Arming(u64);
 

@@ -47,7 +47,7 @@ impl Language {
         (!is_installed).then_some(needed)
     }
 
-    /// Builds the reader in this folder, and returns the command that runs it.
+    /// Builds the reader in this directory, and returns the command that runs it.
     pub(crate) fn reader(self, folder: &Path) -> Command {
         let program = folder.join("reader");
         let source = |name| sources().join(name);
@@ -77,7 +77,7 @@ impl Language {
             Self::Python => {
                 let copy = folder.join("reader.py");
                 fs::copy(source("reader.py"), &copy).unwrap();
-                // On many machines `python3` is a script in a folder that others may not read.
+                // On many machines `python3` is a script in a directory that others may not read.
                 let path = "import sys; print(sys.executable)";
                 let path = Command::new("python3").args(["-c", path]).output().unwrap().stdout;
                 let python = String::from_utf8(path).unwrap();
@@ -112,7 +112,7 @@ impl fmt::Display for Language {
     }
 }
 
-/// The folder with the sources of the programs under test.
+/// The directory with the sources of the programs under test.
 pub(crate) fn sources() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/programs")
 }

@@ -1,6 +1,6 @@
 //! Tests with real programs that run by a clock of their own.
 //!
-//! This binary has several roles, which its first argument selects: the test runner, the keeper of the programs under test, and one of
+//! This binary has several roles, which its first argument selects: the test runner, the tracer of the programs under test, and one of
 //! these programs. As root, the full suite runs all tests a second time as a user without privileges. Tests whose compiler is missing
 //! are ignored.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]

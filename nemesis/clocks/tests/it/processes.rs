@@ -1,4 +1,4 @@
-//! A program with a clock of its own can be stopped, continued, signalled and killed like any other, and ends like any other.
+//! A program with a separate clock can be stopped, continued, signalled and killed like any other, and ends like any other.
 
 use std::fs;
 use std::io::{BufRead, BufReader};

@@ -1,4 +1,5 @@
-//! The reader in Rust: for each line of input the time of day and the time since the start, in nanoseconds. Each is read in a new thread.
+//! The reader in Rust: for each line of input the wall-clock time and the time since the start, in nanoseconds. Each is read in a new
+//! thread.
 
 use std::io::stdin;
 use std::process::ExitCode;

@@ -58,14 +58,14 @@ impl User {
     }
 }
 
-/// This executable, even if the user may not read its folder.
+/// This executable, even if the user may not read its directory.
 pub(crate) fn this_binary() -> Command {
     let mut command = Command::new("/proc/self/exe");
     command.arg0("clocks-test");
     command
 }
 
-/// A folder that every user may read.
+/// A directory that every user may read.
 pub(crate) fn shared_folder() -> TempDir {
     tempfile::Builder::new().permissions(Permissions::from_mode(0o755)).tempdir().unwrap()
 }

@@ -1,4 +1,4 @@
-//! Waits until a time of day end when the program's own clock shows that time.
+//! Waits until a wall-clock time end when the program's own clock shows that time.
 
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};

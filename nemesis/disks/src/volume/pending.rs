@@ -1,14 +1,14 @@
-//! Changes of entries that wait for a sync, and how they reach the disk.
+//! Changes of directory entries that are not durable yet.
 
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
 
 use super::{Body, DirEntry, FileId, Volume};
 
-/// So many changes of entries wait for a sync at most. Then the first reaches the disk, as a file system does it after some time.
+/// The most pending changes. Beyond that the oldest becomes durable, like the periodic commit of a real file system.
 const PENDING_MAX: usize = 4096;
 
-/// A change of entries, which reaches the disk as a whole.
+/// A change of entries, which becomes durable atomically.
 #[derive(Debug, Clone)]
 pub(super) struct Change {
     pub(super) cause: Cause,
@@ -33,8 +33,8 @@ pub(super) struct Slot {
 }
 
 impl Volume {
-    /// Forgets a file that was made and is removed before the disk knew of it. Otherwise a program with many short-lived files would fill
-    /// the memory. Returns whether that was so.
+    /// Drops a file that is deleted before its creation became durable. Otherwise a program with many short-lived files would exhaust the
+    /// memory. Returns whether it was dropped.
     pub(super) fn undo_making(&mut self, place: DirEntry<'_>, file: FileId) -> bool {
         let concerns = |change: &Change| {
             let is_slot =
@@ -54,7 +54,7 @@ impl Volume {
         true
     }
 
-    /// Makes a change that the disk does not have yet.
+    /// Applies a change that is not durable yet.
     pub(super) fn change(&mut self, change: Change) {
         change.slots.iter().filter_map(|slot| slot.file).for_each(|file| self.hold(file));
         change.slots.iter().for_each(|slot| self.enter(slot));
@@ -94,11 +94,11 @@ impl Volume {
         self.flush(&first);
     }
 
-    /// The changes that `concerns` names reach the disk, and all that they need.
+    /// Makes the changes that `concerns` selects durable, with all that they depend on.
     pub(super) fn settle(&mut self, concerns: impl Fn(&Change) -> bool) {
         let mut needed = Needed::default();
         let mut due = BTreeSet::new();
-        // From the last to the first, because a change needs only earlier ones.
+        // From newest to oldest, because a change depends only on earlier ones.
         for (index, change) in self.pending.iter().enumerate().rev() {
             if concerns(change) || needed.needs(change) {
                 needed.add(change);
@@ -114,7 +114,7 @@ impl Volume {
         settled.iter().for_each(|(_, change)| self.flush(change));
     }
 
-    /// A change reaches the disk.
+    /// Makes a change durable.
     pub(super) fn flush(&mut self, change: &Change) {
         for Slot { folder, name, file } in &change.slots {
             let Ok(folder) = self.folder_mut(*folder) else { continue };
@@ -133,7 +133,7 @@ impl Volume {
     }
 }
 
-/// What the changes that reach the disk need.
+/// The dependencies of the changes that become durable.
 #[derive(Debug, Default)]
 struct Needed<'a> {
     slots: BTreeSet<(FileId, &'a OsStr)>,

@@ -7,7 +7,7 @@ use disks::{Attributes, DirEntry, FileId, NewFile, Owner, PAGE_BYTES, ROOT, Rena
 
 use crate::specification::{Content, ENTRIES, Entry, FOLDERS, Specification, Step, Tree, WAYS, Way, steps};
 
-/// All sequences of so many steps are played.
+/// All sequences of this many steps are played.
 const STEPS_ALL: u8 = 4;
 
 /// Number and length of the random sequences.
@@ -15,7 +15,7 @@ const RANDOM: (u64, u8) = (3_000, 30);
 
 const BLOCK: u64 = PAGE_BYTES as u64;
 
-/// A disk with two folders.
+/// A disk with two directories.
 #[derive(Clone)]
 struct Machine {
     volume: Volume,
@@ -95,7 +95,7 @@ impl Machine {
     }
 }
 
-/// What a file has. A folder has nothing.
+/// What a file has. A directory has nothing.
 fn content(volume: &Volume, file: FileId) -> Content {
     let length = volume.length(file).unwrap_or(0);
     let first_byte = |offset: u64| volume.read(file, offset, 1).unwrap()[0];

@@ -6,18 +6,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use disks::Sync;
 
-/// The entries of the test: two files in the topmost folder, one in another.
+/// The entries of the test: two files in the topmost directory, one in another.
 pub(crate) const ENTRIES: [Entry; 3] =
     [Entry { folder: 0, name: "a" }, Entry { folder: 0, name: "b" }, Entry { folder: 1, name: "a" }];
 
-/// The names that the other folder has in turn.
+/// The names that the other directory has in turn.
 pub(crate) const FOLDERS: [Entry; 2] =
     [Entry { folder: 0, name: "folder" }, Entry { folder: 0, name: "moved" }];
 
-/// The number of the other folder among the files.
+/// The number of the other directory among the files.
 const FOLDER: usize = 0;
 
-/// A file in one of two folders.
+/// A file in one of two directories.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Entry {
     pub(crate) folder: usize,
@@ -41,7 +41,7 @@ pub(crate) enum Step {
     Sync(Entry),
     SyncData(Entry),
     SyncFolder(usize),
-    /// Gives the other folder its other name.
+    /// Gives the other directory its other name.
     MoveFolder,
 }
 
@@ -70,7 +70,7 @@ pub(crate) struct Content {
     pub(crate) is_marked: bool,
 }
 
-/// The contents of all entries. A folder is empty.
+/// The contents of all entries. A directory is empty.
 pub(crate) type Tree = BTreeMap<Entry, Content>;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -118,7 +118,7 @@ pub(crate) fn steps(ways: &[Way]) -> Vec<Step> {
 }
 
 impl Specification {
-    /// A disk with an empty folder.
+    /// A disk with an empty directory.
     pub(crate) fn new() -> Self {
         let entries = vec![(FOLDERS[0], Some(FOLDER))];
         let change = Change { cause: Cause::Made, file: FOLDER, entries, reached: true };
@@ -239,7 +239,7 @@ impl Specification {
     }
 
     /// Some changes reach the disk, and every earlier one that has an entry or a named file in common with one that does, or concerns the
-    /// folder of such an entry.
+    /// directory of such an entry.
     fn reach(&mut self, which: impl Fn(&Change) -> bool) {
         let mut due: BTreeSet<usize> =
             (0..self.changes.len()).filter(|at| which(&self.changes[*at])).collect();

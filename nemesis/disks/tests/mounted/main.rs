@@ -1,6 +1,6 @@
 //! Programs on a mounted disk keep and lose exactly what is promised.
 //!
-//! Each test makes a folder, mounts a disk over it, and lets its power fail. As root, everything runs a second time as another user.
+//! Each test makes a directory, mounts a disk over it, and lets its power fail. As root, everything runs a second time as another user.
 #![expect(clippy::unwrap_used, reason = "a test that cannot continue has failed")]
 #![expect(clippy::disallowed_methods, reason = "slow disks are measured, and programs run beside the test")]
 
@@ -131,7 +131,7 @@ fn open_device(path: &Path) -> io::Result<()> {
     Ok(mount(Some(path), device, None::<&str>, nix::mount::MsFlags::MS_BIND, None::<&str>)?)
 }
 
-/// A disk over a new folder.
+/// A disk over a new directory.
 struct Machine {
     disk: Disk,
     folder: tempfile::TempDir,
@@ -267,7 +267,7 @@ fn the_whole_disk_can_be_synced() {
     let mut machine = Machine::new();
     fs::write(machine.path("file"), "synced").unwrap();
     let folder = fs::File::open(&machine.folder).unwrap();
-    // SAFETY: the folder is open.
+    // SAFETY: the directory is open.
     assert_eq!(unsafe { libc::syncfs(folder.as_raw_fd()) }, 0);
     drop(folder);
     machine.lose_power();
@@ -358,7 +358,7 @@ fn each_failure_is_seen_when_it_is_there() {
     }
 }
 
-/// Otherwise a thread that waits for the disk would keep the device open after a kill, and so wait for ever.
+/// Otherwise a thread that waits for the disk would keep the device open after a kill, and so wait forever.
 fn only_the_threads_that_serve_a_disk_have_its_device() {
     let mut machine = Machine::new();
     machine.lose_power();

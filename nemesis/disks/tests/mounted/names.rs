@@ -1,4 +1,4 @@
-//! Random steps on names, in a folder of the disk and in one of the machine: the same succeeds, the same fails, and the same is there
+//! Random steps on names, in a directory of the disk and in one of the machine: the same succeeds, the same fails, and the same is there
 //! afterwards. The idea is that of `pjdfstest`.
 
 use std::collections::BTreeMap;
@@ -14,7 +14,7 @@ use nix::unistd::mkfifo;
 
 use super::Machine;
 
-/// Number of folders, and of steps in each.
+/// Number of directories, and of steps in each.
 const FOLDERS: u64 = 20;
 const STEPS: u32 = 100;
 
@@ -80,7 +80,7 @@ fn look(folder: &Path) -> BTreeMap<PathBuf, Sight> {
         let visibility = Sight {
             mode: metadata.mode(),
             names: metadata.nlink(),
-            // Every file system has its own size of folders.
+            // Every file system has its own size of directories.
             size: if metadata.is_dir() { 0 } else { metadata.len() },
             target: fs::read_link(&path).ok(),
             is_written: (metadata.is_dir() || metadata.is_file())

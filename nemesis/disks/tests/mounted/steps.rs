@@ -15,7 +15,7 @@ const SEQUENCES: (u64, u8) = (50, 12);
 const BLOCK: usize = 4096;
 
 impl Machine {
-    /// The path of an entry, wherever the other folder is now.
+    /// The path of an entry, wherever the other directory is now.
     fn entry(&self, entry: Entry) -> PathBuf {
         let folders = FOLDERS.map(|folder| self.path(folder.name));
         let other = folders.iter().find(|folder| folder.exists()).expect("it has one of its names");

@@ -22,22 +22,22 @@ pub enum Feature {
     Namespaces,
     /// Private mounts and a new /proc.
     Mounts,
-    /// TUN devices, which are the hosts' network cards. Pairs of virtual cards take their place where there are none.
+    /// TUN devices, which are the hosts' network interfaces. veth pairs are the fallback.
     Tun,
     /// FUSE file systems, which are the disks that lose power and fail.
     Disks,
-    /// Programs with clocks of their own.
+    /// Programs with separate clocks.
     Clocks,
-    /// A limit for the time that TCP waits before it sends again. It needs the namespaces.
+    /// A cap on TCP's retransmission timeout. It needs the namespaces.
     TcpWaits,
-    /// System calls that wait for an answer, so that connections can be redirected. It takes the place of the first three.
+    /// seccomp user notifications, with which connections are redirected. They are the fallback for the first three features.
     Calls,
 }
 
 const SHARED: &str = "the nodes share this machine's network and files, and fewer faults are possible";
 
 impl Feature {
-    /// Every part. Each of the first three needs those before it. The others need these three, except for calls.
+    /// Every feature. Each of the first three needs those before it. The others need these three, except for calls.
     pub const ALL: [Self; 8] = [
         Self::Users,
         Self::Namespaces,

@@ -1,4 +1,4 @@
-//! A missing feature of the machine, and what to type to get it.
+//! A missing feature of the machine, and how to enable it.
 
 use std::fmt;
 use std::io;
@@ -12,7 +12,7 @@ pub struct MissingFeature {
     pub part: Feature,
     /// How trying it failed.
     pub why: String,
-    /// What to type so that it works.
+    /// How to enable it.
     pub remedy: String,
 }
 

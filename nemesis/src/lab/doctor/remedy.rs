@@ -1,4 +1,4 @@
-//! What to type when the machine refuses a feature that the lab needs: a pure function of the error and a few settings of the machine.
+//! How to enable a feature that the lab needs: a pure function of the error and a few settings of the machine.
 
 use std::fs;
 use std::io;
@@ -45,7 +45,7 @@ const PRIVILEGED_CONTAINER: &str = "start the container with: docker run --privi
 const FILTERS: &str = "boot a kernel with CONFIG_SECCOMP_FILTER, 5.9 or later";
 const WITH_SUDO: &str = "run it with: sudo";
 
-/// What to type so that `part` works.
+/// How to enable `part`.
 pub(crate) fn remedy(part: Feature, error: &io::Error, machine: &Machine) -> String {
     match part {
         Feature::Users => users(error, machine),

@@ -8,7 +8,7 @@ pub const HOSTS_MAX: usize = 128;
 /// All hosts are in this one network.
 pub(crate) const NETMASK: Ipv4Addr = Ipv4Addr::new(255, 255, 0, 0);
 
-/// The place of a host in its lab, counted from 0; the clients' host is the last.
+/// The index of a host in its lab, counted from 0; the clients' host is the last.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct HostIndex(pub(crate) usize);
 

@@ -1,6 +1,6 @@
-//! The record of the switch: when each packet came, how it begins, and what became of it.
+//! The packet capture of the switch: when each packet was sent, its first bytes, and whether it arrived.
 //!
-//! A packet costs a reading of the clock and a copy of its first bytes. Memory is limited: the oldest packets are forgotten first.
+//! A packet costs one clock read and a copy of its first bytes. Memory is bounded: the oldest packets are dropped first.
 
 use std::collections::VecDeque;
 use std::time;
@@ -43,7 +43,7 @@ pub struct Packet<'a> {
     pub bytes: &'a [u8],
 }
 
-/// Writes the record, in the thread of the switch.
+/// Writes the capture, in the thread of the switch.
 #[derive(Debug, Default)]
 pub(crate) struct Recorder {
     blocks: VecDeque<Block>,
@@ -51,7 +51,7 @@ pub(crate) struct Recorder {
     forgotten: usize,
 }
 
-/// Where a packet stands in the record.
+/// The position of a packet in the capture.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Entry {
     block: usize,

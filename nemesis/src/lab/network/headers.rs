@@ -11,7 +11,7 @@ pub(crate) const VNET_HEADER_BYTES: usize = 10;
 /// The longest frame of a TUN device.
 pub(crate) const FRAME_BYTES_MAX: usize = VNET_HEADER_BYTES + 65_535;
 
-/// In the first byte of the virtio-net header: the sender has left the checksum to its network card.
+/// In the first byte of the virtio-net header: the sender has offloaded the checksum.
 const LACKS_CHECKSUM: u8 = 1;
 
 const IPV4_HEADER_BYTES: usize = 20;
@@ -26,7 +26,7 @@ const UDP: u8 = 17;
 /// The byte of a TCP header whose upper half is the length of the header, in words of four bytes.
 const TCP_DATA_OFFSET: usize = 12;
 
-/// The source and the destination port, as they stand in the packet.
+/// The source and the destination port, in network byte order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Ports([u8; 4]);
 
@@ -74,12 +74,12 @@ fn transport(frame: &[u8]) -> Option<(u8, &[u8])> {
     Some((packet[IPV4_PROTOCOL], rest))
 }
 
-/// Makes one bit of the packet wrong. `bit` is below [`bits`].
+/// Flips one bit of the packet. `bit` is below [`bits`].
 pub(crate) fn flip(frame: &mut [u8], bit: usize) {
     frame[VNET_HEADER_BYTES + bit / 8] ^= 1 << (bit % 8);
 }
 
-/// How many bits of a frame may be wrong so that its receiver notices: all of the packet, if it has its checksum already.
+/// The number of bits in which the receiver would detect a flip: the whole packet, if its checksum has been computed.
 pub(crate) fn bits(frame: &[u8]) -> usize {
     let flags = frame.first().copied().unwrap_or_default();
     if flags & LACKS_CHECKSUM == 0 { 8 * frame.len().saturating_sub(VNET_HEADER_BYTES) } else { 0 }

@@ -1,4 +1,4 @@
-//! A host: a network namespace with a network card, the switch's end of that card, and a socket for probes.
+//! A host: a network namespace with a network interface, the switch's end of that card, and a socket for probes.
 
 use std::fs::{self, File};
 use std::io;
@@ -40,7 +40,7 @@ pub(crate) struct Host {
     pub(crate) probe: UdpSocket,
 }
 
-/// Makes a host for so many `nodes`, each in a network namespace of its own, and one for the clients in the network namespace of the
+/// Creates a host for each of the `nodes`, each in a network namespace of its own, and one for the clients in the network namespace of the
 /// calling thread. The clients' is the last.
 pub(crate) fn make_hosts(nodes: usize, tcp_rto_max: Option<Duration>) -> Result<Vec<Host>, LabError> {
     let settings = Settings { tcp_rto_max };
@@ -92,7 +92,7 @@ impl Settings {
     }
 }
 
-/// Limits TCP's retransmission time-out in the network namespace of the calling thread.
+/// Limits TCP's retransmission timeout in the network namespace of the calling thread.
 pub(crate) fn limit_tcp_waits(longest: Duration) -> Result<(), LabError> {
     let written = write_sysctl("ipv4/tcp_rto_max_ms", &longest.as_millis().to_string());
     written.map_err(|error| MissingFeature::of(Feature::TcpWaits, &error).into())

@@ -1,7 +1,7 @@
 //! The state of the links between hosts: one for each direction of each pair, with its rules and counters.
 //!
-//! The controlling thread stores and the switch thread loads; neither waits for the other. One atomic store cuts or mends a link, from the
-//! next packet on. Setting an [`Impairment`] takes several stores, so a packet in between may meet parts of the old and the new one.
+//! The controlling thread stores and the switch thread loads; neither waits for the other. One atomic store cuts or heals a link, from the
+//! next packet on. Setting an [`Impairment`] takes several stores, so a packet in between may see parts of the old and the new one.
 
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
@@ -17,17 +17,17 @@ pub struct Impairment {
     pub delay: Duration,
     /// Up to this much is added to the delay; the seed decides how much for each packet.
     pub jitter: Duration,
-    /// How many packets in a million are lost, about; the seed decides which.
+    /// The loss rate in parts per million; the seed decides which packets are lost.
     pub loss_ppm: u32,
     /// The bandwidth, counted in IP packets; 0 for no limit. A packet that would wait longer than
     /// [`QUEUE_DELAY_MAX`](crate::lab::QUEUE_DELAY_MAX) for its turn is dropped.
     pub bytes_per_second: u64,
-    /// How many packets in a million arrive a second time, about, up to `spread` later.
+    /// The share of packets that are duplicated up to `spread` later, in parts per million.
     pub duplicate_ppm: u32,
-    /// How many packets in a million are up to `spread` later, about, so that others overtake them.
+    /// The share of packets that are delayed by up to `spread`, so that others overtake them, in parts per million.
     pub reorder_ppm: u32,
     pub spread: Duration,
-    /// How many packets in a million arrive with a wrong bit, about. The receiver's kernel finds it and drops the packet.
+    /// The share of packets with a flipped bit, in parts per million. The receiver's kernel detects the error and drops them.
     pub corrupt_ppm: u32,
     /// The link is down for this long, then up for as long, and so on; zero for a link that stays up.
     pub flap: Duration,
@@ -134,7 +134,7 @@ impl LinkState {
         self.impaired.store(*impairment != Impairment::NONE, Ordering::Release);
     }
 
-    /// The impairment in force. For a link without one this is a single load.
+    /// The impairment in effect. For a link without one this is a single load.
     pub(crate) fn impairment(&self) -> Option<Impairment> {
         self.impaired.load(Ordering::Acquire).then(|| Impairment {
             delay: Duration::from_nanos(self.delay_ns.load(Ordering::Relaxed)),

@@ -34,7 +34,7 @@ impl<'a> Interface<'a> {
 
     pub(crate) fn bring_up(&self) -> io::Result<()> {
         let mut request = request_for(self.name);
-        // All hosts' cards have the same Ethernet address, if any. Nobody has to ask for it.
+        // All hosts' interfaces have the same MAC address, if any, so ARP is not needed.
         let flags = libc::IFF_UP | libc::IFF_RUNNING | libc::IFF_NOARP;
         request.ifr_ifru.ifru_flags = flags.try_into().expect("these flags fit in 16 bits");
         self.apply(libc::SIOCSIFFLAGS, &request)
@@ -53,7 +53,7 @@ pub(crate) fn set_queue_length(interface: &str, packets: u32) -> io::Result<()> 
     ask_kernel(&queue_length_request(interface, packets))
 }
 
-/// Makes two virtual Ethernet cards in the calling thread's network namespace. What one sends, the other receives.
+/// Creates a veth pair in the calling thread's network namespace.
 pub(crate) fn make_pair(nic: &str, address: [u8; 6], peer: &str) -> io::Result<()> {
     ask_kernel(&pair_request(nic, address, peer))
 }
@@ -67,7 +67,7 @@ fn ask_kernel(request: &[u8]) -> io::Result<()> {
     socket::send(netlink.as_raw_fd(), request, socket::MsgFlags::empty())?;
     let mut answer = [0; NETLINK_ANSWER_BYTES];
     let received = socket::recv(netlink.as_raw_fd(), &mut answer, socket::MsgFlags::empty())?;
-    // A header, then the negated error number, 0 for none.
+    // A header, then the negated errno, 0 for none.
     let error = answer[..received].get(NETLINK_HEADER_BYTES..NETLINK_HEADER_BYTES + 4);
     match error.and_then(|bytes| bytes.try_into().ok()).map(i32::from_ne_bytes) {
         Some(0) => Ok(()),
@@ -87,7 +87,7 @@ fn queue_length_request(interface: &str, packets: u32) -> Vec<u8> {
     request(libc::RTM_SETLINK, 0, &attributes)
 }
 
-/// `RTM_NEWLINK` with the name and the address of a card, and the name of its peer.
+/// `RTM_NEWLINK` with the name and the address of an interface, and the name of its peer.
 fn pair_request(nic: &str, address: [u8; 6], peer: &str) -> Vec<u8> {
     const PEER: u16 = 1;
     let mut of_peer = INTERFACE_INFO.to_vec();

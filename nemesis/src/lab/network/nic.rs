@@ -1,4 +1,4 @@
-//! The network card of a host, as the switch sees it: a TUN device, or a pair of virtual cards where the machine has none.
+//! The network interface of a host, as the switch sees it: a TUN device or, as a fallback, a veth pair.
 
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd};
@@ -8,19 +8,19 @@ use super::veth::Veth;
 use crate::lab::doctor::missing::MissingFeature;
 use crate::lab::error::LabError;
 
-/// The switch's end of a card. The card itself lives as long as its network namespace.
+/// The switch's end of an interface. The interface itself lives as long as its network namespace.
 #[derive(Debug)]
 pub(crate) enum Nic {
     Tun(Tun),
     Pair {
         pair: Veth,
-        /// Why it is no TUN device.
+        /// Why it is not a TUN device.
         missing: MissingFeature,
     },
 }
 
 impl Nic {
-    /// Makes a card in the network namespace of the calling thread, or opens the one that an earlier lab has left there.
+    /// Makes an interface in the network namespace of the calling thread, or opens the one that an earlier lab has left there.
     pub(crate) fn create() -> Result<Self, LabError> {
         match Tun::create() {
             Ok(tun) => Ok(Self::Tun(tun)),

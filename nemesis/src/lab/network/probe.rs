@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use super::host::{Host, PROBE_PORT};
 use super::links::LinkState;
 
-/// How long a probe may take in addition to the link's delay: long enough even if the switch has to wait for a processor.
+/// How long a probe may take in addition to the link's delay: long enough even if the switch has to wait for a CPU.
 pub(crate) const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How long to wait before a probe is repeated on a link that may have lost it.

@@ -1,8 +1,8 @@
-//! Random numbers of the switch: a pure function of the run's seed, the link, the packet's number on it, and the question.
+//! Random numbers of the switch: a pure function of the run's seed, the link, the packet's number on it, and the purpose.
 //!
 //! The kernel decides the order in which packets arrive. What happens to the n-th packet of a link depends on the seed alone.
 
-/// What a random number decides. Two questions about one packet get independent answers.
+/// What a random number decides. The decisions about one packet are independent.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Purpose {
     /// Is the packet lost?
@@ -15,9 +15,9 @@ pub(crate) enum Purpose {
     Reorder = 4,
     /// How much later is it, if it is a duplicate or overtaken?
     Spread = 5,
-    /// Does it arrive with a wrong bit?
+    /// Does it arrive with a flipped bit?
     Corruption = 6,
-    /// Which bit is wrong?
+    /// Which bit is flipped?
     Bit = 7,
 }
 
@@ -33,7 +33,7 @@ impl PacketRng {
         Self { seed: mix(seed ^ mix(link as u64)) }
     }
 
-    /// A number below `bound`; always the same for the same packet and question.
+    /// A number below `bound`; always the same for the same packet and purpose.
     pub(crate) fn below(self, bound: u64, packet: u64, question: Purpose) -> u64 {
         let random = mix(self.seed ^ mix(packet.wrapping_mul(8) + question as u64));
         let scaled = (u128::from(random) * u128::from(bound)) >> 64;

@@ -1,9 +1,10 @@
-//! The relay: takes the place of the switch where nodes share the machine's network. It carries connections, not packets.
+//! The relay replaces the switch where nodes share the machine's network namespace. It proxies TCP connections instead of forwarding
+//! packets.
 //!
-//! Every host has a loopback address of its own, and so has every link between two hosts. A filter holds the calls with which programs
-//! bind and connect their sockets; the relay puts other addresses there: a server that listens on every address listens on that of its host,
-//! and a connection to another host goes to the address of their link, where the relay accepts it and carries its bytes by the rules of the
-//! link. Servers and clients need no other settings.
+//! Every host has its own loopback address, and so does every link between two hosts. A seccomp filter intercepts `bind` and `connect`, and
+//! the relay rewrites their addresses. A server that binds to all addresses binds to that of its host. A connection to another host goes to
+//! the address of their link, where a proxy accepts it and forwards its bytes by the rules of the link. Servers and clients need no
+//! configuration for this.
 
 mod address_block;
 mod forwarder;
@@ -55,7 +56,7 @@ struct Plan {
     hosts: Vec<NodeId>,
     links: Arc<Links>,
     seed: u64,
-    /// Changes whenever a link was cut or mended.
+    /// Changes whenever a link was cut or healed.
     changes: watch::Receiver<()>,
 }
 
@@ -71,7 +72,7 @@ impl Relay {
     /// Carries the connections between `hosts` from now on. Every program that the calling thread starts afterwards is one of them.
     ///
     /// # Errors
-    /// When the machine lets no process answer the calls of another one, or has no free addresses.
+    /// When the machine has no seccomp user notifications, or no free loopback addresses.
     pub(crate) fn open(hosts: Vec<NodeId>, links: Arc<Links>, seed: u64) -> io::Result<Self> {
         let orders = thread()?;
         let (changes, changed) = watch::channel(());
@@ -85,7 +86,7 @@ impl Relay {
         self.area.host(host)
     }
 
-    /// Tells the relay that a link was cut or mended.
+    /// Tells the relay that a link was cut or healed.
     pub(crate) fn note_change(&self) {
         self.changes.send_replace(());
     }
@@ -98,13 +99,13 @@ impl Relay {
     }
 }
 
-/// Lets programs of the open lab find these names of hosts where they look for those of the machine.
+/// Makes programs in the open lab read these host names instead of `/etc/hosts`.
 pub(crate) fn name_hosts(names: PathBuf) -> io::Result<()> {
     order(&thread()?, RelayCommand::NameHosts(names));
     Ok(())
 }
 
-/// Lets a server listen on every address, and tries whether it listens on that of its host.
+/// Checks that a server that binds to all addresses is redirected to that of its host.
 pub(crate) fn try_out() -> io::Result<()> {
     let hosts = vec!["clients".parse().map_err(io::Error::other)?];
     let relay = Relay::open(hosts, Arc::new(Links::between(1)), 0)?;
@@ -135,7 +136,7 @@ fn thread() -> io::Result<UnboundedSender<RelayCommand>> {
     }
     let (orders, inbox) = unbounded_channel();
     let runtime = runtime::Builder::new_current_thread().enable_all().build()?;
-    // It begins before there is a filter, so its own calls are never held.
+    // It starts before the filter is installed, so its own calls are never intercepted.
     thread::Builder::new()
         .name("lab-relay".to_owned())
         .spawn(move || LocalSet::new().block_on(&runtime, execute(inbox)))?;
@@ -170,7 +171,7 @@ async fn execute(mut orders: UnboundedReceiver<RelayCommand>) {
     }
 }
 
-/// Answers every call that the filter holds.
+/// Responds to every call that the filter intercepts.
 async fn listen(listener: Listener, answers: Rc<Redirector>) {
     // SAFETY: a listener always gives the descriptor that it owns.
     let listener = unsafe { AsyncFd::register(listener) };
@@ -194,14 +195,14 @@ async fn listen(listener: Listener, answers: Rc<Redirector>) {
     }
 }
 
-/// Whether a call waits: to receive one would otherwise block.
+/// Whether a call is pending. Receiving one would block otherwise.
 fn has_call(listener: &Listener) -> bool {
     let mut sources = [PollFd::new(listener.as_fd(), PollFlags::POLLIN)];
     let polled = poll(&mut sources, PollTimeout::ZERO);
     polled.is_ok() && sources[0].revents().is_some_and(|events| events.contains(PollFlags::POLLIN))
 }
 
-/// Lets a byte pass as those of every connection do.
+/// Sends a byte over the link in the same way as those of a connection.
 async fn probe(proxies: &Rc<Proxies>, from: HostIndex, to: HostIndex) -> ProbeResult {
     let (mut near, near_end) = duplex(1);
     let (far_end, mut far) = duplex(1);

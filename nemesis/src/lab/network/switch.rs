@@ -1,6 +1,6 @@
-//! The switch: one thread that reads packets from every host's network card and forwards them by the rules of their links.
+//! The switch: one thread that reads packets from every host's network interface and forwards them by the rules of their links.
 //!
-//! It takes no lock. A packet on a link without rules costs one read, one write, and an entry in the [record](super::capture). Packets of
+//! It takes no lock. A packet on a link without rules costs one read, one write, and an entry in the [capture](super::capture). Packets of
 //! one link stay in order unless its impairment reorders them: jitter only makes the queue longer.
 
 mod delay_queue;
@@ -56,8 +56,7 @@ pub(crate) struct Switch {
 }
 
 impl Switch {
-    /// Starts to carry packets between `cards`, which are in the order of their hosts.
-    /// The record counts from `started`.
+    /// Starts forwarding packets between `nics`, which are in the order of their hosts. Times in the capture count from `started`.
     pub(crate) fn start(
         nics: Vec<Arc<Nic>>,
         links: Arc<Links>,
@@ -72,7 +71,7 @@ impl Switch {
 }
 
 impl Switch {
-    /// Stops it, and returns its record. A switch that has been stopped before has none.
+    /// Stops it, and returns its capture. `None` if it has been stopped before.
     pub(crate) fn stop(&mut self) -> Recorder {
         let Some(thread) = self.thread.take() else { return Recorder::default() };
         // The counter of a fresh eventfd has room for one.
@@ -215,7 +214,7 @@ impl Fabric {
         let fate = queue.decide(link, length, now);
         if let Some(bit) = queue.wrong_bit(link, frame) {
             flip(frame, bit);
-            // The receiver's kernel drops it, so the record does not say that it arrived.
+            // The receiver's kernel drops it, so the capture does not say that it arrived.
             entry = Entry::LOST;
         }
         match fate {
@@ -353,7 +352,7 @@ impl LinkQueue {
         self.happens(impairment.duplicate_ppm, Purpose::Duplicate).then(|| self.later(&impairment, now))
     }
 
-    /// Which bit of the packet just counted arrives wrong, if one does.
+    /// Which bit of the packet just counted is flipped, if any.
     fn wrong_bit(&self, link: &LinkState, frame: &[u8]) -> Option<usize> {
         let impairment = link.impairment()?;
         if !self.happens(impairment.corrupt_ppm, Purpose::Corruption) {

@@ -1,4 +1,4 @@
-//! A TUN device: the network card of one host. The switch reads and writes its packets.
+//! A TUN device: the network interface of one host. The switch reads and writes its packets.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Write};
@@ -13,10 +13,10 @@ use crate::lab::error::LabError;
 
 pub(crate) const TUN_DEVICE: &str = "/dev/net/tun";
 
-/// The card's name in each host.
+/// The interface's name in each host.
 pub(crate) const INTERFACE: &str = "eth0";
 
-/// The work that a host's kernel may leave to its network card.
+/// The work that a host's kernel may leave to its network interface.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Offload {
     /// Checksums, and splitting up to 64 KiB into segments. Fast, but the packets differ from those on a real wire.
@@ -25,12 +25,12 @@ pub(crate) enum Offload {
     Nothing,
 }
 
-/// The switch's end of a card. The card itself lives as long as its network namespace.
+/// The switch's end of an interface. The interface itself lives as long as its network namespace.
 #[derive(Debug)]
 pub(crate) struct Tun(File);
 
 impl Tun {
-    /// Makes a card in the network namespace of the calling thread, or opens the one that an earlier lab has left there.
+    /// Makes an interface in the network namespace of the calling thread, or opens the one that an earlier lab has left there.
     pub(crate) fn create() -> Result<Self, LabError> {
         let open = OpenOptions::new().read(true).write(true).custom_flags(libc::O_NONBLOCK).open(TUN_DEVICE);
         let tun = Self(open.map_err(|error| MissingFeature::of(Feature::Tun, &error))?);
@@ -51,8 +51,8 @@ impl Tun {
         self.persist()
     }
 
-    /// Keeps the card until its network namespace ends, even if the switch's end is closed earlier: removing single cards takes tens of
-    /// milliseconds each, while the kernel removes whole namespaces in the background.
+    /// Keeps the interface until its network namespace ends, even if the switch's end is closed earlier: removing single cards takes tens
+    /// of milliseconds each, while the kernel removes whole namespaces in the background.
     fn persist(&self) -> io::Result<()> {
         const PERSISTENT: libc::c_ulong = 1;
         // SAFETY: the descriptor is open, and the argument of this request is a number, not a pointer.

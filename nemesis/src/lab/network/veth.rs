@@ -1,7 +1,7 @@
-//! A pair of virtual Ethernet cards (veth): one belongs to the host, and the switch reads and writes the packets of the other. It takes the
-//! place of a TUN device on machines without them, and needs no device file.
+//! A veth pair: one end belongs to the host, and the switch reads and writes packets on the other. It is the fallback for machines without
+//! TUN devices, and needs no device file.
 //!
-//! All hosts' cards have the same Ethernet address, so the switch need not know any.
+//! All hosts' interfaces have the same MAC address, so the switch need not know any.
 
 use std::io::{self, IoSlice, IoSliceMut};
 use std::mem::size_of_val;
@@ -15,10 +15,10 @@ use super::headers::VNET_HEADER_BYTES;
 use super::netdevice::{Interface, check, make_pair, request_for};
 use super::tun::{INTERFACE, Offload};
 
-/// The switch's card. It has no address, so the host does not use it.
+/// The switch's interface. It has no address, so the host does not use it.
 const WIRE: &str = "wire0";
 
-/// The Ethernet address of every host's card.
+/// The MAC address of every host's interface.
 const CARD: [u8; 6] = [2, 0, 0, 0, 0, 1];
 
 /// The Ethernet header of every packet that a host receives.
@@ -89,7 +89,7 @@ impl Veth {
         steps.into_iter().try_for_each(|step| self.set_feature([step, on]))
     }
 
-    /// Carries out a command of `ethtool` with its value.
+    /// Executes a command of `ethtool` with its value.
     fn set_feature(&self, mut command: [u32; 2]) -> io::Result<()> {
         const SIOCETHTOOL: libc::c_ulong = 0x8946;
         let mut request = request_for(INTERFACE);

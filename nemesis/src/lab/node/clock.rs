@@ -1,4 +1,4 @@
-//! The clock of a node, and a program that reads it to show that it is in force.
+//! The clock of a node, and a helper program that reads it to verify a clock fault.
 
 use std::io;
 use std::process::Stdio;
@@ -14,10 +14,10 @@ use crate::lab::doctor::feature::Feature;
 use crate::lab::doctor::missing::MissingFeature;
 use crate::lab::sandbox::role::Role;
 
-/// How far the time that a program reads may be from the one it should read. It reads two clocks, and may wait for a processor in between.
+/// How far the time that a program reads may be from the one it should read. It reads two clocks, and may wait for a CPU in between.
 const TOLERANCE: Duration = Duration::from_millis(10);
 
-/// How often to look. A clock may jump while it is read.
+/// How often to try. A clock may jump while it is read.
 const LOOKS_MAX: usize = 10;
 
 /// Checks that the programs of a node that was started with this clock read its time.
@@ -42,12 +42,12 @@ pub(crate) fn check(clock: &Clock) -> Result<(), String> {
     Err(format!("its clock is {} ms ahead of where it was set", last / 1_000_000))
 }
 
-/// Tries on this machine whether a program can have a clock of its own.
+/// Tries on this machine whether a program can have a separate clock.
 pub(crate) fn check_machine() -> Result<(), MissingFeature> {
     let missing = |error: &io::Error| MissingFeature::of(Feature::Clocks, error);
     let clock = Clock::new().map_err(|error| missing(&error))?;
     clock.set(Shift::Ahead(Ahead::by(Duration::from_secs(3600))));
-    // The first look has errors that say more.
+    // The first attempt has the more informative error.
     read(&clock).map_err(|error| missing(&error))?;
     check(&clock).map_err(|seen| missing(&io::Error::other(seen)))
 }
@@ -60,7 +60,7 @@ struct Reading {
     at: i64,
 }
 
-/// Lets a program that runs by the clock read it.
+/// Starts a program that uses the clock, and returns what it read.
 fn read(clock: &Clock) -> io::Result<Reading> {
     let mut probe = Role::Probe.command();
     let number = clock.pass_to(&mut probe)?;
@@ -73,7 +73,7 @@ fn read(clock: &Clock) -> io::Result<Reading> {
     reading.ok_or_else(|| io::Error::other(String::from_utf8_lossy(&output.stderr).trim().to_owned()))
 }
 
-/// Runs in the child: starts a program with this clock, which says by how much it is ahead.
+/// Runs in the child: starts a program with this clock, which prints its offset.
 pub(crate) fn start_reader(clock: &Clock) -> io::Result<()> {
     let mut reader = Role::Probe.command();
     let [day, since] = read_clocks()?;
@@ -82,14 +82,15 @@ pub(crate) fn start_reader(clock: &Clock) -> io::Result<()> {
     Ok(())
 }
 
-/// Runs in the reader: says by how much its clock is ahead, and when. Its parent knows at what time of day the monotonic clock was 0.
+/// Runs in the reader: prints the offset of its clock, and the time of the reading. Its parent knows the wall-clock time at which the
+/// monotonic clock was 0.
 pub(crate) fn say_ahead(start: i64) -> io::Result<()> {
     let [day, since] = read_clocks()?;
     println!("{} {since}", day - since - start);
     Ok(())
 }
 
-/// The time of day and that of the monotonic clock, in nanoseconds.
+/// The wall-clock time and the monotonic time, in nanoseconds.
 fn read_clocks() -> io::Result<[i64; 2]> {
     let nanos = |time: TimeSpec| time.tv_sec() * 1_000_000_000 + time.tv_nsec();
     let day = clock_gettime(ClockId::CLOCK_REALTIME)?;

@@ -1,20 +1,20 @@
-//! The turns of a node that has a small share of a processor: its processes run and are stopped, many times in a second.
+//! Throttles the CPU of a node by stopping and continuing its processes many times a second.
 //!
-//! This needs no privilege, while control groups need root. How long a turn really took decides how long the node is stopped afterwards, so a
-//! late timer does not give it a greater share.
+//! Unlike cgroups, this needs no privileges. The measured length of each time slice determines how long the node is stopped afterwards, so
+//! a late timer does not increase its share.
 
 use std::time::{Duration, Instant};
 
 use nix::poll::PollTimeout;
 use nix::sys::signal::Signal;
 
-/// One turn and the time without one, for a share that does not need more.
+/// One time slice plus the pause after it, unless the share needs a longer period.
 const PERIOD: Duration = Duration::from_millis(20);
 
-/// The shortest turn.
+/// The shortest time slice.
 const TURN_MIN: Duration = Duration::from_millis(1);
 
-/// The turns of a node whose processes run for a share of the time.
+/// The duty cycle of a throttled node.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct CpuThrottle {
     percent: u32,
@@ -30,18 +30,18 @@ enum Phase {
 }
 
 impl CpuThrottle {
-    /// Begins with a turn. `percent` is the share of the time, from 1 to 99.
+    /// Starts with a time slice. `percent` is the node's share of the time, from 1 to 99.
     pub(crate) fn begin(percent: u32, now: Instant) -> Self {
         let percent = percent.clamp(1, 99);
         Self { percent, phase: Phase::Runs, since: now, until: now + turn(percent) }
     }
 
-    /// The same share, beginning with a turn.
+    /// The same share, beginning with a time slice.
     pub(crate) fn again(self, now: Instant) -> Self {
         Self::begin(self.percent, now)
     }
 
-    /// What to send to the processes now, if the phase is over.
+    /// The signal to send to the processes now, if the phase is over.
     pub(crate) fn next(&mut self, now: Instant) -> Option<Signal> {
         if now < self.until {
             return None;
@@ -72,7 +72,7 @@ fn turn(percent: u32) -> Duration {
 mod tests {
     use super::{CpuThrottle, Duration, Instant, Signal};
 
-    /// Lets a node take turns for a second, with a timer that is late by this much.
+    /// Throttles a node for a second, with a timer that is late by this much.
     fn share_of_a_second(percent: u32, late: Duration) -> Duration {
         let begin = Instant::now();
         let mut turns = CpuThrottle::begin(percent, begin);

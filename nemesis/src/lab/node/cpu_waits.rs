@@ -1,4 +1,4 @@
-//! How long threads have waited for a processor, as the kernel counts it.
+//! How long threads have waited for a CPU, as the kernel counts it.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::processes;
 use super::state::{numbered_entries, read_process};
 
-/// The time that each thread has waited for a processor although it could run. Time in which it slept or was stopped does not count.
+/// The time that each thread has waited for a CPU while it was runnable. Time in which it slept or was stopped does not count.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct CpuWaits(BTreeMap<ThreadId, Duration>);
 
@@ -52,7 +52,7 @@ fn threads(process: u32, folder: &Path) -> impl Iterator<Item = (ThreadId, Durat
     })
 }
 
-/// The second number of a `schedstat` file: nanoseconds in the queue for a processor.
+/// The second number of a `schedstat` file: nanoseconds on the run queue.
 fn parse_wait(schedstat: &str) -> Option<Duration> {
     schedstat.split_whitespace().nth(1)?.parse().ok().map(Duration::from_nanos)
 }

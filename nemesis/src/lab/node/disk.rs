@@ -11,11 +11,11 @@ use crate::trigger::{Event, Trigger};
 /// More than the data of a test, and little enough for the memory of a small machine.
 const BYTES_MAX: u64 = 4 << 30;
 
-/// A program on a node is about to do something to a file, and is held.
+/// A file operation on a node, which is blocked until it is passed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeFileEvent {
     pub node: NodeId,
-    /// Counts the notices of the node.
+    /// The sequence number of the event on its node.
     pub number: u64,
     pub event: Event,
     /// The last part of the file's path.
@@ -45,17 +45,17 @@ fn event(op: FileOp) -> Event {
 pub(crate) struct NodeDisk {
     disk: Disk,
     failures: Vec<Failure>,
-    /// What it was like when it began to forget.
+    /// The snapshot to roll back to.
     earlier: Option<Volume>,
 }
 
 impl NodeDisk {
-    /// Covers these folders.
+    /// Mounts the disk over these directories.
     pub(crate) fn mount(folders: &[PathBuf]) -> io::Result<Self> {
         Ok(Self { disk: Disk::mount(folders, BYTES_MAX)?, failures: Vec::new(), earlier: None })
     }
 
-    /// Gives up the syncs that wait. Their programs could not be killed otherwise.
+    /// Aborts the pending fsyncs. Their programs could not be killed otherwise.
     pub(crate) fn release(&self) {
         self.disk.release();
     }
@@ -69,7 +69,7 @@ impl NodeDisk {
         self.disk.lose_power(loss)
     }
 
-    /// Replaces all failures. When it no longer forgets, or a truncation ends, the node must be down.
+    /// Replaces all failures. When a rollback or a truncation ends, the node must be down.
     pub(crate) fn set_failures(&mut self, failures: Vec<Failure>) -> io::Result<()> {
         if !failures.contains(&Failure::OldState) {
             self.earlier.take().map_or(Ok(()), |earlier| self.disk.restore(earlier))?;
@@ -86,14 +86,14 @@ impl NodeDisk {
         Ok(())
     }
 
-    /// Notices the events of files for which `triggers` wait.
+    /// Reports the file events for which `triggers` wait.
     pub(crate) fn watch(&self, triggers: &[Trigger]) {
         let of_files = triggers.iter().filter(|trigger| trigger.event.is_of_file());
         let waiting = Waiting(of_files.cloned().collect());
         self.disk.watch(if waiting.0.is_empty() { None } else { Some(Box::new(waiting)) });
     }
 
-    /// What programs are about to do to files. They are held until [`NodeDisk::pass`].
+    /// The pending file events. Their programs block until [`NodeDisk::pass`].
     pub(crate) fn notices(&self, node: NodeId) -> impl Iterator<Item = NodeFileEvent> + use<> {
         let notices = self.disk.notices().into_iter();
         notices.map(move |FileEvent { number, deed: op, name }| NodeFileEvent {

@@ -1,4 +1,4 @@
-//! The files to which nodes print. Each is opened once, because a node could replace it by a link to a file of the user's.
+//! The log files of nodes. Each is opened once, because a node could replace it with a symbolic link to one of the user's files.
 
 use std::collections::BTreeMap;
 use std::fs::{File, OpenOptions};
@@ -29,13 +29,13 @@ impl Logs {
         clone
     }
 
-    /// Empties every log that is longer than `bytes_max`, and returns their paths.
+    /// Truncates every log that is longer than `bytes_max`, and returns their paths.
     pub(crate) fn shorten(&self, bytes_max: u64) -> Vec<PathBuf> {
         let is_long = |file: &File| file.metadata().is_ok_and(|file| bytes_max < file.len());
         let long = self.0.iter().filter(|(_, file)| is_long(file));
         let emptied = long.filter_map(|(path, mut file)| {
             file.set_len(0).ok()?;
-            // The node goes on to print, so a line that is lost here is no loss.
+            // The node keeps writing, so a line lost here does not matter.
             let _ =
                 writeln!(file, "tribunal: this log was longer than {} MiB and was emptied", bytes_max >> 20);
             Some(path.clone())

@@ -14,7 +14,7 @@ pub(crate) enum Request {
     Continue,
     /// Kill them all, and exit.
     Kill,
-    /// Ask them all to end.
+    /// Send SIGTERM to all of them.
     Terminate,
     /// Let them run for this share of the time, in percent.
     Run(u64),
@@ -24,7 +24,7 @@ pub(crate) enum Request {
     Descriptors(u64),
 }
 
-/// Stands for as much as the machine has.
+/// Stands for no limit.
 pub(crate) const UNLIMITED: u64 = u64::MAX;
 
 /// A message of a supervisor to the engine.
@@ -34,7 +34,7 @@ pub(crate) enum Report {
     Ready,
     /// The server could not be started, and why. The last report.
     Failed(String),
-    /// The last request has been carried out.
+    /// The last request has been executed.
     Done,
     /// The server has exited. The last report.
     Exited(ExitStatus),

@@ -1,8 +1,8 @@
-//! A node's view of the machine's files: it can read them all, and write only to its own folders.
+//! A node's view of the machine's files: it can read them all, and write only to its own directories.
 //!
 //! A third-party server may write anywhere, and often runs as root. Here it has its own `/tmp`, `/var/tmp`, `/run`, `/dev` and `/dev/shm`;
-//! every other folder is read-only, except those the node was given. The node cannot undo this: it has neither the capability to mount nor
-//! access to the files of processes that have another view.
+//! every other directory is read-only, except those the node was given. The node cannot undo this: it has neither the capability to mount
+//! nor access to the files of processes that have another view.
 
 use std::ffi::{CString, OsStr, OsString};
 use std::fs::{self, File};
@@ -21,7 +21,7 @@ use nix::sys::stat::Mode;
 use super::private_mount::pass_mount_fd;
 use crate::lab::error::named;
 
-/// Folders that are empty and private in every isolated node.
+/// Directories that are empty and private in every isolated node.
 const FRESH: [&str; 4] = ["/tmp", "/var/tmp", "/run", "/dev"];
 
 /// The devices that it may use.
@@ -41,11 +41,11 @@ pub enum Files {
     /// The engine's view. The node may write wherever its user may.
     #[default]
     Shared,
-    /// The engine's view, but read-only except for these folders.
+    /// The engine's view, but read-only except for these directories.
     Isolated(Vec<Folder>),
 }
 
-/// A folder that an isolated node is given.
+/// A directory that an isolated node is given.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Folder {
     /// Where the node sees it. Outside of `/tmp` and the like this must exist on the machine.
@@ -55,17 +55,17 @@ pub struct Folder {
     pub access: Access,
 }
 
-/// Whether a node may write to a folder.
+/// Whether a node may write to a directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Access {
     ReadOnly,
     Writable,
-    /// Writable only for the node's first program. A node has at most one such folder.
+    /// Writable only for the node's first program. A node has at most one such directory.
     Entrusted,
 }
 
 impl Files {
-    /// The view as arguments of the supervisor: the number of folders, then the folders.
+    /// The view as arguments of the supervisor: the number of directories, then the directories.
     pub(crate) fn to_arguments(&self) -> Vec<OsString> {
         let Self::Isolated(folders) = self else { return vec!["shared".into()] };
         let mut arguments = vec![folders.len().to_string().into()];
@@ -80,7 +80,7 @@ impl Files {
         arguments
     }
 
-    /// Reads [`Files::to_arguments`], and returns the arguments behind them.
+    /// Reads [`Files::to_arguments`], and returns the arguments that follow.
     pub(crate) fn of_arguments(arguments: &[OsString]) -> Option<(Self, &[OsString])> {
         let (first, rest) = arguments.split_first()?;
         if first == "shared" {
@@ -100,13 +100,13 @@ impl Files {
         Some((Self::Isolated(folders.chunks_exact(3).map(folder).collect()), rest))
     }
 
-    /// Whether the first program has a folder that it alone can write to.
+    /// Whether the first program has a directory that it alone can write to.
     pub(crate) fn has_entrusted(&self) -> bool {
         let Self::Isolated(folders) = self else { return false };
         folders.iter().any(|folder| folder.access == Access::Entrusted)
     }
 
-    /// Checks that every folder of this view is in its place already: the node sees the files of the machine.
+    /// Checks that every directory of this view is already at its path: the node sees the files of the machine.
     pub(crate) fn check_shared(&self) -> io::Result<()> {
         let Self::Isolated(folders) = self else { return Ok(()) };
         let moved = folders.iter().find(|folder| folder.path != folder.source);
@@ -124,7 +124,7 @@ impl Files {
             pass_mount_fd(&folder.source, program)?;
         }
         let directory = std::env::current_dir()?;
-        // Opened first, because the next steps may cover the places where the folders lie.
+        // Opened first, because the next steps may mount over these directories.
         let sources: Vec<File> =
             folders.iter().map(|folder| open(&folder.source)).collect::<io::Result<_>>()?;
         // A container may lack some devices.
@@ -150,7 +150,7 @@ impl Files {
         for path in FRESH.map(Path::new) {
             set_writable(path, Depth::Mount, Access::Writable)?;
         }
-        // A disk may be mounted in the node's folder.
+        // A disk may be mounted in the node's directory.
         for folder in folders.iter().filter(|folder| folder.access == Access::Writable) {
             set_writable(&folder.path, Depth::Tree, Access::Writable)?;
         }
@@ -168,7 +168,7 @@ fn open(path: &Path) -> io::Result<File> {
     opened.map(File::from).map_err(|errno| named(path)(errno.into()))
 }
 
-/// Covers a folder with an empty one in memory.
+/// Mounts an empty tmpfs over a directory.
 fn cover(path: &Path) -> io::Result<()> {
     if !path.is_dir() {
         return Ok(());
@@ -185,7 +185,7 @@ fn bind(source: &File, path: &Path) -> io::Result<()> {
         .map_err(|error| named(path)(error.into()))
 }
 
-/// Makes a folder as a mount point. This writes only within the node's own folders.
+/// Makes a directory as a mount point. This writes only within the node's own directories.
 fn make_folder(path: &Path) -> io::Result<()> {
     if path.exists() {
         return Ok(());
@@ -235,7 +235,7 @@ fn set_writable(path: &Path, depth: Depth, access: Access) -> io::Result<()> {
 /// Checks that this machine can isolate the files of a node. Linux can since version 5.12.
 ///
 /// # Errors
-/// A sentence with the version that runs here.
+/// A message with the running kernel's version.
 pub fn can_isolate() -> Result<(), String> {
     // SAFETY: with a size of 0 the kernel reads nothing. It refuses the call, unless it does not know it at all.
     unsafe {

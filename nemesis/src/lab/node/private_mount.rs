@@ -1,5 +1,5 @@
-//! A folder that a node sees read-only, while its first program can write to it. So that program can keep records that no other program of
-//! the node changes.
+//! A directory that a node sees read-only, while its first program can write to it. So that program can keep records that no other program
+//! of the node changes.
 //!
 //! The first program inherits the descriptor of a mount that lies outside the node's view. Every program that it starts loses the descriptor.
 
@@ -18,7 +18,7 @@ use crate::lab::error::named;
 /// The environment variable with the number of the descriptor.
 const DESCRIPTOR: &str = "TRIBUNAL_ENTRUSTED";
 
-/// For open_tree(2): a mount of its own.
+/// For open_tree(2): a detached copy of the mount.
 const OPEN_TREE_CLONE: libc::c_uint = 1;
 
 /// Lets `program` write to `folder`, although its view of the machine's files will not.
@@ -34,7 +34,7 @@ pub(crate) fn pass_mount_fd(folder: &Path, program: &mut Command) -> io::Result<
     Ok(())
 }
 
-/// A path of the folder that was entrusted to this program, if one was. Only this program can use it.
+/// The path of the private mount that this program has inherited, if any. Only this program can use it.
 ///
 /// # Errors
 /// When the descriptor is not open.

@@ -1,7 +1,7 @@
 //! The processes of a node.
 //!
-//! With a namespace of its own, they are all processes in there, and signals reach them at once. Otherwise they are all processes below the
-//! supervisor, which becomes the parent of every process that loses its own; signals are sent again until no new process is found.
+//! With a PID namespace, they are all processes in it, and one signal reaches them all. Otherwise they are the descendants of the
+//! supervisor, which is their subreaper; signals are repeated until no new process is found.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -16,7 +16,7 @@ use crate::lab::sandbox::reaper::reap_all;
 /// For process 1: every other process of its namespace.
 const ALL_OTHERS: Pid = Pid::from_raw(-1);
 
-/// A process, with its folder of `/proc`.
+/// A process, with its directory of `/proc`.
 pub(crate) type Process = (u32, PathBuf);
 
 /// The processes of the node with this supervisor, without the supervisor, as the engine sees them.
@@ -66,7 +66,7 @@ fn without_first(folder: &Path) -> Vec<Process> {
     numbered_entries(folder).filter(|(pid, _)| *pid != 1).collect()
 }
 
-/// The processes that `ancestor` has started, those that they have started, and so on.
+/// The descendants of `ancestor`.
 fn below(ancestor: u32) -> Vec<Process> {
     let parent = |folder: &Path| parse_parent(&read_process(folder.join("stat")).ok()?);
     let all = numbered_entries(Path::new("/proc"));

@@ -1,6 +1,6 @@
-//! How much more memory, and how many more open files, the processes of a node may have than they have now (see `prlimit(2)`).
+//! Limits the memory and the open files of a node's processes, relative to their current use (see `prlimit(2)`).
 //!
-//! Only soft limits are changed, so every user can take a change back. A process inherits the limits of its parent.
+//! Only soft limits are changed, so an unprivileged user can restore them. A process inherits the limits of its parent.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -11,10 +11,10 @@ use libc::rlimit;
 use super::processes;
 use super::state::{numbered_entries, read_process};
 
-/// What processes may have a limited amount of.
+/// A resource that can be limited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Resource {
-    /// Bytes of memory that a process can write to and does not share.
+    /// Private writable memory, in bytes.
     Memory,
     /// Open files, connections and the like.
     Descriptors,
@@ -40,7 +40,7 @@ impl Resource {
         }
     }
 
-    /// The limit with which the process with this folder of `/proc` can have `more` than it has. `None` when it is dead, or may not be
+    /// The limit with which the process with this directory of `/proc` can have `more` than it has. `None` when it is dead, or may not be
     /// examined.
     fn limit(self, process: &Path, more: u64) -> Option<u64> {
         match self {
@@ -117,7 +117,7 @@ fn set(pid: u32, resource: Resource, new: Option<&rlimit>, old: Option<&mut rlim
     }
 }
 
-/// The kernel gives out the lowest number that is free and below the limit. It refuses `poll(2)` of more files than the limit.
+/// The kernel allocates the lowest free descriptor below the limit. It also rejects a `poll(2)` with more entries than the limit.
 fn limit_of_descriptors(open: &BTreeSet<u64>, more: u64) -> u64 {
     let mut free = (0..).filter(|number| !open.contains(number));
     let limit = usize::try_from(more).ok().and_then(|more| free.nth(more));

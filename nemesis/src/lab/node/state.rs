@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use super::processes;
 
-/// Marks the calls with which the lab itself opens files. It means nothing for a file that is no terminal.
+/// Marks the calls with which the lab itself opens files. It means nothing for a file that is not a terminal.
 pub(crate) const OWN_OPEN: i32 = libc::O_NOCTTY;
 
 /// The state of a node.
@@ -96,15 +96,15 @@ fn summarise(processes: impl Iterator<Item = Activity>) -> NodeState {
     node
 }
 
-/// Reads a file about a process. A lab without namespaces holds the calls with which programs open files, but not this one, which also works
-/// when no engine is left to answer.
+/// Reads a file about a process. A lab without namespaces intercepts the `open` calls of programs, but not this one, which also works when
+/// no engine is left to answer.
 pub(crate) fn read_process(path: impl AsRef<Path>) -> io::Result<String> {
     let mut text = String::new();
     OpenOptions::new().read(true).custom_flags(OWN_OPEN).open(path)?.read_to_string(&mut text)?;
     Ok(text)
 }
 
-/// The processes or threads in a folder of /proc.
+/// The processes or threads in a directory of /proc.
 pub(crate) fn numbered_entries(folder: &Path) -> impl Iterator<Item = (u32, PathBuf)> + use<> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();
     entries.filter_map(|entry| Some((entry.file_name().to_str()?.parse().ok()?, entry.path())))

@@ -79,7 +79,7 @@ struct Supervisor {
     /// The processes that are part of this program, and not of the server.
     ours: ProcessScope,
     is_paused: bool,
-    /// If its processes run for a share of the time only.
+    /// Set if its CPU is throttled.
     turns: Option<CpuThrottle>,
     rlimits: Rlimits,
 }
@@ -88,7 +88,7 @@ struct Supervisor {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum ProcessScope {
     None,
-    /// The keeper of its clock, which is our child.
+    /// The tracer of its clock, which is our child.
     Keeper,
     /// All that run the supervisor's own program.
     SameProgram,
@@ -119,7 +119,7 @@ fn start(
         None => ProcessScope::None,
     };
     let started = match clock {
-        // The supervisor's child is the keeper of the clock then. It ends as the server does.
+        // The supervisor's child is the tracer of the clock then. It ends as the server does.
         Some(clock) => clocks::spawn(&clock?, server),
         None => server.spawn().map(|server| Pid::from_raw(server.id().cast_signed())),
     };
@@ -183,7 +183,7 @@ impl Supervisor {
         }
     }
 
-    /// Stops and continues the processes of a node that has a share of the time only. Returns how long to wait for the next turn.
+    /// Stops and continues the processes of a throttled node. Returns the time until the next change.
     fn take_turn(&mut self) -> PollTimeout {
         if self.is_paused {
             return PollTimeout::NONE;
@@ -210,7 +210,7 @@ impl Supervisor {
 }
 
 impl ProcessScope {
-    /// Whether the process with this folder of `/proc` is one of them. `child` is the supervisor's.
+    /// Whether the process with this directory of `/proc` is one of them. `child` is the supervisor's.
     fn includes(self, pid: u32, process: &Path, child: u32) -> bool {
         match self {
             Self::None => false,

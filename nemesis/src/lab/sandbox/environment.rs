@@ -1,4 +1,4 @@
-//! The environment of the programs in the lab: that of the caller, except for what would lead them out of it.
+//! The environment of the programs in the lab: that of the caller, without the proxy settings.
 
 use std::env;
 use std::path::PathBuf;
@@ -10,10 +10,10 @@ const PROXIES: [&str; 5] = ["http_proxy", "https_proxy", "ftp_proxy", "all_proxy
 /// What shells use if there is no `PATH`.
 const PATH_DEFAULT: &str = "/usr/local/bin:/usr/bin:/bin";
 
-/// Folders with servers, which the `PATH` of ordinary users often lacks.
+/// Directories with servers, which the `PATH` of ordinary users often lacks.
 const OF_SERVERS: [&str; 3] = ["/usr/local/sbin", "/usr/sbin", "/sbin"];
 
-/// Where nodes and clients find their programs: in the folders of `PATH`, then in those of servers.
+/// Where nodes and clients find their programs: in the directories of `PATH`, then in those of servers.
 #[must_use]
 pub fn program_folders() -> Vec<PathBuf> {
     let path = env::var_os("PATH").unwrap_or_else(|| PATH_DEFAULT.into());

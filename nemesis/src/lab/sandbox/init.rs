@@ -17,7 +17,7 @@ use super::reaper::{exit_code, reap};
 use super::role;
 use super::signals::{Signals, die_with, expect_children};
 
-/// What a process sees as its parent's id when the parent is outside of its process namespace.
+/// What a process sees as its parent's id when the parent is outside its PID namespace.
 const OUTSIDE: Pid = Pid::from_raw(0);
 
 /// Init's exit code when the lifeline closed. No process is left to read it.

@@ -1,4 +1,4 @@
-//! What the processes of a lab have for themselves.
+//! How far the processes of a lab are isolated from the machine.
 
 use std::fs;
 use std::sync::OnceLock;
@@ -8,10 +8,10 @@ use nix::unistd::{Pid, getpid, getppid};
 use super::role::Role;
 use crate::lab::doctor::missing::MissingFeature;
 
-/// What the processes of a lab have for themselves.
+/// How far the processes of a lab are isolated from the machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Isolation {
-    /// Processes, files and a network.
+    /// They have their own PID, mount and network namespaces.
     Separate,
     /// They share all of that with the machine, because this is missing.
     Shared(MissingFeature),
@@ -39,7 +39,7 @@ fn find() -> Option<Isolation> {
     if has_role(&words(Pid::from_raw(1)), Role::Init) {
         return Some(Isolation::Separate);
     }
-    // The warden is the engine's parent. Its arguments say why it is there.
+    // The subreaper is the engine's parent. Its arguments say why it is there.
     let parent = words(getppid());
     if !has_role(&parent, Role::Subreaper) {
         return None;

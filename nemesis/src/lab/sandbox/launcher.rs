@@ -1,4 +1,4 @@
-//! The gate: makes the namespaces and starts process 1 in them. The gate itself stays outside of the process namespace it has made.
+//! The launcher creates the namespaces and starts process 1 in them. It stays outside the new PID namespace itself.
 
 use std::ffi::OsString;
 use std::io;
@@ -12,7 +12,7 @@ use super::reaper::exit_code;
 use super::role::Role;
 use super::signals::{die_with, expect_children, ignore_terminal_output_stops};
 
-/// Runs the gate and returns the engine's exit code.
+/// Runs the launcher and returns the engine's exit code.
 pub(crate) fn run(lifeline: &Lifeline, outer: Pid, engine: &[OsString]) -> Result<u8, Failure> {
     die_with(outer).map_err(Failure::at(Step::Spawn))?;
     expect_children().map_err(Failure::at(Step::Spawn))?;

@@ -1,5 +1,5 @@
 //! The lifeline: a socket between the outer process and the chain. When its outer end closes, for any reason, the chain ends. The chain
-//! reports its progress over it, and the outer process sends orders.
+//! reports its progress over it, and the outer process sends instructions.
 
 use std::io::{self, Read, Write};
 use std::net::Shutdown;
@@ -37,7 +37,7 @@ pub(crate) enum Progress {
     Failed(Failure),
 }
 
-/// An order of the outer process to the chain.
+/// An instruction from the outer process to the chain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Instruction {
     /// The ids are mapped.
@@ -121,7 +121,7 @@ impl Lifeline {
         (&self.0).write_all(&[byte])
     }
 
-    /// The outer process's next order; an error when that process has ended.
+    /// The outer process's next instruction; an error when that process has ended.
     pub(crate) fn receive_order(&self) -> io::Result<Instruction> {
         let mut byte = [0];
         (&self.0).read_exact(&mut byte)?;

@@ -8,7 +8,7 @@ use std::process::Command;
 pub(crate) enum Role {
     Launcher,
     Init,
-    /// Instead of gate and init, where there are no namespaces.
+    /// Replaces the launcher and init, where there are no namespaces.
     Subreaper,
     Supervisor,
     Probe,

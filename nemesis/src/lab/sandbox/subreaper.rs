@@ -1,7 +1,7 @@
-//! The warden: takes the place of the gate and of init where the machine allows no namespaces.
+//! The subreaper replaces the launcher and init where the machine allows no namespaces.
 //!
-//! It becomes the parent of every process that loses its own, so it finds all processes of the lab below itself, and kills them when the
-//! lifeline closes or the engine ends. Only if the warden itself is killed with SIGKILL, some of them can stay.
+//! It adopts all orphans, so every process of the lab is its descendant. It kills them when the lifeline closes or the engine exits. Some
+//! can survive only if the subreaper itself gets SIGKILL.
 
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
@@ -17,7 +17,7 @@ use super::role;
 use super::signals::{Signals, expect_children, ignore_terminal_output_stops};
 use crate::lab::node::processes;
 
-/// Runs the warden and returns the engine's exit code.
+/// Runs the subreaper and returns the engine's exit code.
 pub(crate) fn run(lifeline: &Lifeline, engine: &[OsString]) -> Result<u8, Failure> {
     let failed = || Failure::at(Step::Spawn);
     expect_children().map_err(failed())?;

@@ -22,7 +22,7 @@ const KILLS: u64 = 3;
 /// The most cuts.
 const CUTS_MAX: usize = 100;
 
-/// How long the two sides are cut off, as a multiple of the detector's time-out, and how long they are connected afterwards.
+/// How long the two sides are cut off, as a multiple of the detector's timeout, and how long they are connected afterwards.
 const CUT_DETECTORS: u64 = 9;
 const JOINED_DETECTORS: u64 = 4;
 

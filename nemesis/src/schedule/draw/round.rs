@@ -1,5 +1,5 @@
-//! The primary's role goes round all nodes, while one kind of messages of one of them is held back. They arrive when that node is primary again,
-//! or tries to become it.
+//! The primary role rotates through all nodes, while one kind of messages of one of them is held back. They arrive when that node is
+//! primary again, or tries to become it.
 //!
 //! An implementation that knows the sender of a message, but not its view, then takes an old message for a new one.
 
@@ -19,7 +19,7 @@ use crate::trigger::{Event, Spot, Trigger};
 /// A primary that neither crashes nor forgets is deposed in one of these ways.
 const DEPOSING: [Fault; 2] = [Fault::Pause, Fault::Partition(Shape::Primaries)];
 
-/// The most primaries that are deposed. Then the role has gone round often enough in the largest group.
+/// The most primaries that are deposed. Then the role has rotated often enough in the largest group.
 const DEPOSED_MAX: usize = 200;
 
 /// One kind of a node's messages is held until `event` has happened there so many `times`. Each primary is deposed in turn until the end.

@@ -10,7 +10,7 @@ use serde_json::json;
 
 use crate::cli::CliError;
 
-/// The names of the files in a folder: this prefix, the rank of the node, and [`SUFFIX`].
+/// The names of the files in a directory: this prefix, the rank of the node, and [`SUFFIX`].
 const PREFIX: &str = "instancelog";
 const SUFFIX: &str = ".log";
 
@@ -21,7 +21,7 @@ pub(super) enum Output {
     Json,
 }
 
-/// Checks the logs in `paths`, files or folders, as those of one cluster, and prints the table.
+/// Checks the logs in `paths`, files or directories, as those of one cluster, and prints the table.
 pub(super) fn judge(paths: &[PathBuf], output: Output) -> Result<u8, CliError> {
     let mut files = Vec::new();
     for path in paths {

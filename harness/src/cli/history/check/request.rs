@@ -39,7 +39,7 @@ pub(super) struct CheckRequest<'a> {
 }
 
 impl<'a> CheckRequest<'a> {
-    /// The question about `found`, with the `consistency` that the command line names.
+    /// The request to check `found`, with the `consistency` that the command line names.
     ///
     /// # Errors
     /// If the criteria of the run are unavailable, or the options contradict them.
@@ -163,7 +163,7 @@ impl<'a> CheckRequest<'a> {
         })
     }
 
-    /// For a workload of the user's own, whose rules are its only checker: a history that nothing has objected to yet.
+    /// For a custom workload, whose rules are its only checker: a history that nothing has objected to yet.
     fn custom_rules(&self) -> Result<Option<Judged>, CliError> {
         let Some(criteria @ Criteria { own: Some(custom), .. }) = &self.criteria else { return Ok(None) };
         for command in custom.judging_programs() {

@@ -1,4 +1,4 @@
-//! The answer about a file, as text, as JSON and as a page.
+//! The result of checking a file, as text, as JSON and as a page.
 
 use std::io;
 use std::path::PathBuf;
@@ -17,7 +17,7 @@ use report::Run;
 use report::terminal::{banner, evidence};
 use serde_json::{Value, json};
 
-/// So many anomalies are drawn or listed, and so many cycles are explained.
+/// The most anomalies that are drawn or listed, and the most cycles that are explained.
 const SHOWN_MAX: usize = 5;
 const EXPLAINED_MAX: usize = 3;
 

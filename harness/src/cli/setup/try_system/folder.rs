@@ -1,4 +1,4 @@
-//! The folder of `tribunal try`, which one try after another uses.
+//! The directory of `tribunal try`, which successive invocations reuse.
 
 use std::fs::{File, TryLockError};
 use std::io;
@@ -12,7 +12,7 @@ use report::terminal::print;
 
 use crate::cli::CliError;
 
-/// A file that shows that a folder is from `tribunal try`.
+/// A file that shows that a directory is from `tribunal try`.
 const MARK: &str = "tribunal-try.txt";
 
 /// Creates `folder`, and keeps other tries out of it while the returned file is open.

@@ -19,10 +19,10 @@ use worlds::real::{RealWorld, machine_time};
 /// The key on which the operations are tried.
 pub(super) const KEY: &str = "try";
 
-/// Time limit for one operation. Clients have shorter time-outs of their own.
+/// Time limit for one operation. Clients have shorter timeouts of their own.
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(120);
 
-/// Time between two looks at nodes and answers.
+/// Time between two checks of nodes and answers.
 const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Time before an operation that was not answered is repeated.
@@ -93,7 +93,7 @@ pub(super) const fn clients(object: Object, nodes: usize) -> ClientsConfig {
     }
 }
 
-/// Does each operation of a workload of the user's own once. Returns a line for each.
+/// Does each operation of a custom workload once. Returns a line for each.
 pub(super) fn of_workload(
     custom: &CustomWorkload,
     system: &dyn System,
@@ -119,7 +119,7 @@ fn line(op: &Op, outcome: &Outcome) -> String {
 }
 
 impl SmokeTest {
-    /// Does each of `functions` once. Fails when a node ends, a client has a mistake, or no operation is answered in time.
+    /// Does each of `functions` once. Fails when a node ends, a client has a bug, or no operation is answered in time.
     pub(super) fn of(
         object: Object,
         functions: &[Function],

@@ -53,7 +53,8 @@ impl fmt::Display for Goal {
     }
 }
 
-/// The kinds of the first anomaly: as clients saw it, if they did. A silence is left for last, because every try would have to wait for it.
+/// The kinds of the first anomaly: as clients saw it, if they did. An outage is left for last, because every attempt would have to wait for
+/// it.
 fn first_anomaly(story: &Story) -> Option<BTreeSet<AnomalyKind>> {
     let kinds = |story: &Story, seen| -> BTreeSet<AnomalyKind> {
         story.own_findings().filter(|finding| finding.seen == seen).map(|finding| finding.kind).collect()

@@ -30,7 +30,7 @@ pub(super) fn write_duration<S: Serializer>(
     span.map(|span| Span(span).to_string()).serialize(serializer)
 }
 
-/// Reads a time that the kernel accepts as the longest time-out of TCP.
+/// Parses a duration that the kernel accepts as TCP's maximum retransmission timeout.
 pub(super) fn parse_tcp_rto_max(text: &str) -> Result<Duration, String> {
     let bounds = Duration::from_secs(1)..=Duration::from_mins(2);
     let span = record::text::duration::parse(text)?;

@@ -1,4 +1,4 @@
-//! Shortens the times in which no fault is in force, so that a real run ends sooner. Faults that overlap move together.
+//! Shortens the times in which no fault is in effect, so that a real run ends sooner. Faults that overlap move together.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ const RECOVERY_MAX: Duration = Duration::from_secs(5);
 /// No pause is shortened below this.
 const PAUSE_MIN: Duration = Duration::from_millis(500);
 
-/// For each of `episodes`, how long no fault was in force before it.
+/// For each of `episodes`, how long no fault was in effect before it.
 pub(super) fn gaps(episodes: &[Episode]) -> Vec<Duration> {
     let mut busy_until = Duration::ZERO;
     let gap = |episode: &Episode| {
@@ -50,7 +50,7 @@ pub(super) fn shorter(case: &Case) -> impl Iterator<Item = Duration> {
         .take_while(move |limit| *limit + PAUSE_MIN < longest)
 }
 
-/// How long the load goes on after the last fault.
+/// How long the load continues after the last fault.
 fn tail(case: &Case) -> Duration {
     case.test.time_limit.saturating_sub(case.schedule.ends())
 }

@@ -70,7 +70,7 @@ fn restarts(episode: &Episode) -> bool {
     matches!(episode.fault.family(), Family::Kill | Family::Power)
 }
 
-/// All `parts` but a half of them, then but a quarter, and so on down to single parts. Early parts are removed first.
+/// All `parts` except one half, then except one quarter, and so on down to single parts. Early parts are removed first.
 fn without_parts(parts: &[&[Episode]]) -> Vec<BTreeSet<FaultId>> {
     let sizes = successors(Some(parts.len().div_ceil(2)), |size| (1 < *size).then(|| size.div_ceil(2)));
     let removed = sizes

@@ -30,7 +30,7 @@ pub enum Situation {
     RefusedCas,
     /// A client asked for a lock that another one held.
     ContendedLock,
-    /// Every fence was an integer, so that the checker could compare them.
+    /// Every fencing token was an integer, so that the checker could compare them.
     Fences,
     /// Two transactions ran at the same time.
     ConcurrentTransactions,

@@ -1,4 +1,4 @@
-//! The operations of a user's workload that succeeded, as the rules look at them.
+//! The operations of a custom workload that succeeded, as the rules look at them.
 
 use std::fmt;
 use std::time::Duration;

@@ -46,7 +46,7 @@ pub struct File {
     pub last: Vec<Step>,
     /// Shell command of a program that draws the operations.
     pub program: Option<String>,
-    /// Further files and folders that its programs need.
+    /// Further files and directories that its programs need.
     #[serde(default)]
     pub include: Vec<PathBuf>,
     /// The workload of Maelstrom whose schema the replies of its programs must follow.
@@ -101,11 +101,11 @@ enum NameOrStep {
 #[derive(Debug, Clone, Deserialize)]
 #[serde(untagged, expecting = "expected a list, a range such as { from = 1, to = 9 }, or \"unique\"")]
 pub enum Choice {
-    /// `"unique"`: a whole number that no other operation of the run has.
+    /// `"unique"`: an integer that no other operation of the run has.
     Unique(Unique),
     /// One of these.
     OneOf(Vec<Value>),
-    /// A whole number between these, both included.
+    /// An integer between these, both included.
     Range { from: i64, to: i64 },
 }
 
@@ -151,7 +151,7 @@ impl File {
     /// Reads the `text` of the file called `name`.
     ///
     /// # Errors
-    /// When it has a mistake; the sentence says which.
+    /// When it has an error; the message says which.
     pub fn parse(name: &str, text: &str) -> Result<Self, ManifestError> {
         let refused = |line, message| ManifestError { file: name.to_owned(), line, message };
         let file: Self = toml::from_str(text).map_err(|error| {
@@ -192,7 +192,7 @@ impl File {
         !self.settle.is_zero() || self.rules.iter().any(|rule| matches!(rule, Rule::Keeps(_) | Rule::Sum(_)))
     }
 
-    /// The first thing that makes no sense: a word of its line, and a sentence.
+    /// The first error: a word from its line, and a message.
     fn mistake(&self) -> Option<(String, String)> {
         if self.format != FORMAT {
             let message = format!("format {} is unknown; this program reads format {FORMAT}", self.format);

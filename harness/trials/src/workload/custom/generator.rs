@@ -1,4 +1,4 @@
-//! Draws the operations of a workload of the user's own.
+//! Draws the operations of a custom workload.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;

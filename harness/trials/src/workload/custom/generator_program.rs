@@ -1,4 +1,4 @@
-//! A program of the user's that draws the operations of a workload.
+//! A user's program that draws the operations of a workload.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Judges the answers of a user's workload by its rules, and says what a history lacks to test them.
+//! Judges the answers of a custom workload by its rules, and says what a history lacks to test them.
 //!
 //! No rule skips a value: one that it cannot read makes the verdict unknown.
 

@@ -8,7 +8,7 @@ pub struct Shipped {
     pub files: &'static [(&'static str, &'static str)],
 }
 
-/// The workload `$name`, with its files of these endings.
+/// The workload `$name`, with its files with these extensions.
 macro_rules! shipped {
     ($name:literal, $($ending:literal),+) => {
         Shipped {

@@ -1,4 +1,4 @@
-//! The loopback addresses of a lab. Several labs can be open at a time, so each has a part of them, which it locks.
+//! The loopback addresses of a lab. Several labs can be open at a time, so each locks a block of them.
 
 use std::io;
 use std::net::Ipv4Addr;
@@ -7,14 +7,14 @@ use std::os::unix::net::{SocketAddr, UnixListener};
 
 use crate::lab::network::address::HostIndex;
 
-/// The second numbers of the addresses. Some distributions use 127.0 and 127.1 for the machine itself.
+/// The second octets of the addresses. Some distributions use 127.0 and 127.1 for the machine itself.
 const NUMBERS: std::ops::RangeInclusive<u8> = 2..=254;
 
-/// A part of the loopback addresses: 127.n.0.h are those of hosts, and 127.n.g.h those of links.
+/// A block of loopback addresses: 127.n.0.h are those of hosts, and 127.n.g.h those of links.
 #[derive(Debug)]
 pub(super) struct AddressBlock {
     number: u8,
-    /// Frees the part when it is closed.
+    /// Frees the block when it is closed.
     _lock: UnixListener,
 }
 
@@ -32,7 +32,7 @@ pub(super) enum AddressKind {
 }
 
 impl AddressBlock {
-    /// The first part that no other lab has.
+    /// The first block that no other lab has locked.
     pub(super) fn find() -> io::Result<Self> {
         let lock = |number: u8| {
             let name = SocketAddr::from_abstract_name(format!("tribunal-lab-{number}")).ok()?;

@@ -1,7 +1,7 @@
-//! The pump: carries the bytes of a connection in one direction, by the rules of its link.
+//! Forwards the bytes of a connection in one direction, by the rules of its link.
 //!
-//! A connection does not see packets, but only what TCP makes of them. So a lost packet is one that comes later, because it was sent again,
-//! a duplicate is none, and nothing overtakes anything.
+//! Programs do not see packets, only what TCP makes of them. So a lost packet appears as the delay of its retransmission, and duplication
+//! and reordering have no effect.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -17,19 +17,19 @@ use crate::lab::network::random::{PacketRng, Purpose};
 /// The most bytes that are read at once.
 const PIECE_BYTES_MAX: usize = 16 << 10;
 
-/// The most pieces on their way. Then the sender has to wait, as for a full window.
+/// The most chunks in flight. Beyond that the sender blocks, as with a full TCP window.
 const PIECES_MAX: usize = 64;
 
-/// TCP sends a packet again after this time at the earliest, and then after twice the time before.
+/// TCP's minimum retransmission timeout. It doubles with each further loss.
 const RETRANSMISSION_DELAY: Duration = Duration::from_millis(200);
 
-/// The most times that a piece is lost.
+/// The most times that a chunk is lost.
 const LOSSES_MAX: u32 = 6;
 
 /// Bytes that were read, and when they are due at the other end.
 type Chunk = (Instant, Vec<u8>);
 
-/// Carries bytes over the link of this number until one end is closed.
+/// Forwards bytes over the link of this number until one end is closed.
 pub(super) async fn carry(
     proxies: Rc<Proxies>,
     number: usize,
@@ -88,7 +88,7 @@ async fn pass(link: &LinkState, proxies: &Proxies) {
     }
 }
 
-/// Decides when the pieces of a connection arrive.
+/// Decides when the chunks of a connection arrive.
 #[derive(Debug)]
 struct Pace {
     chance: PacketRng,
@@ -112,10 +112,10 @@ impl Pace {
         self.free_at + impairment.delay + jitter + spread + self.sent_again(impairment)
     }
 
-    /// How much later a piece arrives because it was lost, or came with a wrong bit.
+    /// The delay of a chunk from retransmissions after loss or corruption.
     fn sent_again(&self, impairment: &Impairment) -> Duration {
         let ppm = impairment.loss_ppm + impairment.corrupt_ppm;
-        // Each time is another packet.
+        // Each retransmission is a new packet.
         let is_lost = |time: &u32| self.happens(ppm, self.pieces + (u64::from(*time) << 40), Purpose::Loss);
         let losses = (0..LOSSES_MAX).take_while(is_lost).count();
         RETRANSMISSION_DELAY * ((1 << losses) - 1)

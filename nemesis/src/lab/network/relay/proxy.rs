@@ -1,7 +1,6 @@
-//! The gates: where the relay accepts connections, one for each link and port that a program has asked for.
+//! The proxies on which the relay accepts connections: one for each link and port that a program has connected to.
 //!
-//! While a link is cut in either direction, its gates are shut: the kernel answers no attempt to connect, and tries again by itself later, as
-//! on a real network.
+//! While a link is cut in either direction, its proxies drop SYNs, and the client's kernel retries later, as on a real network.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -22,19 +21,19 @@ use crate::lab::network::time::SwitchTime;
 /// A server that has not accepted a connection after this time may be busy or paused.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// How often a link is looked at that may come up by itself.
+/// How often to check a link that may come up by itself.
 const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 
 /// How many connections may wait until the relay accepts them.
 const BACKLOG: i32 = 1_024;
 
-/// All packets, in a million.
+/// 100 % in parts per million.
 const ALL_PPM: u32 = 1_000_000;
 
 /// A link, and the port of a server behind it.
 type Route = (HostIndex, HostIndex, u16);
 
-/// The gates of a lab.
+/// The proxies of a lab.
 #[derive(Debug)]
 pub(super) struct Proxies {
     pub(super) plan: Plan,
@@ -67,7 +66,7 @@ impl Proxies {
             let listener = TcpListener::bind((address, port)).await.map_err(refused)?;
             tokio::task::spawn_local(Rc::clone(self).serve(way, listener));
         }
-        // After a time-out it is tried again when the program's end is accepted.
+        // After a timeout it is tried again when the program's end is accepted.
         if self.is_open(way)
             && let Ok(server) = timeout(CONNECT_TIMEOUT, self.connect(way)).await
         {
@@ -128,7 +127,8 @@ impl Proxies {
         }
     }
 
-    /// Answers no attempt to connect until the way is open: the queue has room for one, which the relay takes. Returns its address.
+    /// Drops SYNs until the route is open: the accept queue has one slot, which the relay fills with a connection of its own. Returns the
+    /// address of that connection.
     async fn keep_shut(&self, way: Route, listener: &TcpListener) -> Option<SocketAddr> {
         let limit = |most| listen(listener, Backlog::new(most).expect("the number is small"));
         // If the kernel refused this, the bytes of new connections would still be held.
@@ -141,7 +141,7 @@ impl Proxies {
         filler?.local_addr().ok()
     }
 
-    /// Carries the bytes between a program and the server that it has asked for.
+    /// Forwards the bytes between a program and the server that it connected to.
     async fn join(self: Rc<Self>, way: Route, client: TcpStream) {
         let waiting = self.waiting.borrow_mut().get_mut(&way).and_then(VecDeque::pop_front);
         let server = match waiting {
@@ -150,7 +150,7 @@ impl Proxies {
         };
         // Otherwise the program finds its connection closed.
         let Ok(server) = server else { return };
-        // A byte that waits for others would be late without a fault.
+        // Nagle's algorithm would delay bytes without a fault.
         let _ = client.set_nodelay(true).and(server.set_nodelay(true));
         let (from_client, to_client) = client.into_split();
         let (from_server, to_server) = server.into_split();

@@ -1,4 +1,4 @@
-//! The answers to programs that bind or connect a socket: which address they get instead of the one that they name.
+//! Rewrites the addresses in the `bind` and `connect` calls of programs.
 //!
 //! The relay writes the address into the memory of the program, and the kernel runs the call. So sockets keep all their settings. A
 //! program that repeats a call with the same memory means the same host as before.
@@ -32,7 +32,7 @@ const HOSTS: &[u8] = b"/etc/hosts\0";
 /// The length of a `struct sockaddr_in`, without its padding.
 const ADDRESS_BYTES: usize = 8;
 
-/// Holds the calls that name an address. There is no IPv6, as on a machine whose kernel lacks it, and nothing passes the filter by.
+/// Intercepts the calls that take an address. IPv6 is refused, as by a kernel without it, and nothing can bypass the filter.
 pub(super) fn filter() -> Vec<sock_filter> {
     let no_ipv6 = argument(0, &[libc::AF_INET6.cast_unsigned()], refuse(libc::EAFNOSUPPORT));
     [
@@ -48,13 +48,13 @@ pub(super) fn filter() -> Vec<sock_filter> {
     .concat()
 }
 
-/// The older call that opens a file. Some processors do not have it.
+/// The legacy `open` call, which some architectures lack.
 #[cfg(target_arch = "x86_64")]
 const OPEN: [u32; 1] = [libc::SYS_open as u32];
 #[cfg(not(target_arch = "x86_64"))]
 const OPEN: [u32; 0] = [];
 
-/// Holds a call that opens a file only to read it. The argument at this place has the flags.
+/// Intercepts a call that opens a file read-only. The argument with this index holds the flags.
 fn if_read_only(place: u32) -> Vec<sock_filter> {
     let others = libc::O_ACCMODE | libc::O_CREAT | libc::O_DIRECTORY | libc::O_PATH | OWN_OPEN;
     let flags = [load(ARGUMENTS + 8 * place), and(others.cast_unsigned())].to_vec();
@@ -109,7 +109,7 @@ impl Redirector {
         }
     }
 
-    /// Opens the names of the lab's hosts for a program that looks for those of the machine.
+    /// Substitutes the lab's hosts file when a program opens `/etc/hosts`.
     fn open(&self, call: &Call, place: u64) -> Redirection {
         let names = self.names.borrow();
         let is_asked = || {
@@ -122,7 +122,7 @@ impl Redirector {
         file.map_or(Redirection::Pass, Redirection::Opens)
     }
 
-    /// Puts another address in the place of the one that the call names.
+    /// Replaces the address in the call.
     async fn redirect(&self, call: &Call) -> Result<(), i32> {
         let Some(proxies) = self.proxies() else { return Ok(()) };
         let named = Named::read(call).map_err(|error| error.raw_os_error().unwrap_or(libc::EPERM))?;

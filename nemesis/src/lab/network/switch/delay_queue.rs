@@ -1,6 +1,6 @@
 //! Delayed packets: the switch holds them until they are due.
 //!
-//! Buffers are reused, so that a packet costs no allocation once the backlog has reached its usual size.
+//! Buffers are reused, so that a packet costs no allocation once the queue has reached its usual size.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -18,7 +18,7 @@ pub(crate) struct Held {
     /// The number of the link it came by.
     pub(crate) link: usize,
     pub(crate) to: HostIndex,
-    /// Where it stands in the record.
+    /// Its position in the capture.
     pub(crate) entry: Entry,
     pub(crate) frame: Vec<u8>,
 }

@@ -18,7 +18,7 @@ const PARKED_BYTES_MAX: usize = 64 << 20;
 #[derive(Debug)]
 pub(crate) struct HeldPacket {
     pub(crate) to: HostIndex,
-    /// Where it stands in the record. `None` if it stands there as dropped.
+    /// Its position in the capture. `None` if it was recorded as dropped.
     pub(crate) entry: Option<Entry>,
     pub(crate) frame: Vec<u8>,
 }

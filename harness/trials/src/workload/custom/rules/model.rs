@@ -24,7 +24,7 @@ enum Edge {
 struct Translation<'a> {
     model: ModelName,
     history: &'a History,
-    /// All calls and ends, in the order of time.
+    /// All calls and ends, in chronological order.
     events: Vec<(Operation<'a>, Edge)>,
     /// The values in arguments. An answer may spell them in another way.
     sent: BTreeMap<Identity, Value>,
@@ -112,7 +112,7 @@ impl<'a> Translation<'a> {
         }
     }
 
-    /// `value` in the spelling in which clients first sent it. Counters and fences are integers that nobody sent.
+    /// `value` in the spelling in which clients first sent it. Counters and fencing tokens are integers that nobody sent.
     fn as_sent(&self, value: Value) -> Value {
         if matches!(self.model, ModelName::Counter | ModelName::FencedLock) {
             return Amount::of(&value).and_then(|amount| amount.as_integer()).map_or(value, Value::from);

@@ -1,4 +1,4 @@
-//! The rule `program`: a program of the user's judges the history.
+//! The rule `program`: a user's program judges the history.
 
 use std::collections::BTreeSet;
 use std::path::Path;
