@@ -43,7 +43,7 @@ fn refuse(size: usize) -> ! {
     // Neither line allocates.
     drop(writeln!(
         io::stderr(),
-        "tribunal: out of memory: this machine or a limit refused {size} bytes more"
+        "tribunal: out of memory: this machine or a limit refused to allocate {size} more bytes"
     ));
     process::exit(HARNESS_FAILURE.into())
 }

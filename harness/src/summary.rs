@@ -81,7 +81,7 @@ fn what_was_done(test: &Test, results: &Results) -> String {
 }
 
 fn system(test: &Test) -> String {
-    let flaw = test.flaw.as_ref().map_or_else(String::new, |flaw| format!(", with the known bug {flaw}"));
+    let flaw = test.flaw.as_ref().map_or_else(String::new, |flaw| format!(", with the flaw {flaw}"));
     let reads = test.reads.as_ref().map_or_else(String::new, |reads| format!(", reads by {reads}"));
     let commit = test.system_commit.as_ref().map_or_else(String::new, |commit| format!(", commit {commit}"));
     format!("{} with {}{reads}{flaw}{commit}", test.system, counted(test.nodes.get(), "replica"))

@@ -500,7 +500,7 @@ impl Lab {
 
     fn set_offload(&self, host: HostIndex, offload: Offload) -> Result<(), LabError> {
         let set = self.network.set_offload(host, offload);
-        set.map_err(LabError::os("set the offload of a network card"))
+        set.map_err(LabError::os("set the offload of a network interface"))
     }
 
     fn running(&self, node: NodeId) -> Result<&Node, LabError> {

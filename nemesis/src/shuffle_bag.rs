@@ -12,7 +12,7 @@ pub(crate) struct ShuffleBag<T> {
 
 impl<T: Clone> ShuffleBag<T> {
     pub(crate) fn new(cards: Vec<T>) -> Self {
-        assert!(!cards.is_empty(), "an empty deck has no card to draw");
+        assert!(!cards.is_empty(), "an empty bag has no value to draw");
         Self { cards, undealt: Vec::new() }
     }
 

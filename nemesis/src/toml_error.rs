@@ -19,7 +19,7 @@ const KINDS: [(&str, &str); 9] = [
     ("u64", "a whole number"),
     ("i64", "a whole number"),
     ("f64", "a number"),
-    ("a string", "a text, which stands in quotes"),
+    ("a string", "a string in quotes"),
     ("a boolean", "true or false"),
     ("a sequence", "a list, such as [\"a\", \"b\"]"),
     ("a map", "a table"),
@@ -55,7 +55,7 @@ fn pasted(line: &str) -> Option<String> {
     }
     if line.trim_end().contains('\r') {
         return Some(
-            "lines end with a carriage return only: save the file with Unix ends of lines".to_owned(),
+            "lines end with a carriage return only: save the file with Unix line endings".to_owned(),
         );
     }
     let (at, char) =

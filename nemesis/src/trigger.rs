@@ -215,7 +215,7 @@ impl FromStr for Trigger {
             return Err(format!("the event {name} takes no {detail:?}"));
         }
         if event == Event::Log && detail.is_empty() {
-            return Err("the event log needs a text, as in \"log became leader\"".to_owned());
+            return Err("the event log needs a string, as in \"log became leader\"".to_owned());
         }
         if event == Event::Change && detail.is_empty() {
             return Err("the event change needs the name of a value, as in \"change term\"".to_owned());
@@ -274,7 +274,9 @@ fn place(detail: &str) -> Result<(&str, Spot), String> {
     };
     match place.trim() {
         TARGET => Ok((kind, Spot::Target)),
-        name => name.parse().map(|node| (kind, Spot::At(node))).map_err(|_| format!("{name:?} is no node")),
+        name => {
+            name.parse().map(|node| (kind, Spot::At(node))).map_err(|_| format!("{name:?} is not a node"))
+        }
     }
 }
 
@@ -309,7 +311,7 @@ mod tests {
         assert!(error("new-primry").contains("did you mean \"new-primary\"?"));
         assert_eq!(error("new-primary n1"), "the event new-primary takes no \"n1\"");
         assert_eq!(error("0 new-primary"), "events are counted from 1");
-        assert!(error("log").starts_with("the event log needs a text"));
+        assert!(error("log").starts_with("the event log needs a string"));
         assert!(error("after-write random").starts_with("after-write takes no random kind"));
     }
 

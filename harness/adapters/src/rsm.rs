@@ -175,7 +175,7 @@ impl ClusterObserver for RsmObserver {
     fn excuse(&self, running: &BTreeSet<NodeId>) -> Option<String> {
         let view = self.observer.view()?;
         let serves = quorum::majority(view.members.len()) <= members_up(view, running);
-        (!serves).then(|| format!("no majority of the members of view {} runs", view.number))
+        (!serves).then(|| format!("no majority of the members of view {} is running", view.number))
     }
 }
 

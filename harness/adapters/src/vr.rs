@@ -170,7 +170,7 @@ impl ClusterObserver for VrObserver {
 
     fn excuse(&self, running: &BTreeSet<NodeId>) -> Option<String> {
         let serves = self.0.can_continue_with(running);
-        (!serves).then(|| "no more than half of the members run".to_owned())
+        (!serves).then(|| "at most half of the members are running".to_owned())
     }
 }
 

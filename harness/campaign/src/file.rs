@@ -346,7 +346,7 @@ impl From<OneOrMany> for Names {
 
 fn runs<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<u64>, D::Error> {
     match u64::deserialize(deserializer)? {
-        0 => Err(Error::custom("0 runs show nothing: leave the cell out, or run it at least once")),
+        0 => Err(Error::custom("a cell needs at least one run: omit the cell, or run it at least once")),
         runs => Ok(Some(runs)),
     }
 }

@@ -217,7 +217,7 @@ impl CampaignFolder {
             }
             Err(TryLockError::Error(error)) => return Err(error),
         };
-        lock.ok_or_else(|| io::Error::other(format!("another process works on {}", shard.display())))
+        lock.ok_or_else(|| io::Error::other(format!("another process is working on {}", shard.display())))
     }
 
     fn of_shard(&self, number: u64) -> PathBuf {

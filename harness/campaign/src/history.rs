@@ -83,7 +83,7 @@ td.number { text-align: right; font-variant-numeric: tabular-nums }
 </style>
 <h1>Campaigns</h1>
 <table>
-<tr><th>start<th>commit<th>verdict<th>runs<th>processor time<th>failures<th>known bugs caught<th>runs until then
+<tr><th>start<th>commit<th>verdict<th>runs<th>CPU time<th>failures<th>flaws caught<th>runs until caught
 ";
 
 fn row(entry: Entry) -> String {

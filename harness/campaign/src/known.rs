@@ -44,7 +44,7 @@ pub(crate) fn beyond<'a>(known: &[Signature], results: &'a Results) -> Cow<'a, R
     let Some(first) = anomalies.iter().min_by_key(|anomaly| anomaly.distance()) else {
         return Cow::Borrowed(results);
     };
-    let reason = Some(format!("besides a known failure: {}", first.sentence));
+    let reason = Some(format!("in addition to a known failure: {}", first.sentence));
     Cow::Owned(Results { anomalies, reason, story: None, ..results.clone() })
 }
 
@@ -64,7 +64,7 @@ fn read_signature<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Signatur
 
 fn read_date<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Date, D::Error> {
     let text = String::deserialize(deserializer)?;
-    text.parse().map_err(|_| serde::de::Error::custom(format!("{text:?} is no date such as 2027-01-31")))
+    text.parse().map_err(|_| serde::de::Error::custom(format!("{text:?} is not a date such as 2027-01-31")))
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]

@@ -46,7 +46,7 @@ fn pace(plan: &Plan, shard: &Shard, rate: f64) -> String {
     };
     let searches = match plan.goals.canaries.len() {
         0 => String::new(),
-        all => format!("   searches for known bugs {} of {all}", shard.canaries.len()),
+        all => format!("   searches for flaws {} of {all}", shard.canaries.len()),
     };
     format!("{clock}   runs {}, {rate:.1} per second{searches}", shard.runs())
 }

@@ -227,15 +227,12 @@ impl Summary {
         let Counts { runs, valid, unknown, invalid, cpu_s, .. } = self.total.sum();
         let seconds = self.total.seconds;
         if self.total.cells.is_empty() {
-            return format!(
-                "{} in {seconds:.0} s",
-                counted(FlawStats::count(&self.bugs).all as u64, "known bug")
-            );
+            return format!("{} in {seconds:.0} s", counted(FlawStats::count(&self.bugs).all as u64, "flaw"));
         }
         let rate = runs as f64 / seconds.max(1e-9);
         let runs = counted(runs, "run");
         format!(
-            "{runs} in {seconds:.0} s: {valid} valid, {unknown} unknown, {invalid} invalid; {rate:.1} runs per second, {cpu_s:.0} s of processor time"
+            "{runs} in {seconds:.0} s: {valid} valid, {unknown} unknown, {invalid} invalid; {rate:.1} runs per second, {cpu_s:.0} s of CPU time"
         )
     }
 

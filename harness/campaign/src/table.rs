@@ -45,7 +45,7 @@ impl Table {
             let mut bugs: Vec<&FlawStats> = bugs.iter().filter(|bug| bug.system == system).collect();
             bugs.sort_by_key(|bug| bug.ease());
             let count = FlawStats::count(bugs.iter().copied());
-            let name = format!("{system}: {} of {} known bugs caught", count.caught, count.all);
+            let name = format!("{system}: {} of {} flaws caught", count.caught, count.all);
             let head = [&name, "found", "runs", "seen by clients", "runs"].map(str::to_owned).to_vec();
             Self(once(head).chain(bugs.into_iter().map(row)).collect())
         };

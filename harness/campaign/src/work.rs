@@ -58,7 +58,7 @@ struct Work<'a> {
 /// finished. Continues where an earlier process stopped.
 ///
 /// # Errors
-/// When another process works on it, its files cannot be written, or no worker can be started.
+/// When another process is working on it, its files cannot be written, or no worker can be started.
 pub fn execute(
     folder: &CampaignFolder,
     plan: &Plan,

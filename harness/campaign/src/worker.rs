@@ -101,7 +101,7 @@ fn cause(status: ExitStatus, words: &str) -> String {
     let was_killed = status.signal() == Some(SIGKILL);
     match words {
         "" if was_killed => {
-            "the process of the run was killed; perhaps the machine had no memory left".to_owned()
+            "the process of the run was killed; perhaps the machine ran out of memory".to_owned()
         }
         "" => format!("the process of the run ended ({status})"),
         words => format!("the process of the run ended ({status}): {words}"),
@@ -122,7 +122,7 @@ mod tests {
     fn the_cause_of_a_death_is_never_empty() {
         let [killed, failed] = [9, 1 << 8].map(ExitStatus::from_raw);
         let check = |status, words, expected: &str| assert_eq!(cause(status, words), expected);
-        check(killed, "", "the process of the run was killed; perhaps the machine had no memory left");
+        check(killed, "", "the process of the run was killed; perhaps the machine ran out of memory");
         check(failed, "", "the process of the run ended (exit status: 1)");
         check(failed, "no disk", "the process of the run ended (exit status: 1): no disk");
     }

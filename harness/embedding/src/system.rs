@@ -32,7 +32,7 @@ impl<P: Protocol> BuiltinSystem for Embedded<P> {
 
     const CLAIMS: &'static Claims = &Claims {
         system: P::NAME,
-        summary: "a protocol of the user's own",
+        summary: "a user's protocol",
         promises: &[Promise::Linearizable, Promise::ExactlyOnce],
         survives: &[
             Survival { fault: FaultKind::Packets, extent: "on any link" },

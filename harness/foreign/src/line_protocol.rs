@@ -187,7 +187,7 @@ pub fn stdout_of_while(
         }
         if !should_continue() {
             end(&mut child);
-            return Err(format!("`{command}` was ended before it had judged the history"));
+            return Err(format!("`{command}` was killed before it had judged the history"));
         }
         let process = pidfd_open(Pid::from_child(&child), PidfdFlags::empty()).map_err(io::Error::from);
         process.and_then(|process| await_readable(process, POLL_INTERVAL)).map_err(failed)?;
@@ -199,7 +199,7 @@ pub fn stdout_of_while(
     let mut text = Vec::new();
     printed.rewind().map_err(failed)?;
     printed.take(ANSWER_BYTES_MAX as u64).read_to_end(&mut text).map_err(failed)?;
-    String::from_utf8(text).map_err(|_| format!("`{command}` printed something else than text"))
+    String::from_utf8(text).map_err(|_| format!("`{command}` printed something other than text"))
 }
 
 /// Waits at most for `limit` until a pipe has something to read, or a process has ended. Returns whether that is so.
@@ -260,7 +260,7 @@ mod tests {
         let mut silent = LineProtocol::start("sleep 1000", Path::new("/")).expect("there is a shell");
         assert!(silent.ask_while(&json!(1), &|| false).is_err_and(|error| error.contains("interrupted")));
         let judged = stdout_of_while("sleep 1000", Path::new("/"), b"", &|| false);
-        assert!(judged.is_err_and(|error| error.contains("was ended")));
+        assert!(judged.is_err_and(|error| error.contains("was killed")));
     }
 
     #[test]
@@ -268,7 +268,7 @@ mod tests {
         let run = |command| stdout_of(command, Path::new("/"), b"3\n4\n");
         assert_eq!(run("wc -l").map(|text| text.trim().to_owned()), Ok("2".to_owned()));
         assert!(run("exit 3").is_err_and(|error| error.contains("failed")));
-        assert!(run("printf '\\377'").is_err_and(|error| error.contains("something else than text")));
+        assert!(run("printf '\\377'").is_err_and(|error| error.contains("something other than text")));
         assert!(run("head -c 1048600 /dev/zero").is_err_and(|error| error.contains("printed too much")));
         assert!(run("yes").is_err_and(|error| error.contains("printed too much")));
     }

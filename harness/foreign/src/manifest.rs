@@ -191,7 +191,7 @@ impl Manifest {
         }
         if let Some((word, name)) = manifest.misspelt() {
             let line = text.lines().position(|line| line.contains(&format!("{{{word}}}")));
-            let message = format!("{{{word}}} stands for nothing, did you mean {{{name}}}?");
+            let message = format!("{{{word}}} is not a known placeholder, did you mean {{{name}}}?");
             return refuse(line.map(|index| index + 1), message);
         }
         Ok(manifest)
@@ -254,7 +254,7 @@ impl Manifest {
         } else if nodes == 0 {
             ("nodes", "a system has at least 1 node, such as nodes = 3".to_owned())
         } else if NODES_MAX < nodes {
-            ("nodes", format!("{nodes} nodes are too many: the most is {NODES_MAX}"))
+            ("nodes", format!("{nodes} nodes are too many: the maximum is {NODES_MAX}"))
         } else if self.spares.is_some_and(|spares| nodes <= spares) {
             ("spares", format!("at most {} of {nodes} nodes can be spared", nodes - 1))
         } else if self.run.trim().is_empty() {
@@ -266,7 +266,7 @@ impl Manifest {
         } else if self.protocol.is_none() && self.client.trim().is_empty() {
             ("client", "the command that runs a client is empty".to_owned())
         } else if let Some(share) = self.availability.filter(|share| !(0.0..=1.0).contains(share)) {
-            ("availability", format!("{share} is no share from 0 to 1, such as 0.99"))
+            ("availability", format!("{share} is not a fraction from 0 to 1, such as 0.99"))
         } else if let Some(error) = self.invariants.iter().find_map(|it| it.mistake(&self.values)) {
             ("invariants", error)
         } else if let Err(reason) = check_names(&names) {
@@ -281,8 +281,8 @@ impl Manifest {
     fn relative_folder(&self) -> Option<(&'static str, String)> {
         [("private", &self.private), ("readable", &self.readable)].into_iter().find_map(|(key, folders)| {
             let relative = folders.iter().find(|folder| !folder.is_absolute())?;
-            let advice = "write its whole path, such as \"/var/lib/x\"";
-            Some((key, format!("{relative:?} is not a folder of the machine; {advice}")))
+            let advice = "write its absolute path, such as \"/var/lib/x\"";
+            Some((key, format!("{relative:?} is not a directory of the machine; {advice}")))
         })
     }
 
@@ -298,7 +298,7 @@ impl Manifest {
         let is_wrong = |Time(time): Time, most: Duration| time.is_zero() || most < time;
         let (key, Time(time), _, most) =
             times.into_iter().find(|(_, time, most, _)| is_wrong(*time, *most))?;
-        Some((key, format!("{} is not possible: it is more than 0, and at most {most}", Span(time))))
+        Some((key, format!("{} is out of range: it must be above 0 and at most {most}", Span(time))))
     }
 }
 
@@ -423,29 +423,29 @@ mod tests {
         );
         check(
             "run = 'a'\nclient = 'b {nmae}'",
-            "x.toml, line 2: {nmae} stands for nothing, did you mean {name}?",
+            "x.toml, line 2: {nmae} is not a known placeholder, did you mean {name}?",
         );
         check("run = 'a'\nclient = 'b'\nprotocol = 'maelstrom'", "x.toml, line 2: a program that speaks");
         check("format = 9\nrun = 'a'\nclient = 'b'", "x.toml, line 1: format 9 is not known");
         for (line, expected) in [
             ("nodes = 0", "a system has at least 1 node"),
             ("nodes = 'x'", "string \"x\" is not a whole number"),
-            ("nodes = 51", "51 nodes are too many: the most is 50"),
+            ("nodes = 51", "51 nodes are too many: the maximum is 50"),
             ("timeout = 'x'", "\"x\" is not a time"),
             ("timeout = '90s'", "90s is not possible"),
-            ("detects-within = '0s'", "0ns is not possible: it is more than 0, and at most a day"),
+            ("detects-within = '0s'", "0ns is out of range: it must be above 0 and at most a day"),
             ("alarms = ['(']", "\"(\" is not a regular expression"),
             ("values = ['(']", "\"(\" is not a regular expression"),
             ("values = ['term (.)']", "the pattern names no value"),
             ("values = [{ command = 'c', pattern = '(?<a>.)', every = '1ms' }]", "1ms is not possible"),
             ("[[invariants]]\nequal = 'a'", "invariants need values"),
             ("primary = 3", "write a command"),
-            ("private = ['var']", "\"var\" is not a folder of the machine"),
+            ("private = ['var']", "\"var\" is not a directory of the machine"),
             ("protocol = 'http'", "unknown variant `http`"),
-            ("availability = nan", "NaN is no share from 0 to 1"),
+            ("availability = nan", "NaN is not a fraction from 0 to 1"),
             ("nodes = -1", ""),
             ("starts-within = '1e300s'", ""),
-            ("availability = 99", "99 is no share from 0 to 1"),
+            ("availability = 99", "99 is not a fraction from 0 to 1"),
         ] {
             check(&format!("run = 'a'\nclient = 'b'\n{line}"), &format!("x.toml, line 3: {expected}"));
         }

@@ -150,7 +150,7 @@ impl ClusterObserver for ExternalObserver {
     fn standing(&self, health: &Health) -> ClusterState {
         let (candidates, role) = match self.leadership {
             Leadership::Known | Leadership::Announced => (&self.primaries, "primary"),
-            Leadership::Unknown => (&self.replicas, "one of equal nodes"),
+            Leadership::Unknown => (&self.replicas, "a peer in a leaderless cluster"),
         };
         let primaries = candidates.intersection(&health.running).map(|node| (*node, role.to_owned()));
         let expendable = |node: &NodeId| {
@@ -169,7 +169,7 @@ impl ClusterObserver for ExternalObserver {
 
     fn excuse(&self, running: &BTreeSet<NodeId>) -> Option<String> {
         let enough = self.can_continue_with(running.len());
-        (!enough).then(|| format!("only {} of {} nodes run", running.len(), self.replicas.len()))
+        (!enough).then(|| format!("only {} of {} nodes are running", running.len(), self.replicas.len()))
     }
 }
 

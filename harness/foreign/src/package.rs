@@ -197,7 +197,8 @@ fn inside(path: &Path) -> Option<PathBuf> {
 
 /// Adds the file at `path` in `folder`, or all files of the directory there.
 fn add(folder: &Path, path: &Path, found: &mut Vec<PathBuf>) -> io::Result<()> {
-    let relative = inside(path).ok_or_else(|| io::Error::other("it is not inside the manifest's folder"))?;
+    let relative =
+        inside(path).ok_or_else(|| io::Error::other("it is not inside the manifest's directory"))?;
     if fs::metadata(folder.join(&relative))?.is_file() {
         found.push(relative);
         return Ok(());

@@ -55,7 +55,9 @@ pub(crate) fn transaction(transaction: &Value, request: &Value, reply: &Value) -
     if !fits {
         let request = shown(request);
         let reply = shown(reply);
-        return malformed(&format!("has other accesses than the transaction: {reply} instead of {request}"));
+        return malformed(&format!(
+            "has different accesses than the transaction: {reply} instead of {request}"
+        ));
     }
     let completed = accesses(transaction).zip(accesses(reply)).map(|(asked, answered)| {
         if asked[0] == "r" {

@@ -28,7 +28,7 @@ pub struct Answers {
 const SERVER: &str = include_str!("../shipped/register/server.py");
 
 /// What a manifest says about the user's own server.
-const OWN_SERVER: &str = r#"# {name}, {names}, {ip}, {data} and {n1.ip} are replaced. This repeats a text for every node:
+const OWN_SERVER: &str = r#"# {name}, {names}, {ip}, {data} and {n1.ip} are replaced. This repeats a string for every node:
 # lists.peers = "{name}=http://{ip}:7000,"
 run = COMMAND
 # Succeeds when a node can serve:

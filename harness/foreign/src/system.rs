@@ -41,7 +41,7 @@ const SURVIVES: &[Survival] = &[
     Survival { fault: FaultKind::Pause, extent: "of any nodes, for any time" },
     Survival {
         fault: FaultKind::Kill,
-        extent: "of any nodes that start again; of as many as it can spare for ever",
+        extent: "of any nodes that start again; of as many as it can spare permanently",
     },
 ];
 

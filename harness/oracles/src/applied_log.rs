@@ -170,9 +170,9 @@ impl<V: Copy + Ord + Display> AppliedLog<V> {
             let node = by.node;
             let other = by.refer_to(first.by);
             let sentence = if other_value {
-                format!("{node} applied another command in slot {slot} than {other}")
+                format!("{node} applied a different command in slot {slot} than {other}")
             } else {
-                format!("{node} had another state after slot {slot} than {other}")
+                format!("{node} had a different state after slot {slot} than {other}")
             };
             findings.add(AnomalyKind::DivergentState, [node, first.by.node], sentence);
         }

@@ -240,7 +240,7 @@ impl RsmOracle {
         let commands = state.executed;
         if *self.seen.entry(commands).or_insert(state) != state {
             let sentence =
-                format!("{node} showed another state after {commands} commands than clients had seen");
+                format!("{node} showed a different state after {commands} commands than clients had seen");
             self.findings.add(AnomalyKind::DivergentState, [node], sentence);
         }
         if STATES_KEPT_MAX < self.seen.len() {

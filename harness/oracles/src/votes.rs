@@ -138,7 +138,7 @@ impl<V: Copy + Ord + Display> Votes<V> {
             Some(chosen) if value.is_some_and(|value| value != chosen.value) => {
                 let view = chosen.view;
                 let sentence = format!(
-                    "{node} {action} slot {slot} with another value than was chosen there in {noun} {view}"
+                    "{node} {action} slot {slot} with a different value than was chosen there in {noun} {view}"
                 );
                 findings.add(AnomalyKind::DivergentState, [node], sentence);
             }
@@ -206,7 +206,7 @@ impl<V: Copy + Ord + Display> Votes<V> {
         if let Some(chosen) = contents.chosen.filter(|chosen| chosen.view < view && chosen.value != value) {
             let earlier = chosen.view;
             let sentence = format!(
-                "{node} used another value for slot {slot} in {noun} {view} than was chosen in {noun} {earlier}"
+                "{node} used a different value for slot {slot} in {noun} {view} than was chosen in {noun} {earlier}"
             );
             contents.report([node], sentence, findings);
         }

@@ -118,14 +118,14 @@ impl FaultRecord {
         let were = if self.nodes.len() == 1 { "was" } else { "were" };
         match self.family.as_str() {
             "kill" if self.fault == "stop" => {
-                format!("{nodes} {were} asked to end at {begin} and started again at {end}")
+                format!("{nodes} {were} shut down at {begin} and started again at {end}")
             }
             "kill" if self.is_final() => {
                 format!("{nodes} {were} killed at {begin}, as at the end of every run")
             }
             "kill" => format!("{nodes} {were} killed at {begin} and started again at {end}"),
             "power" => format!(
-                "{nodes} lost power at {begin}, with what was not synced, and {were} started again at {end}"
+                "{nodes} lost power and all unsynced data at {begin}, and {were} started again at {end}"
             ),
             "pause" if self.names() == [CLIENTS] => {
                 format!("every second client was paused from {begin} to {end}")

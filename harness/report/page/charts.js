@@ -251,7 +251,7 @@ function drawRoles() {
 
 function drawOverview() {
   const outcomes = [series("ok", "ok"), series("failed", "fail", [2, 3]), series("unknown", "unknown", [6, 3])];
-  new Chart("rate", "Operations a second", outcomes, SCALES.fromZero, () => [buckets().times, ...buckets().rates]);
+  new Chart("rate", "Operations per second", outcomes, SCALES.fromZero, () => [buckets().times, ...buckets().rates]);
   const quantiles = [series("p50", "ok"), series("p95", "unknown", [6, 3]), series("p99", "fail", [2, 3])];
   new Chart("latency", "Latency of successful operations in ms", quantiles, SCALES.logarithmic, () => [buckets().times, ...buckets().latencies]);
   drawFaults();

@@ -101,8 +101,8 @@ impl Run {
     pub fn going_on(mut self) -> Self {
         self.goes_on = true;
         let reason = match self.results.ops.invoked {
-            0 => "The run goes on; no operation has been recorded yet",
-            _ => "The run goes on",
+            0 => "The run is in progress; no operation has been recorded yet",
+            _ => "The run is in progress",
         };
         self.results.reason = Some(reason.to_owned());
         self
@@ -181,6 +181,6 @@ fn title(results: &Results) -> String {
     }
     let nemesis =
         if results.nemesis.is_empty() { "no faults".to_owned() } else { results.nemesis.join(" + ") };
-    let flaw = results.flaw.as_ref().map_or_else(String::new, |flaw| format!(", known bug {flaw}"));
+    let flaw = results.flaw.as_ref().map_or_else(String::new, |flaw| format!(", flaw {flaw}"));
     format!("{} under {nemesis}, workload {}, seed {}{flaw}", results.system, results.workload, results.seed)
 }

@@ -43,8 +43,8 @@ const SHARDS_MAX: u64 = 100_000;
 #[derive(Debug, Args)]
 #[command(
     args_conflicts_with_subcommands = true,
-    after_help = "Without a file and options: every system of this program with every workload it offers, simulated, for 10 minutes.\n\
-                  A campaign that was interrupted goes on when the same command is given again.\n\n\
+    after_help = "Without a file and options: every built-in system with every workload it offers, simulated, for 10 minutes.\n\
+                  A campaign that was interrupted continues when the same command is given again.\n\n\
                   Example: tribunal campaign --systems pb,vr --workloads append --budget 10m"
 )]
 pub struct CampaignArgs {
@@ -188,7 +188,7 @@ impl CampaignArgs {
         let path = path(folder.path());
         if plan.goals.builds != goals.builds {
             terminal::print(&format!(
-                "the system on trial has changed since {path} began, so a new campaign begins\n"
+                "the system under test has changed since {path} began, so a new campaign begins\n"
             ))?;
             return Ok(None);
         }

@@ -338,7 +338,7 @@ impl TestArgs {
         }
         if NODES_MAX < names.len() as u64 {
             return Err(CliError::arguments(format!(
-                "--nodes: {} nodes are too many: the most is {NODES_MAX}",
+                "--nodes: {} nodes are too many: the maximum is {NODES_MAX}",
                 names.len()
             )));
         }
@@ -424,7 +424,7 @@ fn warn(sentence: &str) {
 fn executable(path: &Path) -> Result<PathBuf, String> {
     let path = path.canonicalize().map_err(|error| error.to_string())?;
     let may_start = path.is_file() && rustix::fs::access(&path, rustix::fs::Access::EXEC_OK).is_ok();
-    if may_start { Ok(path) } else { Err("this is no program; a script needs `chmod +x`".to_owned()) }
+    if may_start { Ok(path) } else { Err("this is not an executable; a script needs `chmod +x`".to_owned()) }
 }
 
 /// `word` for a shell. A node works in its own directory, so a file of the directory `here` gets its absolute path.

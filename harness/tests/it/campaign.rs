@@ -204,7 +204,10 @@ fn a_mistake_is_told_in_a_sentence_and_nothing_is_begun() {
     let home = Home::new();
     let files = [
         ("budget = 7\n", "line 1"),
-        ("cells = [{ sistem = \"pb\" }]\n", "bad.toml, line 1: \"sistem\" is no option of `tribunal run`"),
+        (
+            "cells = [{ sistem = \"pb\" }]\n",
+            "bad.toml, line 1: \"sistem\" is not an option of `tribunal run`",
+        ),
         ("\n[[cells]]\nsystem = \"pbb\"\n", "bad.toml, line 3: unknown system \"pbb\""),
         ("[[cells]]\nworkload = \"append\"\nrate = \"fast\"\n", "bad.toml, line 3: "),
         (
@@ -268,7 +271,7 @@ fn known_bugs_that_are_found_for_the_same_reason_count_as_one() {
         "ci.toml",
         &format!("cells = [{{ system = 'vr', workload = 'append', runs = 1 }}]\n{canaries}"),
     )]);
-    let rows = ["vr: 1 of 1 known bugs caught", "vr-recovery-no-nonce (counted as vr-recovery-forgets-view)"];
+    let rows = ["vr: 1 of 1 flaws caught", "vr-recovery-no-nonce (counted as vr-recovery-forgets-view)"];
     home.run("campaign ci.toml --seed 1").prints(0, &rows);
 }
 

@@ -29,7 +29,7 @@ fn one_known_bug_is_searched_for_by_its_name() {
     let home = Home::new();
     for command in ["campaign --flaws --systems pb", "detect --system pb"] {
         home.run(&format!("{command} --flaw pb-append-dedup-not-atomic"))
-            .prints(0, &["1 of 1 known bugs caught"]);
+            .prints(0, &["1 of 1 flaws caught"]);
     }
     let unknown = home.run("campaign --flaws --systems pb --flaw pb-nothing");
     unknown.complains(BAD_ARGUMENTS, &["--flaw pb-nothing"]);
@@ -66,10 +66,10 @@ fn the_help_says_what_leases_rely_on() {
 
 #[test]
 fn membership_changes_are_refused_for_a_system_with_fixed_members_and_not_in_all() {
-    let words = ["nemesis \"membership\" cannot be done to pb: its members do not change"];
+    let words = ["nemesis \"membership\" cannot be applied to pb: its members do not change"];
     refused("--nemesis kill,membership", &words);
     refused("--world sim --nemesis membership", &words);
-    refused("--nemesis grow", &["nemesis \"grow\" cannot be done to pb"]);
+    refused("--nemesis grow", &["nemesis \"grow\" cannot be applied to pb"]);
 }
 
 #[test]
@@ -304,7 +304,7 @@ fn an_invalid_history_is_drawn_in_the_terminal_and_on_a_page() {
 fn the_doctor_reports_success_or_what_is_missing_and_how_to_enable_it() {
     let result = Home::new().run("doctor");
     match result.code {
-        0 => result.prints(0, &["can run trials"]).omits(&["MISSING"]),
+        0 => result.prints(0, &["can run real clusters"]).omits(&["MISSING"]),
         _ => result.prints(HARNESS_FAILURE, &["MISSING", "to enable it: "]),
     };
 }

@@ -24,7 +24,7 @@ fn a_flag_of_run_is_true_or_false_in_a_cell() {
     for (line, words) in [
         ("keep-locks = 'true'", "must be true or false"),
         ("nodes = false", "needs a value"),
-        ("keep-lock = false", "no option"),
+        ("keep-lock = false", "not an option"),
         ("pcap = true", "a simulated run has no packets"),
     ] {
         plan(line, "refused").expect_sentence(254, &["line 7", words]);

@@ -62,8 +62,8 @@ fn a_check_is_interrupted_while_it_reads() {
 #[test]
 fn an_interrupted_campaign_keeps_the_searches_so_far() {
     let line = "campaign --flaws --systems pb --starts 1000 --progress plain";
-    let out = interrupted(&Home::new(), line, "searches for known bugs");
-    contains(&out, &["1 unfinished shard", "known bugs caught"]);
+    let out = interrupted(&Home::new(), line, "searches for flaws");
+    contains(&out, &["1 unfinished shard", "flaws caught"]);
 }
 
 #[test]

@@ -17,7 +17,8 @@ pub(crate) const TESTS: &[Test] = &[
     }),
     ("a_malformed_reply_ends_the_run_and_is_shown", || {
         let ended = maelstrom("-w txn-list-append --time-limit 1000", "empty-txn").exits(1);
-        ended.says(&["A reply does not match its request", "has other accesses than the transaction: []"]);
+        ended
+            .says(&["A reply does not match its request", "has different accesses than the transaction: []"]);
         maelstrom("-w echo --time-limit 1000", "wrong-field").exits(1).says(&["has no field `echo`"]);
     }),
     ("transactions_that_store_nothing_are_not_valid_at_any_level", || {

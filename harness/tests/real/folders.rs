@@ -69,7 +69,7 @@ fn tried() {
 
     // Without a list, as after a try of an earlier version.
     fs::remove_file(place.path("tries/written.json")).expect("the refused try has left an empty list");
-    try_in("tries").exits(0).says(&["the files of an earlier try are now in "]);
+    try_in("tries").exits(0).says(&["the files of an earlier `tribunal try` are now in "]);
     let aside = names(place.path("tries")).into_iter().find(|name| name.starts_with("earlier-"));
     assert_eq!(place.read(&format!("tries/{}/n1/data/dump", aside.expect("it was moved"))), "mine");
 }
@@ -112,5 +112,5 @@ fn known() {
         "ci.toml",
         format!("{cell}[[known]]\nsignature = {}\nuntil = '2999-12-31'\n", failure["signature"]),
     );
-    place.call("campaign ci.toml").exits(1).says(&["1 new signature", "besides a known failure: "]);
+    place.call("campaign ci.toml").exits(1).says(&["1 new signature", "in addition to a known failure: "]);
 }

@@ -27,7 +27,7 @@ pub(crate) const TESTS: &[Test] = &[
             .omits(&["the program printed"]);
     }),
     ("a_program_for_maelstrom_that_prints_something_else_is_told_so", || {
-        test("-w echo", "chatty").exits(2).says(&["the program printed \"hello\", which is no message"]);
+        test("-w echo", "chatty").exits(2).says(&["the program printed \"hello\", which is not a message"]);
     }),
 ];
 

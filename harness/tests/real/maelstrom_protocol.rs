@@ -29,7 +29,7 @@ pub(crate) const TESTS: &[Test] = &[
         for (mode, expected) in [
             ("exit", "no configuration"),
             ("no-src", "whose `src` is not a string"),
-            ("stranger", "whose `dest` is no node"),
+            ("stranger", "whose `dest` is not a node"),
         ] {
             let place = Place::new();
             test(&place, &format!("--node-count 1 {mode}")).exits(2).says(&[expected]);

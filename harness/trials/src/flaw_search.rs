@@ -85,7 +85,7 @@ impl FlawSearch<'_> {
             if noticed_with(&case, None).is_some() {
                 let seed = case.test.seed;
                 return Ok(Finding::Failed(format!(
-                    "the system without the bug is not valid with seed {seed}"
+                    "the system without the flaw is not valid with seed {seed}"
                 )));
             }
             let runs = *first.get_or_insert(number + 1);

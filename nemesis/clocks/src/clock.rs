@@ -128,7 +128,7 @@ impl Clock {
 
     fn open(file: File) -> io::Result<Self> {
         if file.metadata()?.len() != PAGE_BYTES as u64 {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, "this file is no clock"));
+            return Err(io::Error::new(io::ErrorKind::InvalidData, "this file is not a clock"));
         }
         let size = NonZeroUsize::new(PAGE_BYTES).expect("a page has a size");
         let access = ProtFlags::PROT_READ | ProtFlags::PROT_WRITE;

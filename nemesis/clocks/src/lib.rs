@@ -4,7 +4,7 @@
 //! are written in, and the owner can change it while they run. Their monotonic clock is not affected.
 //!
 //! It works for 64-bit programs on x86-64. nemesis/README.md explains how, and docs/explanation/clocks.md lists the limits.
-#![cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "there is no code for this processor"))]
+#![cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "this architecture is not supported"))]
 
 mod clock;
 mod compat;
@@ -47,7 +47,7 @@ mod program {
     /// # Errors
     /// Always.
     pub fn spawn(_: &Clock, _: &mut Command) -> io::Result<Pid> {
-        let why = "programs have a clock of their own only on processors with x86-64";
+        let why = "separate clocks are supported only on x86-64";
         Err(io::Error::new(io::ErrorKind::Unsupported, why))
     }
 }

@@ -48,7 +48,7 @@ impl Vdso {
     /// Copies the vDSO of this process. It is the same in all 64-bit processes.
     pub(crate) fn copy() -> io::Result<Self> {
         let unknown =
-            || io::Error::new(io::ErrorKind::Unsupported, "the vDSO of this kernel is not understood");
+            || io::Error::new(io::ErrorKind::Unsupported, "the vDSO of this kernel is not supported");
         // SAFETY: reads a number that the kernel gave to this process.
         let address = unsafe { libc::getauxval(libc::AT_SYSINFO_EHDR) } as usize;
         let size =

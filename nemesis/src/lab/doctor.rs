@@ -262,7 +262,7 @@ fn try_in_new_network(make: impl FnOnce() -> Result<(), LabError>) -> Result<(),
 fn try_clock(number: i64) -> Result<(), LabError> {
     let clock = i32::try_from(number).map_err(io::Error::other).and_then(Clock::inherited);
     let read = clock.and_then(|clock| clock::start_reader(&clock));
-    read.map_err(LabError::os("give a program a clock of its own"))
+    read.map_err(LabError::os("give a program a separate clock"))
 }
 
 fn open_device(path: &str) -> io::Result<()> {

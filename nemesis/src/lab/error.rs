@@ -61,7 +61,10 @@ impl fmt::Display for LabError {
         match self {
             Self::Missing(missing) => write!(f, "{missing}"),
             Self::Threads(threads) => {
-                write!(f, "the lab must be entered before threads are made, and there are {threads} already")
+                write!(
+                    f,
+                    "the lab must be entered before threads are started, and there are {threads} already"
+                )
             }
             Self::Outside => f.write_str("a lab can be opened only by an engine that was started by confine"),
             Self::TooManyHosts { asked, max } => {

@@ -50,7 +50,7 @@ pub fn name_hosts(file: &Path) -> io::Result<()> {
     }
     // The engine has its own mount namespace.
     mount(Some(file), "/etc/hosts", None::<&str>, MsFlags::MS_BIND, None::<&str>)
-        .map_err(|error| io::Error::other(format!("failed to cover /etc/hosts: {error}")))
+        .map_err(|error| io::Error::other(format!("failed to mount over /etc/hosts: {error}")))
 }
 
 /// What carries the packets or connections between the hosts of a lab.

@@ -216,7 +216,7 @@ fn ordered() -> [Nemesis; 4] {
             rhythm: Cadence::Round,
             ..single(
                 ROUND,
-                "One kind of a node's messages is held while the primary's role goes round, until that node is primary again.",
+                "One kind of a node's messages is held while the primary role rotates, until that node is primary again.",
                 Fault::Packet(PacketFault::HoldKind),
                 &[Target::One],
             )
@@ -225,7 +225,7 @@ fn ordered() -> [Nemesis; 4] {
             rhythm: Cadence::LateVotes,
             ..single(
                 LATE_VOTES,
-                "One kind of a node's messages is held while the primary's role goes round, until that node begins its second view change.",
+                "One kind of a node's messages is held while the primary role rotates, until that node begins its second view change.",
                 Fault::Packet(PacketFault::HoldKind),
                 &[Target::One],
             )
@@ -256,7 +256,7 @@ fn special() -> [Nemesis; 11] {
     [
         single(
             STOP,
-            "Nodes are asked to end (SIGTERM), and started again. What still runs by then is killed.",
+            "Nodes get SIGTERM and are restarted. Whatever is still running by then is killed.",
             Fault::Stop,
             &[Target::One, Target::Primaries],
         ),
@@ -274,7 +274,7 @@ fn special() -> [Nemesis; 11] {
         ),
         single(
             "freeze",
-            "The hosts of nodes stand still: like a pause, but their network answers nothing either.",
+            "The hosts of nodes freeze: like a pause, but their network also drops all packets.",
             Fault::Freeze,
             &[Target::One, Target::Primaries, Target::Minority, Target::Majority],
         ),
@@ -306,7 +306,7 @@ fn special() -> [Nemesis; 11] {
         ),
         single(
             "kill-all",
-            "All replicas are killed at once and started again, even if the data is lost for good.",
+            "All replicas are killed at once and started again, even if the data is lost permanently.",
             Fault::KillAll,
             &[Target::All],
         ),

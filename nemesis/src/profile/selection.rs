@@ -122,7 +122,7 @@ impl fmt::Display for SelectionError {
         match self {
             Self::Unknown(unknown) => unknown.fmt(f),
             Self::NoneBesideOthers => f.write_str("nemesis \"none\" cannot be combined with others"),
-            Self::NotHere(name) => write!(f, "nemesis {name:?} cannot be done to this system"),
+            Self::NotHere(name) => write!(f, "nemesis {name:?} cannot be applied to this system"),
         }
     }
 }
@@ -174,7 +174,7 @@ mod tests {
         let fixed = |text| Selection::within(text, &[Family::Partition, Family::Kill]);
         assert_eq!(fixed("all").unwrap().names(), ["partition", "kill"]);
         let refused = fixed("kill,grow").unwrap_err().to_string();
-        assert_eq!(refused, "nemesis \"grow\" cannot be done to this system");
+        assert_eq!(refused, "nemesis \"grow\" cannot be applied to this system");
     }
 
     #[test]

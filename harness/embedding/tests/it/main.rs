@@ -106,7 +106,7 @@ fn a_node_that_lets_no_time_pass_is_ended_with_the_reason() {
     let trial = Trial { nemesis: "none", nodes: Some(1), runs: 1, ..Trial::DEFAULT };
     let panicked = catch_unwind(|| trial.check::<OneLeader<RESTLESS>>()).expect_err("it never rests");
     let message = panicked.downcast::<String>().expect("it panics with a text");
-    assert!(message.contains("a timer runs out at once again and again"), "{message}");
+    assert!(message.contains("a timer keeps expiring immediately"), "{message}");
 }
 
 /// Panics when the simulator reads it from the disk, which is outside of a node's step.

@@ -60,7 +60,7 @@ pub fn read(line: &[u8], id: u64, invocation: &Invocation, object: Object) -> Re
     if let Some(other) = &answer.id
         && *other != id
     {
-        return Err(format!("the client answered the question {other} instead of {id}"));
+        return Err(format!("the client answered request {other} instead of {id}"));
     }
     let node = answer.node.take();
     let outcome = match answer {
@@ -171,7 +171,7 @@ mod tests {
             assert_eq!(read(line.as_bytes()), Err(message));
         }
         assert!(read(b"{\"ok\": \"\xff\"}").is_err(), "another text than the client meant");
-        let late = "the client answered the question 2 instead of 3";
+        let late = "the client answered request 2 instead of 3";
         assert_eq!(read(br#"{"ok": 1, "id": 2}"#), Err(late.to_owned()));
     }
 }

@@ -34,7 +34,7 @@ impl Pauses {
         let runs =
             |group: &Pid| group_state(group.as_raw_nonzero().get().unsigned_abs()) == NodeState::Running;
         match self.stopped.iter().find(|(_, group)| runs(group)) {
-            Some((process, _)) => Err(format!("the client program of process {process} runs")),
+            Some((process, _)) => Err(format!("the client program of process {process} is still running")),
             None if self.stopped.is_empty() => Err("no client program was running".to_owned()),
             None => Ok(()),
         }

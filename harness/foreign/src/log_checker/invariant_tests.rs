@@ -166,5 +166,5 @@ fn an_invariant_with_nothing_to_compare_is_not_exercised() {
     let (log_checker, _) =
         examine("never-decreases = 'term', survives = 'nothing'", "n1 out term b; n1 out term a");
     assert_eq!(log_checker.properties()[0].status, PropertyStatus::NotExercised);
-    assert!(log_checker.warnings()[0].ends_with("skips what is no integer, such as \"b\" of n1"));
+    assert!(log_checker.warnings()[0].ends_with("skips values that are not integers, such as \"b\" of n1"));
 }

@@ -80,7 +80,7 @@ pub(super) fn judge(
     judge.violations.sort_by_key(|[_, later]| later.t);
     let warning = |sample: &&Sample| {
         plain(&format!(
-            "`{invariant}` skips what is no integer, such as {:?} of {}",
+            "`{invariant}` skips values that are not integers, such as {:?} of {}",
             judge.value(sample),
             sample.node
         ))

@@ -64,7 +64,7 @@ impl Message {
     pub(super) fn parse(line: &[u8]) -> Result<Self, String> {
         let Ok(fields) = serde_json::from_slice::<Fields<'_>>(line) else {
             let example = r#"{"src":..,"dest":..,"body":{"type":..}}"#;
-            return Err(format!("which is no message such as {example}; it has to log to standard error"));
+            return Err(format!("which is not a message such as {example}; it has to log to standard error"));
         };
         let name = |field: &str| match (fields.string(field), fields.get(field)) {
             (Some(name), _) => Ok(name),

@@ -45,7 +45,7 @@ impl NetLog {
 fn append(mut file: &File, direction: &[u8], line: &[u8]) -> io::Result<()> {
     if BYTES_MAX < file.metadata()?.len() {
         file.set_len(0)?;
-        writeln!(file, "tribunal: this log was longer than {} MiB and was emptied", BYTES_MAX >> 20)?;
+        writeln!(file, "tribunal: this log was longer than {} MiB and was truncated", BYTES_MAX >> 20)?;
     }
     file.write_all(&[direction, line.trim_ascii(), b"\n"].concat())
 }

@@ -156,7 +156,7 @@ impl Relay {
         for (field, name) in [("src", message.src.as_str()), ("dest", message.dest.as_str())] {
             let is_node = name == self.node.as_str() || self.peers.contains_key(name);
             if !(is_node || is_client(name) || SERVICES.contains(&name)) {
-                return Err(format!("whose `{field}` is no node, client or service"));
+                return Err(format!("whose `{field}` is not a node, a client or a service"));
             }
         }
         if message.dest == INIT_CLIENT && message.kind != "init_ok" && !self.is_ready() {

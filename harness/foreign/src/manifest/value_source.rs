@@ -77,7 +77,7 @@ impl ValueSource {
             }
             Some(&ValueCommand { every: Time(every), .. }) if !(EVERY_MIN..=EVERY_MAX).contains(&every) => {
                 Err(format!(
-                    "{} is not possible: `every` is from {} to an hour",
+                    "{} is out of range: `every` must be from {} to an hour",
                     Span(every),
                     Span(EVERY_MIN)
                 ))

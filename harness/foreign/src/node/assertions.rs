@@ -93,7 +93,7 @@ impl Assertions {
             let event = match parsed {
                 Ok(evaluation) => self.event(evaluation),
                 Err(_) => {
-                    Some(Event::Warning(format!("a malformed line in its folder `{FOLDER}` was skipped")))
+                    Some(Event::Warning(format!("a malformed line in its directory `{FOLDER}` was skipped")))
                 }
             };
             events.extend(event.filter(|event| events.last() != Some(event)));

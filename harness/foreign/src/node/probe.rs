@@ -58,7 +58,7 @@ impl Probe {
                 if OUTPUT_BYTES_MAX < output.metadata()?.len() {
                     output.set_len(0)?;
                     let mib = OUTPUT_BYTES_MAX >> 20;
-                    writeln!(output, "tribunal: this log was longer than {mib} MiB and was emptied")?;
+                    writeln!(output, "tribunal: this log was longer than {mib} MiB and was truncated")?;
                 }
                 let overdue = self.pace.limit < since.elapsed();
                 if overdue {

@@ -38,14 +38,14 @@ impl PbOracle {
         if former != Some(state) {
             let problem = match former {
                 None => "although it had never received the state of an earlier primary",
-                Some(_) => "with another state than it had before",
+                Some(_) => "with a different state than it had before",
             };
             let sentence = format!("{node} took over as primary of view {view} {problem}");
             self.findings.add(AnomalyKind::BrokenSuccession, [node], sentence);
         }
         if let Some((backup, _)) = self.backups.get(&view).filter(|(_, received)| *received != state) {
             let sentence = format!(
-                "{}, the backup of view {view}, started with another state than its primary {node}",
+                "{}, the backup of view {view}, started with a different state than its primary {node}",
                 backup.node
             );
             self.findings.add(AnomalyKind::DivergentState, [node, backup.node], sentence);
@@ -83,7 +83,7 @@ impl PbOracle {
             let other = instance.refer_to(first.by);
             let theirs = first.request;
             let sentence = if theirs == request {
-                format!("{node} had another state after operation {position} than {other}")
+                format!("{node} had a different state after operation {position} than {other}")
             } else {
                 format!(
                     "{node} executed {request} as operation {position}, but {other} had executed {theirs} there"

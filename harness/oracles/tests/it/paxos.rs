@@ -159,16 +159,18 @@ fn rounds_only_rise_until_a_restart() {
 #[test]
 fn all_nodes_apply_the_same_value_in_a_slot_and_have_equal_states_after_it() {
     let third = |value, state| one_chosen().log(3, applied(1, value, state));
-    third("a", "b").breaks(DivergentState, "n3 had another state after slot 1 than n2");
-    third("b", "a").breaks(DivergentState, "n3 applied another command in slot 1 than n2");
+    third("a", "b").breaks(DivergentState, "n3 had a different state after slot 1 than n2");
+    third("b", "a").breaks(DivergentState, "n3 applied a different command in slot 1 than n2");
     third("a", "a").holds();
 }
 
 #[test]
 fn the_first_node_applies_the_chosen_value() {
     let applies = |value| led().propose(1, "a", &[2, 1]).log(3, applied(1, value, value));
-    applies("b")
-        .breaks(DivergentState, "n3 applied slot 1 with another value than was chosen there in ballot 1.n2");
+    applies("b").breaks(
+        DivergentState,
+        "n3 applied slot 1 with a different value than was chosen there in ballot 1.n2",
+    );
     applies("a").holds();
 }
 
@@ -183,8 +185,10 @@ fn a_ballot_has_one_value_for_a_slot() {
 fn later_ballots_keep_a_chosen_value() {
     let led_again = || one_chosen().log(3, promised(2)).log(3, preparing(2)).log(1, promised(2));
     let imposes = |value| led_again().log(3, proposed(2, 1, value));
-    imposes("b")
-        .breaks(TwoValues, "n3 used another value for slot 1 in ballot 2.n3 than was chosen in ballot 1.n2");
+    imposes("b").breaks(
+        TwoValues,
+        "n3 used a different value for slot 1 in ballot 2.n3 than was chosen in ballot 1.n2",
+    );
     imposes("a").log(3, accepted(2, 1, "a")).holds();
 }
 
@@ -364,7 +368,7 @@ fn durable_slots_survive_a_restart() {
         "n3 restarted with its state after slot 0 although everything through slot 1 had been durable",
     );
     restarted(1, "a").holds();
-    restarted(1, "b").breaks(DivergentState, "n3 had another state after slot 1 than n2");
+    restarted(1, "b").breaks(DivergentState, "n3 had a different state after slot 1 than n2");
 }
 
 #[test]
@@ -397,7 +401,7 @@ fn a_snapshot_has_the_state_of_the_others_and_does_not_go_back() {
         one_chosen().choose(2, "b", "ab").log(3, applied(1, "a", "a")).log(3, event)
     };
     installs(2, "ab").holds();
-    installs(2, "ba").breaks(DivergentState, "n3 had another state after slot 2 than n2");
+    installs(2, "ba").breaks(DivergentState, "n3 had a different state after slot 2 than n2");
     installs(0, "")
         .breaks(Forgotten, "n3 installed a snapshot through slot 0 although it had applied slot 1 already");
 }

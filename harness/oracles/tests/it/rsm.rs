@@ -154,7 +154,7 @@ fn states_that_clients_have_seen_are_not_lost() {
     let third_view = || decided(replicated(served(), 1, "a"), &view(3, &[1, 2], 1));
     let serves = |text| third_view().log(2, synced(3, text)).log(1, serving(3, text));
     serves("a").holds();
-    serves("b").breaks(DivergentState, "another state after 1 commands");
+    serves("b").breaks(DivergentState, "a different state after 1 commands");
 }
 
 #[test]

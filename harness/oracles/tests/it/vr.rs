@@ -197,7 +197,7 @@ fn a_replica_knows_its_view_after_a_restart() {
 #[test]
 fn states_are_equal_after_a_slot() {
     let third = |state| one_committed().log(2, appended(V0, "a")).log(2, executed(V0, Backup, state));
-    third("b").breaks(DivergentState, "n2 had another state after slot 1 than n1");
+    third("b").breaks(DivergentState, "n2 had a different state after slot 1 than n1");
     third("a").holds();
 }
 
@@ -390,7 +390,7 @@ fn a_received_snapshot_counts_when_the_log_is_installed() {
     let installs = |state| one_committed().log(2, snapshot(state)).log(2, installed.clone());
     one_committed().log(2, snapshot("a")).restart(2, started(V0, V0, "")).holds();
     installs("a").holds();
-    installs("b").breaks(DivergentState, "n2 had another state after slot 1 than n1");
+    installs("b").breaks(DivergentState, "n2 had a different state after slot 1 than n1");
 }
 
 #[test]

@@ -25,7 +25,7 @@ impl Results {
     #[must_use]
     pub fn unjudged(header: &Header, history: &History) -> Self {
         let mut results = Self {
-            reason: Some("The run has not been judged: it still goes on, or ended too early".to_owned()),
+            reason: Some("The run has not been judged: it is still running, or ended too early".to_owned()),
             longest_unavailable_ns: longest_outage(history).map_or(0, |outage| outage.length_ns()),
             faults: faults(history),
             ..Self::of_header(header)

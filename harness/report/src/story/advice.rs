@@ -37,7 +37,7 @@ fn missing_write(run: &Run, finding: &Finding, suspects: &[&FaultRecord]) -> Opt
     } else if suspects.is_empty() {
         "No fault came before it. Check how concurrent operations on one key are applied, and whether reads use a cache or a copy."
     } else {
-        "Check what happens to a write that meets an error or a time-out under these faults: is it acknowledged all the same?"
+        "Check what happens to a write that fails or times out under these faults: is it acknowledged anyway?"
     })
 }
 
@@ -94,7 +94,7 @@ fn paused_holder(run: &Run, finding: &Finding) -> Option<String> {
     let begin = pause.begin();
     let end = pause.end();
     Some(format!(
-        "It seems that its lease ended while its client was paused from {begin} to {end}. No lock service can prevent that: what the lock protects has to refuse clients with an old fence."
+        "It seems that its lease ended while its client was paused from {begin} to {end}. No lock service can prevent that: the protected resource has to reject clients with an old fencing token."
     ))
 }
 
@@ -111,7 +111,7 @@ fn split_brain(run: &Run, finding: &Finding) -> Option<String> {
     let all = if primaries.len() == 2 { "both" } else { "all" };
     let primaries = primaries.join(" and ");
     Some(format!(
-        "At {at}, {primaries} {all} took themselves for primary. Find out why one that had been replaced still answered, and what became of the data that only it had."
+        "At {at}, {primaries} {all} considered themselves primary. Find out why one that had been replaced still answered, and what became of the data that only it had."
     ))
 }
 
@@ -127,10 +127,10 @@ fn idle_primary(run: &Run, finding: &Finding) -> Option<String> {
     let at = finding.at?;
     Some(match &nodes::primaries(run, at)[..] {
         [] => format!(
-            "At {at}, no node took itself for primary. Find out what kept the others from taking over."
+            "At {at}, no node considered itself primary. Find out what kept the others from taking over."
         ),
         primaries => format!(
-            "At {at}, {} took itself for primary. Find out what it was waiting for, and why no other node took over.",
+            "At {at}, {} considered itself primary. Find out what it was waiting for, and why no other node took over.",
             primaries.join(" and also ")
         ),
     })

@@ -100,7 +100,7 @@ impl Symptom {
     fn halted(node: &str, at: Moment) -> Self {
         let before = if at < Moment(0) { ", before the load began" } else { "" };
         let kind = AnomalyKind::Departed;
-        let sentence = format!("{node} stopped working for good at {at}{before}");
+        let sentence = format!("{node} stopped working permanently at {at}{before}");
         Self {
             anomaly: Anomaly { kind, key: None, ops: Vec::new(), sentence, at_ns: None },
             at: Some(at),

@@ -92,7 +92,7 @@ impl fmt::Display for Inconclusive<'_> {
                 at.as_secs_f64()
             ),
             Self::Excused { anomaly, excuse } => write!(f, "{}; but {excuse}", anomaly.sentence),
-            Self::UnreadableReplica { error } => write!(f, "a replica could not be read by itself at the end ({error})"),
+            Self::UnreadableReplica { error } => write!(f, "the local state of a replica could not be read at the end ({error})"),
             Self::RejectedCertificate(doubt) => write!(
                 f,
                 "the checker found an order that does not explain the history: {doubt}; this is a bug in the checker, please report it"

@@ -128,7 +128,7 @@ impl fmt::Display for Violation<'_> {
             ),
             Self::FinalReads { first, count, waited, after } => write!(
                 f,
-                "{count} of the last reads were not answered within {:.1} s after {after}, among them the read of {first}",
+                "{count} of the final reads were not answered within {:.1} s after {after}, among them the read of {first}",
                 waited.as_secs_f64()
             ),
             Self::Lagging { applied, waited } => {

@@ -150,7 +150,7 @@ fn a_node_that_gave_up_is_the_cause_of_a_silence() {
     let halted = json!({"event": "halted", "why": "its disk is full"});
     let story = run(Some(&silence), with_n2(&[(9, sent), (1_009, halted)])).story();
     assert_eq!(story.headline, "A node stopped unexpectedly");
-    let expected = "n2 stopped working for good at 0.000 s: its disk is full; the last thing it had logged was \"sent: to n1\"";
+    let expected = "n2 stopped working permanently at 0.000 s: its disk is full; the last thing it had logged was \"sent: to n1\"";
     assert_eq!(story.findings[0].sentence, expected);
 }
 

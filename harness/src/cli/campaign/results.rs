@@ -93,7 +93,7 @@ impl Base {
         if version.status.success() {
             Ok(Self::Program(path.to_owned()))
         } else {
-            Err(refused("it is no build of tribunal".to_owned()))
+            Err(refused("it is not a build of tribunal".to_owned()))
         }
     }
 

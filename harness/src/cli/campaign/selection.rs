@@ -124,7 +124,7 @@ impl Selection {
         let Some(flaw) = &self.flaw else { return Ok(canaries) };
         canaries.retain(|expected| expected.flaw == *flaw);
         if canaries.is_empty() {
-            return Err(CliError::arguments(format!("--flaw {flaw}: these systems have no such known bug")));
+            return Err(CliError::arguments(format!("--flaw {flaw}: these systems have no such flaw")));
         }
         Ok(canaries)
     }

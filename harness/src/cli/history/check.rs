@@ -43,7 +43,7 @@ const NO_CERTIFICATE: &str = "none";
     tribunal check --expect VERDICTS.tsv\n  \
     tribunal check --model log instancelog0.log instancelog1.log instancelog2.log\n\n\
     A history is a file of events: our own journal (JSON lines), Jepsen's history.edn, history.txt or jepsen.log, the same as JSON, or a \
-    log of Porcupine's tests. It may be packed with gzip, tar or zip, and run.zip/history.edn chooses a file of an archive. `tribunal help checker` describes the formats and models.\n\n\
+    log of Porcupine's tests. It may be compressed with gzip or archived with tar or zip, and run.zip/history.edn chooses a file of an archive. `tribunal help checker` describes the formats and models.\n\n\
     Exit codes: 0 valid, 1 invalid, 2 unknown, 254 no such file or no history. Of several histories 1 comes before 254 before 2 \
     before 0. A valid history gets a certificate, which `tribunal verify` checks without the checker.")]
 /// Options of `tribunal check`.
@@ -98,7 +98,7 @@ pub struct CheckArgs {
 fn parse_initial(text: &str) -> Result<Value, String> {
     match serde_json::from_str(text) {
         Err(error) if text.trim_start().starts_with(['{', '[', '"']) => Err(format!(
-            "this begins like JSON, but is none ({error}); a text that begins so needs quotes of its own"
+            "this starts like JSON but is not valid JSON ({error}); put such a string in double quotes"
         )),
         value => Ok(value.unwrap_or_else(|_| Value::from(text))),
     }

@@ -28,9 +28,9 @@ impl DoctorArgs {
             trials::Registry::shipped().iter().map(|system| installed(&**system)).collect::<String>()
         ))?;
         print(if missing {
-            "\nThis machine cannot run trials yet: enable what is missing above.\n"
+            "\nThis machine cannot run real clusters yet: enable what is missing above.\n"
         } else {
-            "\nThis machine can run trials: tribunal run --system pb --workload append --nemesis partition,pause,kill\n"
+            "\nThis machine can run real clusters: tribunal run --system pb --workload append --nemesis partition,pause,kill\n"
         })?;
         Ok(if missing { HARNESS_FAILURE } else { 0 })
     }

@@ -82,7 +82,7 @@ impl InitArgs {
         let name = ask(self.name.clone(), "Name of the system", "kv")?;
         if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_')) {
             return Err(CliError::arguments(format!(
-                "--name {name:?}: letters, digits and dashes make a name"
+                "--name {name:?}: a name consists of letters, digits and dashes"
             )));
         }
         let run = ask(self.run.clone(), "Command that runs one node (empty for an example server)", "")?;

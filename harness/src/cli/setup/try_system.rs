@@ -180,8 +180,8 @@ fn copies(object: Object, world: &mut RealWorld) -> Option<ReplicaStates> {
 
 fn of_copies(copies: &ReplicaStates) -> String {
     match copies.first_unread() {
-        Some(unread) => format!("cannot all be read by themselves: {unread}"),
-        None if copies.agree() => "can be read by themselves, and agree".to_owned(),
+        Some(unread) => format!("cannot all be read individually: {unread}"),
+        None if copies.agree() => "can be read individually, and agree".to_owned(),
         None => "differ".to_owned(),
     }
 }

@@ -82,7 +82,7 @@ impl ReplayArgs {
                 Err(CliError::arguments("--system needs a run of real processes; this one was simulated"))
             }
             WorldKind::Sim if self.fail_fast => Err(CliError::arguments(
-                "--fail-fast needs a run of real processes; a simulated one always goes to its end",
+                "--fail-fast needs a run of real processes; a simulated one always runs to completion",
             )),
             WorldKind::Sim => self.simulated(&folder, &case, registry),
             WorldKind::Real => {
@@ -195,7 +195,7 @@ fn change(folder: &RunFolder, case: &Case, registry: &Registry) -> Option<String
 pub(crate) fn find(store: &Path, name: &str) -> Result<RunFolder, CliError> {
     Store::at(store).find(name).ok_or_else(|| {
         CliError::arguments(format!(
-            "there is no run {name:?}, neither in this folder nor in {}",
+            "there is no run {name:?}, neither in this directory nor in {}",
             store.display()
         ))
     })

@@ -121,7 +121,7 @@ impl ShrinkArgs {
         let shrinker = Shrinker::new(&mut tries, original.failure.clone(), self.tries.unwrap_or(TRIES_SIM));
         let Some(shrunk) = shrinker.shrink(&original.case, show_progress)? else {
             terminal::print(match tries.stop() {
-                Some(End::OutOfTime) => "the time was over before the run had failed again\n",
+                Some(End::OutOfTime) => "the time limit was reached before the run had failed again\n",
                 Some(_) => "interrupted before the run had failed again\n",
                 None => "the run did not fail again: there is nothing to shrink\n",
             })?;
@@ -209,8 +209,8 @@ fn removed(original: &Case, smallest: &Case) -> String {
 const fn ending(end: End) -> &'static str {
     match end {
         End::LocalMinimum => "no smaller case was found that fails",
-        End::OutOfTries => "the maximum number of tries was reached",
-        End::OutOfTime => "the time was over",
+        End::OutOfTries => "the maximum number of attempts was reached",
+        End::OutOfTime => "the time limit was reached",
         End::Interrupted => "interrupted",
     }
 }
@@ -218,7 +218,7 @@ const fn ending(end: End) -> &'static str {
 /// Describes the smallest case.
 fn words(shrunk: &Shrunk, StoredRun { folder, results }: &StoredRun, confidence: &str) -> String {
     let Shrunk { case: Case { test, schedule }, tried, end, .. } = shrunk;
-    let flaw = test.flaw.as_ref().map_or_else(String::new, |flaw| format!(", with the known bug {flaw},"));
+    let flaw = test.flaw.as_ref().map_or_else(String::new, |flaw| format!(", with the flaw {flaw},"));
     let system = &test.system;
     let nodes = test.nodes;
     let operations = counted(results.ops.invoked, "operation");

@@ -15,7 +15,7 @@ use crate::cli::{CliError, memory};
 /// Which store, and how large it may be.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "First the data folders of databases are removed, then valid runs, the oldest first.\n\
+    after_help = "First the data directories of databases are removed, then valid runs, the oldest first.\n\
                   Runs that failed, the latest run of each kind, campaigns, and files that you added stay.\n\n\
                   Example: tribunal tidy --to 2GB"
 )]
@@ -40,7 +40,7 @@ impl TidyArgs {
         let tidied = tidy(&self.store, self.to, Extent::ValidRuns).map_err(CliError::harness)?;
         let size = |bytes: u64| ByteSize::b(bytes).display().si().to_string();
         terminal::print(&format!(
-            "removed   {}: {}, and the data folders of {}\n{} now has {}\n",
+            "removed   {}: {}, and the data directories of {}\n{} now has {}\n",
             size(tidied.bytes_removed),
             counted(tidied.runs as u64, "valid run"),
             counted(tidied.data as u64, "run"),

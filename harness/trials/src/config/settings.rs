@@ -206,7 +206,7 @@ impl Settings {
     pub fn with(&self, option: &str, value: &toml::Value) -> Result<Self, SettingsError> {
         let mut values = json!(self);
         let refuse = |reason: &str| Err(SettingsError::new(option, &format!("{option:?} {reason}")));
-        let Some(slot) = values.get_mut(option) else { return refuse("is no option of `tribunal run`") };
+        let Some(slot) = values.get_mut(option) else { return refuse("is not an option of `tribunal run`") };
         *slot = match (slot.is_boolean(), value) {
             (true, toml::Value::Boolean(flag)) => json!(flag),
             (true, _) => return refuse("must be true or false"),
@@ -354,7 +354,7 @@ impl Settings {
         Selection::within(&self.nemesis, &families(&**system)).map_err(|error| match error {
             SelectionError::NotHere(name) => {
                 let reason =
-                    format!("nemesis {name:?} cannot be done to {system}: its members do not change");
+                    format!("nemesis {name:?} cannot be applied to {system}: its members do not change");
                 SettingsError::new("nemesis", &reason)
             }
             other => SettingsError::new("nemesis", &other),

@@ -283,7 +283,7 @@ impl Test {
             && !system.is_external()
         {
             let message = format!(
-                "{system} knows only the workloads of this program: the operations of {custom} need a system with a manifest"
+                "{system} supports only the built-in workloads: the operations of {custom} need a system with a manifest"
             );
             ("workload", message)
         } else if !(self.locks.is_usual() || *workload == Workload::Lock && system.keeps_locks()) {
@@ -292,7 +292,7 @@ impl Test {
             );
             ("keep-locks", message)
         } else if RESERVE < *reserve {
-            ("nemesis", format!("{reserve} nodes in reserve are too many: the most is {RESERVE}"))
+            ("nemesis", format!("{reserve} nodes in reserve are too many: the maximum is {RESERVE}"))
         } else {
             return Ok(());
         };

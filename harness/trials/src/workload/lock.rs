@@ -27,7 +27,7 @@ use crate::workload::Params;
 use crate::workload::coverage::Situation;
 
 pub(super) const LOCK: Definition = Definition {
-    description: "critical sections of clients that take and release locks; judged for mutual exclusion, growing fences, lost updates, and free locks that no client gets",
+    description: "critical sections of clients that acquire and release locks; judged for mutual exclusion, increasing fencing tokens, lost updates, and free locks that no client gets",
     object: Object::Lock,
     model: ModelName::FencedLock,
     functions: &[Function::Acquire, Function::Release],

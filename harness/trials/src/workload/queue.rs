@@ -11,7 +11,7 @@ use crate::config::consistency::queue_checker;
 use crate::workload::coverage::Situation;
 
 pub(super) const QUEUE: Definition = Definition {
-    description: "unique numbers put into queues and taken out; judged for linearizability",
+    description: "enqueues and dequeues of unique numbers; judged for linearizability",
     object: Object::Queue,
     model: ModelName::FifoQueue,
     functions: &[Function::Enqueue, Function::Dequeue],

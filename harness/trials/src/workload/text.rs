@@ -15,7 +15,7 @@ use crate::workload::Params;
 use crate::workload::coverage::Situation;
 
 pub(super) const KV: Definition = Definition {
-    description: "unique texts put into strings, appended to them, and got; judged for linearizability",
+    description: "gets, puts and appends of unique strings; judged for linearizability",
     object: Object::Text,
     model: ModelName::Kv,
     functions: &[Function::Get, Function::Put, Function::Append],

@@ -45,7 +45,7 @@ impl LogLimit {
         self.measured = Instant::now();
         let mib = BYTES_MAX >> 20;
         for path in lab.shorten_logs(BYTES_MAX) {
-            self.warnings.insert(format!("{} was longer than {mib} MiB and was emptied", name(&path)));
+            self.warnings.insert(format!("{} was longer than {mib} MiB and was truncated", name(&path)));
         }
         for path in self.clients.iter().flat_map(|directory| shorten_together(directory, BYTES_MAX)) {
             let reason = format!("the logs of the clients were longer than {mib} MiB together");
@@ -79,7 +79,7 @@ fn shorten_together(directory: &Path, bytes_max: u64) -> Vec<PathBuf> {
 fn empty(path: &Path) -> io::Result<()> {
     let mut file = safe_open::open_with(path, OpenOptions::new().append(true))?;
     file.set_len(0)?;
-    writeln!(file, "tribunal: this log was too long and was emptied")
+    writeln!(file, "tribunal: this log was too long and was truncated")
 }
 
 /// `n1/stdout.log`.

@@ -9,7 +9,7 @@ const WINDOW_NS: u64 = 100_000_000;
 
 /// Why such a node is ended.
 pub(super) const REASON: &str = "the simulation ended it after a million steps and effects within 100 ms: its messages multiply, or a \
-     timer runs out at once again and again";
+     timer keeps expiring immediately";
 
 /// What a node has done in the current window.
 #[derive(Debug, Default)]

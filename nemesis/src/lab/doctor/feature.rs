@@ -63,8 +63,8 @@ impl Feature {
             Self::Mounts => "private mounts",
             Self::Tun => "TUN devices",
             Self::Disks => "FUSE file systems",
-            Self::Clocks => "clocks of their own",
-            Self::TcpWaits => "a limit for TCP's retransmission time-out",
+            Self::Clocks => "separate clocks",
+            Self::TcpWaits => "a limit for TCP's retransmission timeout",
             Self::Calls => "redirected connections",
         }
     }
@@ -74,7 +74,7 @@ impl Feature {
     pub fn needed_for(self) -> FeatureUse {
         match self {
             Self::Users | Self::Namespaces | Self::Mounts => FeatureUse::Replaceable(SHARED),
-            Self::Tun => FeatureUse::Replaceable("the hosts have pairs of virtual cards"),
+            Self::Tun => FeatureUse::Replaceable("the hosts use veth pairs"),
             Self::Calls => FeatureUse::Without("namespaces"),
             Self::Disks => FeatureUse::SomeFaults("power,disk"),
             Self::Clocks => FeatureUse::SomeFaults("clock"),

@@ -109,7 +109,7 @@ fn clocks(machine: &Machine) -> &'static str {
             "remove kernel.yama.ptrace_scope=3 from /etc/sysctl.conf and /etc/sysctl.d, and restart the machine"
         }
         Some(2) if !machine.is_root => "type: sudo sysctl -w kernel.yama.ptrace_scope=1",
-        _ if cfg!(not(target_arch = "x86_64")) => "run it on a processor with x86-64",
+        _ if cfg!(not(target_arch = "x86_64")) => "run it on an x86-64 CPU",
         _ => in_container_or(machine, FILTERS),
     }
 }

@@ -27,8 +27,8 @@ const LOOKS_MAX: usize = 10;
 pub(crate) fn check(clock: &Clock) -> Result<(), String> {
     match clock.missed() {
         0 => {}
-        1 => return Err("one of its programs keeps the true time".to_owned()),
-        count => return Err(format!("{count} of its programs keep the true time")),
+        1 => return Err("one of its programs reads the real time".to_owned()),
+        count => return Err(format!("{count} of its programs read the real time")),
     }
     let mut last = 0;
     for _ in 0..LOOKS_MAX {

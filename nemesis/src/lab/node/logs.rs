@@ -36,8 +36,11 @@ impl Logs {
         let emptied = long.filter_map(|(path, mut file)| {
             file.set_len(0).ok()?;
             // The node keeps writing, so a line lost here does not matter.
-            let _ =
-                writeln!(file, "tribunal: this log was longer than {} MiB and was emptied", bytes_max >> 20);
+            let _ = writeln!(
+                file,
+                "tribunal: this log was longer than {} MiB and was truncated",
+                bytes_max >> 20
+            );
             Some(path.clone())
         });
         emptied.collect()

@@ -111,7 +111,7 @@ impl Files {
         let Self::Isolated(folders) = self else { return Ok(()) };
         let moved = folders.iter().find(|folder| folder.path != folder.source);
         let refused = |folder: &Folder| {
-            named(&folder.path)(io::Error::other("a folder of its own in this place needs user namespaces"))
+            named(&folder.path)(io::Error::other("a private directory at this path needs user namespaces"))
         };
         moved.map_or(Ok(()), |folder| Err(refused(folder)))
     }
@@ -193,7 +193,7 @@ fn make_folder(path: &Path) -> io::Result<()> {
     if FRESH.iter().any(|fresh| path.starts_with(fresh)) {
         return fs::create_dir_all(path).map_err(named(path));
     }
-    Err(named(path)(io::Error::new(io::ErrorKind::NotFound, "there is no such folder on this machine")))
+    Err(named(path)(io::Error::new(io::ErrorKind::NotFound, "there is no such directory on this machine")))
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -266,7 +266,7 @@ fn a_fault_may_wait_for_an_event() {
     );
     check_refused(
         &with("on = \"log\""),
-        "faults.toml, line 1, fault 1: `on`: the event log needs a text, as in \"log became leader\"",
+        "faults.toml, line 1, fault 1: `on`: the event log needs a string, as in \"log became leader\"",
     );
 }
 

@@ -59,7 +59,7 @@ fn expectation(line: &str, folder: &Path, file: &Path, number: usize) -> Result<
         Some(verdict) => Ok(Expectation { path: folder.join(path), verdict }),
         None => {
             let place = format!("{} line {number}", file.display());
-            Err(CliError::arguments(format!("{place}: {verdict:?} is neither ok nor illegal nor refused")))
+            Err(CliError::arguments(format!("{place}: {verdict:?} is not one of ok, illegal and refused")))
         }
     }
 }

@@ -65,7 +65,7 @@ fn clear(folder: &Path) -> io::Result<()> {
         fs_err::rename(folder.join(&name), aside.join(&name))?;
     }
     if aside.exists() {
-        print(&format!("the files of an earlier try are now in {}\n", path(&aside)))?;
+        print(&format!("the files of an earlier `tribunal try` are now in {}\n", path(&aside)))?;
     }
     Ok(())
 }

@@ -28,12 +28,9 @@ fn environment(conditions: &Conditions) -> Vec<String> {
     let bytes = now.transfer_bytes_max;
     let nodes = now.timeouts_percent;
     let clients = now.patience_percent;
-    say(bytes != usual.transfer_bytes_max, format!("nodes transfer their state in pieces of {bytes} bytes"));
-    say(nodes != usual.timeouts_percent, format!("time-outs of the nodes are {nodes} % of the default"));
-    say(
-        clients != usual.patience_percent,
-        format!("time-outs of the clients are {clients} % of the default"),
-    );
+    say(bytes != usual.transfer_bytes_max, format!("nodes transfer their state in chunks of {bytes} bytes"));
+    say(nodes != usual.timeouts_percent, format!("timeouts of the nodes are {nodes} % of the default"));
+    say(clients != usual.patience_percent, format!("timeouts of the clients are {clients} % of the default"));
     let kept = now.kept_percent;
     let kills = now.mid_step_percent;
     say(
@@ -51,7 +48,7 @@ fn environment(conditions: &Conditions) -> Vec<String> {
             now.unlogged_percent
         ),
     );
-    say(!now.pre_vote, "nodes of paxos with a known bug begin rounds without a quorum".to_owned());
+    say(!now.pre_vote, "nodes of paxos with a flaw begin rounds without a quorum".to_owned());
     all
 }
 

@@ -152,7 +152,7 @@ fn without_fences(history: &History) -> Option<Gap> {
     let is_integer =
         |fence: &Datum<'_>| matches!(fence, Datum::One(fence) if history.values().int(*fence).is_some());
     let has_all = fences.all(|fence| is_integer(&fence));
-    (!has_all).then(|| Gap::minor("growing fences".to_owned()).because("some were not integers of 64 bits"))
+    (!has_all).then(|| Gap::minor("growing fences".to_owned()).because("some were not 64-bit integers"))
 }
 
 fn without_concurrent_transactions(history: &History) -> Option<Gap> {

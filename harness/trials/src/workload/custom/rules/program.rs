@@ -78,7 +78,7 @@ fn run(
     let analyzed = serde_json::from_str::<Map<String, Value>>(last).and_then(ProgramVerdict::deserialize);
     analyzed.map_err(|_| {
         format!(
-            "`{command}` printed {} instead of a judgement such as {{\"valid\": true}}",
+            "`{command}` printed {} instead of a verdict such as {{\"valid\": true}}",
             shown(&json!(last))
         )
     })
