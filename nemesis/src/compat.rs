@@ -128,3 +128,43 @@ impl crate::Profile {
         self.overlap
     }
 }
+
+impl crate::Episode {
+    /// The former name of [`Self::visibility`].
+    #[doc(hidden)]
+    #[deprecated(note = "use `visibility`")]
+    #[must_use]
+    pub fn sight(&self) -> crate::Visibility {
+        self.visibility()
+    }
+}
+
+impl crate::Fault {
+    /// The former name of [`Self::visibility`].
+    #[doc(hidden)]
+    #[deprecated(note = "use `visibility`")]
+    #[must_use]
+    pub fn sight(self) -> crate::Visibility {
+        self.visibility()
+    }
+}
+
+impl crate::Profile {
+    /// The former name of [`Self::visibility`].
+    #[doc(hidden)]
+    #[deprecated(note = "use `visibility`")]
+    #[must_use]
+    pub fn sight(&self) -> crate::Visibility {
+        self.visibility()
+    }
+}
+
+impl crate::Event {
+    /// The former name of [`Self::visibility`].
+    #[doc(hidden)]
+    #[deprecated(note = "use `visibility`")]
+    #[must_use]
+    pub const fn sight(self) -> crate::Visibility {
+        self.visibility()
+    }
+}

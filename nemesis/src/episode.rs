@@ -48,10 +48,10 @@ impl Episode {
 
     /// What a world must see of the system to do this.
     #[must_use]
-    pub fn sight(&self) -> Visibility {
+    pub fn visibility(&self) -> Visibility {
         let Triggers { on, off, .. } = &self.triggers;
-        let events = [on, off].into_iter().flatten().map(|trigger| trigger.event.sight());
-        events.chain([self.fault.sight()]).max().unwrap_or(Visibility::Outside)
+        let events = [on, off].into_iter().flatten().map(|trigger| trigger.event.visibility());
+        events.chain([self.fault.visibility()]).max().unwrap_or(Visibility::Outside)
     }
 }
 
@@ -63,7 +63,7 @@ impl Episode {
     pub fn exists_at(&self, visibility: Visibility) -> Result<(), String> {
         let Triggers { on, off, .. } = &self.triggers;
         let needs_real_run = [on, off].into_iter().flatten().any(|trigger| trigger.event.is_real());
-        if (needs_real_run && visibility == Visibility::Inside) || visibility < self.sight() {
+        if (needs_real_run && visibility == Visibility::Inside) || visibility < self.visibility() {
             return Err("the event for which it waits does not exist there".to_owned());
         }
         self.fault.exists_at(visibility)

@@ -301,7 +301,7 @@ impl Fault {
 
     /// What a world must see of the system to inject it.
     #[must_use]
-    pub fn sight(self) -> Visibility {
+    pub fn visibility(self) -> Visibility {
         let is_inside = matches!(self, Self::Packet(PacketFault::HoldKind));
         if is_inside { Visibility::Inside } else { Visibility::Outside }
     }
@@ -311,7 +311,7 @@ impl Fault {
     /// # Errors
     /// The reason why not.
     pub fn exists_at(self, visibility: Visibility) -> Result<(), String> {
-        if visibility < self.sight() {
+        if visibility < self.visibility() {
             Err(format!("{self} exists only in the simulated world"))
         } else {
             Ok(())

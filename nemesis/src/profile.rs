@@ -27,7 +27,7 @@ pub struct Profile {
     interval: Duration,
     time_limit: Duration,
     detector: Duration,
-    sight: Visibility,
+    visibility: Visibility,
     /// Only for the deprecated accessors in `compat`.
     pub(crate) overlap: Overlap,
 }
@@ -69,7 +69,7 @@ impl Profile {
             within("the failure detector's limit", detector, Self::DETECTOR_MIN)?;
             check_count(&nemeses, interval, time_limit)?;
         }
-        Ok(Self { nemeses, interval, time_limit, detector, sight: visibility, overlap: Overlap::Usual })
+        Ok(Self { nemeses, interval, time_limit, detector, visibility, overlap: Overlap::Usual })
     }
 
     /// The nemeses.
@@ -92,8 +92,8 @@ impl Profile {
 
     /// How much of the system the world can see.
     #[must_use]
-    pub fn sight(&self) -> Visibility {
-        self.sight
+    pub fn visibility(&self) -> Visibility {
+        self.visibility
     }
 
     /// How long a node must be silent before the system considers it dead.

@@ -142,7 +142,7 @@ impl Trigger {
 impl Event {
     /// How much a world must see to notice this event.
     #[must_use]
-    pub const fn sight(self) -> Visibility {
+    pub const fn visibility(self) -> Visibility {
         match self {
             Self::NewPrimary
             | Self::ViewChange

@@ -139,3 +139,13 @@ impl crate::observations::AppliedIndexes {
         self.converged()
     }
 }
+
+impl crate::Conditions {
+    /// The former name of [`Self::client_timeout`].
+    #[doc(hidden)]
+    #[deprecated(note = "use `client_timeout`")]
+    #[must_use]
+    pub fn patience(&self, span: std::time::Duration) -> std::time::Duration {
+        self.client_timeout(span)
+    }
+}

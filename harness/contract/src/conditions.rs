@@ -135,7 +135,7 @@ impl Conditions {
 
     /// A client's timeout whose default is `span`.
     #[must_use]
-    pub fn patience(&self, span: Duration) -> Duration {
+    pub fn client_timeout(&self, span: Duration) -> Duration {
         span * self.patience_percent / 100
     }
 }

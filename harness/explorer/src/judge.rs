@@ -32,7 +32,7 @@ pub(crate) struct Judge<S: Explored> {
     /// The largest number of operations that were answered in one state.
     pub(crate) answered: usize,
     noted: HashMap<(OracleId, SeenId), OracleId, FxBuildHasher>,
-    told: HashMap<(HistoryId, StepId), HistoryId, FxBuildHasher>,
+    extended: HashMap<(HistoryId, StepId), HistoryId, FxBuildHasher>,
     judged: HashSet<(OracleId, HistoryId), FxBuildHasher>,
 }
 
@@ -43,7 +43,7 @@ impl<S: Explored> Judge<S> {
             stories: Interner::new(),
             answered: 0,
             noted: HashMap::default(),
-            told: HashMap::default(),
+            extended: HashMap::default(),
             judged: HashSet::default(),
         }
     }
@@ -87,13 +87,13 @@ impl<S: Explored> Judge<S> {
     }
 
     /// The history after `edge`, which belongs to `step`.
-    pub(crate) fn tell(&mut self, story: HistoryId, step: StepId, edge: &Edge) -> HistoryId {
-        if let Some(&known) = self.told.get(&(story, step)) {
+    pub(crate) fn extend(&mut self, story: HistoryId, step: StepId, edge: &Edge) -> HistoryId {
+        if let Some(&known) = self.extended.get(&(story, step)) {
             return known;
         }
         let next =
             self.intern_history(self.stories.get(story.0).edges.iter().chain([edge]).cloned().collect());
-        self.told.insert((story, step), next);
+        self.extended.insert((story, step), next);
         next
     }
 

@@ -33,7 +33,7 @@ struct Cluster {
 struct Link {
     /// The number of the state before.
     before: u32,
-    passage: Delivery,
+    delivery: Delivery,
 }
 
 /// What a search has found.
@@ -210,21 +210,21 @@ impl<S: Explored> Search<S> {
     }
 
     /// Does the step of `passage`. If a message caused it, that one has `arrived`.
-    fn reach(&mut self, cluster: &Cluster, passage: Delivery, arrived: Option<PacketId>) {
+    fn reach(&mut self, cluster: &Cluster, delivery: Delivery, arrived: Option<PacketId>) {
         if !self.wrong.is_empty() {
             return;
         }
         let Self { states, judge, bounds, .. } = self;
-        let step = states.step(passage.step);
-        let former = passage.actor;
-        let link = Some(Link { before: cluster.number, passage });
+        let step = states.step(delivery.step);
+        let former = delivery.actor;
+        let link = Some(Link { before: cluster.number, delivery });
         if let Some(broken) = &step.broken {
             self.wrong.push(broken.clone());
             self.links.push(link);
             return;
         }
         let oracle = judge.see(cluster.oracle, step.seen, states.seen(step.seen));
-        let text = step.edge.as_ref().map(|edge| judge.tell(cluster.story, passage.step, edge));
+        let text = step.edge.as_ref().map(|edge| judge.extend(cluster.story, delivery.step, edge));
         let story = text.unwrap_or(cluster.story);
         let changes = step.actor != former || oracle != cluster.oracle || !step.sent.is_empty();
         let unblocks = bounds.hurries_clients() && arrived.is_some_and(|packet| states.is_urgent(packet));
@@ -232,8 +232,8 @@ impl<S: Explored> Search<S> {
         if !(changes || unblocks) || !bounds.allow(states.spent(actors.clone())) {
             return;
         }
-        let copies = cluster.copies + u32::from(passage.again);
-        let duplicate = if passage.again { arrived.map(PacketId::late) } else { None };
+        let copies = cluster.copies + u32::from(delivery.again);
+        let duplicate = if delivery.again { arrived.map(PacketId::late) } else { None };
         let sent = step.sent.iter().copied().chain(duplicate);
         let sum = cluster.sum.wrapping_sub(arrived.map_or(0, |packet| states.packet_hash(packet)));
         let sum = sent.clone().fold(sum, |sum, packet| sum.wrapping_add(states.packet_hash(packet)));
@@ -249,7 +249,7 @@ impl<S: Explored> Search<S> {
         self.links.push(link);
         self.next.push(Cluster { number, actors, packets, copies, sum, oracle, story });
         self.wrong = judge.judge(oracle, story);
-        self.wrong.extend(self.disturbance(former, self.states.step(passage.step).actor));
+        self.wrong.extend(self.disturbance(former, self.states.step(delivery.step).actor));
     }
 
     /// Whether a primary stopped although only one node does not hear it.
@@ -269,8 +269,8 @@ impl<S: Explored> Search<S> {
     fn path(&self) -> Vec<Delivery> {
         let mut path = Vec::new();
         let mut last = self.links.last().copied().flatten();
-        while let Some(Link { before, passage }) = last {
-            path.push(passage);
+        while let Some(Link { before, delivery }) = last {
+            path.push(delivery);
             last = self.links[before as usize];
         }
         path.reverse();

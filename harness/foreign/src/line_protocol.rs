@@ -44,12 +44,12 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub struct LineProtocol {
     child: Child,
     /// `None` once it is clear that the program does not read them. It may still print answers.
-    questions: Option<ChildStdin>,
+    requests: Option<ChildStdin>,
     /// The requests for which the pipe had no room.
     unsent: VecDeque<u8>,
     answers: ChildStdout,
     /// What it has printed after its last answer.
-    said: Vec<u8>,
+    unread_output: Vec<u8>,
     has_answered: bool,
 }
 
@@ -66,10 +66,10 @@ impl LineProtocol {
         let requests = Some(requests);
         Ok(Self {
             child,
-            questions: requests,
+            requests,
             unsent: VecDeque::new(),
             answers,
-            said: Vec::new(),
+            unread_output: Vec::new(),
             has_answered: false,
         })
     }
@@ -97,12 +97,12 @@ impl LineProtocol {
         let deadline = Instant::now() + limit;
         loop {
             self.send();
-            if let Some(end) = self.said.iter().position(|byte| *byte == b'\n') {
-                let line: Vec<u8> = self.said.drain(..=end).collect();
+            if let Some(end) = self.unread_output.iter().position(|byte| *byte == b'\n') {
+                let line: Vec<u8> = self.unread_output.drain(..=end).collect();
                 self.has_answered = true;
                 return Ok(String::from_utf8_lossy(&line).trim().to_owned());
             }
-            if ANSWER_BYTES_MAX < self.said.len() {
+            if ANSWER_BYTES_MAX < self.unread_output.len() {
                 return Err(failed(&format!("printed a line of more than {ANSWER_BYTES_MAX} bytes")));
             }
             if deadline <= Instant::now() {
@@ -116,7 +116,7 @@ impl LineProtocol {
                 let mut part = [0; 4096];
                 match self.answers.read(&mut part).map_err(|error| failed(&error.to_string()))? {
                     0 => return Err(failed("has ended")),
-                    length => self.said.extend(&part[..length]),
+                    length => self.unread_output.extend(&part[..length]),
                 }
             }
         }
@@ -124,7 +124,7 @@ impl LineProtocol {
 
     /// Writes as much as the pipe takes. It never blocks, because a program may print operations without reading anything.
     fn send(&mut self) {
-        while let Some(requests) = &mut self.questions
+        while let Some(requests) = &mut self.requests
             && !self.unsent.is_empty()
         {
             match requests.write(self.unsent.as_slices().0) {
@@ -135,7 +135,7 @@ impl LineProtocol {
                 {
                     return;
                 }
-                Err(_) => self.questions = None,
+                Err(_) => self.requests = None,
             }
         }
         self.unsent.clear();

@@ -267,7 +267,7 @@ impl Manifest {
             ("client", "the command that runs a client is empty".to_owned())
         } else if let Some(share) = self.availability.filter(|share| !(0.0..=1.0).contains(share)) {
             ("availability", format!("{share} is not a fraction from 0 to 1, such as 0.99"))
-        } else if let Some(error) = self.invariants.iter().find_map(|it| it.mistake(&self.values)) {
+        } else if let Some(error) = self.invariants.iter().find_map(|it| it.first_error(&self.values)) {
             ("invariants", error)
         } else if let Err(reason) = check_names(&names) {
             ("names", reason)

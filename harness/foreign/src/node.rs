@@ -221,7 +221,7 @@ impl Watch<'_> {
                 if ended.is_some() {
                     relay.await_end_of_output();
                 }
-                if let Some(error) = relay.mistake() {
+                if let Some(error) = relay.protocol_error() {
                     // First the kill, so that the protocol violation is the last line of the log.
                     server.kill()?;
                     server.wait()?;

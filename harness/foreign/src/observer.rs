@@ -187,7 +187,7 @@ mod tests {
         numbers.iter().map(|number| NodeId::replica(*number)).collect()
     }
 
-    fn witness(leadership: Leadership, durability: Durability) -> ExternalObserver {
+    fn observer(leadership: Leadership, durability: Durability) -> ExternalObserver {
         let roster = Roster {
             replicas: nodes(&[1, 2, 3]).into_iter().collect(),
             reserve: Vec::new(),
@@ -200,52 +200,52 @@ mod tests {
 
     #[test]
     fn a_cluster_is_formed_when_all_are_ready_and_one_is_primary() {
-        let mut witness = witness(Leadership::Known, Durability::Durable);
+        let mut observer = observer(Leadership::Known, Durability::Durable);
         for node in nodes(&[1, 2, 3]) {
-            assert!(witness.missing().is_some_and(|missing| missing.contains(node.as_str())));
-            witness.note(node, &line(node, "\"ready\""));
+            assert!(observer.missing().is_some_and(|missing| missing.contains(node.as_str())));
+            observer.note(node, &line(node, "\"ready\""));
         }
-        assert!(!witness.formed());
-        let takeover = witness.note(NodeId::replica(2), &line(NodeId::replica(2), "\"became-primary\""));
+        assert!(!observer.formed());
+        let takeover = observer.note(NodeId::replica(2), &line(NodeId::replica(2), "\"became-primary\""));
         assert_eq!(takeover, Some(nemesis::Event::NewPrimary), "faults can wait for it");
-        assert!(witness.formed() && witness.missing().is_none());
-        witness.note_death(NodeId::replica(2));
-        assert!(!witness.formed());
+        assert!(observer.formed() && observer.missing().is_none());
+        observer.note_death(NodeId::replica(2));
+        assert!(!observer.formed());
     }
 
     #[test]
     fn faults_can_wait_for_an_election_and_for_a_value_of_a_running_node_to_change() {
-        let mut witness = witness(Leadership::Known, Durability::Durable);
+        let mut observer = observer(Leadership::Known, Durability::Durable);
         let node = NodeId::replica(1);
-        witness.note(node, &line(node, "\"started\""));
+        observer.note(node, &line(node, "\"started\""));
         assert_eq!(
-            witness.note(node, &line(node, "\"stood-for-election\"")),
+            observer.note(node, &line(node, "\"stood-for-election\"")),
             Some(nemesis::Event::ViewChange)
         );
-        let changes = |witness: &mut ExternalObserver, source, term: &str| {
+        let changes = |observer: &mut ExternalObserver, source, term: &str| {
             let values = BTreeMap::from([("term".to_owned(), term.to_owned())]);
-            witness
+            observer
                 .observe(node, &Event::Reported(Report { values, text: String::new(), source, number: 1 }));
-            witness.take_changed_values() == ["term"]
+            observer.take_changed_values() == ["term"]
         };
-        assert!(!changes(&mut witness, Source::Stderr, "1"), "the first value is no change");
-        assert!(changes(&mut witness, Source::Stderr, "2"));
+        assert!(!changes(&mut observer, Source::Stderr, "1"), "the first value is no change");
+        assert!(changes(&mut observer, Source::Stderr, "2"));
         assert!(
-            !changes(&mut witness, Source::Command(1), "1") && !changes(&mut witness, Source::Stderr, "2")
+            !changes(&mut observer, Source::Command(1), "1") && !changes(&mut observer, Source::Stderr, "2")
         );
-        witness.note_death(node);
-        assert!(!changes(&mut witness, Source::Stderr, "3"));
+        observer.note_death(node);
+        assert!(!changes(&mut observer, Source::Stderr, "3"));
     }
 
     #[test]
     fn only_as_many_nodes_are_expendable_as_the_system_can_spare() {
-        let witness = witness(Leadership::Unknown, Durability::Volatile);
+        let observer = observer(Leadership::Unknown, Durability::Volatile);
         let all = nodes(&[1, 2, 3]);
-        let whole = witness.standing(&Health { running: all.clone(), sound: all.clone() });
+        let whole = observer.standing(&Health { running: all.clone(), sound: all.clone() });
         assert_eq!((whole.expendable, whole.primaries.len()), (all.clone(), 3));
-        let hurt = witness.standing(&Health { running: all, sound: nodes(&[1, 2]) });
+        let hurt = observer.standing(&Health { running: all, sound: nodes(&[1, 2]) });
         assert_eq!(hurt.expendable, nodes(&[3]), "the one that is hurt already");
-        assert!(witness.excuse(&nodes(&[1, 2])).is_none());
-        assert!(witness.excuse(&nodes(&[1])).is_some());
+        assert!(observer.excuse(&nodes(&[1, 2])).is_none());
+        assert!(observer.excuse(&nodes(&[1])).is_some());
     }
 }

@@ -230,3 +230,13 @@ pub(crate) mod in_shrink {
     #[deprecated(note = "use `trials::shrink::Attempts`")]
     pub type Tries = crate::shrink::Attempts;
 }
+
+impl crate::config::test::WorldKind {
+    /// The former name of [`Self::visibility`].
+    #[doc(hidden)]
+    #[deprecated(note = "use `visibility`")]
+    #[must_use]
+    pub const fn sight(self) -> nemesis::Visibility {
+        self.visibility()
+    }
+}

@@ -79,7 +79,7 @@ pub struct Interpreter<'run> {
     last_written: Option<Key>,
     observations: Observations,
     /// Outcomes that clients have not received, because they are paused.
-    unnoticed: Vec<Completion>,
+    undelivered: Vec<Completion>,
     /// `Some` while the last operations of a custom workload are in progress.
     final_answers: Option<FinalAnswers>,
     /// `None` unless the run stops at an anomaly.
@@ -108,7 +108,7 @@ impl<'run> Interpreter<'run> {
             lock_holders: BTreeSet::new(),
             last_written: None,
             observations: Observations::default(),
-            unnoticed: Vec::new(),
+            undelivered: Vec::new(),
             final_answers: None,
             anomalies: None,
         }
@@ -159,7 +159,7 @@ impl<'run> Interpreter<'run> {
             self.faults.due(&mut self.context)?;
             if let Some(primaries) = &mut self.primaries {
                 if self.faults.primary().is_some_and(LatestPrimary::take_change) {
-                    primaries.look_at_once();
+                    primaries.check_now();
                 }
                 primaries.look(self.context.world, self.processes.size());
             }
@@ -282,9 +282,9 @@ impl<'run> Interpreter<'run> {
         if completions.is_empty() {
             self.check_open_operations()?;
         }
-        for completion in std::mem::take(&mut self.unnoticed).into_iter().chain(completions) {
+        for completion in std::mem::take(&mut self.undelivered).into_iter().chain(completions) {
             if self.faults.pause().includes(completion.process) {
-                self.unnoticed.push(completion);
+                self.undelivered.push(completion);
             } else if let Some(invocation) = self.processes.complete(&completion) {
                 self.complete(&invocation, &completion)?;
                 learn(&invocation, &completion);

@@ -39,7 +39,7 @@ pub(crate) trait Machine: Cluster {
     /// Nodes that have not been killed.
     fn running(&self) -> BTreeSet<NodeId>;
     /// The observer, after it has read everything that the nodes reported.
-    fn witness(&mut self) -> &dyn ClusterObserver;
+    fn observer(&mut self) -> &dyn ClusterObserver;
     /// Whether an administrator can ask the group to change its members.
     fn has_administrator(&self) -> bool;
 
@@ -85,7 +85,7 @@ pub(crate) fn standing<M: Machine>(machine: &mut M) -> ClusterState {
     let faults = &machine.demands().faults;
     let sound = running.iter().copied().filter(|node| faults.is_sound(*node, now, roster.clients)).collect();
     let health = Health { running, sound };
-    let state = ClusterState { kinds: M::KINDS.to_vec(), ..machine.witness().standing(&health) };
+    let state = ClusterState { kinds: M::KINDS.to_vec(), ..machine.observer().standing(&health) };
     if !machine.has_administrator() {
         return state;
     }
@@ -213,7 +213,7 @@ pub(crate) fn verify(machine: &mut impl Machine, id: FaultId, action: &Action) -
         }
         Action::Change(_) => {
             let now = machine.time();
-            let group = machine.witness().group().unwrap_or_default();
+            let group = machine.observer().group().unwrap_or_default();
             return machine.demands().members.check(now, id, &group);
         }
     };

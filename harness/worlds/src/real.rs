@@ -145,7 +145,7 @@ impl RealWorld {
     /// # Errors
     /// [`io::ErrorKind::Interrupted`], or which node has exited on its own, with its last line.
     pub fn check_running(&self) -> io::Result<()> {
-        go_on_unless(&self.interrupted)?;
+        continue_unless(&self.interrupted)?;
         self.cluster.check_running()
     }
 
@@ -241,7 +241,7 @@ impl World for RealWorld {
     }
 
     fn applied(&mut self) -> BTreeMap<NodeId, u64> {
-        self.cluster.witness().applied()
+        self.cluster.observer().applied()
     }
 
     fn copies(&mut self, keys: &[Key], within: Duration) -> Option<ReplicaStates> {
@@ -257,10 +257,10 @@ impl World for RealWorld {
 
     fn excuse(&mut self) -> Option<String> {
         let running = self.cluster.running();
-        self.cluster.witness().excuse(&running)
+        self.cluster.observer().excuse(&running)
     }
 }
 
-fn go_on_unless(interrupted: &AtomicBool) -> io::Result<()> {
+fn continue_unless(interrupted: &AtomicBool) -> io::Result<()> {
     if interrupted.load(Ordering::Relaxed) { Err(io::ErrorKind::Interrupted.into()) } else { Ok(()) }
 }

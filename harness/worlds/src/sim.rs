@@ -80,7 +80,7 @@ pub struct SimWorld<P: BuiltinSystem> {
     demands: DesiredState,
     /// The node that is stopped at an event until a fault has begun or ended.
     halted: Option<HostId>,
-    witness: P::Witness,
+    observer: P::Witness,
     oracle: P::Oracle,
     observed: u64,
     events: Vec<EventLine<<P::Replica as Replica>::Event>>,
@@ -139,7 +139,7 @@ impl<P: BuiltinSystem> SimWorld<P> {
             world.start_node(HostId(host_id));
         }
         let give_up = SimTime::default() + STARTUP_TIMEOUT;
-        while !world.witness.formed() && world.advance(give_up) {}
+        while !world.observer.formed() && world.advance(give_up) {}
         world.start = world.now;
         Ok(world)
     }
@@ -161,7 +161,7 @@ impl<P: BuiltinSystem> SimWorld<P> {
             network: Network::new(config.conditions, chance.next_u64()),
             demands: DesiredState::default(),
             halted: None,
-            witness: P::witness(&roster),
+            observer: P::witness(&roster),
             oracle: P::oracle(&nodes_config),
             observed: 0,
             events: Vec::new(),
@@ -312,11 +312,11 @@ impl<P: BuiltinSystem> World for SimWorld<P> {
     }
 
     fn applied(&mut self) -> BTreeMap<NodeId, u64> {
-        self.witness.applied()
+        self.observer.applied()
     }
 
     fn excuse(&mut self) -> Option<String> {
-        self.witness.excuse(&self.running())
+        self.observer.excuse(&self.running())
     }
 }
 

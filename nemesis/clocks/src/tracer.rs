@@ -171,8 +171,8 @@ impl<'a> Tracer<'a> {
             return None;
         }
         match self.threads.remove(&thread) {
-            Some(Activity::Prepares(preparation)) if (event, signal) == (0, libc::SIGTRAP) => {
-                match preparation.finish(&self.vdso) {
+            Some(Activity::Prepares(injection)) if (event, signal) == (0, libc::SIGTRAP) => {
+                match injection.finish(&self.vdso) {
                     Ok(()) => self.clock.count_started(),
                     Err(_) => self.clock.count_missed(),
                 }
@@ -199,7 +199,7 @@ impl<'a> Tracer<'a> {
 
     fn prepare(&mut self, thread: Tracee) {
         match Injection::begin(thread) {
-            Ok(preparation) => drop(self.threads.insert(thread, Activity::Prepares(preparation))),
+            Ok(injection) => drop(self.threads.insert(thread, Activity::Prepares(injection))),
             Err(_) => {
                 self.clock.count_missed();
                 thread.detach(0);

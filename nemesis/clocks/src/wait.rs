@@ -50,7 +50,7 @@ impl Wait {
     }
 
     /// Whether the thread still waits in this call.
-    pub(crate) fn goes_on(&self) -> bool {
+    pub(crate) fn is_pending(&self) -> bool {
         let call = fs::read_to_string(format!("/proc/{}/syscall", self.call.thread)).unwrap_or_default();
         let words: Vec<&str> = call.split_whitespace().collect();
         let address = |word: &&str| u64::from_str_radix(word.trim_start_matches("0x"), 16).ok();

@@ -39,7 +39,7 @@ impl Waits {
             if begun.changes == changes {
                 return true;
             }
-            if begun.wait.goes_on() {
+            if begun.wait.is_pending() {
                 begun.changes = changes;
                 outdated.push((*thread, begun.wait));
                 return true;

@@ -119,21 +119,21 @@ impl FuseAdapter {
         self.sync(file, move |volume| volume.sync_part(file, offset, length as u64), answer);
     }
 
-    /// Runs `write_down` as an fsync, and replies when it is done.
+    /// Runs `flush` as an fsync, and replies when it is done.
     fn sync(
         &self,
         file: FileId,
-        write_down: impl FnOnce(&mut Volume) -> Result<(), Errno> + Send + 'static,
+        flush: impl FnOnce(&mut Volume) -> Result<(), Errno> + Send + 'static,
         answer: impl FnOnce(Result<(), Refusal>) + Send + 'static,
     ) {
         let delay = self.shared.lock().sync_delay();
         if delay.is_zero() {
-            return answer(self.on(|state| state.sync(file, write_down)));
+            return answer(self.on(|state| state.sync(file, flush)));
         }
         let disk = self.clone();
         thread::spawn(move || {
             let waited = disk.shared.wait(delay).map_err(|errno| Refusal::from_i32(errno as i32));
-            answer(waited.and_then(|()| disk.on(|state| state.sync(file, write_down))));
+            answer(waited.and_then(|()| disk.on(|state| state.sync(file, flush))));
         });
     }
 }

@@ -145,17 +145,17 @@ impl State {
         self.failures.iter().map(|failure| failure.delay()).max().unwrap_or_default()
     }
 
-    /// Runs `write_down`, unless a failure of the disk prevents it.
+    /// Runs `flush`, unless a failure of the disk prevents it.
     pub(crate) fn sync(
         &mut self,
         file: FileId,
-        write_down: impl FnOnce(&mut Volume) -> Result<(), Errno>,
+        flush: impl FnOnce(&mut Volume) -> Result<(), Errno>,
     ) -> Result<(), Errno> {
         if self.failures.contains(&Failure::FailedSync) {
             self.volume.fail_sync(file);
             return Err(Errno::EIO);
         }
-        if self.failures.contains(&Failure::LyingSync) { Ok(()) } else { write_down(&mut self.volume) }
+        if self.failures.contains(&Failure::LyingSync) { Ok(()) } else { flush(&mut self.volume) }
     }
 
     pub(crate) fn find(&mut self, place: DirEntry<'_>) -> Result<FileId, Errno> {

@@ -32,7 +32,7 @@ pub(super) enum Length {
 #[derive(Debug)]
 pub(super) struct Attacks {
     family: Family,
-    deck: RefCell<ShuffleBag<(Fault, Vec<Target>)>>,
+    bag: RefCell<ShuffleBag<(Fault, Vec<Target>)>>,
     /// The events of files, without those that were awaited in vain.
     file_events: RefCell<Vec<Event>>,
 }
@@ -46,9 +46,9 @@ impl Attacks {
             Family::Power => vec![Event::FileWrite, Event::FileSync, Event::FileSync, Event::FileRename],
             _ => Vec::new(),
         };
-        let deck = RefCell::new(ShuffleBag::new(attacks));
+        let bag = RefCell::new(ShuffleBag::new(attacks));
         let file_events = RefCell::new(file_events);
-        Ok(Self { family: nemesis.family, deck, file_events })
+        Ok(Self { family: nemesis.family, bag, file_events })
     }
 
     /// One fault. It lasts at least for `length_min`, unless it is a brief pause or crash.
@@ -89,9 +89,9 @@ impl Attacks {
     /// Injects the next fault from the shuffle bag that has an effect now. A fault on one node hits `that_node`, the node of the last
     /// event.
     async fn inject(&self, script: &Script, that_node: Option<NodeId>) -> Option<(Fault, Injected)> {
-        let cards = self.deck.borrow().len();
+        let cards = self.bag.borrow().len();
         for _ in 0..2 * cards {
-            let (fault, targets) = self.deck.borrow_mut().deal(&mut script.rng());
+            let (fault, targets) = self.bag.borrow_mut().deal(&mut script.rng());
             let target = match script.pick(&targets)? {
                 Target::One if that_node.is_some() && fault.takes(&Target::ThatNode) => Target::ThatNode,
                 target => by_role(script, fault, target),

@@ -69,13 +69,13 @@ impl Schedule {
             return Ok(Self::default());
         }
         let pace = Pace::of(profile);
-        let stream_of = |nemesis: &&'static Nemesis| FaultStream::new(nemesis, roster, profile.sight());
+        let stream_of = |nemesis: &&'static Nemesis| FaultStream::new(nemesis, roster, profile.visibility());
         let streams: Vec<FaultStream> = nemeses.iter().map(stream_of).collect::<Result<_, _>>()?;
         let mut draws = overlapping(streams, nemeses, &pace, roster, seed);
         if nemeses.iter().any(|nemesis| nemesis.name == Family::Kill.name()) {
             risk_the_last_copy(&mut draws, &pace, &mut stream(seed, "kill-all-at-last"));
             // Simulated runs are so many that chance combines these faults.
-            if pace.sight == Visibility::Outside {
+            if pace.visibility == Visibility::Outside {
                 draws.extend(restarts(nemeses, &pace, &mut stream(seed, "restarts")));
             }
         }
@@ -128,7 +128,7 @@ struct Pace {
     end_ms: u64,
     interval_ms: u64,
     detector_ms: u64,
-    sight: Visibility,
+    visibility: Visibility,
 }
 
 impl Pace {
@@ -145,7 +145,7 @@ impl Pace {
             end_ms: limit_ms - quiet_ms,
             interval_ms: millis(profile.interval()).min(interval_ms_max),
             detector_ms: millis(profile.detector()),
-            sight: profile.sight(),
+            visibility: profile.visibility(),
         }
     }
 
@@ -314,7 +314,7 @@ impl FaultStream {
         let draw = Draw { from_ms, until_ms: from_ms + length_ms, fault, target, seed, triggers };
         let at_event = rng.random_range(0..AT_EVENT_ONE_IN) == 0
             && matches!(fault, Fault::Pause | Fault::PauseOne | Fault::Kill | Fault::KillOne | Fault::Power);
-        Some(if at_event { draw.at(event(pace.sight, rng), pace) } else { draw })
+        Some(if at_event { draw.at(event(pace.visibility, rng), pace) } else { draw })
     }
 
     /// How long a fault lasts: above or below the detector's timeout, as `bands` deals, or below it if there is no time for more.

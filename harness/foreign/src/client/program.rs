@@ -37,7 +37,7 @@ pub(super) struct Program {
     pub(super) node: NodeId,
     pub(super) group: Pid,
     child: Child,
-    questions: ChildStdin,
+    requests: ChildStdin,
     answers: BufReader<ChildStdout>,
     /// The beginning of a line that it has not finished.
     line: Vec<u8>,
@@ -66,7 +66,7 @@ impl Program {
             node,
             group,
             child,
-            questions: requests,
+            requests,
             answers,
             line: Vec::new(),
             has_read: false,
@@ -92,11 +92,11 @@ impl Program {
     /// Sends a request, and returns when the program has read it: until then the operation has not begun.
     pub(super) async fn ask(&mut self, line: &[u8]) -> Result<(), String> {
         let rest = &line[std::mem::take(&mut self.sent_ahead)..];
-        if self.questions.write_all(rest).await.is_err() {
+        if self.requests.write_all(rest).await.is_err() {
             return Err(self.stderr_tail().await);
         }
         let give_up = Instant::now() + START_TIME_MAX;
-        while !self.has_read && ioctl_fionread(&self.questions).is_ok_and(|waiting| 0 < waiting) {
+        while !self.has_read && ioctl_fionread(&self.requests).is_ok_and(|waiting| 0 < waiting) {
             if self.has_ended() {
                 return Err(self.stderr_tail().await);
             }

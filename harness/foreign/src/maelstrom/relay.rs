@@ -52,7 +52,7 @@ pub(crate) struct Relay {
     counter: Mutex<Counter>,
     log: NetLog,
     /// Set when the program has answered its first message.
-    greeted: OnceLock<()>,
+    initialized: OnceLock<()>,
     /// Set when the program has closed its output, or has broken the protocol; then it says how.
     end: OnceLock<Result<(), String>>,
 }
@@ -78,7 +78,7 @@ impl Relay {
             clients: to_clients(),
             counter: Mutex::new(Counter::open(home)?),
             log: NetLog::open(settings, home)?,
-            greeted: OnceLock::new(),
+            initialized: OnceLock::new(),
             end: OnceLock::new(),
         });
         relay.send_init(place);
@@ -92,11 +92,11 @@ impl Relay {
 
     /// Whether the program has answered `init`.
     pub(crate) fn is_ready(&self) -> bool {
-        self.greeted.get().is_some()
+        self.initialized.get().is_some()
     }
 
     /// How the program has broken the protocol.
-    pub(crate) fn mistake(&self) -> Option<&str> {
+    pub(crate) fn protocol_error(&self) -> Option<&str> {
         self.end.get()?.as_ref().err().map(String::as_str)
     }
 
@@ -169,7 +169,7 @@ impl Relay {
         lock(&self.counter).count(&message);
         // A channel is closed only if its thread has ended, and then this process ends, too.
         if message.dest == INIT_CLIENT {
-            self.greeted.get_or_init(|| ());
+            self.initialized.get_or_init(|| ());
             let _ = self.inbox.send(Incoming::OpenAt(Instant::now()));
         } else if message.dest == self.node.as_str() {
             let _ = self.inbox.send(Incoming::Own(message));

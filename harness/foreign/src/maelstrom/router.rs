@@ -35,7 +35,7 @@ pub(crate) struct Router {
     waiting: Mutex<BTreeMap<u64, oneshot::Sender<Message>>>,
     topology: Topology,
     /// Set when all nodes have confirmed their neighbours, or had the time.
-    surveyed: OnceCell<()>,
+    has_topology: OnceCell<()>,
 }
 
 impl Router {
@@ -91,7 +91,7 @@ impl Router {
                 request.answer(by).await;
             }
         };
-        self.surveyed.get_or_init(send_topology).await;
+        self.has_topology.get_or_init(send_topology).await;
     }
 
     fn neighbours(&self) -> Body {
@@ -106,31 +106,31 @@ impl Router {
     fn keep_connected(&self, node: NodeId, address: SocketAddr) {
         loop {
             // The node is down or cut off.
-            let _ = self.converse(node, address);
+            let _ = self.read_from(node, address);
             *lock(&self.connections[&node]) = None;
             thread::sleep(RETRY_INTERVAL);
         }
     }
 
     /// Reads from `node` until the connection ends.
-    fn converse(&self, node: NodeId, address: SocketAddr) -> io::Result<()> {
+    fn read_from(&self, node: NodeId, address: SocketAddr) -> io::Result<()> {
         let mut stream = connection::open(address)?;
         send(&mut stream, &Message::new(CLIENTS, node.as_str(), &json!({"type": "hello"})))?;
         *lock(&self.connections[&node]) = Some(stream.try_clone()?);
-        if self.surveyed.initialized() {
+        if self.has_topology.initialized() {
             // It may have started again.
             self.ask_now(TOPOLOGY_CLIENT, node, self.neighbours())?;
         }
         loop {
             let message = receive(&mut stream)?;
-            if let Some(answer) = self.hear(message) {
+            if let Some(answer) = self.route(message) {
                 self.send(node, &answer)?;
             }
         }
     }
 
     /// Passes a message on. Returns what a service answers.
-    fn hear(&self, message: Message) -> Option<Message> {
+    fn route(&self, message: Message) -> Option<Message> {
         if !is_client(&message.dest) {
             return lock(&self.services).answer(&message);
         }

@@ -95,7 +95,7 @@ impl Invariant {
     }
 
     /// Why no report of these `sources` can ever be judged by it.
-    pub(super) fn mistake(&self, sources: &[ValueSource]) -> Option<String> {
+    pub(super) fn first_error(&self, sources: &[ValueSource]) -> Option<String> {
         let mut names = self.names();
         if let Rule::NeverDecreases(value) | Rule::NeverChanges(value) = &self.rule {
             names.extend(value.stored_if.names());

@@ -126,26 +126,28 @@ impl TryInsideArgs {
             print(&format!("{text}{tried}next: {next}\n"))?;
             return Ok(0);
         }
-        let mut tryouts = Vec::new();
+        let mut smoke_tests = Vec::new();
         for (object, functions) in objects {
-            tryouts.push(SmokeTest::of(object, &functions, &**system, &mut world).map_err(refuse)?);
+            smoke_tests.push(SmokeTest::of(object, &functions, &**system, &mut world).map_err(refuse)?);
         }
-        tryouts.retain(|smoke_test| !smoke_test.known.is_empty());
+        smoke_tests.retain(|smoke_test| !smoke_test.known.is_empty());
         text.extend(
-            tryouts.iter().map(|smoke_test| row(smoke_test.object.name(), &smoke_test.said.join(", "))),
+            smoke_tests
+                .iter()
+                .map(|smoke_test| row(smoke_test.object.name(), &smoke_test.outcomes.join(", "))),
         );
         text.extend(copies(object, &mut world).map(|copies| row("replicas", &of_copies(&copies))));
         text += &values::of(&**system, &mut world, &self.folder, begin).map_err(refuse)?;
-        text += &self.next(&tryouts);
+        text += &self.next(&smoke_tests);
         print(&text)?;
         Ok(0)
     }
 
     /// What the user can do next.
-    fn next(&self, tryouts: &[SmokeTest]) -> String {
+    fn next(&self, smoke_tests: &[SmokeTest]) -> String {
         let is_possible = |workload: &&Workload| {
             let mut tried =
-                tryouts.iter().filter(|smoke_test| smoke_test.object == workload.definition().object);
+                smoke_tests.iter().filter(|smoke_test| smoke_test.object == workload.definition().object);
             tried.any(|smoke_test| {
                 workload.definition().functions.iter().all(|f| smoke_test.known.contains(f))
             })

@@ -118,7 +118,7 @@ fn draw_schedule(test: &Test, nemeses: Selection) -> Result<Schedule, TemplateEr
     } else {
         test.nemesis_interval
     };
-    let profile = Profile::new(nemeses, interval, test.time_limit, detector, test.world.sight())?;
+    let profile = Profile::new(nemeses, interval, test.time_limit, detector, test.world.visibility())?;
     if is_real && let Some(reactive) = Schedule::reactive(profile.nemeses(), &test.roster())? {
         return Ok(reactive);
     }

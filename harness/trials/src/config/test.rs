@@ -322,7 +322,7 @@ impl Test {
             )));
         }
         let impossible = |episode: &&Episode| {
-            !possible.contains(&episode.fault.family()) || episode.exists_at(self.world.sight()).is_err()
+            !possible.contains(&episode.fault.family()) || episode.exists_at(self.world.visibility()).is_err()
         };
         let is_possible =
             self.world == WorldKind::Real && schedule.families().iter().all(|it| possible.contains(it));
@@ -596,7 +596,7 @@ impl WorldKind {
 
     /// How much of the system's internals it can observe.
     #[must_use]
-    pub const fn sight(self) -> Visibility {
+    pub const fn visibility(self) -> Visibility {
         match self {
             Self::Real => Visibility::Outside,
             Self::Sim => Visibility::Inside,

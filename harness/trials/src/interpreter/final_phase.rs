@@ -77,7 +77,7 @@ impl Interpreter<'_> {
         let begin = self.now();
         let mut pause = Duration::ZERO;
         let mut were_asked = self.final_answers.as_mut().is_some_and(FinalAnswers::take_failure);
-        while converges && can_reach_all && !self.silent(equal_nodes).is_empty() && self.keeps_asking(begin) {
+        while converges && can_reach_all && !self.silent(equal_nodes).is_empty() && self.should_retry(begin) {
             self.sleep(pause);
             self.replace_clients();
             self.read_all(reads.clone())?;
@@ -141,7 +141,7 @@ impl Interpreter<'_> {
         let accepted = Cell::new(false);
         let learn =
             |_: &_, end: &Completion| accepted.set(accepted.get() || matches!(end.outcome, Outcome::Ok(_)));
-        while !accepted.get() && self.keeps_asking(begin) {
+        while !accepted.get() && self.should_retry(begin) {
             let free = self.processes.free(self.now());
             if let Some(process) = free
                 && self.processes.busy() == 0
@@ -190,7 +190,7 @@ impl Interpreter<'_> {
 
     /// Whether a system that has been silent since `begin` gets more time. One that says that it can never answer again gets a share of the
     /// recovery time, because some bugs let it answer with an empty state.
-    fn keeps_asking(&mut self, begin: Duration) -> bool {
+    fn should_retry(&mut self, begin: Duration) -> bool {
         let silence = self.since(begin);
         let bound = self.test.recovery;
         silence < bound
@@ -201,8 +201,8 @@ impl Interpreter<'_> {
     /// Repeats `reads` until all are answered, at most for the recovery time.
     fn read_all(&mut self, mut reads: Reads) -> io::Result<FinalReads> {
         let begin = self.now();
-        while !reads.are_answered() && self.keeps_asking(begin) {
-            self.send_out(&mut reads)?;
+        while !reads.are_answered() && self.should_retry(begin) {
+            self.issue_reads(&mut reads)?;
             self.wait(begin + self.test.recovery, |read, end| reads.learn(read, end))?;
         }
         let took = self.since(begin);
@@ -212,7 +212,7 @@ impl Interpreter<'_> {
         Ok(FinalReads { begin, took, unread: reads.into_unread() })
     }
 
-    fn send_out(&mut self, reads: &mut Reads) -> io::Result<()> {
+    fn issue_reads(&mut self, reads: &mut Reads) -> io::Result<()> {
         for release in reads.take_releases() {
             self.invoke(release)?;
         }

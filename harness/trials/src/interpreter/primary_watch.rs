@@ -33,7 +33,7 @@ impl PrimaryWatch {
     }
 
     /// Makes the next check due, because a node has just become primary.
-    pub(crate) fn look_at_once(&mut self) {
+    pub(crate) fn check_now(&mut self) {
         self.due = Some(Duration::ZERO);
     }
 

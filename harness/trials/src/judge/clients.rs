@@ -21,14 +21,14 @@ pub(super) fn suspect(history: &History, checks: &mut [Check]) {
         Verdict::Valid | Verdict::Unknown(_) => None,
     });
     for anomaly in anomalies.flatten() {
-        if let Some(error) = doubtful_failure(history, anomaly) {
+        if let Some(error) = suspect_failure(history, anomaly) {
             Note::SuspectClient { error }.attach_to(anomaly);
         }
     }
 }
 
 /// Finds a failed operation whose effect a read in `anomaly` returned, and returns its error.
-fn doubtful_failure<'a>(history: &'a History, anomaly: &Anomaly) -> Option<&'a str> {
+fn suspect_failure<'a>(history: &'a History, anomaly: &Anomaly) -> Option<&'a str> {
     let operations = || history.operations().iter();
     let reads: Vec<Operation<'_>> =
         operations().filter(|operation| anomaly.ops.contains(&operation.index)).collect();

@@ -42,7 +42,7 @@ fn judge(copies: &ReplicaStates) -> Verdict {
         return Verdict::Invalid(differences);
     }
     match copies.first_unread() {
-        Some(error) => Verdict::Unknown(Inconclusive::UnreadableReplica { error: &error }.to_string()),
+        Some(error) => Verdict::Unknown(Inconclusive::UnreadableReplica { error }.to_string()),
         None => Verdict::Valid,
     }
 }

@@ -59,7 +59,7 @@ pub(super) const TXN_REGISTER: Definition = Definition {
 const ACCESSES_MAX: usize = 4;
 
 /// One process in N keeps its transactions open.
-const PATIENT_ONE_IN: u64 = 5;
+const LONG_RUNNING_ONE_IN: u64 = 5;
 
 /// How long, in milliseconds.
 const OPEN_MS: std::ops::RangeInclusive<u64> = 500..=5_000;
@@ -88,7 +88,7 @@ struct TxnGenerator {
     change: &'static str,
     rng: ChaCha12Rng,
     last: u64,
-    rival: Option<ConflictingTxn>,
+    conflicting: Option<ConflictingTxn>,
     /// The lists that only long-running transactions change, once they exist. What nobody has written yet may be remembered in another way.
     own: BTreeSet<Key>,
 }
@@ -111,7 +111,7 @@ fn load(params: &Params, length: Length, change: &'static str, rng: ChaCha12Rng)
         change,
         rng,
         last: 0,
-        rival: None,
+        conflicting: None,
         own: BTreeSet::new(),
     })
 }
@@ -126,14 +126,14 @@ impl TxnGenerator {
         json!([self.change, key.0, self.last])
     }
 
-    fn patient(&mut self, now: Duration, process: Process) -> Vec<Value> {
+    fn long_running(&mut self, now: Duration, process: Process) -> Vec<Value> {
         let custom = Key::from(format!("{OWN}{}", process.0).as_str());
         if !self.own.contains(&custom) {
             return vec![self.change(&custom)];
         }
         let read = self.keys.draw_skewed(&mut self.rng);
         let wait = json!([WAIT, self.rng.random_range(OPEN_MS), null]);
-        self.rival =
+        self.conflicting =
             Some(ConflictingTxn { reads: custom.clone(), changes: read.clone(), due: now + CONFLICT_AFTER });
         vec![Self::read(&read), wait, self.change(&custom)]
     }
@@ -151,11 +151,12 @@ impl TxnGenerator {
 
 impl Generator for TxnGenerator {
     fn next(&mut self, now: Duration, process: Process) -> Next {
-        let is_patient = self.length == Length::Mixed && process.0 % PATIENT_ONE_IN == PATIENT_ONE_IN - 1;
+        let is_patient =
+            self.length == Length::Mixed && process.0 % LONG_RUNNING_ONE_IN == LONG_RUNNING_ONE_IN - 1;
         let accesses = if is_patient {
-            self.patient(now, process)
+            self.long_running(now, process)
         } else if let Some(ConflictingTxn { reads, changes, .. }) =
-            self.rival.take_if(|rival| rival.due <= now)
+            self.conflicting.take_if(|conflicting| conflicting.due <= now)
         {
             vec![Self::read(&reads), self.change(&changes)]
         } else {

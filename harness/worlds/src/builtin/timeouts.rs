@@ -27,8 +27,8 @@ pub fn of_client(process: Process, clients: ClientsConfig, conditions: &Conditio
     let thread = process.0 % clients.concurrency;
     let is_impatient = thread % IMPATIENT_DIVISOR == IMPATIENT_DIVISOR - 1;
     ClientTimeouts {
-        resend_after: conditions.patience(RESEND_AFTER),
-        give_up_after: conditions.patience(GIVE_UP_AFTER),
+        resend_after: conditions.client_timeout(RESEND_AFTER),
+        give_up_after: conditions.client_timeout(GIVE_UP_AFTER),
         persistence: if is_impatient { RetryPolicy::GiveUp } else { RetryPolicy::Retry },
     }
 }
@@ -37,8 +37,8 @@ pub fn of_client(process: Process, clients: ClientsConfig, conditions: &Conditio
 #[must_use]
 pub fn of_admin(conditions: &Conditions) -> ClientTimeouts {
     ClientTimeouts {
-        resend_after: conditions.patience(ADMIN_RESENDS_AFTER),
-        give_up_after: conditions.patience(ADMIN_GIVES_UP_AFTER),
+        resend_after: conditions.client_timeout(ADMIN_RESENDS_AFTER),
+        give_up_after: conditions.client_timeout(ADMIN_GIVES_UP_AFTER),
         persistence: RetryPolicy::Retry,
     }
 }

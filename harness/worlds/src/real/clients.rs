@@ -17,7 +17,7 @@ use tokio::sync::oneshot::{self, error::TryRecvError};
 use tokio::sync::watch;
 
 use super::runtime_thread::RuntimeThread;
-use super::{POLL_INTERVAL, go_on_unless};
+use super::{POLL_INTERVAL, continue_unless};
 
 /// A handle of the clients' thread. Dropping it ends the thread.
 #[derive(Debug)]
@@ -66,8 +66,11 @@ impl ClientThread {
     }
 
     /// Lets the clients try their operations, as long as `may_go_on` has no error. The inner error says how a client failed.
-    pub(super) fn rehearse(&self, may_go_on: impl Fn() -> io::Result<()>) -> io::Result<Result<(), String>> {
-        self.ask(ClientCommand::Rehearse, may_go_on)
+    pub(super) fn rehearse(
+        &self,
+        should_continue: impl Fn() -> io::Result<()>,
+    ) -> io::Result<Result<(), String>> {
+        self.ask(ClientCommand::Rehearse, should_continue)
     }
 
     /// Reads `keys` from each of `nodes` separately. `None` if the system does not allow that, or the user ends the run.
@@ -78,7 +81,7 @@ impl ClientThread {
         interrupted: &AtomicBool,
     ) -> Option<ReplicaStates> {
         let order = |done| ClientCommand::ReadCopies { nodes: nodes.to_vec(), keys: keys.to_vec(), done };
-        self.ask(order, || go_on_unless(interrupted)).ok()?
+        self.ask(order, || continue_unless(interrupted)).ok()?
     }
 
     /// Stops the clients that `pause` includes, and lets all others continue.
@@ -88,7 +91,7 @@ impl ClientThread {
 
     /// Whether these clients are stopped. The error says what runs.
     pub(super) fn verify_pause(&self, interrupted: &AtomicBool) -> Result<(), String> {
-        self.ask(ClientCommand::VerifyPause, || go_on_unless(interrupted))
+        self.ask(ClientCommand::VerifyPause, || continue_unless(interrupted))
             .map_err(|_| "the run was interrupted")?
     }
 
@@ -100,14 +103,14 @@ impl ClientThread {
     fn ask<T>(
         &self,
         order: impl FnOnce(oneshot::Sender<T>) -> ClientCommand,
-        may_go_on: impl Fn() -> io::Result<()>,
+        should_continue: impl Fn() -> io::Result<()>,
     ) -> io::Result<T> {
         let (done, mut result) = oneshot::channel();
         self.order(order(done));
         loop {
             match result.try_recv() {
                 Ok(result) => return Ok(result),
-                Err(TryRecvError::Empty) => may_go_on()?,
+                Err(TryRecvError::Empty) => should_continue()?,
                 Err(TryRecvError::Closed) => return Err(io::ErrorKind::Interrupted.into()),
             }
             std::thread::sleep(POLL_INTERVAL);

@@ -32,7 +32,7 @@ use super::log_limit::LogLimit;
 use super::packets::impairment;
 use super::readiness::{Readiness, Starts};
 use super::shortages::Shortages;
-use super::{Clocks, Disks, POLL_INTERVAL, RealConfig, go_on_unless, machine_time};
+use super::{Clocks, Disks, POLL_INTERVAL, RealConfig, continue_unless, machine_time};
 use crate::active_faults::LinkState;
 use crate::cluster::{self, DesiredState, Machine};
 
@@ -64,12 +64,12 @@ pub(super) struct RealCluster {
     logs: BTreeMap<NodeId, EventLog>,
     /// What the nodes print. Read only while a fault waits for a line of it.
     outputs: Vec<(NodeId, EventLog)>,
-    witness: Box<dyn LogObserver>,
+    observer: Box<dyn LogObserver>,
     starts: Starts,
     /// The blocked file operations, which wait until a fault could begin at that moment.
     held: Vec<NodeFileEvent>,
     /// Those that were last reported to the nemesis.
-    told: Vec<NodeFileEvent>,
+    reported: Vec<NodeFileEvent>,
     /// Nodes whose disks kept something at their last power loss that was not synced.
     kept: BTreeSet<NodeId>,
     /// When disks failed. Their nodes may exit on their own meanwhile.
@@ -110,7 +110,7 @@ impl RealCluster {
             admin: None,
             commands,
             held: Vec::new(),
-            told: Vec::new(),
+            reported: Vec::new(),
             kept: BTreeSet::new(),
             without_disk: Shortages::default(),
             without_resources: Shortages::default(),
@@ -121,7 +121,7 @@ impl RealCluster {
             demands: DesiredState::default(),
             outputs: Vec::new(),
             logs: nodes.iter().map(log).collect(),
-            witness: system.witness(&roster),
+            observer: system.witness(&roster),
             starts: Starts::new(
                 nodes.clone(),
                 system.manifest().map_or(Readiness::AtFirstLine, |_| Readiness::Reported),
@@ -185,11 +185,11 @@ impl RealCluster {
     pub(super) fn form(&mut self, limit: Duration, interrupted: &AtomicBool) -> io::Result<()> {
         self.roster.all_nodes().into_iter().try_for_each(|node| self.start(node))?;
         let begin = Instant::now();
-        while !self.witness().formed() {
+        while !self.observer().formed() {
             self.check_running()?;
-            go_on_unless(interrupted)?;
+            continue_unless(interrupted)?;
             if limit < begin.elapsed() {
-                let missing = self.witness.missing().map(|what| format!(": {what}")).unwrap_or_default();
+                let missing = self.observer.missing().map(|what| format!(": {what}")).unwrap_or_default();
                 return Err(self.failed_start(format!("the cluster did not serve within {limit:?}{missing}")));
             }
             std::thread::sleep(POLL_INTERVAL);
@@ -264,17 +264,17 @@ impl RealCluster {
     /// The observer learns of the death after everything that the node has reported.
     fn note_death(&mut self, node: NodeId) {
         self.read_logs();
-        self.witness.note_death(node);
+        self.observer.note_death(node);
     }
 
     fn read_logs(&mut self) {
         for (node, log) in &mut self.logs {
             // An unreadable log reports nothing new. Every wait for a report has a timeout.
             for line in log.fresh_lines().unwrap_or_default() {
-                if let Some(milestone) = self.witness.note(*node, &line) {
+                if let Some(milestone) = self.observer.note(*node, &line) {
                     self.demands.watch.notice(milestone, "", *node);
                 }
-                for name in self.witness.take_changed_values() {
+                for name in self.observer.take_changed_values() {
                     self.demands.watch.notice(Event::Change, &name, *node);
                 }
                 if self.starts.is_ready_by_line(*node) {
@@ -376,9 +376,9 @@ impl Machine for RealCluster {
         self.roster.all_nodes().into_iter().filter(is_up).collect()
     }
 
-    fn witness(&mut self) -> &dyn ClusterObserver {
+    fn observer(&mut self) -> &dyn ClusterObserver {
         self.read_logs();
-        &*self.witness
+        &*self.observer
     }
 
     fn has_administrator(&self) -> bool {
@@ -435,7 +435,7 @@ impl Machine for RealCluster {
         self.kept = self.lab.lose_power(nodes, loss).map_err(io::Error::other)?;
         self.collect_exits();
         self.read_logs();
-        nodes.iter().for_each(|node| self.witness.note_death(*node));
+        nodes.iter().for_each(|node| self.observer.note_death(*node));
         Ok(())
     }
 
@@ -554,8 +554,8 @@ impl Cluster for RealCluster {
 
     fn occurrences(&mut self) -> Vec<Occurrence> {
         // The faults that waited for the previously reported events have begun.
-        self.told.iter().for_each(|notice| self.lab.pass_file(notice));
-        self.told = std::mem::take(&mut self.held);
+        self.reported.iter().for_each(|notice| self.lab.pass_file(notice));
+        self.reported = std::mem::take(&mut self.held);
         self.demands.watch.take()
     }
 

@@ -188,7 +188,7 @@ impl<R: Replica> Instance<R> {
     }
 
     /// Whether it is neither paused nor waits for its disk.
-    pub(super) const fn can_go_on(&self) -> bool {
+    pub(super) const fn is_runnable(&self) -> bool {
         !self.is_paused && self.writing.is_none()
     }
 
@@ -201,7 +201,7 @@ impl<R: Replica> Instance<R> {
 
     /// Whether it can handle the next input.
     pub(super) fn is_ready(&self) -> bool {
-        self.can_go_on() && self.pending.is_empty()
+        self.is_runnable() && self.pending.is_empty()
     }
 
     /// Takes the next effect if it is a write.

@@ -44,8 +44,8 @@ impl<P: BuiltinSystem> Machine for SimWorld<P> {
         self.hosts.iter().filter(|host| host.state() != NodeState::Down).map(|host| host.node).collect()
     }
 
-    fn witness(&mut self) -> &dyn ClusterObserver {
-        &self.witness
+    fn observer(&mut self) -> &dyn ClusterObserver {
+        &self.observer
     }
 
     fn has_administrator(&self) -> bool {

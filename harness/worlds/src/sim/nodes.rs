@@ -57,7 +57,7 @@ impl<P: BuiltinSystem> SimWorld<P> {
         host.shortage.end_process();
         host.disk.crash(&mut self.rng);
         let node = host.node;
-        self.witness.note_death(node);
+        self.observer.note_death(node);
         self.disconnect(node);
     }
 
@@ -123,7 +123,7 @@ impl<P: BuiltinSystem> SimWorld<P> {
     /// Performs the remaining effects of the last step, until they are done, the node waits for its disk, or it crashes.
     pub(super) fn perform_pending(&mut self, host_id: HostId) {
         while let Some(instance) = &mut self.hosts[host_id.0].instance {
-            if !instance.can_go_on()
+            if !instance.is_runnable()
                 || self.halted == Some(host_id)
                 || (self.demands.watch.is_active() && self.stops_before_next(host_id))
             {
@@ -144,7 +144,7 @@ impl<P: BuiltinSystem> SimWorld<P> {
     /// A node that was stopped at an event continues with its next effect.
     pub(super) fn continue_node(&mut self, host_id: HostId) {
         let Some(instance) = &mut self.hosts[host_id.0].instance else { return };
-        if instance.can_go_on()
+        if instance.is_runnable()
             && let Some(effect) = instance.pending.pop_front()
         {
             self.perform(host_id, effect);
@@ -216,7 +216,7 @@ impl<P: BuiltinSystem> SimWorld<P> {
 
     fn observe(&mut self, host_id: HostId, line: EventLine<<P::Replica as Replica>::Event>) {
         self.observed += 1;
-        if let Some(milestone) = self.witness.observe(line.node, &line.event) {
+        if let Some(milestone) = self.observer.observe(line.node, &line.event) {
             self.notice(host_id, milestone, "");
         }
         if self.demands.watch.wants(Event::Log) {

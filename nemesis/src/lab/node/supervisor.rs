@@ -80,7 +80,7 @@ struct Supervisor {
     ours: ProcessScope,
     is_paused: bool,
     /// Set if its CPU is throttled.
-    turns: Option<CpuThrottle>,
+    throttle: Option<CpuThrottle>,
     rlimits: Rlimits,
 }
 
@@ -126,7 +126,7 @@ fn start(
     let server = started.map_err(named(Path::new(server.get_program())))?;
     let signals = Signals::take(&[Signal::SIGCHLD])?;
     let rlimits = Rlimits::default();
-    Ok(Supervisor { signals, server, ours, is_paused: false, turns: None, rlimits })
+    Ok(Supervisor { signals, server, ours, is_paused: false, throttle: None, rlimits })
 }
 
 impl Supervisor {
@@ -137,7 +137,7 @@ impl Supervisor {
             if let Some(status) = self.servers_status(reap()) {
                 return Some(Report::Exited(status));
             }
-            let limit = self.take_turn();
+            let limit = self.throttle_step();
             let mut sources = [
                 PollFd::new(self.signals.as_fd(), PollFlags::POLLIN),
                 PollFd::new(engine.as_fd(), PollFlags::POLLIN),
@@ -166,14 +166,14 @@ impl Supervisor {
             }
             Request::Continue => {
                 self.is_paused = false;
-                self.turns = self.turns.map(|turns| turns.again(Instant::now()));
+                self.throttle = self.throttle.map(|throttle| throttle.again(Instant::now()));
                 processes::send(Signal::SIGCONT);
             }
             Request::Terminate => processes::send(Signal::SIGTERM),
             Request::Kill => processes::send(Signal::SIGKILL),
             Request::Run(percent) => {
                 let percent = u32::try_from(percent).ok().filter(|percent| *percent < 100);
-                self.turns = percent.map(|percent| CpuThrottle::begin(percent, Instant::now()));
+                self.throttle = percent.map(|percent| CpuThrottle::begin(percent, Instant::now()));
                 if !self.is_paused {
                     processes::send(Signal::SIGCONT);
                 }
@@ -184,14 +184,14 @@ impl Supervisor {
     }
 
     /// Stops and continues the processes of a throttled node. Returns the time until the next change.
-    fn take_turn(&mut self) -> PollTimeout {
+    fn throttle_step(&mut self) -> PollTimeout {
         if self.is_paused {
             return PollTimeout::NONE;
         }
-        let Some(turns) = &mut self.turns else { return PollTimeout::NONE };
+        let Some(throttle) = &mut self.throttle else { return PollTimeout::NONE };
         let now = Instant::now();
-        turns.next(now).into_iter().for_each(processes::send);
-        turns.wait(now)
+        throttle.next(now).into_iter().for_each(processes::send);
+        throttle.wait(now)
     }
 
     fn allow(&mut self, resource: Resource, more: u64) {

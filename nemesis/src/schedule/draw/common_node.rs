@@ -40,7 +40,7 @@ pub(super) fn common_node(pace: &Pace, roster: &Roster, rng: &mut ChaCha8Rng) ->
         let until_ms = from_ms + length_ms;
         let cut = (Fault::Partition(Shape::Bridge), from_ms, Triggers::default());
         let kill = |number: u64, rng: &mut ChaCha8Rng| {
-            let on = Trigger { spot: Spot::At(node), ..step(pace.sight, rng) };
+            let on = Trigger { spot: Spot::At(node), ..step(pace.visibility, rng) };
             let lasts = Duration::from_millis((pace.detector_ms / 5).max(1));
             let triggers = Triggers { on: Some(on), lasts: Some(lasts), off: None };
             (Fault::Kill, from_ms + number * length_ms / (KILLS + 1), triggers)

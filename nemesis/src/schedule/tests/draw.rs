@@ -296,7 +296,7 @@ fn some_faults_wait_for_an_event_that_their_world_can_see() {
         assert!((5..60).contains(&share), "seed {seed}: {share} %");
         assert!(
             visibility == Visibility::Inside
-                || waiting.iter().all(|event| event.sight() == Visibility::Outside),
+                || waiting.iter().all(|event| event.visibility() == Visibility::Outside),
             "seed {seed}"
         );
     }
@@ -416,7 +416,11 @@ fn faults_that_need_more_nodes_are_not_drawn_and_refused_when_named() {
         Schedule::draw(&profile, 1, &roster())
     };
     assert!(
-        outside("packet").unwrap().episodes().iter().all(|episode| episode.sight() == Visibility::Outside)
+        outside("packet")
+            .unwrap()
+            .episodes()
+            .iter()
+            .all(|episode| episode.visibility() == Visibility::Outside)
     );
     assert!(outside("hold").is_ok());
     assert!(outside("round").unwrap_err().to_string().ends_with("exists only in the simulated world"));

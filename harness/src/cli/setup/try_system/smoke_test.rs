@@ -50,7 +50,7 @@ pub(super) struct SmokeTest {
     /// The operations that the client knows.
     pub(super) known: BTreeSet<Function>,
     /// Their outcomes with their times.
-    pub(super) said: Vec<String>,
+    pub(super) outcomes: Vec<String>,
 }
 
 /// The kinds of objects that a system with these operations has, each with its operations.
@@ -99,13 +99,13 @@ pub(super) fn of_workload(
     system: &dyn System,
     world: &mut RealWorld,
 ) -> io::Result<String> {
-    let mut stage = SmokeTestContext::open(Object::Own, system, world)?;
+    let mut context = SmokeTestContext::open(Object::Own, system, world)?;
     let (mut text, of_file) = match custom.file().program {
-        Some(_) => (stage.drawn(custom, system.forms_within())?, CustomGenerator::last_samples(custom)),
+        Some(_) => (context.drawn(custom, system.forms_within())?, CustomGenerator::last_samples(custom)),
         None => (String::new(), CustomGenerator::samples(custom)),
     };
     for op in of_file {
-        text += &line(&op, &stage.answer(&op, Process(0), system.forms_within())?);
+        text += &line(&op, &context.answer(&op, Process(0), system.forms_within())?);
     }
     Ok(text)
 }
@@ -127,15 +127,15 @@ impl SmokeTest {
         world: &mut RealWorld,
     ) -> io::Result<Self> {
         let clients = world.cluster().roster().replicas.len() as u64;
-        let mut stage = SmokeTestContext::open(object, system, world)?;
+        let mut context = SmokeTestContext::open(object, system, world)?;
         if let Some(&first) = functions.first() {
-            stage.warm_up(first, clients, system.forms_within())?;
+            context.warm_up(first, clients, system.forms_within())?;
         }
-        let mut smoke_test = Self { object, known: BTreeSet::new(), said: Vec::new() };
+        let mut smoke_test = Self { object, known: BTreeSet::new(), outcomes: Vec::new() };
         for &f in functions {
             let begin = machine_time();
-            stage.invoke(Process(0), f, KEY);
-            let outcome = stage.outcome()?;
+            context.invoke(Process(0), f, KEY);
+            let outcome = context.outcome()?;
             let ms = machine_time().saturating_sub(begin).as_secs_f64() * 1_000.0;
             smoke_test.note(f, outcome, ms);
         }
@@ -151,7 +151,7 @@ impl SmokeTest {
             None => format!("{f} was not answered"),
         };
         self.known.insert(f);
-        self.said.push(message);
+        self.outcomes.push(message);
     }
 }
 

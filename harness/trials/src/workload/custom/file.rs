@@ -158,7 +158,7 @@ impl File {
             let TomlError { line, message } = TomlError::of(text, &error);
             refused(line, message)
         })?;
-        match file.mistake() {
+        match file.first_error() {
             None => Ok(file),
             Some((word, message)) => {
                 let line = text.lines().position(|line| line.contains(&word)).map(|index| index + 1);
@@ -193,7 +193,7 @@ impl File {
     }
 
     /// The first error: a word from its line, and a message.
-    fn mistake(&self) -> Option<(String, String)> {
+    fn first_error(&self) -> Option<(String, String)> {
         if self.format != FORMAT {
             let message = format!("format {} is unknown; this program reads format {FORMAT}", self.format);
             return Some(("format".to_owned(), message));

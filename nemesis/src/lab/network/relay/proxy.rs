@@ -52,7 +52,7 @@ impl Proxies {
     ///
     /// # Errors
     /// The error of the kernel, if no server listens there.
-    pub(super) async fn let_pass(
+    pub(super) async fn address_for(
         self: &Rc<Self>,
         from: HostIndex,
         to: HostIndex,
@@ -113,7 +113,7 @@ impl Proxies {
         let mut changes = self.plan.changes.clone();
         loop {
             if !self.is_open(way) {
-                fillers.extend(self.keep_shut(way, &listener).await);
+                fillers.extend(self.drop_syns(way, &listener).await);
             }
             tokio::select! {
                 accepted = listener.accept() => match accepted {
@@ -129,7 +129,7 @@ impl Proxies {
 
     /// Drops SYNs until the route is open: the accept queue has one slot, which the relay fills with a connection of its own. Returns the
     /// address of that connection.
-    async fn keep_shut(&self, way: Route, listener: &TcpListener) -> Option<SocketAddr> {
+    async fn drop_syns(&self, way: Route, listener: &TcpListener) -> Option<SocketAddr> {
         let limit = |most| listen(listener, Backlog::new(most).expect("the number is small"));
         // If the kernel refused this, the bytes of new connections would still be held.
         let _ = limit(0);

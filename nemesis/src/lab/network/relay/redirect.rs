@@ -134,7 +134,7 @@ impl Redirector {
             (libc::SYS_bind, _) => return Ok(()),
             (_, AddressKind::Host(to)) if to == host => return Ok(()),
             (_, AddressKind::Host(to) | AddressKind::Link(_, to)) => {
-                let address = proxies.let_pass(host, to, named.port).await?;
+                let address = proxies.address_for(host, to, named.port).await?;
                 // Some programs tell others the address that their socket has. Without this they find 127.0.0.1.
                 let _ = call.descriptor(0).and_then(|socket| bind_to(&socket, area.host(host)));
                 address
