@@ -113,7 +113,7 @@ fn endure(count: u64) {
             for number in 0..count / LONG_CLIENTS {
                 write(&mut *client, process, (process.0 + number * LONG_CLIENTS) % LONG_KEYS, number).await;
                 done.set(done.get() + 1);
-                if done.get() % (count / LONG_STEPS).max(1) == 0 {
+                if done.get().is_multiple_of((count / LONG_STEPS).max(1)) {
                     let step = last.replace(Instant::now()).elapsed().as_secs_f64();
                     let per_second = (count / LONG_STEPS) as f64 / step;
                     let done = done.get();

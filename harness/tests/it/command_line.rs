@@ -28,8 +28,7 @@ fn refused(options: &str, words: &[&str]) {
 fn one_known_bug_is_searched_for_by_its_name() {
     let home = Home::new();
     for command in ["campaign --flaws --systems pb", "detect --system pb"] {
-        home.run(&format!("{command} --flaw pb-append-dedup-not-atomic"))
-            .prints(0, &["1 of 1 flaws caught"]);
+        home.run(&format!("{command} --flaw pb-append-dedup-not-atomic")).prints(0, &["1 of 1 flaws caught"]);
     }
     let unknown = home.run("campaign --flaws --systems pb --flaw pb-nothing");
     unknown.complains(BAD_ARGUMENTS, &["--flaw pb-nothing"]);

@@ -1,15 +1,15 @@
 //! Tests of the command line as users call it, and of the project's structure.
 
-mod brought;
 mod campaign;
 mod command_line;
 mod documents;
-mod doors;
+mod external_histories;
 mod files;
 mod formats;
 mod home;
 mod hostile_plans;
 mod interruption;
+mod layering;
 mod load;
 mod pages;
 mod quoting;

@@ -12,6 +12,7 @@ mod crashes;
 mod deaths;
 mod fail_fast;
 mod failover;
+mod faulty_systems;
 mod flaws;
 mod folders;
 mod foreign;
@@ -28,7 +29,6 @@ mod results;
 mod runner;
 mod runs;
 mod scenario;
-mod strangers;
 mod trial;
 mod wait;
 

@@ -64,7 +64,7 @@ pub(crate) fn run() -> ExitCode {
     let possible = arguments.list || is_possible();
     let confined = scenario::ALL.iter().map(|(name, _)| beside_others(name, || scenario::confined(name)));
     let whole =
-        [runs::TESTS, flaws::TESTS, foreign::TESTS, strangers::TESTS, maelstrom::TESTS, library::TESTS];
+        [runs::TESTS, flaws::TESTS, foreign::TESTS, faulty_systems::TESTS, maelstrom::TESTS, library::TESTS];
     let of_users =
         [crate::foreign_logs::TESTS, crate::maelstrom_protocol::TESTS, folders::TESTS, coverage::TESTS];
     let of_failures =

@@ -22,18 +22,18 @@ use trials::runner::progress::NoProgress;
 use trials::workload::Workload;
 use trials::{Case, Test};
 
+use crate::mock_world::Call::{Completed, Healed, Injected, Invoked, Retired, Verified};
+use crate::mock_world::{MockWorld, ok, roster, standing, unknown};
 use crate::script::Script;
-use crate::stage::Scene::{Completed, Healed, Injected, Invoked, Retired, Verified};
-use crate::stage::{Stage, ok, roster, standing, unknown};
 
 /// The recovery limit in these runs.
 const RECOVERY: Duration = Duration::from_secs(10);
 
 const CUT: Fault = Fault::Partition(Shape::One);
 
-/// A finished run: what the stage and the journal recorded, and the interpreter's testimony.
+/// A finished run: what the world and the journal recorded, and the interpreter's testimony.
 struct Ran {
-    stage: Stage,
+    world: MockWorld,
     script: Script,
     lines: Vec<Value>,
     history: History,
@@ -64,7 +64,7 @@ impl Ran {
     }
 }
 
-fn run(mut context: Stage, mut script: Script, clients: u64, faults: Vec<Episode>) -> Ran {
+fn run(mut context: MockWorld, mut script: Script, clients: u64, faults: Vec<Episode>) -> Ran {
     let test = Test::new("pb".parse().expect("pb is a system"), Workload::Append, WorldKind::Sim);
     let test = Test { concurrency: Count::new(clients), recovery: RECOVERY, ..test };
     let case = Case { test, schedule: Schedule::new(faults, &roster(3)).expect("it is well formed") };
@@ -76,12 +76,12 @@ fn run(mut context: Stage, mut script: Script, clients: u64, faults: Vec<Episode
     };
     let lines = serde_json::Deserializer::from_slice(&out).into_iter().skip(1).flatten().collect();
     let history = History::parse(&out[..], "journal").expect("what was recorded is a history").history;
-    Ran { stage: context, script, lines, history, observations }
+    Ran { world: context, script, lines, history, observations }
 }
 
 /// Two clients append every 5 ms for 100 ms. They are answered after 1 ms, unless `change` says otherwise.
-fn usual(faults: Vec<Episode>, change: impl FnOnce(&mut Stage)) -> Ran {
-    let mut context = Stage::answering_after(1);
+fn usual(faults: Vec<Episode>, change: impl FnOnce(&mut MockWorld)) -> Ran {
+    let mut context = MockWorld::answering_after(1);
     change(&mut context);
     run(context, Script::steady(5, 100), 2, faults)
 }
@@ -108,7 +108,7 @@ fn ms(ms: u64) -> Duration {
 
 #[test]
 fn every_operation_is_recorded_with_its_start_and_end() {
-    let ran = run(Stage::answering_after(7), Script::steady(10, 100), 2, Vec::new());
+    let ran = run(MockWorld::answering_after(7), Script::steady(10, 100), 2, Vec::new());
     let recorded: Vec<_> = ran.appends().map(|it| (it.call, it.completed, it.answer().is_some())).collect();
     let expected = |ms: u64| (Time(ms * 1_000_000), Some(Time((ms + 7) * 1_000_000)), true);
     assert_eq!(recorded, (0..100).step_by(10).map(expected).collect::<Vec<_>>());
@@ -118,16 +118,16 @@ fn every_operation_is_recorded_with_its_start_and_end() {
 #[test]
 fn a_completion_is_recorded_before_the_next_operation_is_drawn() {
     // The second operation is due at the moment at which the first is answered, and a client is free for it.
-    let ran = run(Stage::answering_after(10), Script::steady(10, 20), 2, Vec::new());
+    let ran = run(MockWorld::answering_after(10), Script::steady(10, 20), 2, Vec::new());
     let first: Value = ran.lines.iter().take(3).map(|line| json!([line["type"], line["t"]])).collect();
     assert_eq!(first, json!([["invoke", 0], ["ok", 10_000_000], ["invoke", 10_000_000]]));
 }
 
 #[test]
 fn each_client_has_one_operation_at_a_time() {
-    let ran = run(Stage::answering_after(50), Script::of([(0, "k1"); 20]), 4, Vec::new());
-    let open = ran.stage.scenes.iter().scan(0, |open, (_, scene)| {
-        *open += i32::from(matches!(scene, Invoked(..))) - i32::from(matches!(scene, Completed(_)));
+    let ran = run(MockWorld::answering_after(50), Script::of([(0, "k1"); 20]), 4, Vec::new());
+    let open = ran.world.calls.iter().scan(0, |open, (_, call)| {
+        *open += i32::from(matches!(call, Invoked(..))) - i32::from(matches!(call, Completed(_)));
         Some(*open)
     });
     assert_eq!(open.max(), Some(4));
@@ -135,21 +135,22 @@ fn each_client_has_one_operation_at_a_time() {
 
 #[test]
 fn an_unknown_outcome_retires_the_process_and_a_new_one_replaces_it() {
-    let context = Stage::new(|_, asked| Some((5, if asked.value == "t0" { unknown() } else { ok(asked) })));
+    let context =
+        MockWorld::new(|_, asked| Some((5, if asked.value == "t0" { unknown() } else { ok(asked) })));
     let ran = run(context, Script::steady(20, 60), 1, Vec::new());
     let processes: Vec<u64> = ran.appends().map(|append| append.process.0).collect();
     assert_eq!(processes, [0, 1, 1], "0 is replaced by 0 + 1 clients, and only once");
-    assert_eq!(ran.stage.scenes(|scene| matches!(scene, Retired(_))), [(ms(5), Retired(Process(0)))]);
+    assert_eq!(ran.world.calls(|call| matches!(call, Retired(_))), [(ms(5), Retired(Process(0)))]);
 }
 
 #[test]
 fn a_sure_failure_keeps_the_process() {
     let mut context =
-        Stage::new(|_, _| Some((5, Outcome::Fail { error: "never-sent".to_owned(), saw: None })));
+        MockWorld::new(|_, _| Some((5, Outcome::Fail { error: "never-sent".to_owned(), saw: None })));
     context.roster = roster(1);
     let ran = run(context, Script::steady(10, 30), 1, Vec::new());
     assert!(ran.history.operations().iter().all(|operation| operation.process == Process(0)));
-    assert_eq!(ran.stage.scenes(|scene| matches!(scene, Retired(_))), []);
+    assert_eq!(ran.world.calls(|call| matches!(call, Retired(_))), []);
 }
 
 #[test]
@@ -159,7 +160,7 @@ fn faults_begin_and_end_on_time_and_are_verified_both_times() {
     let begins = |at, id| [(ms(at), Injected(id)), (ms(at), Verified(id))];
     let ends = |at, id| [(ms(at), Verified(id)), (ms(at), Healed(id))];
     let expected = [begins(20, 1), begins(40, 2), ends(60, 1), ends(80, 2), begins(80, 3), ends(95, 3)];
-    let done = ran.stage.scenes(|scene| matches!(scene, Injected(_) | Verified(_) | Healed(_)));
+    let done = ran.world.calls(|call| matches!(call, Injected(_) | Verified(_) | Healed(_)));
     assert_eq!(done[..12], expected.concat());
 }
 
@@ -218,26 +219,26 @@ fn an_impossible_fault_is_recorded_as_skipped() {
     let [first, second, ..] = ran.faults() else { panic!("two faults were due") };
     assert!(first.skipped.is_some() && first.nodes.is_empty(), "{first:?}");
     assert!(second.skipped.is_none() && second.verified, "{second:?}");
-    assert_eq!(ran.stage.scenes(|scene| matches!(scene, Injected(1) | Healed(1))), []);
+    assert_eq!(ran.world.calls(|call| matches!(call, Injected(1) | Healed(1))), []);
     assert!(ran.edges().iter().all(|edge| edge[1] != 1), "a skipped fault is not in the journal");
 }
 
 #[test]
 fn faults_that_outlast_the_load_are_healed_before_the_final_reads() {
     let ran = under(vec![fault(1, CUT, 50..60_000)]);
-    let scenes = ran.stage.scenes(|scene| matches!(scene, Healed(1) | Invoked(Function::Read, ..)));
-    assert!(matches!(scenes[..], [(at, Healed(1)), _, ..] if at < ms(200)), "{scenes:?}");
+    let calls = ran.world.calls(|call| matches!(call, Healed(1) | Invoked(Function::Read, ..)));
+    assert!(matches!(calls[..], [(at, Healed(1)), _, ..] if at < ms(200)), "{calls:?}");
 }
 
 #[test]
 fn faults_due_after_the_load_are_recorded_as_skipped_without_busy_waiting() {
     // An operation that is answered late makes the final reads last beyond the times of both faults.
-    let slow = Stage::new(|now, asked| {
+    let slow = MockWorld::new(|now, asked| {
         Some((20, if now < ms(3_000) && asked.f == Function::Read { unknown() } else { ok(asked) }))
     });
     let ran =
         usual(vec![fault(1, CUT, 50..500), fault(2, Fault::Pause, 1_000..1_500)], |context| *context = slow);
-    assert_eq!(ran.stage.time_of(&Injected(2)), None, "the load was over before it was due");
+    assert_eq!(ran.world.time_of(&Injected(2)), None, "the load was over before it was due");
     let left_out = ran.faults().iter().find(|fault| fault.id == 2).expect("every fault has a record");
     assert!(left_out.skipped.as_deref().is_some_and(|reason| reason.contains("load")), "{left_out:?}");
 }
@@ -246,10 +247,10 @@ fn faults_due_after_the_load_are_recorded_as_skipped_without_busy_waiting() {
 fn every_used_key_is_read_at_the_end_and_again_after_the_primary_was_killed() {
     let mut script = Script::of([(0, "k1"), (5, "k2"), (15, "k1")]);
     script.due.insert(2, (10, Op { f: Function::Read, key: "k3".into(), value: Value::Null }));
-    let ran = run(Stage::answering_after(1), script, 2, Vec::new());
-    let text = ran.stage.scenes.iter().filter_map(|(_, scene)| match scene {
+    let ran = run(MockWorld::answering_after(1), script, 2, Vec::new());
+    let text = ran.world.calls.iter().filter_map(|(_, call)| match call {
         Invoked(Function::Read, key, _) => Some(key.as_str()),
-        _ => matches!(scene, Injected(_)).then_some("kill"),
+        _ => matches!(call, Injected(_)).then_some("kill"),
     });
     assert_eq!(text.collect::<Vec<_>>(), ["k3", "k1", "k2", "k3", "kill", "k1", "k2", "k3"]);
     assert_eq!(ran.aftermath().healed.unread, []);
@@ -258,7 +259,7 @@ fn every_used_key_is_read_at_the_end_and_again_after_the_primary_was_killed() {
 
 /// What follows appends to two keys, if the reads of `k2` end with `outcome`, given the time.
 fn reads_of_k2(mut outcome: impl FnMut(Duration) -> Outcome + 'static, excuse: Option<&str>) -> FinalPhase {
-    let mut context = Stage::new(move |now, asked| {
+    let mut context = MockWorld::new(move |now, asked| {
         Some((100, if asked.f == Function::Read && *asked.key.0 == *"k2" { outcome(now) } else { ok(asked) }))
     });
     context.excuse = excuse.map(str::to_owned);
@@ -296,19 +297,19 @@ fn a_system_without_data_is_asked_for_a_shorter_time_and_its_excuse_is_recorded(
 #[test]
 fn the_final_kill_waits_for_a_primary_that_the_system_can_lose() {
     let ran = among(|now| standing(&[2], if now < ms(2_000) { &[1, 3] } else { &[2] }), Vec::new());
-    let at = ran.stage.time_of(&Injected(1)).expect("it was killed");
+    let at = ran.world.time_of(&Injected(1)).expect("it was killed");
     assert!((ms(2_000)..ms(2_100)).contains(&at), "{at:?}");
     let kill = &ran.faults()[0];
     assert_eq!((kill.fault.as_str(), &kill.nodes[..]), ("final-kill", &[NodeId::replica(2)][..]));
     assert_eq!(kill.resolved, "n2 was primary of view 7");
-    assert!(ran.stage.time_of(&Healed(1)).is_some(), "it is restarted at the end");
+    assert!(ran.world.time_of(&Healed(1)).is_some(), "it is restarted at the end");
 }
 
 #[test]
 fn a_primary_that_the_system_cannot_lose_is_never_killed() {
     let ran = among(|_| standing(&[2], &[1, 3]), Vec::new());
     assert_eq!(ran.aftermath().primary_killed, PrimaryKill::NoneExpendable);
-    assert_eq!(ran.stage.scenes(|scene| matches!(scene, Injected(_))), []);
+    assert_eq!(ran.world.calls(|call| matches!(call, Injected(_))), []);
     assert!(RECOVERY <= ran.observations().recover, "the interpreter waited for the whole limit");
 }
 
@@ -327,7 +328,7 @@ fn the_final_kill_has_its_own_number() {
 #[test]
 fn an_interrupted_run_stops_at_once_heals_and_keeps_its_record() {
     // From 450 ms on nobody is answered, so a run that waits for its clients would not end.
-    let mut context = Stage::new(|now, asked| (now < ms(450)).then(|| (30, ok(asked))));
+    let mut context = MockWorld::new(|now, asked| (now < ms(450)).then(|| (30, ok(asked))));
     context.interrupted_from = Some(ms(500));
     let ran = run(context, Script::steady(10, 10_000), 8, vec![fault(1, CUT, 100..9_000)]);
     assert!(ran.observations().interrupted);
@@ -335,15 +336,15 @@ fn an_interrupted_run_stops_at_once_heals_and_keeps_its_record() {
     assert!(ran.appends().all(|append| append.call.0 <= 600_000_000), "none starts after the interruption");
     let answered = ran.appends().filter(|append| append.answer().is_some()).count();
     assert_eq!((answered, ran.history.operations().len()), (45, 50));
-    assert!(ran.stage.time_of(&Healed(1)).is_some_and(|time| time < ms(700)));
+    assert!(ran.world.time_of(&Healed(1)).is_some_and(|time| time < ms(700)));
 }
 
 #[test]
 fn after_a_change_of_primary_new_clients_read_from_every_node() {
-    let mut context = Stage::answering_after(5);
+    let mut context = MockWorld::answering_after(5);
     context.standings = Box::new(|now| standing(&[if now < ms(500) { 1 } else { 2 }], &[1, 2, 3]));
     let ran = run(context, Script::steady(10, 1_000), 6, Vec::new());
-    let reads = ran.stage.scenes.iter().filter_map(|(time, scene)| match scene {
+    let reads = ran.world.calls.iter().filter_map(|(time, call)| match call {
         Invoked(Function::Read, _, process) if *time < ms(900) => Some((*time, process.0)),
         _ => None,
     });
@@ -354,7 +355,7 @@ fn after_a_change_of_primary_new_clients_read_from_every_node() {
 
 #[test]
 fn an_operation_without_an_outcome_is_a_failure_of_the_harness() {
-    let context = Stage::new(|_, asked| (asked.value != "t5").then(|| (1, ok(asked))));
+    let context = MockWorld::new(|_, asked| (asked.value != "t5").then(|| (1, ok(asked))));
     let ran = run(context, Script::steady(10, 100), 2, Vec::new());
     let sentence = ran.observations.expect_err("the harness failed").to_string();
     assert!(sentence.contains("has not reported the outcome of its append of k1"), "{sentence}");
@@ -363,7 +364,7 @@ fn an_operation_without_an_outcome_is_a_failure_of_the_harness() {
 
 #[test]
 fn the_run_waits_for_a_slow_operation() {
-    let ran = run(Stage::answering_after(50_000), Script::steady(10, 20), 2, Vec::new());
+    let ran = run(MockWorld::answering_after(50_000), Script::steady(10, 20), 2, Vec::new());
     assert_eq!(ran.appends().filter(|append| append.answer().is_some()).count(), 2);
 }
 

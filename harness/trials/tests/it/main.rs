@@ -2,7 +2,7 @@
 
 mod event_logs;
 mod interpreter;
+mod mock_world;
 mod record;
 mod run_log;
 mod script;
-mod stage;

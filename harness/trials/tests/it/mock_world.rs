@@ -18,9 +18,9 @@ const STILL_LOOKS_MAX: u32 = 1_000;
 /// After how many milliseconds an operation is answered, and how; `None` for never.
 type Answers = Box<dyn FnMut(Duration, &Invocation) -> Option<(u64, Outcome)>>;
 
-/// An event on the stage.
+/// An event on the world.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Scene {
+pub(crate) enum Call {
     Invoked(Function, String, Process),
     Completed(Process),
     Retired(Process),
@@ -30,7 +30,7 @@ pub(crate) enum Scene {
 }
 
 /// The world, and a record of everything that the interpreter did in it.
-pub(crate) struct Stage {
+pub(crate) struct MockWorld {
     now: Duration,
     still_looks: u32,
     due: BTreeMap<(Duration, usize), Completion>,
@@ -47,10 +47,10 @@ pub(crate) struct Stage {
     /// The excuse of the system at the end.
     pub(crate) excuse: Option<String>,
     /// What happened, with the time.
-    pub(crate) scenes: Vec<(Duration, Scene)>,
+    pub(crate) calls: Vec<(Duration, Call)>,
 }
 
-impl Stage {
+impl MockWorld {
     /// Three replicas, with n1 as primary. Any of them may be killed. `answers` decides how operations are answered.
     pub(crate) fn new(
         answers: impl FnMut(Duration, &Invocation) -> Option<(u64, Outcome)> + 'static,
@@ -66,7 +66,7 @@ impl Stage {
             unseen: BTreeSet::new(),
             leaving: Vec::new(),
             excuse: None,
-            scenes: Vec::new(),
+            calls: Vec::new(),
         }
     }
 
@@ -76,17 +76,17 @@ impl Stage {
     }
 
     /// The events for which `is` returns true, with their times.
-    pub(crate) fn scenes(&self, is: impl Fn(&Scene) -> bool) -> Vec<(Duration, Scene)> {
-        self.scenes.iter().filter(|(_, scene)| is(scene)).cloned().collect()
+    pub(crate) fn calls(&self, is: impl Fn(&Call) -> bool) -> Vec<(Duration, Call)> {
+        self.calls.iter().filter(|(_, call)| is(call)).cloned().collect()
     }
 
-    /// When `scene` happened first.
-    pub(crate) fn time_of(&self, scene: &Scene) -> Option<Duration> {
-        self.scenes.iter().find(|(_, seen)| seen == scene).map(|(time, _)| *time)
+    /// When `call` happened first.
+    pub(crate) fn time_of(&self, call: &Call) -> Option<Duration> {
+        self.calls.iter().find(|(_, seen)| seen == call).map(|(time, _)| *time)
     }
 
-    fn note(&mut self, scene: Scene) {
-        self.scenes.push((self.now, scene));
+    fn note(&mut self, call: Call) {
+        self.calls.push((self.now, call));
     }
 
     fn advance(&mut self, to: Duration) {
@@ -96,16 +96,16 @@ impl Stage {
     }
 }
 
-impl World for Stage {
+impl World for MockWorld {
     fn now(&self) -> Duration {
         self.now
     }
 
     fn invoke(&mut self, invocation: &Invocation) {
-        self.note(Scene::Invoked(invocation.f, invocation.key.to_string(), invocation.process));
+        self.note(Call::Invoked(invocation.f, invocation.key.to_string(), invocation.process));
         if let Some((after, outcome)) = (self.answers)(self.now, invocation) {
             let completion = Completion { process: invocation.process, outcome, node: None };
-            self.due.insert((self.now + Duration::from_millis(after), self.scenes.len()), completion);
+            self.due.insert((self.now + Duration::from_millis(after), self.calls.len()), completion);
         }
     }
 
@@ -115,13 +115,13 @@ impl World for Stage {
         let later = self.due.split_off(&(self.now, usize::MAX));
         let arrived: Vec<Completion> = std::mem::replace(&mut self.due, later).into_values().collect();
         for completion in &arrived {
-            self.note(Scene::Completed(completion.process));
+            self.note(Call::Completed(completion.process));
         }
         arrived
     }
 
     fn retire(&mut self, process: Process) {
-        self.note(Scene::Retired(process));
+        self.note(Call::Retired(process));
     }
 
     fn cluster(&mut self) -> &mut dyn Cluster {
@@ -141,7 +141,7 @@ impl World for Stage {
     }
 }
 
-impl Cluster for Stage {
+impl Cluster for MockWorld {
     fn roster(&self) -> &Roster {
         &self.roster
     }
@@ -151,13 +151,13 @@ impl Cluster for Stage {
     }
 
     fn inject(&mut self, id: FaultId, _action: &Action) -> io::Result<()> {
-        self.note(Scene::Injected(id.0));
+        self.note(Call::Injected(id.0));
         Ok(())
     }
 
     fn verify(&mut self, id: FaultId, _action: &Action) -> Verification {
-        self.note(Scene::Verified(id.0));
-        let checks = self.scenes(|scene| *scene == Scene::Verified(id.0)).len();
+        self.note(Call::Verified(id.0));
+        let checks = self.calls(|call| *call == Call::Verified(id.0)).len();
         if self.unseen.contains(&(id.0, checks)) {
             Verification::DoesNot("it had no effect".to_owned())
         } else {
@@ -166,7 +166,7 @@ impl Cluster for Stage {
     }
 
     fn heal(&mut self, id: FaultId, _action: &Action) -> io::Result<()> {
-        self.note(Scene::Healed(id.0));
+        self.note(Call::Healed(id.0));
         Ok(())
     }
 }
