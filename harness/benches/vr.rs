@@ -102,7 +102,7 @@ fn measure(replicas: usize, batching: &str, clients: u64) -> Figures {
 fn endure(count: u64) {
     let group = Rc::new(Group::open("vr", REPLICAS, None));
     println!("   writes   writes/s   memory of a replica, most   disk of a replica, most");
-    let done = Rc::new(Cell::new(0));
+    let done = Rc::new(Cell::new(0_u64));
     let begin = Instant::now();
     let last = Rc::new(Cell::new(begin));
     group::all(group.clients(LONG_CLIENTS, Object::Register).map(|(process, mut client)| {

@@ -66,14 +66,14 @@ enum Victim {
 enum Part {
     Setup,
     Load,
-    Aftermath,
+    FinalPhase,
 }
 
 fn kill_at_all_moments(victim: Victim) {
     let mut rng = ChaCha8Rng::seed_from_u64(victim as u64);
     let before = surroundings();
     let mut tries_left = TOO_LATE_MAX;
-    for part in [Part::Setup, Part::Load, Part::Aftermath] {
+    for part in [Part::Setup, Part::Load, Part::FinalPhase] {
         let mut hits = 0;
         while hits < KILLS_EACH {
             let place = Place::new();
@@ -95,7 +95,7 @@ impl Part {
         match self {
             Self::Setup => 300,
             Self::Load => LOAD_S * 1_000,
-            Self::Aftermath => 100,
+            Self::FinalPhase => 100,
         }
     }
 
@@ -104,7 +104,7 @@ impl Part {
         match self {
             Self::Setup => true,
             Self::Load => last_time_ns(place).is_some(),
-            Self::Aftermath => last_time_ns(place).is_some_and(|t| LOAD_S * 1_000_000_000 <= t),
+            Self::FinalPhase => last_time_ns(place).is_some_and(|t| LOAD_S * 1_000_000_000 <= t),
         }
     }
 }
@@ -128,8 +128,8 @@ fn kill_at(place: &Place, victim: Victim, part: Part, moment: Duration) -> Resul
     // If the journal cannot be parsed, the panic shows why.
     let recorded = newest(place).and_then(|folder| recorded(&folder));
     match (part, recorded) {
-        (Part::Load | Part::Aftermath, None | Some(0)) => Err("nothing was recorded".to_owned()),
-        (Part::Setup | Part::Load | Part::Aftermath, _) => Ok(hit),
+        (Part::Load | Part::FinalPhase, None | Some(0)) => Err("nothing was recorded".to_owned()),
+        (Part::Setup | Part::Load | Part::FinalPhase, _) => Ok(hit),
     }
 }
 

@@ -8,7 +8,8 @@ use nemesis::lab;
 use rustix::process::{geteuid, getpid, set_child_subreaper};
 
 use crate::{
-    DOCTOR, cluster, coverage, deaths, flaws, folders, foreign, library, maelstrom, runs, scenario, strangers,
+    DOCTOR, cluster, coverage, deaths, faulty_systems, flaws, folders, foreign, library, maelstrom, runs,
+    scenario,
 };
 
 /// A test: the claim that is its name, and the function that panics unless it holds.

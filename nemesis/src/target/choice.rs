@@ -153,7 +153,7 @@ fn that_node(now: &ChoiceContext<'_>) -> Result<Choice, String> {
 fn named(nodes: &[NodeId], roster: &Roster) -> Result<Choice, String> {
     let all = roster.all_nodes();
     match nodes.iter().find(|node| !all.contains(node)) {
-        Some(stranger) => Err(format!("{stranger} is not one of {}", list(&all))),
+        Some(unknown) => Err(format!("{unknown} is not one of {}", list(&all))),
         None if nodes.is_empty() => Err("no node was named".to_owned()),
         None => Ok(Choice { nodes: nodes.to_vec(), words: were(nodes, "named") }),
     }

@@ -190,9 +190,9 @@ pub(crate) fn own_environment() {
 
 pub(crate) fn refusals() {
     let mut lab = lab_of(1);
-    let stranger = NodeId::replica(9);
-    assert!(matches!(lab.start(stranger, &server("echo")), Err(LabError::Unknown(node)) if node == stranger));
-    assert!(matches!(lab.cut(Link { from: n1(), to: stranger }), Err(LabError::Unknown(_))));
+    let unknown = NodeId::replica(9);
+    assert!(matches!(lab.start(unknown, &server("echo")), Err(LabError::Unknown(node)) if node == unknown));
+    assert!(matches!(lab.cut(Link { from: n1(), to: unknown }), Err(LabError::Unknown(_))));
     assert!(matches!(lab.kill(n1()), Err(LabError::Down(_))));
     let mut nothing = server("echo");
     nothing.program = "/no/such/program".into();

@@ -8,7 +8,7 @@ use systems::service::kv::{Answer, KeyValue, Op};
 use systems::service::lock::{self, Token};
 use systems::{Conclusion, Session, SessionEffect, SessionInput, SessionOutbox, Time};
 
-/// A client in one of the two ways.
+/// A client that either returns its locks at once or caches them.
 #[expect(clippy::large_enum_variant, reason = "a run has at most a thousand clients, all of the same kind")]
 #[derive(Debug, Clone)]
 pub enum RsmClient {
@@ -94,7 +94,7 @@ impl Session for RsmClient {
     fn step(&mut self, now: Time, input: SessionInput<Self>, out: &mut SessionOutbox<Self>) {
         let client = match self {
             Self::Usual(client) => client,
-            Self::Keeper(tracer) => return tracer.step(now, input, out),
+            Self::Keeper(client) => return client.step(now, input, out),
         };
         let input = match input {
             SessionInput::Invoke(op) => SessionInput::Invoke(op),

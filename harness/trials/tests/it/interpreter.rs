@@ -31,7 +31,7 @@ const RECOVERY: Duration = Duration::from_secs(10);
 
 const CUT: Fault = Fault::Partition(Shape::One);
 
-/// A finished run: what the world and the journal recorded, and the interpreter's testimony.
+/// A finished run: what the world and the journal recorded, and the interpreter's observations.
 struct Ran {
     world: MockWorld,
     script: Script,
@@ -45,7 +45,7 @@ impl Ran {
         self.observations.as_ref().expect("the run came to its end")
     }
 
-    fn aftermath(&self) -> &FinalPhase {
+    fn final_phase(&self) -> &FinalPhase {
         &self.observations().aftermath
     }
 
@@ -253,8 +253,10 @@ fn every_used_key_is_read_at_the_end_and_again_after_the_primary_was_killed() {
         _ => matches!(call, Injected(_)).then_some("kill"),
     });
     assert_eq!(text.collect::<Vec<_>>(), ["k3", "k1", "k2", "k3", "kill", "k1", "k2", "k3"]);
-    assert_eq!(ran.aftermath().healed.unread, []);
-    assert!(matches!(&ran.aftermath().primary_killed, PrimaryKill::Killed(reads) if reads.unread.is_empty()));
+    assert_eq!(ran.final_phase().healed.unread, []);
+    assert!(
+        matches!(&ran.final_phase().primary_killed, PrimaryKill::Killed(reads) if reads.unread.is_empty())
+    );
 }
 
 /// What follows appends to two keys, if the reads of `k2` end with `outcome`, given the time.
@@ -263,7 +265,7 @@ fn reads_of_k2(mut outcome: impl FnMut(Duration) -> Outcome + 'static, excuse: O
         Some((100, if asked.f == Function::Read && *asked.key.0 == *"k2" { outcome(now) } else { ok(asked) }))
     });
     context.excuse = excuse.map(str::to_owned);
-    run(context, Script::of([(0, "k1"), (5, "k2")]), 2, Vec::new()).aftermath().clone()
+    run(context, Script::of([(0, "k1"), (5, "k2")]), 2, Vec::new()).final_phase().clone()
 }
 
 #[test]
@@ -308,7 +310,7 @@ fn the_final_kill_waits_for_a_primary_that_the_system_can_lose() {
 #[test]
 fn a_primary_that_the_system_cannot_lose_is_never_killed() {
     let ran = among(|_| standing(&[2], &[1, 3]), Vec::new());
-    assert_eq!(ran.aftermath().primary_killed, PrimaryKill::NoneExpendable);
+    assert_eq!(ran.final_phase().primary_killed, PrimaryKill::NoneExpendable);
     assert_eq!(ran.world.calls(|call| matches!(call, Injected(_))), []);
     assert!(RECOVERY <= ran.observations().recover, "the interpreter waited for the whole limit");
 }
@@ -316,7 +318,7 @@ fn a_primary_that_the_system_cannot_lose_is_never_killed() {
 #[test]
 fn a_single_replica_is_spared() {
     let ran = usual(Vec::new(), |context| context.roster = roster(1));
-    assert_eq!(ran.aftermath().primary_killed, PrimaryKill::Spared);
+    assert_eq!(ran.final_phase().primary_killed, PrimaryKill::Spared);
 }
 
 #[test]
@@ -332,7 +334,7 @@ fn an_interrupted_run_stops_at_once_heals_and_keeps_its_record() {
     context.interrupted_from = Some(ms(500));
     let ran = run(context, Script::steady(10, 10_000), 8, vec![fault(1, CUT, 100..9_000)]);
     assert!(ran.observations().interrupted);
-    assert_eq!(ran.aftermath().primary_killed, PrimaryKill::NotReached);
+    assert_eq!(ran.final_phase().primary_killed, PrimaryKill::NotReached);
     assert!(ran.appends().all(|append| append.call.0 <= 600_000_000), "none starts after the interruption");
     let answered = ran.appends().filter(|append| append.answer().is_some()).count();
     assert_eq!((answered, ran.history.operations().len()), (45, 50));

@@ -18,7 +18,7 @@ const STILL_LOOKS_MAX: u32 = 1_000;
 /// After how many milliseconds an operation is answered, and how; `None` for never.
 type Answers = Box<dyn FnMut(Duration, &Invocation) -> Option<(u64, Outcome)>>;
 
-/// An event on the world.
+/// A call that the interpreter made.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Call {
     Invoked(Function, String, Process),

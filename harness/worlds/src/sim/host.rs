@@ -254,9 +254,9 @@ mod tests {
 
     /// Does nothing.
     #[derive(Debug, Clone)]
-    struct Keeper;
+    struct TestReplica;
 
-    impl Replica for Keeper {
+    impl Replica for TestReplica {
         type Config = ();
         type Message = ();
         type Request = u8;
@@ -272,9 +272,9 @@ mod tests {
         fn step(&mut self, _: Time, _: Input<Self>, _: &mut Outbox<Self>) {}
     }
 
-    fn instance() -> Instance<Keeper> {
+    fn instance() -> Instance<TestReplica> {
         let clock = NodeClock::draw(0, &mut ChaCha8Rng::seed_from_u64(1));
-        Instance::new(InstanceNumber(1), Incarnation(1), Keeper, clock)
+        Instance::new(InstanceNumber(1), Incarnation(1), TestReplica, clock)
     }
 
     #[test]
@@ -304,7 +304,7 @@ mod tests {
 
     #[test]
     fn records_with_a_flipped_bit_are_refused_until_the_disk_reads_them_right() {
-        let mut host = Host::<Keeper>::new(NodeId::replica(1));
+        let mut host = Host::<TestReplica>::new(NodeId::replica(1));
         host.disk.write([Write::Replace(vec![1; 50_000])]);
         host.disk.sync();
         host.set_disk_failures(vec![Failure::FlippedBits { seed: 1 }]);
@@ -315,7 +315,7 @@ mod tests {
 
     #[test]
     fn a_truncation_takes_the_last_record_when_it_ends() {
-        let mut host = Host::<Keeper>::new(NodeId::replica(1));
+        let mut host = Host::<TestReplica>::new(NodeId::replica(1));
         host.set_disk_failures(vec![Failure::Truncation { bytes: 7 }]);
         host.disk.write([Write::Append(1), Write::Append(2)]);
         host.disk.sync();

@@ -25,7 +25,7 @@ use language::Language;
 use user::User;
 
 /// The first arguments that select a role.
-const KEEPER: &str = "test-keeper";
+const TRACER: &str = "test-tracer";
 const READER: &str = "test-reader";
 
 /// The exit code if the program cannot be executed.
@@ -40,7 +40,7 @@ struct Test {
 fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
     match args.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-        [KEEPER, clock, program, ref args @ ..] => keep(clock, Command::new(program).args(args)),
+        [TRACER, clock, program, ref args @ ..] => trace(clock, Command::new(program).args(args)),
         [READER] => reader::run(),
         _ => {
             // Tests that this machine cannot run stay ignored in the full suite.
@@ -51,7 +51,7 @@ fn main() -> ExitCode {
 }
 
 /// Starts a program with this clock, and ends as it ends.
-fn keep(clock: &str, program: &mut Command) -> ExitCode {
+fn trace(clock: &str, program: &mut Command) -> ExitCode {
     let clock = Clock::inherited(clock.parse().unwrap()).unwrap();
     let tracer = match clocks::spawn(&clock, program) {
         Ok(tracer) => tracer,
@@ -63,7 +63,7 @@ fn keep(clock: &str, program: &mut Command) -> ExitCode {
     ExitCode::from(match waitpid(tracer, None).unwrap() {
         WaitStatus::Exited(_, code) => u8::try_from(code).unwrap(),
         WaitStatus::Signaled(_, signal, _) => clocks::exit_like(ExitStatus::from_raw(signal as i32)),
-        other => panic!("the keeper has not ended: {other:?}"),
+        other => panic!("the tracer has not ended: {other:?}"),
     })
 }
 

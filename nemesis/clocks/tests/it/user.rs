@@ -9,7 +9,7 @@ use clocks::Clock;
 use nix::unistd::geteuid;
 use tempfile::TempDir;
 
-use crate::KEEPER;
+use crate::TRACER;
 
 /// The id of `nobody`.
 const UNPRIVILEGED: u32 = 65_534;
@@ -53,7 +53,7 @@ impl User {
         if self == Self::Unprivileged {
             command.uid(UNPRIVILEGED).gid(UNPRIVILEGED);
         }
-        command.args([KEEPER, &number.to_string()]).arg(program.get_program());
+        command.args([TRACER, &number.to_string()]).arg(program.get_program());
         start(command.args(program.get_args()))
     }
 }

@@ -89,7 +89,7 @@ struct Supervisor {
 enum ProcessScope {
     None,
     /// The tracer of its clock, which is our child.
-    Keeper,
+    Tracer,
     /// All that run the supervisor's own program.
     SameProgram,
 }
@@ -115,7 +115,7 @@ fn start(
     }
     let ours = match &clock {
         _ if files.has_entrusted() => ProcessScope::SameProgram,
-        Some(_) => ProcessScope::Keeper,
+        Some(_) => ProcessScope::Tracer,
         None => ProcessScope::None,
     };
     let started = match clock {
@@ -214,7 +214,7 @@ impl ProcessScope {
     fn includes(self, pid: u32, process: &Path, child: u32) -> bool {
         match self {
             Self::None => false,
-            Self::Keeper => pid == child,
+            Self::Tracer => pid == child,
             Self::SameProgram => {
                 fs::read_link(process.join("exe")).ok() == fs::read_link("/proc/self/exe").ok()
             }
