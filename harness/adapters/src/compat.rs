@@ -80,7 +80,7 @@ pub(crate) mod in_root {
     }
 
     #[doc(hidden)]
-    #[deprecated(note = "use `adapters::builtin_systems`")]
+    #[deprecated(note = "renamed to `builtin_systems`")]
     pub use crate::builtin_systems as own_systems;
 }
 

@@ -43,7 +43,7 @@ fn expected_verdicts_go_on_after_a_file_that_is_refused() {
         Home::with(&[("page", "<html></html>"), ("a.edn", VALID), ("list", list), ("typo", "a.edn\tko\n")]);
     let words = ["lost.edn: expected valid, found refused", "2 of 3 histories are as expected"];
     folder.run("check --expect list").prints(254, &words).complains(254, &["No such file"]);
-    folder.run("check --expect typo").complains(254, &["typo line 1: \"ko\" is neither"]);
+    folder.run("check --expect typo").complains(254, &["typo line 1: \"ko\" is not one of"]);
 }
 
 #[test]
@@ -135,5 +135,5 @@ fn deep_nesting_is_refused() {
 fn an_option_without_an_effect_is_named() {
     let home = Home::with(&[("a.edn", VALID)]);
     home.run("check a.edn --negative-balances").prints(0, &["--negative-balances has no effect"]);
-    home.run("check a.edn --model etcd").complains(254, &["no requests to etcd"]);
+    home.run("check a.edn --model etcd").complains(254, &["not requests to etcd"]);
 }
