@@ -27,11 +27,11 @@ pub(crate) const TESTS: &[Test] = &[
     }),
     ("logs_are_limited_during_the_start_and_for_clients", || {
         let place = Place::new();
-        // Holes make the logs long without filling the disk. The server is ready only when its log has been emptied.
+        // Holes make the logs long without filling the disk. The server is ready only when its log has been truncated.
         let server = "python3 -c \"import os; os.ftruncate(1, 300 << 20)\"; exec sleep 1000";
-        let manifest = format!("run = '{server}'\nready = 'head -c 100 ../stdout.log | grep -aq emptied'");
+        let manifest = format!("run = '{server}'\nready = 'head -c 100 ../stdout.log | grep -aq truncated'");
         let client = "python3 -c 'import os; os.ftruncate(2, 300 << 20)'";
-        let warnings = ["n1/stdout.log was longer than 256 MiB", "clients/n1-1.log was emptied"];
+        let warnings = ["n1/stdout.log was longer than 256 MiB", "clients/n1-1.log was truncated"];
         run(&place, &manifest, &format!("{client};"), "").says(&warnings);
         assert!(place.read("store/latest/system/clients/n1-1.log").len() < 1_000);
     }),

@@ -49,7 +49,7 @@ impl LogLimit {
         }
         for path in self.clients.iter().flat_map(|directory| shorten_together(directory, BYTES_MAX)) {
             let reason = format!("the logs of the clients were longer than {mib} MiB together");
-            self.warnings.insert(format!("{} was emptied: {reason}", name(&path)));
+            self.warnings.insert(format!("{} was truncated: {reason}", name(&path)));
         }
     }
 }
