@@ -184,8 +184,8 @@ impl Evidence<'_> {
             },
         );
         let sentence = format!(
-            "no order of the values explains this: the register held {since}, and no other write can have taken effect \
-             before {}, yet {} at {returned}; each value was written only once",
+            "no order of the values explains this: the register held {since}, and no unrelated write can have taken effect \
+             between then and {}, yet {} at {returned}; each value was written only once",
             self.describe(again),
             self.reason_for_value(middle),
         );
