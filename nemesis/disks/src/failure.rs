@@ -46,7 +46,8 @@ impl Failure {
     }
 
     /// How much longer a sync takes.
-    pub(crate) fn delay(self) -> Duration {
+    #[must_use]
+    pub fn delay(self) -> Duration {
         match self {
             Self::SlowSync { ms } => Duration::from_millis(ms),
             Self::FailedSync

@@ -422,7 +422,7 @@ impl Volume {
     }
 
     /// Durably removes this many bytes from the end of the most recently written non-empty file below the root directory.
-    pub(crate) fn truncate(&mut self, bytes: u64) {
+    pub fn truncate(&mut self, bytes: u64) {
         let topmost = self.entries(ROOT).unwrap_or_default();
         let below = self.files.iter().filter(|(id, _)| topmost.iter().all(|(_, entry)| entry != *id));
         let files =
@@ -456,7 +456,10 @@ impl Volume {
     }
 
     /// The pages of a file that are not holes, with their offsets.
-    pub(crate) fn pages(
+    ///
+    /// # Errors
+    /// Those of [`Volume::read`].
+    pub fn pages(
         &self,
         file: FileId,
     ) -> Result<impl Iterator<Item = (u64, &[u8; PAGE_BYTES])>, Errno> {

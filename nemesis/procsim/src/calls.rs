@@ -1,0 +1,276 @@
+//! What each system call means in the simulation.
+//!
+//! A handler answers its call, passes it to the kernel, or makes it wait. The handler of a call that waits runs again whenever its thread
+//! is woken. A call that is not listed here or in the seccomp filter ends the simulation, because it might block or differ between runs.
+
+mod children;
+mod datagrams;
+mod files;
+mod futex;
+mod locks;
+mod machine;
+mod polling;
+mod signals;
+mod sockets;
+mod stat;
+mod streams;
+mod synthetic;
+mod time;
+mod timers;
+
+use std::os::fd::OwnedFd;
+use std::rc::Rc;
+
+use nix::errno::Errno;
+use rustix::process::{PidfdGetfdFlags, pidfd_getfd};
+use syscalls::Sysno;
+
+use crate::descriptor::Descriptor;
+use crate::error::StepError;
+use crate::host::{Outcome, Step};
+use crate::time::Time;
+use crate::tracee::Call;
+
+pub(crate) use futex::FutexQueue;
+pub(crate) use stat::Devices;
+
+pub(crate) type Handled = Result<Outcome, StepError>;
+
+const SUCCESS: Handled = Ok(Outcome::Return(0));
+
+impl Step<'_> {
+    #[expect(clippy::enum_glob_use, reason = "it names hundreds of calls")]
+    #[expect(clippy::too_many_lines, reason = "it is one table")]
+    pub(crate) fn handle(&mut self, call: Call) -> Handled {
+        use Sysno::*;
+        let Some(kind) = call.kind() else { return Err(StepError::unsupported(call.name())) };
+        match kind {
+            futex => self.futex(call),
+            read | readv | pread64 | preadv | preadv2 | recvfrom | recvmsg | recvmmsg => self.read(call),
+            write | writev | pwrite64 | pwritev | pwritev2 | sendto | sendmsg | sendmmsg => self.write(call),
+            epoll_wait | epoll_pwait | epoll_pwait2 => self.epoll_wait(call),
+            poll | ppoll => self.poll(call),
+            select | pselect6 => self.select(call),
+
+            clock_gettime | clock_getres | gettimeofday | time => self.read_clock(call),
+            nanosleep | clock_nanosleep => self.sleep(call),
+            sched_yield => self.yield_cpu(),
+            alarm | setitimer | getitimer => self.interval_timer(call),
+            timer_create => self.create_posix_timer(call),
+            timer_settime | timer_gettime | timer_getoverrun | timer_delete => self.use_posix_timer(call),
+            timerfd_create => self.create_timerfd(call),
+            timerfd_settime | timerfd_gettime => self.use_timerfd(call),
+
+            clone => Self::clone(call),
+            execve | execveat => self.exec(call),
+            wait4 | waitid => self.wait_for_child(call),
+            set_tid_address => self.set_exit_futex(call),
+            prctl => self.prctl(call),
+            kill | tkill | tgkill | rt_sigqueueinfo | rt_tgsigqueueinfo => self.send_signal(call),
+            pause | rt_sigsuspend | rt_sigtimedwait => self.wait_for_signal(call),
+            signalfd | signalfd4 => self.create_signalfd(call),
+
+            socket => self.create_socket(call),
+            accept | accept4 => self.accept(call),
+            bind | listen | connect | getsockname | getpeername | getsockopt | setsockopt => {
+                self.use_socket(call)
+            }
+            shutdown => self.shutdown(),
+            ioctl => self.ioctl(call),
+            close | close_range | dup2 | dup3 => self.close(call),
+            fcntl => self.fcntl(call),
+            flock | semop | semtimedop => self.lock(call),
+
+            open | openat | creat => self.open(call),
+            stat | lstat | fstat | newfstatat | statx => self.stat(call),
+            statfs | fstatfs => self.statfs(call),
+            mmap => self.map_file(call),
+            fsync | fdatasync | msync | sync | syncfs => self.sync(call),
+            ftruncate | fallocate | fchmod => self.change_file(call),
+            mkdir | mkdirat | mknod | mknodat | link | linkat | symlink | symlinkat | rename | renameat
+            | renameat2 | unlink | unlinkat | rmdir | truncate | chmod | fchmodat => {
+                self.change_directory(call)
+            }
+
+            getrandom => self.getrandom(call),
+            sysinfo | getrusage | times | sched_getaffinity | getcpu | adjtimex | clock_adjtime => {
+                self.describe_machine(call)
+            }
+            getpriority => Ok(Outcome::Return(machine::DEFAULT_PRIORITY)),
+
+            // These would only change the real machine's speed.
+            sched_setaffinity | setpriority | ioprio_set | sync_file_range | readahead | mlock | mlock2
+            | mlockall | munlock | munlockall => SUCCESS,
+
+            // Programs do without these, as on an older kernel or in a container.
+            clone3
+            | openat2
+            | fchmodat2
+            | futex_waitv
+            | pidfd_send_signal
+            | copy_file_range
+            | rseq
+            | membarrier
+            | io_setup
+            | io_uring_setup
+            | pkey_alloc
+            | userfaultfd
+            | perf_event_open
+            | get_mempolicy
+            | set_mempolicy
+            | mbind
+            | move_pages
+            | sched_getattr
+            | sched_setattr
+            | seccomp
+            | landlock_create_ruleset
+            | bpf
+            | keyctl
+            | name_to_handle_at
+            | map_shadow_stack
+            | cachestat
+            | statmount
+            | listmount
+            | mseal => Err(Errno::ENOSYS.into()),
+            // Programs then copy the bytes themselves.
+            sendfile | splice | tee | vmsplice => Err(Errno::EINVAL.into()),
+            sched_setscheduler | sched_setparam | clock_settime | settimeofday | ptrace | unshare | setns
+            | mount | umount2 | chroot => Err(Errno::EPERM.into()),
+
+            // These neither block nor depend on anything but the history. They are trapped because they may wake a thread, or because
+            // they are too rare to matter.
+            exit
+            | exit_group
+            | fork
+            | vfork
+            | setsid
+            | setpgid
+            | chdir
+            | fchdir
+            | pipe
+            | pipe2
+            | socketpair
+            | eventfd
+            | eventfd2
+            | epoll_create
+            | epoll_create1
+            | epoll_ctl
+            | inotify_init
+            | inotify_init1
+            | inotify_add_watch
+            | inotify_rm_watch
+            | memfd_create
+            | pidfd_open
+            | getdents
+            | utime
+            | utimes
+            | utimensat
+            | futimesat
+            | chown
+            | fchown
+            | lchown
+            | fchownat
+            | getxattr
+            | lgetxattr
+            | fgetxattr
+            | listxattr
+            | llistxattr
+            | flistxattr
+            | setxattr
+            | lsetxattr
+            | fsetxattr
+            | removexattr
+            | lremovexattr
+            | fremovexattr
+            | shmget
+            | shmat
+            | shmdt
+            | shmctl
+            | semget
+            | semctl
+            | capget
+            | capset
+            | setuid
+            | setgid
+            | setreuid
+            | setregid
+            | setresuid
+            | setresgid
+            | setgroups
+            | setfsuid
+            | setfsgid
+            | personality
+            | rt_sigpending
+            | get_robust_list
+            | mincore
+            | ioprio_get
+            | sched_getparam
+            | sched_getscheduler
+            | sched_get_priority_max
+            | sched_get_priority_min
+            | restart_syscall => Ok(Outcome::Pass),
+
+            _ => Err(StepError::unsupported(call.name())),
+        }
+    }
+
+    /// The deadline of the pending call. `compute` runs only the first time.
+    fn deadline(
+        &mut self,
+        compute: impl FnOnce(&Self) -> Result<Time, StepError>,
+    ) -> Result<Time, StepError> {
+        let deadline = match self.thread.progress.deadline {
+            Some(deadline) => deadline,
+            None => compute(self)?,
+        };
+        self.thread.progress.deadline = Some(deadline);
+        Ok(deadline)
+    }
+
+    /// Makes `call` in place of the pending one. A failure is an error.
+    fn execute(&mut self, call: Call) -> Result<i64, StepError> {
+        self.host.scheduler.note_descriptors_changed();
+        match self.thread.tracee.execute(call)? {
+            // The kernel's own codes for a restart are larger.
+            errno @ -511..0 => Err(Errno::from_raw(-errno as i32).into()),
+            result => Ok(result),
+        }
+    }
+
+    /// The simulation's copy of one of the thread's descriptors.
+    fn descriptor(&mut self, number: i32) -> Result<Rc<Descriptor>, StepError> {
+        if let Some(known) = self.process().descriptors.get(&number) {
+            return Ok(Rc::clone(known));
+        }
+        let file = self.copy_descriptor(number)?;
+        let descriptor = Rc::new(Descriptor::new(file, |inode| self.host.network.find(inode))?);
+        self.process().descriptors.insert(number, Rc::clone(&descriptor));
+        Ok(descriptor)
+    }
+
+    fn copy_descriptor(&mut self, number: i32) -> Result<OwnedFd, StepError> {
+        // The descriptors of a process are those of its first thread.
+        match pidfd_getfd(&self.process().pidfd, number, PidfdGetfdFlags::empty()) {
+            Err(rustix::io::Errno::BADF) => Err(Errno::EBADF.into()),
+            Err(rustix::io::Errno::SRCH) => {
+                Err(StepError::unsupported("I/O after the main thread has exited"))
+            }
+            copy => Ok(copy?),
+        }
+    }
+
+    /// Gives the thread one end of a new pair of Unix sockets. Returns its number, and the other end.
+    fn create_socket_pair(&mut self, flags: i32) -> Result<(i32, OwnedFd), StepError> {
+        let kind = libc::SOCK_STREAM | flags & (libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC);
+        self.execute(Call::new(
+            Sysno::socketpair,
+            &[libc::AF_UNIX as u64, kind as u64, 0, crate::vdso::SCRATCH_ADDRESS],
+        ))?;
+        let numbers = self.host.vdso.scratch();
+        let (theirs, ours) = (numbers as i32, (numbers >> 32) as i32);
+        let our_end = self.copy_descriptor(ours)?;
+        self.execute(Call::new(Sysno::close, &[ours as u64]))?;
+        rustix::io::ioctl_fionbio(&our_end, true)?;
+        Ok((theirs, our_end))
+    }
+}

@@ -1,0 +1,92 @@
+//! The calls that create threads and processes, and wait for their end.
+
+use nix::errno::Errno;
+use syscalls::Sysno;
+
+use super::{Handled, SUCCESS};
+use crate::error::StepError;
+use crate::host::{Outcome, Step, Wait};
+use crate::tracee::Call;
+
+/// These would take a child out of the simulation's sight.
+const FORBIDDEN_CLONE_FLAGS: i32 = libc::CLONE_UNTRACED
+    | libc::CLONE_PARENT
+    | libc::CLONE_NEWCGROUP
+    | libc::CLONE_NEWIPC
+    | libc::CLONE_NEWNET
+    | libc::CLONE_NEWNS
+    | libc::CLONE_NEWPID
+    | libc::CLONE_NEWUSER
+    | libc::CLONE_NEWUTS;
+
+const PR_GET_AUXV: i32 = 0x4155_5856;
+
+/// The offset of the child's id in a `siginfo_t`.
+const SIGINFO_PID: u64 = 16;
+
+impl Step<'_> {
+    pub(super) fn clone(call: Call) -> Handled {
+        let flags = call.int(0);
+        if flags & FORBIDDEN_CLONE_FLAGS != 0 {
+            return Err(Errno::EPERM.into());
+        }
+        // The simulation keeps one table of descriptors for each process.
+        if (flags & libc::CLONE_FILES == 0) != (flags & libc::CLONE_THREAD == 0) {
+            return Err(StepError::unsupported("clone with only one of CLONE_FILES and CLONE_THREAD"));
+        }
+        Ok(Outcome::Pass)
+    }
+
+    pub(super) fn exec(&mut self, call: Call) -> Handled {
+        if self.host.threads.values().any(|other| other.process == self.thread.process) {
+            return Err(StepError::unsupported("execve in a process with several threads"));
+        }
+        let path =
+            self.thread.tracee.read_path(call.args[usize::from(call.kind() == Some(Sysno::execveat))])?;
+        self.note_path(&path)?;
+        // Our copies must not keep the files open that the kernel closes now, or the program itself open for writing.
+        self.process().descriptors.retain(|_, descriptor| descriptor.is_simulated());
+        Ok(Outcome::Pass)
+    }
+
+    pub(super) fn wait_for_child(&mut self, call: Call) -> Handled {
+        let is_waitid = call.kind() == Some(Sysno::waitid);
+        let (options, usage) = if is_waitid { (3, 4) } else { (2, 3) };
+        let mut polling = call.with(options, call.args[options] | libc::WNOHANG as u64);
+        if is_waitid && call.args[2] == 0 {
+            polling = polling.with(2, crate::vdso::SCRATCH_ADDRESS);
+        }
+        let result = self.execute(polling)?;
+        let has_child = if is_waitid {
+            self.thread.tracee.read_u32(polling.args[2] + SIGINFO_PID)? != 0
+        } else {
+            result != 0
+        };
+        if !has_child && call.int(options) & libc::WNOHANG == 0 {
+            return self.wait_for_restart(Wait::FOREVER);
+        }
+        // The times in it are real.
+        if has_child && call.args[usage] != 0 {
+            self.thread.tracee.write(call.args[usage], &[0; size_of::<libc::rusage>()])?;
+        }
+        Ok(Outcome::Return(result))
+    }
+
+    pub(super) fn set_exit_futex(&mut self, call: Call) -> Handled {
+        self.thread.exit_futex = call.args[0];
+        Ok(Outcome::Pass)
+    }
+
+    pub(super) fn prctl(&mut self, call: Call) -> Handled {
+        match call.int(0) {
+            libc::PR_SET_PDEATHSIG if call.int(1) == libc::SIGKILL => {
+                self.process().dies_with_parent = true;
+                SUCCESS
+            }
+            // The kernel's copy of the auxiliary vector names the kernel's vDSO.
+            PR_GET_AUXV | libc::PR_SET_TSC | libc::PR_SET_SECCOMP => Err(Errno::EINVAL.into()),
+            libc::PR_SET_CHILD_SUBREAPER => Err(StepError::unsupported("prctl with PR_SET_CHILD_SUBREAPER")),
+            _ => Ok(Outcome::Pass),
+        }
+    }
+}

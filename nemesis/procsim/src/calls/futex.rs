@@ -1,0 +1,172 @@
+//! Futexes. The kernel never sees a wait, so the simulation keeps the queue.
+
+use nix::errno::Errno;
+
+use super::time::Unit;
+use super::{Handled, SUCCESS};
+use crate::clock::ClockKind;
+use crate::descriptor::Inode;
+use crate::error::StepError;
+use crate::host::{Host, Outcome, ProcessId, Step, ThreadId, Wait};
+use crate::procfs;
+use crate::tracee::Call;
+
+const ANY_BITS: u32 = u32::MAX;
+
+/// Identifies a futex.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Key {
+    Private {
+        process: ProcessId,
+        address: u64,
+    },
+    /// In a shared mapping, which other processes may have at another address.
+    Shared {
+        inode: Inode,
+        offset: u64,
+    },
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Waiter {
+    thread: ThreadId,
+    key: Key,
+    bits: u32,
+}
+
+/// The threads of a host that wait for a futex, in the order of their arrival.
+#[derive(Debug, Default)]
+pub(crate) struct FutexQueue(Vec<Waiter>);
+
+impl FutexQueue {
+    pub(crate) fn remove(&mut self, thread: ThreadId) {
+        self.0.retain(|waiter| waiter.thread != thread);
+    }
+
+    fn contains(&self, thread: ThreadId) -> bool {
+        self.0.iter().any(|waiter| waiter.thread == thread)
+    }
+}
+
+impl Host {
+    /// Wakes the thread that joins one that has ended.
+    pub(crate) fn wake_exit_futex(&mut self, process: ProcessId, address: u64) {
+        self.wake_futex(Key::Private { process, address }, ANY_BITS, 1);
+    }
+
+    /// Programs must expect spurious wakeups, so this is always allowed.
+    pub(crate) fn wake_shared_futexes(&mut self) {
+        for waiter in self.futexes.0.extract_if(.., |waiter| matches!(waiter.key, Key::Shared { .. })) {
+            self.scheduler.wake(waiter.thread);
+        }
+    }
+
+    /// Returns how many threads were woken.
+    fn wake_futex(&mut self, key: Key, bits: u32, count: usize) -> usize {
+        let waiters = self.futexes.0.extract_if(.., |waiter| waiter.key == key && waiter.bits & bits != 0);
+        waiters.take(count).map(|waiter| self.scheduler.wake(waiter.thread)).count()
+    }
+}
+
+impl Step<'_> {
+    pub(super) fn futex(&mut self, call: Call) -> Handled {
+        // The kernel wakes one thread even if the count is 0.
+        let count = call.int(2).max(1) as usize;
+        let affected = match call.int(1) & libc::FUTEX_CMD_MASK {
+            libc::FUTEX_WAIT => return self.futex_wait(call, ANY_BITS),
+            libc::FUTEX_WAIT_BITSET => return self.futex_wait(call, call.args[5] as u32),
+            libc::FUTEX_WAKE => self.futex_wake(call, 0, ANY_BITS, count)?,
+            libc::FUTEX_WAKE_BITSET => self.futex_wake(call, 0, call.args[5] as u32, count)?,
+            libc::FUTEX_CMP_REQUEUE if self.thread.tracee.read_u32(call.args[0])? != call.args[5] as u32 => {
+                return Err(Errno::EAGAIN.into());
+            }
+            libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => self.futex_requeue(call)?,
+            // The kernel changes the second futex. Waking its waiters without the comparison is at worst spurious.
+            libc::FUTEX_WAKE_OP => {
+                self.execute(call)?;
+                self.futex_wake(call, 0, ANY_BITS, count)?
+                    + self.futex_wake(call, 4, ANY_BITS, call.int(3).max(1) as usize)?
+            }
+            // As in a kernel without priority inheritance. C libraries test for it with this operation.
+            libc::FUTEX_UNLOCK_PI => return Err(Errno::ENOSYS.into()),
+            operation => return Err(StepError::unsupported(format!("futex with operation {operation}"))),
+        };
+        Ok(Outcome::Return(affected as i64))
+    }
+
+    fn futex_wait(&mut self, call: Call, bits: u32) -> Handled {
+        let thread = self.thread.id;
+        if !self.thread.progress.has_waited {
+            if self.thread.tracee.read_u32(call.args[0])? != call.args[2] as u32 {
+                return Err(Errno::EAGAIN.into());
+            }
+            let key = self.futex_key(call, 0)?;
+            self.host.futexes.0.push(Waiter { thread, key, bits });
+        } else if !self.host.futexes.contains(thread) {
+            return SUCCESS;
+        }
+        let deadline = self.deadline(|step| {
+            let is_relative = call.int(1) & libc::FUTEX_CMD_MASK == libc::FUTEX_WAIT;
+            let is_time_of_day = call.int(1) & libc::FUTEX_CLOCK_REALTIME != 0;
+            Ok(match step.read_time(call.args[3], Unit::Nanoseconds)? {
+                Some(time) if !is_relative && is_time_of_day => step.when(ClockKind::TimeOfDay, time),
+                Some(time) if !is_relative => step.when(ClockKind::Monotonic, time),
+                timeout => step.after(timeout),
+            })
+        })?;
+        if deadline <= self.host.now {
+            Err(Errno::ETIMEDOUT.into())
+        } else if !self.is_interrupted(None)? {
+            Ok(Outcome::Wait(Wait::until(deadline)))
+        } else if call.args[3] == 0 {
+            // The kernel sees the signal at once, and restarts the call if the handler wants that.
+            Ok(Outcome::Pass)
+        } else {
+            Err(Errno::EINTR.into())
+        }
+    }
+
+    /// `argument` has the address of the futex.
+    fn futex_wake(
+        &mut self,
+        call: Call,
+        argument: usize,
+        bits: u32,
+        count: usize,
+    ) -> Result<usize, StepError> {
+        if self.host.futexes.0.is_empty() {
+            return Ok(0);
+        }
+        let key = self.futex_key(call, argument)?;
+        Ok(self.host.wake_futex(key, bits, count))
+    }
+
+    fn futex_requeue(&mut self, call: Call) -> Result<usize, StepError> {
+        let from = self.futex_key(call, 0)?;
+        let to = self.futex_key(call, 4)?;
+        let woken = self.host.wake_futex(from, ANY_BITS, call.int(2).max(0) as usize);
+        let waiters = self.host.futexes.0.iter_mut().filter(|waiter| waiter.key == from);
+        let moved = waiters.take(call.int(3).max(0) as usize).map(|waiter| waiter.key = to).count();
+        Ok(woken + moved)
+    }
+
+    fn futex_key(&self, call: Call, argument: usize) -> Result<Key, StepError> {
+        let address = call.args[argument];
+        if call.int(1) & libc::FUTEX_PRIVATE_FLAG == 0
+            && let Some((inode, offset)) = self.shared_file_at(address)?
+        {
+            return Ok(Key::Shared { inode, offset });
+        }
+        Ok(Key::Private { process: self.thread.process, address })
+    }
+
+    /// The file and the offset behind an address in a shared mapping.
+    pub(super) fn shared_file_at(&self, address: u64) -> Result<Option<(Inode, u64)>, StepError> {
+        let mappings = procfs::mappings(self.thread.tracee.tid())?;
+        let shared = mappings
+            .iter()
+            .find(|mapping| mapping.addresses.contains(&address) && mapping.permissions.ends_with('s'));
+        Ok(shared
+            .and_then(|mapping| Some((mapping.inode?, mapping.offset + address - mapping.addresses.start))))
+    }
+}

@@ -1,0 +1,96 @@
+//! What programs learn about the machine: it has one CPU, 4 GiB of memory, and random bytes that come from the seed.
+
+use rand::Rng;
+use syscalls::Sysno;
+
+use super::streams::Buffer;
+use super::time::Unit;
+use super::{Handled, SUCCESS};
+use crate::clock::ClockKind;
+use crate::host::{Outcome, Step};
+use crate::namespaces::STORAGE_BYTES;
+use crate::procfs::CLOCK_TICK;
+use crate::tracee::Call;
+
+pub(super) const MEMORY_BYTES: u64 = 4 << 30;
+pub(super) const FREE_MEMORY_BYTES: u64 = 3 << 30;
+
+/// What `getpriority` returns for a nice value of 0.
+pub(super) const DEFAULT_PRIORITY: i64 = 20;
+
+/// A longer request gets a short read.
+const RANDOM_BYTES_MAX: usize = 1 << 20;
+
+const EXT4_MAGIC: u64 = 0xef53;
+const BLOCK_BYTES: u64 = 4096;
+const NAME_BYTES_MAX: u64 = 255;
+
+/// The index of the time of day among the words of a `timex`.
+const TIMEX_TIME: usize = 9;
+
+impl Step<'_> {
+    pub(super) fn getrandom(&mut self, call: Call) -> Handled {
+        self.give_random_bytes(Buffer { address: call.args[0], length: call.args[1] as usize })
+    }
+
+    pub(super) fn give_random_bytes(&mut self, buffer: Buffer) -> Handled {
+        let mut bytes = vec![0; buffer.length.min(RANDOM_BYTES_MAX)];
+        self.host.entropy.fill_bytes(&mut bytes);
+        self.thread.tracee.write(buffer.address, &bytes)?;
+        Ok(Outcome::Return(bytes.len() as i64))
+    }
+
+    pub(super) fn describe_machine(&mut self, call: Call) -> Handled {
+        let tracee = &self.thread.tracee;
+        let uptime = self.clock(ClockKind::Monotonic);
+        let cpu_time = self.clock(ClockKind::CpuTime);
+        match call.kind() {
+            Some(Sysno::sysinfo) => {
+                // The load, memory, swap, the number of processes, high memory, and the unit of sizes.
+                let words =
+                    [uptime.as_secs(), 0, 0, 0, MEMORY_BYTES, FREE_MEMORY_BYTES, 0, 0, 0, 0, 1, 0, 0, 1];
+                tracee.write_words(call.args[0], &words)?;
+            }
+            Some(Sysno::getrusage) => {
+                let mut usage = [0; size_of::<libc::rusage>() / 8];
+                usage[..2].copy_from_slice(&Unit::Microseconds.words(cpu_time));
+                tracee.write_words(call.args[1], &usage)?;
+            }
+            Some(Sysno::times) => {
+                let ticks = |time: std::time::Duration| (time.as_nanos() / CLOCK_TICK.as_nanos()) as u64;
+                if call.args[0] != 0 {
+                    tracee.write_words(call.args[0], &[ticks(cpu_time), 0, 0, 0])?;
+                }
+                return Ok(Outcome::Return(ticks(uptime) as i64));
+            }
+            Some(Sysno::sched_getaffinity) => {
+                tracee.write_words(call.args[2], &[1])?;
+                return Ok(Outcome::Return(size_of::<u64>() as i64));
+            }
+            Some(Sysno::getcpu) => {
+                for address in call.args[..2].iter().filter(|address| **address != 0) {
+                    tracee.write(*address, &0_u32.to_ne_bytes())?;
+                }
+            }
+            kind => {
+                // A synchronised clock without any error.
+                let mut timex = [0; size_of::<libc::timex>() / 8];
+                timex[TIMEX_TIME..][..2]
+                    .copy_from_slice(&Unit::Microseconds.words(self.clock(ClockKind::TimeOfDay)));
+                tracee.write_words(call.args[usize::from(kind == Some(Sysno::clock_adjtime))], &timex)?;
+            }
+        }
+        SUCCESS
+    }
+
+    /// Every file system looks like an empty ext4, or like a full one.
+    pub(super) fn statfs(&mut self, call: Call) -> Handled {
+        self.execute(call)?;
+        let blocks = STORAGE_BYTES / BLOCK_BYTES;
+        let free = if self.host.disk.as_ref().is_some_and(crate::disk::Disk::is_full) { 0 } else { blocks };
+        let words =
+            [EXT4_MAGIC, BLOCK_BYTES, blocks, free, free, blocks, blocks, 0, NAME_BYTES_MAX, BLOCK_BYTES];
+        self.thread.tracee.write_words(call.args[1], &words)?;
+        SUCCESS
+    }
+}

@@ -1,0 +1,233 @@
+//! Signals. The kernel queues them, and delivers them when a thread is resumed. The simulation only has to end the waits that they interrupt.
+//!
+//! SIGKILL and SIGSTOP would take effect in the kernel's own time, so the simulation carries them out itself.
+
+use std::io;
+
+use nix::errno::Errno;
+use nix::sys::signal::{Signal, kill};
+use rustix::net::{SendFlags, send};
+use syscalls::Sysno;
+
+use super::time::Unit;
+use super::{Handled, SUCCESS};
+use crate::error::StepError;
+use crate::host::{Host, Outcome, ProcessId, SignalFd, Step, ThreadId, Wait};
+use crate::procfs::{SignalSet, Status};
+use crate::tracee::Call;
+
+/// The size of a `signalfd_siginfo`, and the offset of the sender in it.
+const SIGNALFD_RECORD_BYTES: usize = 128;
+const SIGNALFD_SENDER: usize = 12;
+
+/// The kernel turns this result into a restart or into `EINTR`, as the handler of the signal wants.
+const ERESTARTSYS: i64 = 512;
+
+impl Host {
+    /// Sends SIGTERM to every process.
+    pub(crate) fn terminate(&mut self) -> io::Result<()> {
+        let processes: Vec<_> = self.processes.iter().map(|(id, process)| (*id, process.pid)).collect();
+        for (id, pid) in processes {
+            if !self.divert_to_signalfd(id, libc::SIGTERM, ProcessId::INIT) {
+                kill(pid, Signal::SIGTERM)?;
+                self.note_signal(id, None);
+            }
+        }
+        Ok(())
+    }
+
+    /// Wakes one thread of a process, or all, to see whether a signal interrupts its call.
+    pub(crate) fn note_signal(&mut self, process: ProcessId, only: Option<ThreadId>) {
+        for thread in self.threads.values_mut() {
+            if thread.process == process && only.is_none_or(|only| only == thread.id) {
+                thread.may_have_signal = true;
+                self.scheduler.wake(thread.id);
+            }
+        }
+    }
+
+    /// The kernel has sent SIGCHLD to `parent`.
+    pub(crate) fn note_child_exit(&mut self, parent: ProcessId, child: ProcessId) {
+        self.divert_to_signalfd(parent, libc::SIGCHLD, child);
+        self.note_signal(parent, None);
+    }
+
+    /// Returns whether the process reads this signal from a signalfd.
+    pub(crate) fn divert_to_signalfd(&mut self, process: ProcessId, signal: i32, sender: ProcessId) -> bool {
+        let Some(signalfd) = self.processes.get(&process).and_then(|process| process.signalfd.as_ref())
+        else {
+            return false;
+        };
+        if !signalfd.signals.contains(signal) {
+            return false;
+        }
+        let mut record = [0; SIGNALFD_RECORD_BYTES];
+        record[..4].copy_from_slice(&signal.to_ne_bytes());
+        record[SIGNALFD_SENDER..][..4].copy_from_slice(&sender.0.to_ne_bytes());
+        self.scheduler.note_descriptors_changed();
+        // If the socket is full, the signal is pending already.
+        send(&signalfd.our_end, &record, SendFlags::NOSIGNAL) != Err(rustix::io::Errno::PIPE)
+    }
+}
+
+impl Step<'_> {
+    /// Whether a pending signal ends the thread's wait. `blocked` replaces its signal mask.
+    pub(super) fn is_interrupted(&mut self, blocked: Option<SignalSet>) -> Result<bool, StepError> {
+        if !self.thread.may_have_signal {
+            return Ok(false);
+        }
+        let status = Status::of(self.thread.tracee.tid())?;
+        let pending = status.pending();
+        self.thread.may_have_signal = !pending.is_empty();
+        let blocked = blocked.unwrap_or_else(|| status.blocked());
+        Ok(!pending.without(blocked).without(status.ignored()).is_empty())
+    }
+
+    /// For calls that a signal handler may restart. With a signal pending, the kernel does not block, and does what the handler wants.
+    pub(super) fn wait_unless_interrupted(&mut self, wait: Wait) -> Handled {
+        Ok(if self.is_interrupted(None)? { Outcome::Pass } else { Outcome::Wait(wait) })
+    }
+
+    /// The same for calls that must not be passed to the kernel.
+    pub(super) fn wait_for_restart(&mut self, wait: Wait) -> Handled {
+        if !self.is_interrupted(None)? {
+            return Ok(Outcome::Wait(wait));
+        }
+        // The kernel restarts only a call that it has made, so it makes a harmless one.
+        self.execute(Call::new(Sysno::getpid, &[]))?;
+        Ok(Outcome::Return(-ERESTARTSYS))
+    }
+
+    pub(super) fn send_signal(&mut self, call: Call) -> Handled {
+        let (processes, thread, signal) = match call.kind() {
+            Some(Sysno::tkill) => (
+                Vec::from_iter(self.process_of(ThreadId(call.int(0)))),
+                Some(ThreadId(call.int(0))),
+                call.int(1),
+            ),
+            Some(Sysno::tgkill | Sysno::rt_tgsigqueueinfo) => (
+                Vec::from_iter(self.process_of(ThreadId(call.int(1)))),
+                Some(ThreadId(call.int(1))),
+                call.int(2),
+            ),
+            _ => (self.processes_named(call.int(0))?, None, call.int(1)),
+        };
+        if signal == 0 || processes.is_empty() {
+            return Ok(Outcome::Pass);
+        }
+        if signal == libc::SIGKILL {
+            return self.kill_processes(&processes);
+        }
+        for id in &processes {
+            let process = self.host.processes.get_mut(id).expect("it was just found");
+            match signal {
+                libc::SIGSTOP => process.is_stopped = true,
+                libc::SIGCONT => process.is_stopped = false,
+                _ => {}
+            }
+        }
+        if signal == libc::SIGSTOP {
+            return SUCCESS;
+        }
+        let sender = self.thread.process;
+        let mut needs_kernel = false;
+        for id in processes {
+            if !self.host.divert_to_signalfd(id, signal, sender) {
+                needs_kernel = true;
+                // The woken threads run after this step, and so after the call.
+                self.host.note_signal(id, thread);
+                self.thread.may_have_signal |=
+                    id == sender && thread.is_none_or(|thread| thread == self.thread.id);
+            }
+        }
+        if needs_kernel { Ok(Outcome::Pass) } else { SUCCESS }
+    }
+
+    pub(super) fn wait_for_signal(&mut self, call: Call) -> Handled {
+        // A signal may have been pending since before the thread began.
+        self.thread.may_have_signal |= !self.thread.progress.has_waited;
+        if call.kind() == Some(Sysno::pause) {
+            return self.wait_unless_interrupted(Wait::FOREVER);
+        }
+        let [signals] = self.thread.tracee.read_words(call.args[0])?;
+        if call.kind() == Some(Sysno::rt_sigsuspend) {
+            return Ok(if self.is_interrupted(Some(SignalSet(signals)))? {
+                Outcome::Pass
+            } else {
+                Outcome::Wait(Wait::FOREVER)
+            });
+        }
+        if self.thread.may_have_signal && Status::of(self.thread.tracee.tid())?.pending().0 & signals != 0 {
+            return Ok(Outcome::Pass);
+        }
+        let deadline =
+            self.deadline(|step| Ok(step.after(step.read_time(call.args[2], Unit::Nanoseconds)?)))?;
+        if self.is_interrupted(None)? {
+            Err(Errno::EINTR.into())
+        } else if deadline <= self.host.now {
+            Err(Errno::EAGAIN.into())
+        } else {
+            Ok(Outcome::Wait(Wait::until(deadline)))
+        }
+    }
+
+    pub(super) fn create_signalfd(&mut self, call: Call) -> Handled {
+        let [signals] = self.thread.tracee.read_words(call.args[1])?;
+        let signals = SignalSet(signals);
+        if call.int(0) != -1 {
+            self.process().signalfd.as_mut().ok_or(Errno::EINVAL)?.signals = signals;
+            return Ok(Outcome::Return(call.int(0).into()));
+        }
+        let flags = if call.kind() == Some(Sysno::signalfd4) { call.int(3) } else { 0 };
+        let (number, our_end) = self.create_socket_pair(flags)?;
+        self.process().signalfd = Some(SignalFd { signals, our_end });
+        Ok(Outcome::Return(number.into()))
+    }
+
+    /// Kills one process after the other, the thread's own last.
+    fn kill_processes(&mut self, processes: &[ProcessId]) -> Handled {
+        let own = self.thread.process;
+        if processes.contains(&ProcessId::FIRST) && own != ProcessId::FIRST {
+            return Err(StepError::unsupported("kill with SIGKILL for the first program of the host"));
+        }
+        // Otherwise the end of its parent would end the process in the middle of its step.
+        let dies_with_parent = std::mem::take(&mut self.process().dies_with_parent);
+        let parent = self.process().parent;
+        for id in processes.iter().filter(|id| **id != own) {
+            self.host.kill_process(*id);
+        }
+        if processes.contains(&own) || dies_with_parent && self.process().parent != parent {
+            self.thread.tracee.kill();
+            return Ok(Outcome::Killed);
+        }
+        self.process().dies_with_parent = dies_with_parent;
+        self.thread.may_have_signal = true;
+        SUCCESS
+    }
+
+    fn process_of(&self, thread: ThreadId) -> Option<ProcessId> {
+        if thread == self.thread.id {
+            Some(self.thread.process)
+        } else {
+            Some(self.host.threads.get(&thread)?.process)
+        }
+    }
+
+    /// The living processes that the first argument of `kill` names.
+    fn processes_named(&self, target: i32) -> io::Result<Vec<ProcessId>> {
+        let all = self.host.processes.iter();
+        let group = match target {
+            1.. => return Ok(all.map(|(id, _)| *id).filter(|id| id.0 == target).collect()),
+            -1 => return Ok(all.map(|(id, _)| *id).filter(|id| *id != self.thread.process).collect()),
+            0 => Status::of(self.thread.tracee.tid())?.id("NSpgid"),
+            _ => target.saturating_neg(),
+        };
+        let mut members = Vec::new();
+        for (id, process) in all {
+            if Status::of(process.pid)?.id("NSpgid") == group {
+                members.push(*id);
+            }
+        }
+        Ok(members)
+    }
+}

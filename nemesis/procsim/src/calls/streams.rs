@@ -1,0 +1,223 @@
+//! Reads, writes and closes. The kernel gets such a call only when it will not block.
+
+use std::rc::Rc;
+
+use nix::errno::Errno;
+use rustix::event::PollFlags;
+use rustix::fs::OFlags;
+use rustix::net::sockopt::{Timeout, socket_timeout};
+use syscalls::Sysno;
+
+use super::Handled;
+use super::locks::RETRY_INTERVAL;
+use crate::descriptor::{Descriptor, Kind};
+use crate::error::StepError;
+use crate::host::{Event, Outcome, Step, Wait};
+use crate::time::Time;
+use crate::tracee::Call;
+
+/// A pipe or a socket that is ready for writing takes this much without blocking.
+const WRITE_BYTES_SAFE: usize = libc::PIPE_BUF;
+
+/// The offsets of the buffers and of their number in a `msghdr`.
+const MESSAGE_BUFFERS: u64 = 16;
+
+/// A range of a program's memory.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Buffer {
+    pub(super) address: u64,
+    pub(super) length: usize,
+}
+
+impl Step<'_> {
+    pub(super) fn read(&mut self, call: Call) -> Handled {
+        let descriptor = self.descriptor(call.int(0))?;
+        match &descriptor.kind {
+            Kind::File => return self.read_file(call, &descriptor),
+            Kind::Random => {
+                let first = self.buffers(call)?.first().copied();
+                return first.map_or(super::SUCCESS, |buffer| self.give_random_bytes(buffer));
+            }
+            Kind::Internet(socket) if socket.is_udp() => {
+                return self.receive_datagram(call, &descriptor, socket);
+            }
+            Kind::Internet(socket) if socket.has_backlog() => self.host.network.note_activity(),
+            Kind::Internet(_) | Kind::Pipe | Kind::Socket | Kind::Timer(_) | Kind::Anonymous => {}
+        }
+        if !self.may_block(call, &descriptor)? {
+            return Ok(Outcome::Pass);
+        }
+        if call.kind() == Some(Sysno::recvmmsg) {
+            return Err(StepError::unsupported("a blocking recvmmsg on a stream"));
+        }
+        if !descriptor.is_ready(PollFlags::IN)? {
+            return self.wait_for_descriptor(descriptor, PollFlags::IN);
+        }
+        if message_flags(call) & libc::MSG_WAITALL != 0 && !descriptor.is_ready(PollFlags::RDHUP)? {
+            let available = rustix::io::ioctl_fionread(&descriptor.file)? as usize;
+            if available < total_length(&self.buffers(call)?) {
+                return self.wait_unless_interrupted(Wait::until(self.host.now + RETRY_INTERVAL));
+            }
+        }
+        Ok(Outcome::Pass)
+    }
+
+    pub(super) fn write(&mut self, call: Call) -> Handled {
+        let descriptor = self.descriptor(call.int(0))?;
+        if self.host.watched.contains(&descriptor.inode) {
+            self.shared.events.push(Event::Wrote { host: self.host.id });
+        }
+        match &descriptor.kind {
+            Kind::File | Kind::Random => return self.write_file(call, &descriptor),
+            Kind::Internet(socket) if socket.is_udp() => return self.send_datagram(call, socket),
+            Kind::Internet(_) => self.host.network.note_activity(),
+            Kind::Timer(_) | Kind::Anonymous => return Ok(Outcome::Pass),
+            Kind::Pipe | Kind::Socket => {}
+        }
+        if !self.may_block(call, &descriptor)? {
+            return Ok(Outcome::Pass);
+        }
+        if call.kind() == Some(Sysno::sendmmsg) {
+            return Err(StepError::unsupported("a blocking sendmmsg on a stream"));
+        }
+        let buffers = self.buffers(call)?;
+        if WRITE_BYTES_SAFE < total_length(&buffers) {
+            self.write_in_parts(call, descriptor, &buffers)
+        } else if descriptor.is_ready(PollFlags::OUT)? {
+            Ok(Outcome::Pass)
+        } else {
+            self.wait_for_descriptor(descriptor, PollFlags::OUT)
+        }
+    }
+
+    pub(super) fn close(&mut self, call: Call) -> Handled {
+        let closed = match call.kind() {
+            Some(Sysno::close) => call.int(0)..=call.int(0),
+            Some(Sysno::close_range) if call.args[2] as u32 & libc::CLOSE_RANGE_CLOEXEC != 0 => {
+                return Ok(Outcome::Pass);
+            }
+            Some(Sysno::close_range) => call.int(0)..=i32::try_from(call.args[1] as u32).unwrap_or(i32::MAX),
+            _ if call.int(0) == call.int(1) => return Ok(Outcome::Pass),
+            _ => call.int(1)..=call.int(1),
+        };
+        let descriptors = &mut self.process().descriptors;
+        // A descriptor that no call has used yet may be a duplicate of a socket.
+        let is_plain_file = call.kind() == Some(Sysno::close)
+            && descriptors
+                .get(closed.start())
+                .is_some_and(|descriptor| matches!(descriptor.kind, Kind::File));
+        descriptors.retain(|number, _| !closed.contains(number));
+        if !is_plain_file {
+            self.host.network.note_activity();
+        }
+        Ok(Outcome::Pass)
+    }
+
+    /// A blocking write returns only when all is written. So it is made without blocking, and continued when there is room.
+    fn write_in_parts(&mut self, call: Call, descriptor: Rc<Descriptor>, buffers: &[Buffer]) -> Handled {
+        loop {
+            let written = self.thread.progress.bytes_written;
+            let Some(rest) = rest_of(buffers, written) else { return Ok(Outcome::Return(written as i64)) };
+            let flags = message_flags(call) as u64;
+            let part = match descriptor.kind {
+                _ if written == 0 => call,
+                Kind::Pipe => Call::new(Sysno::write, &[call.args[0], rest.address, rest.length as u64]),
+                _ => Call::new(Sysno::sendto, &[call.args[0], rest.address, rest.length as u64, flags]),
+            };
+            match descriptor.without_blocking(|| self.execute(part))? {
+                Ok(count) if count < 0 => return Ok(Outcome::Return(count)),
+                Ok(count) => self.thread.progress.bytes_written += count as usize,
+                Err(StepError::Errno(Errno::EAGAIN)) => break,
+                Err(StepError::Errno(_)) if 0 < written => return Ok(Outcome::Return(written as i64)),
+                Err(error) => return Err(error),
+            }
+        }
+        let deadline = self.socket_deadline(&descriptor, PollFlags::OUT)?;
+        let is_over = deadline <= self.host.now;
+        let wait = Wait { deadline, descriptors: vec![(descriptor, PollFlags::OUT)] };
+        let written = self.thread.progress.bytes_written;
+        match written {
+            0 if is_over => Err(Errno::EAGAIN.into()),
+            0 => self.wait_for_restart(wait),
+            _ if is_over || self.is_interrupted(None)? => Ok(Outcome::Return(written as i64)),
+            _ => Ok(Outcome::Wait(wait)),
+        }
+    }
+
+    pub(super) fn may_block(&self, call: Call, descriptor: &Descriptor) -> Result<bool, StepError> {
+        let is_nonblocking = descriptor.flags(self.host.flags_version)?.contains(OFlags::NONBLOCK);
+        Ok(!is_nonblocking && message_flags(call) & libc::MSG_DONTWAIT == 0)
+    }
+
+    /// Waits until a descriptor is ready, or its timeout has passed.
+    pub(super) fn wait_for_descriptor(&mut self, descriptor: Rc<Descriptor>, events: PollFlags) -> Handled {
+        let deadline = self.socket_deadline(&descriptor, events)?;
+        if deadline <= self.host.now {
+            return Err(Errno::EAGAIN.into());
+        }
+        self.wait_unless_interrupted(Wait { deadline, descriptors: vec![(descriptor, events)] })
+    }
+
+    pub(super) fn socket_deadline(
+        &mut self,
+        descriptor: &Descriptor,
+        events: PollFlags,
+    ) -> Result<Time, StepError> {
+        if !matches!(descriptor.kind, Kind::Socket | Kind::Internet(_)) {
+            return Ok(Time::NEVER);
+        }
+        let direction = if events == PollFlags::IN { Timeout::Recv } else { Timeout::Send };
+        self.deadline(|step| Ok(step.after(socket_timeout(&descriptor.file, direction)?)))
+    }
+
+    /// The memory that a read or a write transfers. Of several messages, that of the first.
+    pub(super) fn buffers(&self, call: Call) -> Result<Vec<Buffer>, StepError> {
+        use Sysno::{
+            preadv, preadv2, pwritev, pwritev2, readv, recvmmsg, recvmsg, sendmmsg, sendmsg, writev,
+        };
+        let [list, count] = match call.kind() {
+            Some(readv | writev | preadv | pwritev | preadv2 | pwritev2) => {
+                [call.args[1], call.args[2] as u32 as u64]
+            }
+            Some(recvmsg | sendmsg | recvmmsg | sendmmsg) => {
+                self.thread.tracee.read_words(call.args[1].wrapping_add(MESSAGE_BUFFERS))?
+            }
+            _ => return Ok(vec![Buffer { address: call.args[1], length: call.args[2] as usize }]),
+        };
+        if (libc::UIO_MAXIOV as u64) < count {
+            return Err(Errno::EINVAL.into());
+        }
+        let bytes = self.thread.tracee.read(list, size_of::<libc::iovec>() * count as usize)?;
+        let buffer = |[address, length]: &[[u8; 8]; 2]| Buffer {
+            address: u64::from_ne_bytes(*address),
+            length: usize::from_ne_bytes(*length),
+        };
+        Ok(bytes.as_chunks().0.as_chunks().0.iter().map(buffer).collect())
+    }
+}
+
+pub(super) fn message_flags(call: Call) -> i32 {
+    match call.kind() {
+        Some(Sysno::recvfrom | Sysno::sendto | Sysno::recvmmsg | Sysno::sendmmsg) => call.int(3),
+        Some(Sysno::recvmsg | Sysno::sendmsg) => call.int(2),
+        _ => 0,
+    }
+}
+
+pub(super) fn total_length(buffers: &[Buffer]) -> usize {
+    buffers.iter().fold(0, |total, buffer| total.saturating_add(buffer.length))
+}
+
+/// The first bytes of `buffers` after the first `done`, up to the end of a buffer.
+fn rest_of(buffers: &[Buffer], mut done: usize) -> Option<Buffer> {
+    for buffer in buffers {
+        if done < buffer.length {
+            return Some(Buffer {
+                address: buffer.address.wrapping_add(done as u64),
+                length: buffer.length - done,
+            });
+        }
+        done -= buffer.length;
+    }
+    None
+}

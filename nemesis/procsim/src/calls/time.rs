@@ -1,0 +1,136 @@
+//! Clocks and sleeps.
+
+use std::time::Duration;
+
+use nix::errno::Errno;
+use syscalls::Sysno;
+
+use super::{Handled, SUCCESS};
+use crate::clock::ClockKind;
+use crate::error::StepError;
+use crate::host::{Outcome, Step, Wait};
+use crate::time::Time;
+use crate::tracee::Call;
+
+/// No sleep is shorter. Go's runtime sleeps 20 us at a time, which would be half of all steps.
+const SLEEP_MIN: Duration = Duration::from_millis(1);
+
+/// A thread that yields waits for others, so it lets them run for this long.
+const YIELD_TIME: Duration = Duration::from_micros(20);
+
+/// The fraction of a `timespec` or a `timeval`.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Unit {
+    Nanoseconds,
+    Microseconds,
+}
+
+impl Unit {
+    const fn nanos(self) -> u32 {
+        match self {
+            Self::Nanoseconds => 1,
+            Self::Microseconds => 1_000,
+        }
+    }
+
+    pub(super) fn words(self, time: Duration) -> [u64; 2] {
+        [time.as_secs(), (time.subsec_nanos() / self.nanos()).into()]
+    }
+}
+
+impl Step<'_> {
+    pub(super) fn read_clock(&mut self, call: Call) -> Handled {
+        let time_of_day = self.clock(ClockKind::TimeOfDay);
+        match call.kind() {
+            Some(Sysno::clock_gettime) => {
+                self.write_time(call.args[1], self.clock(ClockKind::of(call.int(0))), Unit::Nanoseconds)?;
+            }
+            Some(Sysno::clock_getres) => {
+                self.write_time(call.args[1], Duration::from_nanos(1), Unit::Nanoseconds)?
+            }
+            Some(Sysno::gettimeofday) => self.write_time(call.args[0], time_of_day, Unit::Microseconds)?,
+            _ => {
+                if call.args[0] != 0 {
+                    self.thread.tracee.write_words(call.args[0], &[time_of_day.as_secs()])?;
+                }
+                return Ok(Outcome::Return(time_of_day.as_secs() as i64));
+            }
+        }
+        SUCCESS
+    }
+
+    pub(super) fn sleep(&mut self, call: Call) -> Handled {
+        let [clock, flags, request, remaining] = match call.kind() {
+            Some(Sysno::nanosleep) => [libc::CLOCK_MONOTONIC as u64, 0, call.args[0], call.args[1]],
+            _ => [call.args[0], call.args[1], call.args[2], call.args[3]],
+        };
+        let is_absolute = flags as i32 & libc::TIMER_ABSTIME != 0;
+        let deadline = self.deadline(|step| {
+            let time = step.read_time(request, Unit::Nanoseconds)?.ok_or(Errno::EFAULT)?;
+            Ok(if is_absolute {
+                step.when(ClockKind::of(clock as i32), time)
+            } else {
+                step.after(Some(time.max(SLEEP_MIN)))
+            })
+        })?;
+        if deadline <= self.host.now {
+            return SUCCESS;
+        }
+        if !self.is_interrupted(None)? {
+            return Ok(Outcome::Wait(Wait::until(deadline)));
+        }
+        if !is_absolute {
+            self.write_time(remaining, self.time_until(deadline), Unit::Nanoseconds)?;
+        }
+        Err(Errno::EINTR.into())
+    }
+
+    pub(super) fn yield_cpu(&self) -> Handled {
+        if self.thread.progress.has_waited {
+            SUCCESS
+        } else {
+            Ok(Outcome::Wait(Wait::until(self.host.now + YIELD_TIME)))
+        }
+    }
+
+    pub(super) fn clock(&self, kind: ClockKind) -> Duration {
+        match kind {
+            ClockKind::TimeOfDay => self.own_clock().time_of_day(self.host.now),
+            ClockKind::Monotonic => self.own_clock().monotonic(self.host.now),
+            ClockKind::CpuTime => self.host.cpu_time,
+        }
+    }
+
+    /// The end of a timeout that begins now.
+    pub(super) fn after(&self, timeout: Option<Duration>) -> Time {
+        timeout.map_or(Time::NEVER, |timeout| self.host.now + self.own_clock().actual(timeout))
+    }
+
+    /// When a clock will show `time`, unless it is set before.
+    pub(super) fn when(&self, clock: ClockKind, time: Duration) -> Time {
+        self.after(Some(time.saturating_sub(self.clock(clock))))
+    }
+
+    /// By the host's clock.
+    pub(super) fn time_until(&self, deadline: Time) -> Duration {
+        self.own_clock().measured(deadline.since(self.host.now))
+    }
+
+    /// `None` for a null pointer.
+    pub(super) fn read_time(&self, address: u64, unit: Unit) -> Result<Option<Duration>, StepError> {
+        if address == 0 {
+            return Ok(None);
+        }
+        let [seconds, fraction] = self.thread.tracee.read_words(address)?;
+        let nanos = fraction.checked_mul(unit.nanos().into()).filter(|nanos| *nanos < 1_000_000_000);
+        match nanos {
+            Some(nanos) if i64::try_from(seconds).is_ok() => Ok(Some(Duration::new(seconds, nanos as u32))),
+            _ => Err(Errno::EINVAL.into()),
+        }
+    }
+
+    /// Does nothing for a null pointer.
+    pub(super) fn write_time(&self, address: u64, time: Duration, unit: Unit) -> Result<(), Errno> {
+        if address == 0 { Ok(()) } else { self.thread.tracee.write_words(address, &unit.words(time)) }
+    }
+}

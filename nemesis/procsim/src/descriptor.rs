@@ -1,0 +1,119 @@
+//! The simulation's copies of a process's descriptors.
+//!
+//! A copy is taken when a call first needs it, and dropped before the process closes the descriptor. So most calls need no question to
+//! the kernel about their descriptor, and no copy keeps a file open.
+
+use std::cell::Cell;
+use std::io;
+use std::os::fd::OwnedFd;
+
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::fs::{FileType, OFlags, Stat, fcntl_getfl, fcntl_setfl, fstat, makedev};
+use rustix::io::retry_on_intr;
+
+use crate::host::TimerId;
+use crate::net::SocketRef;
+
+/// Identifies a file on the machine.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Inode {
+    pub(crate) device: u64,
+    pub(crate) number: u64,
+}
+
+#[derive(Debug)]
+pub(crate) struct Descriptor {
+    pub(crate) file: OwnedFd,
+    pub(crate) inode: Inode,
+    pub(crate) kind: Kind,
+    /// Its status flags, and the [`FlagsVersion`] at which they were read.
+    flags: Cell<Option<(FlagsVersion, OFlags)>>,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) enum Kind {
+    /// A regular file, a directory, or a device that never blocks.
+    File,
+    /// `/dev/random` or `/dev/urandom`.
+    Random,
+    Pipe,
+    /// A Unix socket that stands for a TCP or UDP socket.
+    Internet(SocketRef),
+    /// Any other socket.
+    Socket,
+    /// An eventfd that stands for a timerfd.
+    Timer(TimerId),
+    /// An eventfd, or an instance of epoll or inotify.
+    Anonymous,
+}
+
+/// Counts the calls on a host that may have changed status flags, which several descriptors can share.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) struct FlagsVersion(u64);
+
+impl Inode {
+    pub(crate) const fn of(stat: &Stat) -> Self {
+        Self { device: stat.st_dev, number: stat.st_ino }
+    }
+}
+
+impl FlagsVersion {
+    pub(crate) const fn advance(&mut self) {
+        self.0 += 1;
+    }
+}
+
+impl Descriptor {
+    /// `find_socket` tells which sockets stand for TCP or UDP sockets.
+    pub(crate) fn new(
+        file: OwnedFd,
+        find_socket: impl FnOnce(Inode) -> Option<SocketRef>,
+    ) -> io::Result<Self> {
+        let stat = fstat(&file)?;
+        let inode = Inode::of(&stat);
+        let kind = match FileType::from_raw_mode(stat.st_mode) {
+            FileType::CharacterDevice if [makedev(1, 8), makedev(1, 9)].contains(&stat.st_rdev) => {
+                Kind::Random
+            }
+            FileType::Fifo => Kind::Pipe,
+            FileType::Socket => find_socket(inode).map_or(Kind::Socket, Kind::Internet),
+            FileType::Unknown => Kind::Anonymous,
+            _ => Kind::File,
+        };
+        Ok(Self { file, inode, kind, flags: Cell::new(None) })
+    }
+
+    /// Whether the simulation knows more about it than the kernel does.
+    pub(crate) const fn is_simulated(&self) -> bool {
+        matches!(self.kind, Kind::Internet(_) | Kind::Timer(_))
+    }
+
+    pub(crate) fn flags(&self, version: FlagsVersion) -> io::Result<OFlags> {
+        if let Some((read_at, flags)) = self.flags.get()
+            && read_at == version
+        {
+            return Ok(flags);
+        }
+        let flags = fcntl_getfl(&self.file)?;
+        self.flags.set(Some((version, flags)));
+        Ok(flags)
+    }
+
+    /// Runs `work` while the file does not block.
+    pub(crate) fn without_blocking<T>(&self, work: impl FnOnce() -> T) -> io::Result<T> {
+        let flags = fcntl_getfl(&self.file)?;
+        fcntl_setfl(&self.file, flags | OFlags::NONBLOCK)?;
+        let result = work();
+        fcntl_setfl(&self.file, flags)?;
+        Ok(result)
+    }
+
+    pub(crate) fn is_ready(&self, events: PollFlags) -> io::Result<bool> {
+        Ok(0 < poll_now(&mut [PollFd::new(&self.file, events)])?)
+    }
+}
+
+/// Polls without waiting, and returns the number of ready descriptors.
+pub(crate) fn poll_now(descriptors: &mut [PollFd<'_>]) -> io::Result<usize> {
+    Ok(retry_on_intr(|| poll(descriptors, Some(&Timespec::default())))?)
+}

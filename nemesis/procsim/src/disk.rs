@@ -1,0 +1,189 @@
+//! The disk of a host. Programs work on the host's tmpfs, which plays the page cache. A [`Volume`] follows them, and knows what is durable.
+//!
+//! It learns of new names and lengths from inotify, of writes and syncs from their system calls, and of writes through shared mappings by
+//! comparing the file. After a power loss, the directories are written anew from what has survived.
+
+mod mirror;
+mod restore;
+
+use std::io;
+use std::ops::Range;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use disks::{Failure, Loss, Sync, Volume};
+use nix::errno::Errno;
+use rand::SeedableRng;
+use rand_chacha::ChaCha8Rng;
+
+use crate::descriptor::Inode;
+use crate::error::StepError;
+use crate::time::Time;
+use mirror::Mirror;
+
+#[derive(Debug)]
+pub(crate) struct Disk {
+    directories: Vec<PathBuf>,
+    mirror: Mirror,
+    failures: Vec<Failure>,
+    /// What was durable when the disk began to forget.
+    old_state: Option<Volume>,
+    /// Whether a program may have changed a name or a length.
+    has_activity: bool,
+}
+
+/// Whether a change needs room.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Change {
+    InPlace,
+    Growing,
+}
+
+impl Disk {
+    /// Covers these directories. What is in them is durable.
+    pub(crate) fn new(directories: Vec<PathBuf>) -> io::Result<Self> {
+        let mirror = Mirror::of(&directories)?;
+        Ok(Self { directories, mirror, failures: Vec::new(), old_state: None, has_activity: false })
+    }
+
+    pub(crate) fn has(&self, inode: Inode) -> bool {
+        self.mirror.id_of(inode).is_some()
+    }
+
+    /// The last name that the file got.
+    pub(crate) fn name_of(&self, inode: Inode) -> String {
+        self.mirror.name_of(inode)
+    }
+
+    pub(crate) fn failures(&self) -> &[Failure] {
+        &self.failures
+    }
+
+    pub(crate) fn is_full(&self) -> bool {
+        self.failures.contains(&Failure::Full)
+    }
+
+    pub(crate) fn corrupts_reads(&self) -> bool {
+        self.failures.iter().any(|failure| matches!(failure, Failure::FlippedBits { .. }))
+    }
+
+    pub(crate) fn sync_delay(&self) -> Duration {
+        self.failures.iter().map(|failure| failure.delay()).max().unwrap_or_default()
+    }
+
+    /// Whether a program may make a change, which it then does in this step.
+    pub(crate) fn allow(&mut self, change: Change) -> Result<(), Errno> {
+        self.has_activity = true;
+        if self.failures.contains(&Failure::ReadOnly) {
+            Err(Errno::EROFS)
+        } else if change == Change::Growing && self.is_full() {
+            Err(Errno::ENOSPC)
+        } else {
+            Ok(())
+        }
+    }
+
+    pub(crate) const fn note_activity(&mut self) {
+        self.has_activity = true;
+    }
+
+    /// Follows the changes of names and lengths that the last step has made.
+    pub(crate) fn catch_up(&mut self, now: Time) -> io::Result<()> {
+        if std::mem::take(&mut self.has_activity) { self.mirror.read_events(now) } else { Ok(()) }
+    }
+
+    pub(crate) fn note_write(&mut self, inode: Inode, range: Range<u64>, now: Time) -> io::Result<()> {
+        self.mirror.copy(inode, range, now)
+    }
+
+    pub(crate) fn note_hole(&mut self, inode: Inode, range: Range<u64>, now: Time) -> io::Result<()> {
+        self.mirror.clear(inode, range, now)
+    }
+
+    /// From now on the file can change without a system call.
+    pub(crate) fn note_mapping(&mut self, inode: Inode) {
+        self.mirror.note_mapping(inode);
+    }
+
+    /// Changes what was read from `offset` of a file.
+    pub(crate) fn corrupt(&self, inode: Inode, offset: u64, bytes: &mut [u8]) {
+        let Some(file) = self.mirror.id_of(inode) else { return };
+        for failure in &self.failures {
+            failure.spoil(file.0, offset, bytes);
+        }
+    }
+
+    pub(crate) fn sync(&mut self, inode: Inode, extent: Sync, now: Time) -> Result<(), StepError> {
+        self.mirror.compare_if_mapped(inode, now)?;
+        Ok(self.sync_unless_failing(inode, |volume, file| volume.sync(file, extent))?)
+    }
+
+    pub(crate) fn sync_range(&mut self, inode: Inode, range: Range<u64>) -> Result<(), Errno> {
+        self.sync_unless_failing(inode, |volume, file| {
+            volume.sync_part(file, range.start, range.end - range.start)
+        })
+    }
+
+    /// A program's `sync` or `syncfs`.
+    pub(crate) fn sync_as_program(&mut self, now: Time) -> io::Result<()> {
+        let is_failing =
+            self.failures.iter().any(|failure| matches!(failure, Failure::FailedSync | Failure::LyingSync));
+        if is_failing { Ok(()) } else { self.sync_all(now) }
+    }
+
+    pub(crate) fn sync_all(&mut self, now: Time) -> io::Result<()> {
+        self.mirror.compare_mapped_files(now)?;
+        self.mirror.volume.sync_all();
+        Ok(())
+    }
+
+    /// No program of the host may run.
+    pub(crate) fn lose_power(&mut self, loss: Loss, now: Time) -> io::Result<()> {
+        self.mirror.read_events(now)?;
+        self.mirror.compare_mapped_files(now)?;
+        let mut tear = match loss {
+            Loss::Whole => None,
+            Loss::Torn { seed } => Some(ChaCha8Rng::seed_from_u64(seed)),
+        };
+        self.mirror.volume.lose_power(tear.as_mut());
+        self.mirror.restore(&self.directories)
+    }
+
+    /// Replaces all failures. If the disk stops forgetting, or a truncation ends, no program of the host may run.
+    pub(crate) fn set_failures(&mut self, failures: Vec<Failure>, now: Time) -> io::Result<()> {
+        let before = std::mem::replace(&mut self.failures, failures);
+        if !self.failures.contains(&Failure::OldState) {
+            if let Some(old_state) = self.old_state.take() {
+                self.mirror.volume = old_state;
+                self.mirror.restore(&self.directories)?;
+            }
+        } else if self.old_state.is_none() {
+            let mut durable = self.mirror.volume.clone();
+            durable.lose_power(None);
+            self.old_state = Some(durable);
+        }
+        for failure in before {
+            if let Failure::Truncation { bytes } = failure
+                && !self.failures.contains(&failure)
+            {
+                self.mirror.volume.truncate(bytes);
+                self.mirror.volume.lose_power(None);
+                self.mirror.restore(&self.directories)?;
+            }
+        }
+        self.catch_up(now)
+    }
+
+    fn sync_unless_failing(
+        &mut self,
+        inode: Inode,
+        sync: impl FnOnce(&mut Volume, disks::FileId) -> Result<(), Errno>,
+    ) -> Result<(), Errno> {
+        let Some(file) = self.mirror.id_of(inode) else { return Ok(()) };
+        if self.failures.contains(&Failure::FailedSync) {
+            self.mirror.volume.fail_sync(file);
+            return Err(Errno::EIO);
+        }
+        if self.failures.contains(&Failure::LyingSync) { Ok(()) } else { sync(&mut self.mirror.volume, file) }
+    }
+}

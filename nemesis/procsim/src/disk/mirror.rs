@@ -1,0 +1,317 @@
+//! Keeps a [`Volume`] equal to some directories of a tmpfs.
+
+use std::collections::BTreeMap;
+use std::ffi::{OsStr, OsString};
+use std::fs::{self, File};
+use std::io;
+use std::mem::MaybeUninit;
+use std::ops::Range;
+use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+use disks::{Attributes, FileId, New, Owner, PAGE_BYTES, Place, ROOT, Taken, Volume};
+use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
+use rustix::fs::{FileType, Mode, OFlags, SeekFrom, fstat, lstat, open, seek};
+use rustix::io::Errno;
+
+use crate::descriptor::Inode;
+use crate::namespaces::STORAGE_BYTES;
+use crate::time::Time;
+
+/// Files are copied and compared in chunks of this size.
+const CHUNK_BYTES: u64 = 256 << 10;
+
+#[derive(Debug)]
+pub(super) struct Mirror {
+    /// Its root has one entry for each directory, named by its index.
+    pub(super) volume: Volume,
+    inotify: OwnedFd,
+    /// The regular files and directories.
+    files: BTreeMap<FileId, Mirrored>,
+    ids: BTreeMap<Inode, FileId>,
+    /// By watch descriptor.
+    directories: BTreeMap<i32, FileId>,
+}
+
+#[derive(Debug)]
+struct Mirrored {
+    handle: File,
+    inode: Inode,
+    name: OsString,
+    is_mapped: bool,
+}
+
+/// What inotify reports about an entry of a directory.
+#[derive(Debug)]
+struct Notification {
+    flags: ReadFlags,
+    directory: FileId,
+    name: OsString,
+}
+
+impl Notification {
+    fn place(&self) -> Place<'_> {
+        Place { folder: self.directory, name: &self.name }
+    }
+}
+
+impl Mirror {
+    pub(super) fn of(directories: &[PathBuf]) -> io::Result<Self> {
+        let mut mirror = Self {
+            volume: Volume::new(attributes(0o755), 2 * STORAGE_BYTES),
+            inotify: inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK)?,
+            files: BTreeMap::new(),
+            ids: BTreeMap::new(),
+            directories: BTreeMap::new(),
+        };
+        for (index, path) in directories.iter().enumerate() {
+            mirror.add(Place { folder: ROOT, name: index.to_string().as_ref() }, path, Time(0))?;
+        }
+        mirror.volume.sync_all();
+        Ok(mirror)
+    }
+
+    pub(super) fn id_of(&self, inode: Inode) -> Option<FileId> {
+        self.ids.get(&inode).copied()
+    }
+
+    pub(super) fn name_of(&self, inode: Inode) -> String {
+        self.id_of(inode).map(|id| self.files[&id].name.to_string_lossy().into_owned()).unwrap_or_default()
+    }
+
+    pub(super) fn note_mapping(&mut self, inode: Inode) {
+        if let Some(file) = self.ids.get(&inode).and_then(|id| self.files.get_mut(id)) {
+            file.is_mapped = true;
+        }
+    }
+
+    /// Copies bytes that were written.
+    pub(super) fn copy(&mut self, inode: Inode, range: Range<u64>, now: Time) -> io::Result<()> {
+        let Some(id) = self.id_of(inode) else { return Ok(()) };
+        for (offset, length) in chunks(range) {
+            let mut bytes = vec![0; length];
+            self.files[&id].handle.read_exact_at(&mut bytes, offset)?;
+            self.volume.write(id, offset, &bytes, system_time(now))?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn clear(&mut self, inode: Inode, range: Range<u64>, now: Time) -> io::Result<()> {
+        let Some(id) = self.id_of(inode) else { return Ok(()) };
+        Ok(self.volume.clear(id, range.start, range.end - range.start, system_time(now))?)
+    }
+
+    pub(super) fn compare_if_mapped(&mut self, inode: Inode, now: Time) -> io::Result<()> {
+        match self.id_of(inode) {
+            Some(id) if self.files[&id].is_mapped => self.compare(id, now),
+            _ => Ok(()),
+        }
+    }
+
+    pub(super) fn compare_mapped_files(&mut self, now: Time) -> io::Result<()> {
+        let mapped: Vec<FileId> =
+            self.files.iter().filter(|(_, file)| file.is_mapped).map(|(id, _)| *id).collect();
+        mapped.into_iter().try_for_each(|id| self.compare(id, now))
+    }
+
+    /// Follows what inotify has reported. That is the work of at most one system call, so the tmpfs still is as the call has left it.
+    pub(super) fn read_events(&mut self, now: Time) -> io::Result<()> {
+        let notifications = self.take_notifications()?;
+        let with = |flag| notifications.iter().filter(move |notification| notification.flags.contains(flag));
+        let mut renames = with(ReadFlags::MOVED_FROM).zip(with(ReadFlags::MOVED_TO));
+        if let Some((from, to)) = renames.next() {
+            // An exchange is reported as two renames.
+            self.rename(
+                from.place(),
+                to.place(),
+                if renames.next().is_some() { Taken::Exchange } else { Taken::Replace },
+            )?;
+        }
+        for notification in with(ReadFlags::DELETE) {
+            self.remove(notification.place())?;
+        }
+        for notification in with(ReadFlags::CREATE) {
+            let path = path_of(&self.files[&notification.directory].handle).join(&notification.name);
+            self.add(notification.place(), &path, now)?;
+        }
+        for notification in with(ReadFlags::MODIFY).chain(with(ReadFlags::ATTRIB)) {
+            if let Ok(id) = self.volume.find(notification.place()) {
+                self.refresh(id, now)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Forgets all files of the tmpfs, after the volume has forgotten who uses its own.
+    pub(super) fn detach(&mut self) -> io::Result<()> {
+        for watch in std::mem::take(&mut self.directories).into_keys() {
+            // The kernel has removed the watch of a directory that is gone.
+            let _ = inotify::remove_watch(&self.inotify, watch);
+        }
+        self.files.clear();
+        self.ids.clear();
+        self.take_notifications().map(drop)
+    }
+
+    /// From now on the regular file or the directory at `path` is `id`.
+    pub(super) fn attach(&mut self, id: FileId, path: &Path) -> io::Result<()> {
+        let flags = OFlags::RDONLY | OFlags::CLOEXEC | OFlags::NOFOLLOW | OFlags::NONBLOCK;
+        let handle = File::from(open(path, flags, Mode::empty())?);
+        let stat = fstat(&handle)?;
+        if FileType::from_raw_mode(stat.st_mode) == FileType::Directory {
+            let events = WatchFlags::CREATE
+                | WatchFlags::DELETE
+                | WatchFlags::MOVE
+                | WatchFlags::MODIFY
+                | WatchFlags::ATTRIB;
+            self.directories.insert(inotify::add_watch(&self.inotify, path_of(&handle), events)?, id);
+        }
+        let inode = Inode::of(&stat);
+        let name = path.file_name().unwrap_or_default().to_owned();
+        self.volume.hold(id);
+        self.ids.insert(inode, id);
+        self.files.insert(id, Mirrored { handle, inode, name, is_mapped: false });
+        Ok(())
+    }
+
+    /// Adds what is at `path`, with everything in it.
+    fn add(&mut self, place: Place<'_>, path: &Path, now: Time) -> io::Result<()> {
+        let stat = lstat(path)?;
+        if let Some(id) = self.id_of(Inode::of(&stat)) {
+            return Ok(self.volume.link(id, place)?);
+        }
+        let kind = FileType::from_raw_mode(stat.st_mode);
+        let new = match kind {
+            FileType::RegularFile => New::File,
+            FileType::Directory => New::Folder,
+            FileType::Symlink => New::Link(fs::read_link(path)?.into()),
+            _ => New::Special { kind: kind.as_raw_mode(), device: 0 },
+        };
+        let id = self.volume.make(place, new, attributes(stat.st_mode))?;
+        match kind {
+            FileType::RegularFile => {
+                self.attach(id, path)?;
+                self.refresh(id, now)?;
+                self.compare(id, now)
+            }
+            FileType::Directory => {
+                self.attach(id, path)?;
+                for entry in fs::read_dir(path)? {
+                    let entry = entry?;
+                    self.add(Place { folder: id, name: &entry.file_name() }, &entry.path(), now)?;
+                }
+                Ok(())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn rename(&mut self, from: Place<'_>, to: Place<'_>, taken: Taken) -> io::Result<()> {
+        let replaced = self.volume.find(to);
+        self.volume.rename(from, to, taken)?;
+        if let Some(file) = self.files.get_mut(&self.volume.find(to)?) {
+            to.name.clone_into(&mut file.name);
+        }
+        replaced.map_or(Ok(()), |id| self.forget_if_unlinked(id))
+    }
+
+    fn remove(&mut self, place: Place<'_>) -> io::Result<()> {
+        let id = self.volume.find(place)?;
+        if self.volume.entries(id).is_ok() {
+            self.volume.remove_folder(place)
+        } else {
+            self.volume.unlink(place)
+        }?;
+        self.forget_if_unlinked(id)
+    }
+
+    fn forget_if_unlinked(&mut self, id: FileId) -> io::Result<()> {
+        if let Some(file) = self.files.get(&id)
+            && fstat(&file.handle)?.st_nlink == 0
+        {
+            self.ids.remove(&file.inode);
+            self.files.remove(&id);
+            self.directories.retain(|_, directory| *directory != id);
+            self.volume.release_many(id, 1);
+        }
+        Ok(())
+    }
+
+    /// Follows the length and the permissions of a file.
+    fn refresh(&mut self, id: FileId, now: Time) -> io::Result<()> {
+        let Some(file) = self.files.get(&id) else { return Ok(()) };
+        let stat = fstat(&file.handle)?;
+        if self.volume.length(id).is_ok_and(|length| length != stat.st_size as u64) {
+            self.volume.set_length(id, stat.st_size as u64, system_time(now))?;
+        }
+        let permissions = attributes(stat.st_mode).permissions;
+        if self.volume.attributes(id)?.permissions != permissions {
+            self.volume.attributes_to_change(id)?.permissions = permissions;
+        }
+        Ok(())
+    }
+
+    /// Copies the pages of a file that differ. Holes are skipped.
+    fn compare(&mut self, id: FileId, now: Time) -> io::Result<()> {
+        let handle = &self.files[&id].handle;
+        let mut end = 0;
+        loop {
+            let start = match seek(handle, SeekFrom::Data(end)) {
+                Err(Errno::NXIO) => return Ok(()),
+                start => start?,
+            };
+            end = seek(handle, SeekFrom::Hole(start))?;
+            for (offset, length) in chunks(start..end) {
+                let mut actual = vec![0; length];
+                handle.read_exact_at(&mut actual, offset)?;
+                let known = self.volume.read(id, offset, length)?;
+                let pages = actual.chunks(PAGE_BYTES).zip(known.chunks(PAGE_BYTES));
+                for (page_offset, (actual, known)) in (offset..).step_by(PAGE_BYTES).zip(pages) {
+                    if actual != known {
+                        self.volume.write(id, page_offset, actual, system_time(now))?;
+                    }
+                }
+            }
+        }
+    }
+
+    fn take_notifications(&self) -> io::Result<Vec<Notification>> {
+        let mut buffer = [MaybeUninit::uninit(); 2048];
+        let mut reader = inotify::Reader::new(&self.inotify, &mut buffer);
+        let mut notifications = Vec::new();
+        loop {
+            let event = match reader.next() {
+                Err(Errno::AGAIN) => return Ok(notifications),
+                event => event?,
+            };
+            if let (Some(directory), Some(name)) = (self.directories.get(&event.wd()), event.file_name()) {
+                let name = OsStr::from_bytes(name.to_bytes()).to_owned();
+                notifications.push(Notification { flags: event.events(), directory: *directory, name });
+            }
+        }
+    }
+}
+
+fn attributes(mode: u32) -> Attributes {
+    Attributes::new((mode & 0o777) as u16, Owner::of_this_process(), SystemTime::UNIX_EPOCH)
+}
+
+/// The volume uses times only to find the file that was written last.
+fn system_time(now: Time) -> SystemTime {
+    SystemTime::UNIX_EPOCH + now.since_start()
+}
+
+fn path_of(handle: &File) -> PathBuf {
+    format!("/proc/self/fd/{}", handle.as_raw_fd()).into()
+}
+
+/// The offset and the length of each chunk of `range`.
+fn chunks(range: Range<u64>) -> impl Iterator<Item = (u64, usize)> {
+    range
+        .clone()
+        .step_by(CHUNK_BYTES as usize)
+        .map(move |offset| (offset, (range.end - offset).min(CHUNK_BYTES) as usize))
+}

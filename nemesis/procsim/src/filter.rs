@@ -1,0 +1,117 @@
+//! The seccomp filter. It stops a thread at every system call, except those that need no attention.
+
+use libc::{BPF_ABS, BPF_ALU, BPF_AND, BPF_JEQ, BPF_JMP, BPF_K, BPF_LD, BPF_RET, BPF_W, sock_filter};
+use syscalls::Sysno;
+
+/// These never block, wake nobody, and give the same result after the same history.
+const UNTRAPPED: &[Sysno] = &[
+    Sysno::access,
+    Sysno::arch_prctl,
+    Sysno::brk,
+    Sysno::dup,
+    Sysno::faccessat,
+    Sysno::faccessat2,
+    Sysno::fadvise64,
+    Sysno::getcwd,
+    Sysno::getdents64,
+    Sysno::getegid,
+    Sysno::geteuid,
+    Sysno::getgid,
+    Sysno::getgroups,
+    Sysno::getpgid,
+    Sysno::getpgrp,
+    Sysno::getpid,
+    Sysno::getppid,
+    Sysno::getresgid,
+    Sysno::getresuid,
+    Sysno::getrlimit,
+    Sysno::getsid,
+    Sysno::gettid,
+    Sysno::getuid,
+    Sysno::lseek,
+    Sysno::madvise,
+    Sysno::mprotect,
+    Sysno::mremap,
+    Sysno::munmap,
+    Sysno::prlimit64,
+    Sysno::readlink,
+    Sysno::readlinkat,
+    Sysno::rt_sigaction,
+    Sysno::rt_sigprocmask,
+    Sysno::rt_sigreturn,
+    Sysno::set_robust_list,
+    Sysno::setrlimit,
+    Sysno::sigaltstack,
+    Sysno::umask,
+    Sysno::uname,
+];
+
+/// The commands of `fcntl` that only concern the descriptor table, or only read.
+const UNTRAPPED_FCNTL: [i32; 5] =
+    [libc::F_DUPFD, libc::F_DUPFD_CLOEXEC, libc::F_GETFD, libc::F_SETFD, libc::F_GETFL];
+
+const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
+
+// Offsets in `seccomp_data`.
+const NUMBER: u32 = 0;
+const ARCHITECTURE: u32 = 4;
+const ARGUMENTS: u32 = 16;
+
+/// A test of the lower half of an argument: `argument & mask == value`.
+#[derive(Debug, Clone, Copy)]
+struct Test {
+    argument: u32,
+    mask: i32,
+    value: i32,
+}
+
+pub(crate) fn instructions() -> Vec<sock_filter> {
+    let mut program = vec![
+        load(ARCHITECTURE),
+        sock_filter { jt: 1, ..skip_unless(AUDIT_ARCH_X86_64, 0) },
+        action(libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32),
+        load(NUMBER),
+    ];
+    for call in UNTRAPPED {
+        program.extend([skip_unless(call.id() as u32, 1), action(libc::SECCOMP_RET_ALLOW)]);
+    }
+    let anonymous = Test { argument: 3, mask: libc::MAP_ANONYMOUS, value: libc::MAP_ANONYMOUS };
+    let private = Test { argument: 3, mask: libc::MAP_SHARED, value: 0 };
+    let not_executable = Test { argument: 2, mask: libc::PROT_EXEC, value: 0 };
+    program.extend(allow_if(Sysno::mmap, &[anonymous]));
+    program.extend(allow_if(Sysno::mmap, &[private, not_executable]));
+    for command in UNTRAPPED_FCNTL {
+        program.extend(allow_if(Sysno::fcntl, &[Test { argument: 1, mask: !0, value: command }]));
+    }
+    program.push(action(libc::SECCOMP_RET_TRACE));
+    program
+}
+
+/// Allows `call` if all `tests` hold. Otherwise the next instruction follows.
+fn allow_if(call: Sysno, tests: &[Test]) -> Vec<sock_filter> {
+    let skip_rest = |tests_left: usize| 3 * tests_left as u8 + 1;
+    let mut program = vec![load(NUMBER), skip_unless(call.id() as u32, skip_rest(tests.len()))];
+    for (index, test) in tests.iter().enumerate() {
+        program.push(load(ARGUMENTS + 8 * test.argument));
+        program.push(statement(BPF_ALU | BPF_AND | BPF_K, test.mask as u32));
+        program.push(skip_unless(test.value as u32, skip_rest(tests.len() - index - 1)));
+    }
+    program.push(action(libc::SECCOMP_RET_ALLOW));
+    program
+}
+
+const fn load(offset: u32) -> sock_filter {
+    statement(BPF_LD | BPF_W | BPF_ABS, offset)
+}
+
+const fn skip_unless(value: u32, instructions: u8) -> sock_filter {
+    sock_filter { jf: instructions, ..statement(BPF_JMP | BPF_JEQ | BPF_K, value) }
+}
+
+const fn action(action: u32) -> sock_filter {
+    statement(BPF_RET | BPF_K, action)
+}
+
+const fn statement(code: u32, k: u32) -> sock_filter {
+    sock_filter { code: code as u16, jt: 0, jf: 0, k }
+}

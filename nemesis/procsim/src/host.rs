@@ -1,0 +1,253 @@
+//! One simulated machine: its processes, its clock, its sockets and its disk.
+
+mod exec;
+mod exit;
+mod process;
+mod scheduler;
+mod step;
+mod timers;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::net::Ipv4Addr;
+use std::num::NonZeroU32;
+use std::process::ExitStatus;
+use std::rc::Rc;
+use std::time::Duration;
+
+use disks::{Deed, Filter};
+use rand_chacha::ChaCha8Rng;
+
+use crate::calls::{Devices, FutexQueue};
+use crate::clock::Clock;
+use crate::descriptor::{FlagsVersion, Inode};
+use crate::disk::Disk;
+use crate::error::{Error, StepError};
+use crate::hardware_rng::Sites;
+use crate::inputs::Inputs;
+use crate::launch::{self, Boot, Program, Role};
+use crate::namespaces::Namespaces;
+use crate::net::Stack;
+use crate::procfs;
+use crate::random::{Purpose, stream};
+use crate::time::Time;
+use crate::trace::Trace;
+use crate::vdso::Vdso;
+
+pub(crate) use process::{Process, ProcessId, SignalFd, Thread, ThreadId};
+pub(crate) use scheduler::{Scheduler, Wait};
+pub(crate) use step::{Outcome, Step};
+pub(crate) use timers::{Setting, Target, Timer, TimerId, Timers};
+
+/// The virtual time that a step takes.
+const STEP_TIME: Duration = Duration::from_micros(2);
+
+/// A host that has not been idle for so many steps is polling. Its steps then take longer, so that the simulation still advances.
+const BUSY_STEPS: u64 = 50_000;
+const BUSY_STEP_TIME: Duration = Duration::from_micros(50);
+
+/// A host, by its position in [`Config::hosts`](crate::Config::hosts).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct HostId(pub u16);
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct HostConfig {
+    pub name: String,
+    pub address: Ipv4Addr,
+    pub preemption: Preemption,
+}
+
+/// How often a thread is stalled a few instructions after a system call. That reaches races whose window contains no call.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Preemption {
+    /// Threads are switched only at system calls, and never stalled.
+    Never,
+    /// The seed decides how often. Most seeds choose never, because each stall costs as much as a hundred calls.
+    Seeded,
+    /// After one in so many calls.
+    OneIn(NonZeroU32),
+}
+
+/// Something that the owner of a simulation may want to react to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Event {
+    /// The first program of a host has ended by itself. The host's other processes were killed.
+    Exited { host: HostId, status: ExitStatus },
+    /// A program has written to a file that is watched.
+    Wrote { host: HostId },
+    /// A program is about to do something to a file on its disk. It waits a moment, so that a fault can come first.
+    AboutTo { host: HostId, deed: Deed, name: String },
+}
+
+/// What all hosts share.
+pub(crate) struct Shared {
+    pub(crate) trace: Trace,
+    pub(crate) inputs: Inputs,
+    pub(crate) hardware_rng: Sites,
+    pub(crate) events: Vec<Event>,
+    /// Selects the operations on disks that cause [`Event::AboutTo`].
+    pub(crate) file_filter: Option<Box<dyn Filter>>,
+    pub(crate) spin_limit: Duration,
+}
+
+pub(crate) struct Host {
+    pub(crate) id: HostId,
+    pub(crate) name: String,
+    /// Hosts run in parallel in virtual time, so each has its own present.
+    pub(crate) now: Time,
+    pub(crate) cpu_time: Duration,
+    pub(crate) clock: Clock,
+    pub(crate) is_paused: bool,
+    pub(crate) processes: BTreeMap<ProcessId, Process>,
+    /// Without the thread that makes a step.
+    pub(crate) threads: BTreeMap<ThreadId, Box<Thread>>,
+    pub(crate) scheduler: Scheduler,
+    pub(crate) futexes: FutexQueue,
+    pub(crate) timers: Timers,
+    pub(crate) network: Stack,
+    pub(crate) disk: Option<Disk>,
+    pub(crate) entropy: ChaCha8Rng,
+    pub(crate) flags_version: FlagsVersion,
+    /// Writes to these files cause [`Event::Wrote`].
+    pub(crate) watched: BTreeSet<Inode>,
+    pub(crate) devices: Devices,
+    /// How often its power has failed.
+    pub(crate) power_losses: u64,
+    pub(crate) vdso: Vdso,
+    pub(crate) namespaces: Namespaces,
+    first_role: Role,
+    boot: Option<Boot>,
+    steps_since_idle: u64,
+}
+
+impl Host {
+    /// `addresses` are those of all hosts.
+    pub(crate) fn new(
+        id: HostId,
+        config: &HostConfig,
+        addresses: Rc<[Ipv4Addr]>,
+        seed: u64,
+    ) -> io::Result<Self> {
+        Ok(Self {
+            id,
+            name: config.name.clone(),
+            now: Time(0),
+            cpu_time: Duration::ZERO,
+            clock: Clock::CORRECT,
+            is_paused: false,
+            processes: BTreeMap::new(),
+            threads: BTreeMap::new(),
+            scheduler: Scheduler::new(stream(seed, Purpose::Scheduling(id)), config.preemption),
+            futexes: FutexQueue::default(),
+            timers: Timers::default(),
+            network: Stack::new(id, addresses)?,
+            disk: None,
+            entropy: stream(seed, Purpose::Entropy(id)),
+            flags_version: FlagsVersion::default(),
+            watched: BTreeSet::new(),
+            devices: Devices::default(),
+            power_losses: 0,
+            vdso: Vdso::new()?,
+            namespaces: Namespaces::create(&config.name, config.address)?,
+            first_role: Role::Ordinary,
+            boot: None,
+            steps_since_idle: 0,
+        })
+    }
+
+    pub(crate) const fn is_running(&self) -> bool {
+        self.boot.is_some()
+    }
+
+    pub(crate) fn start(&mut self, program: Program<'_>, shared: &mut Shared) -> Result<(), Error> {
+        assert!(!self.is_running(), "a host runs one first program at a time");
+        self.first_role = program.role;
+        let (boot, tracee) = launch::start(&self.namespaces, self.vdso.file(), program)?;
+        self.boot = Some(boot);
+        let mut thread = Thread::new(ThreadId::FIRST, ProcessId::FIRST, tracee);
+        self.processes.insert(ProcessId::FIRST, Process::first(thread.tracee.tid())?);
+        self.devices = Devices::of(thread.tracee.tid())?;
+        let prepared = Step { host: self, thread: &mut thread, shared }.prepare_first_program();
+        let prepared = prepared.map_err(|error| self.explain(error, &thread));
+        self.add_thread(thread);
+        prepared
+    }
+
+    /// When it has something to do next.
+    pub(crate) fn next_time(&self) -> Time {
+        if self.is_paused {
+            Time::NEVER
+        } else if self.scheduler.has_runnable() {
+            self.now
+        } else {
+            self.scheduler.next_deadline().min(self.timers.next_due()).max(self.now)
+        }
+    }
+
+    /// Wakes the threads whose time has come, and lets one thread make a step.
+    pub(crate) fn step(&mut self, shared: &mut Shared) -> Result<(), Error> {
+        self.scheduler.wake_due(self.now);
+        if self.timers.next_due() <= self.now {
+            self.fire_timers()?;
+        }
+        if let Some(id) = self.scheduler.choose(self.now)? {
+            self.run(id, shared)?;
+        }
+        if !self.scheduler.has_runnable() {
+            self.steps_since_idle = 0;
+            self.scheduler.poll_descriptors()?;
+        }
+        Ok(())
+    }
+
+    fn run(&mut self, id: ThreadId, shared: &mut Shared) -> Result<(), Error> {
+        let mut thread = self.threads.remove(&id).expect("the scheduler knows only threads that exist");
+        if self.processes[&thread.process].is_stopped {
+            self.scheduler.park(id, Wait::FOREVER);
+            self.threads.insert(id, thread);
+            return Ok(());
+        }
+        self.steps_since_idle += 1;
+        self.spend(if self.steps_since_idle < BUSY_STEPS { STEP_TIME } else { BUSY_STEP_TIME });
+        let stepped = Step { host: self, thread: &mut thread, shared }.run();
+        let stepped = stepped.map_err(|error| self.explain(error, &thread));
+        self.threads.insert(id, thread);
+        if let Some(exit) = stepped? {
+            self.finish_exit(id, exit, shared);
+        }
+        if let Some(disk) = &mut self.disk {
+            disk.catch_up(self.now)?;
+        }
+        Ok(self.network.collect()?)
+    }
+
+    pub(crate) fn spend(&mut self, time: Duration) {
+        self.now += time;
+        self.cpu_time += time;
+    }
+
+    fn add_thread(&mut self, thread: Box<Thread>) {
+        self.scheduler.add(thread.id);
+        self.threads.insert(thread.id, thread);
+    }
+
+    fn explain(&self, error: StepError, thread: &Thread) -> Error {
+        match error {
+            StepError::Obstacle(obstacle) => Error::Program {
+                host: self.name.clone(),
+                program: procfs::name(thread.tracee.tid()),
+                obstacle,
+            },
+            StepError::Errno(errno) => Error::Io(errno.into()),
+            StepError::Io(error) => {
+                Error::Io(io::Error::new(error.kind(), format!("on {}: {error}", self.name)))
+            }
+        }
+    }
+}
+
+impl Drop for Host {
+    fn drop(&mut self) {
+        self.kill();
+    }
+}

@@ -1,0 +1,132 @@
+//! What a host knows of its processes and threads.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::os::fd::OwnedFd;
+use std::rc::Rc;
+
+use nix::unistd::Pid;
+use rustix::process::{PidfdFlags, pidfd_open};
+
+use super::TimerId;
+use crate::descriptor::Descriptor;
+use crate::procfs::SignalSet;
+use crate::time::Time;
+use crate::tracee::Tracee;
+
+/// A process id as programs see it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct ProcessId(pub(crate) i32);
+
+/// A thread id as programs see it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct ThreadId(pub(crate) i32);
+
+#[derive(Debug)]
+pub(crate) struct Process {
+    /// Its id on the machine.
+    pub(crate) pid: Pid,
+    pub(crate) pidfd: OwnedFd,
+    pub(crate) parent: ProcessId,
+    pub(crate) descriptors: BTreeMap<i32, Rc<Descriptor>>,
+    /// By SIGSTOP.
+    pub(crate) is_stopped: bool,
+    /// Whether it has asked for SIGKILL at the death of its parent.
+    pub(crate) dies_with_parent: bool,
+    /// The thread that waits in `vfork` until this process calls `execve` or ends.
+    pub(crate) vfork_parent: Option<ThreadId>,
+    pub(crate) signalfd: Option<SignalFd>,
+    /// The timer of `alarm` and `setitimer`.
+    pub(crate) alarm: Option<TimerId>,
+    /// By the ids that `timer_create` has returned.
+    pub(crate) posix_timers: BTreeMap<i32, TimerId>,
+    /// Its auxiliary vector, which names our vDSO.
+    pub(crate) auxv: Rc<[u8]>,
+}
+
+/// A socket that stands for a signalfd. A real one is ready only for the process that polls it, so the simulation could not wait for it.
+#[derive(Debug)]
+pub(crate) struct SignalFd {
+    pub(crate) signals: SignalSet,
+    pub(crate) our_end: OwnedFd,
+}
+
+#[derive(Debug)]
+pub(crate) struct Thread {
+    pub(crate) id: ThreadId,
+    pub(crate) process: ProcessId,
+    pub(crate) tracee: Tracee,
+    /// Of its pending call.
+    pub(crate) progress: Progress,
+    /// Whether a signal may be pending. Only the kernel knows for sure, and asking it is slow.
+    pub(crate) may_have_signal: bool,
+    /// The futex that the kernel clears when the thread ends, or 0.
+    pub(crate) exit_futex: u64,
+}
+
+/// What the handler of a call remembers while the call waits. The handler runs again each time the thread wakes up.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Progress {
+    pub(crate) has_waited: bool,
+    pub(crate) deadline: Option<Time>,
+    pub(crate) bytes_written: usize,
+    /// Whether [`Event::AboutTo`](crate::Event::AboutTo) has been raised.
+    pub(crate) is_announced: bool,
+}
+
+impl ProcessId {
+    /// It is not traced, and adopts orphans.
+    pub(crate) const INIT: Self = Self(1);
+    /// The first program of a host.
+    pub(crate) const FIRST: Self = Self(2);
+}
+
+impl ThreadId {
+    pub(crate) const FIRST: Self = Self(ProcessId::FIRST.0);
+}
+
+impl Process {
+    pub(super) fn first(pid: Pid) -> io::Result<Self> {
+        let raw = rustix::process::Pid::from_raw(pid.as_raw()).expect("a process id is positive");
+        Ok(Self {
+            pid,
+            pidfd: pidfd_open(raw, PidfdFlags::empty())?,
+            parent: ProcessId::INIT,
+            descriptors: BTreeMap::new(),
+            is_stopped: false,
+            dies_with_parent: false,
+            vfork_parent: None,
+            signalfd: None,
+            alarm: None,
+            posix_timers: BTreeMap::new(),
+            auxv: Rc::new([]),
+        })
+    }
+
+    /// The child that this process, whose id is `id`, has forked.
+    pub(super) fn child(&self, id: ProcessId, pid: Pid) -> io::Result<Self> {
+        Ok(Self {
+            parent: id,
+            descriptors: self.descriptors.clone(),
+            auxv: Rc::clone(&self.auxv),
+            ..Self::first(pid)?
+        })
+    }
+}
+
+impl Thread {
+    pub(super) fn new(id: ThreadId, process: ProcessId, tracee: Tracee) -> Box<Self> {
+        Box::new(Self {
+            id,
+            process,
+            tracee,
+            progress: Progress::default(),
+            may_have_signal: false,
+            exit_futex: 0,
+        })
+    }
+
+    pub(crate) const fn is_leader(&self) -> bool {
+        self.id.0 == self.process.0
+    }
+}

@@ -1,0 +1,222 @@
+//! Decides which thread of a host runs next, and keeps track of what the others wait for.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::num::NonZeroU32;
+use std::rc::Rc;
+use std::time::Duration;
+
+use rand::RngExt;
+use rand_chacha::ChaCha8Rng;
+use rustix::event::{PollFd, PollFlags};
+
+use super::{Preemption, ThreadId};
+use crate::descriptor::{Descriptor, poll_now};
+use crate::time::Time;
+
+/// The seed chooses one of each for a host.
+const SWITCH_ONE_IN: [u32; 3] = [3, 5, 10];
+const STALL_ONE_IN: [Option<NonZeroU32>; 3] = [None, NonZeroU32::new(1_000), NonZeroU32::new(100)];
+const PREEMPT_ONE_IN: [Option<NonZeroU32>; 4] = [None, None, None, NonZeroU32::new(1_000)];
+
+/// A stall lasts up to this long, as if the thread had lost its CPU.
+const STALL_US_MAX: u64 = 500;
+
+/// One stall in so many is longer by this factor.
+const LONG_STALL_ONE_IN: u32 = 50;
+const LONG_STALL_FACTOR: u64 = 40;
+
+/// A preempted thread runs up to so many instructions after its call.
+const PREEMPT_INSTRUCTIONS_MAX: u32 = 300;
+
+/// What a thread waits for. It may also be woken earlier; the handler of its call then decides again.
+#[derive(Debug)]
+pub(crate) struct Wait {
+    pub(crate) deadline: Time,
+    pub(crate) descriptors: Vec<(Rc<Descriptor>, PollFlags)>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Parked {
+    Until(Time),
+    /// In `vfork`. If it were resumed, it would sleep in the kernel.
+    ForChild,
+}
+
+#[derive(Debug)]
+pub(crate) struct Scheduler {
+    rng: ChaCha8Rng,
+    switch_one_in: u32,
+    stall_one_in: Option<NonZeroU32>,
+    preempt_one_in: Option<NonZeroU32>,
+    runnable: Vec<ThreadId>,
+    /// The thread of the last step, while it is runnable.
+    current: Option<ThreadId>,
+    parked: BTreeMap<ThreadId, Parked>,
+    deadlines: BTreeSet<(Time, ThreadId)>,
+    polled: Vec<(ThreadId, Rc<Descriptor>, PollFlags)>,
+    /// Whether a descriptor may have become ready since the last poll.
+    needs_poll: bool,
+}
+
+impl Wait {
+    pub(crate) const FOREVER: Self = Self::until(Time::NEVER);
+
+    pub(crate) const fn until(deadline: Time) -> Self {
+        Self { deadline, descriptors: Vec::new() }
+    }
+}
+
+impl Scheduler {
+    pub(super) fn new(mut rng: ChaCha8Rng, preemption: Preemption) -> Self {
+        let switch_one_in = SWITCH_ONE_IN[rng.random_range(0..SWITCH_ONE_IN.len())];
+        let stall_one_in = STALL_ONE_IN[rng.random_range(0..STALL_ONE_IN.len())];
+        let preempt_one_in = PREEMPT_ONE_IN[rng.random_range(0..PREEMPT_ONE_IN.len())];
+        let (stall_one_in, preempt_one_in) = match preemption {
+            Preemption::Never => (None, None),
+            Preemption::Seeded => (stall_one_in, preempt_one_in),
+            Preemption::OneIn(calls) => (stall_one_in, Some(calls)),
+        };
+        Self {
+            rng,
+            switch_one_in,
+            stall_one_in,
+            preempt_one_in,
+            runnable: Vec::new(),
+            current: None,
+            parked: BTreeMap::new(),
+            deadlines: BTreeSet::new(),
+            polled: Vec::new(),
+            needs_poll: false,
+        }
+    }
+
+    pub(super) const fn has_runnable(&self) -> bool {
+        !self.runnable.is_empty()
+    }
+
+    pub(super) fn next_deadline(&self) -> Time {
+        self.deadlines.first().map_or(Time::NEVER, |(deadline, _)| *deadline)
+    }
+
+    /// The thread that makes the next step. `None` if there is none, or if the chosen one was stalled.
+    pub(super) fn choose(&mut self, now: Time) -> io::Result<Option<ThreadId>> {
+        if self.current.is_none() || self.rng.random_ratio(1, self.switch_one_in) {
+            self.poll_descriptors()?;
+            self.current = match self.runnable[..] {
+                [] => None,
+                [only] => Some(only),
+                _ => Some(self.runnable[self.rng.random_range(0..self.runnable.len())]),
+            };
+        }
+        if let Some(thread) = self.current
+            && self.draw(self.stall_one_in)
+        {
+            self.stall(thread, now);
+        }
+        Ok(self.current)
+    }
+
+    /// Whether the current thread is preempted after its call, and after how many instructions.
+    pub(super) fn draw_preemption(&mut self) -> Option<u32> {
+        self.draw(self.preempt_one_in).then(|| self.rng.random_range(1..=PREEMPT_INSTRUCTIONS_MAX))
+    }
+
+    pub(super) fn stall(&mut self, thread: ThreadId, now: Time) {
+        let factor = if self.rng.random_ratio(1, LONG_STALL_ONE_IN) { LONG_STALL_FACTOR } else { 1 };
+        let stall = Duration::from_micros(self.rng.random_range(1..=STALL_US_MAX * factor));
+        self.park(thread, Wait::until(now + stall));
+    }
+
+    pub(super) fn add(&mut self, thread: ThreadId) {
+        self.runnable.push(thread);
+    }
+
+    pub(super) fn remove(&mut self, thread: ThreadId) {
+        self.unpark(thread);
+        self.take_off_cpu(thread);
+    }
+
+    pub(super) fn park(&mut self, thread: ThreadId, wait: Wait) {
+        self.take_off_cpu(thread);
+        self.parked.insert(thread, Parked::Until(wait.deadline));
+        if wait.deadline != Time::NEVER {
+            self.deadlines.insert((wait.deadline, thread));
+        }
+        self.polled
+            .extend(wait.descriptors.into_iter().map(|(descriptor, events)| (thread, descriptor, events)));
+    }
+
+    pub(super) fn park_in_vfork(&mut self, thread: ThreadId) {
+        self.take_off_cpu(thread);
+        self.parked.insert(thread, Parked::ForChild);
+    }
+
+    pub(super) fn end_vfork(&mut self, thread: ThreadId) {
+        if self.unpark(thread) {
+            self.runnable.push(thread);
+        }
+    }
+
+    /// Does nothing unless the thread waits.
+    pub(crate) fn wake(&mut self, thread: ThreadId) {
+        if matches!(self.parked.get(&thread), Some(Parked::Until(_))) {
+            self.unpark(thread);
+            self.runnable.push(thread);
+        }
+    }
+
+    pub(super) fn wake_due(&mut self, now: Time) {
+        while let Some(&(deadline, thread)) = self.deadlines.first()
+            && deadline <= now
+        {
+            self.wake(thread);
+        }
+    }
+
+    pub(crate) const fn note_descriptors_changed(&mut self) {
+        self.needs_poll = true;
+    }
+
+    /// Wakes the threads whose descriptors are ready.
+    pub(crate) fn poll_descriptors(&mut self) -> io::Result<()> {
+        if !std::mem::take(&mut self.needs_poll) || self.polled.is_empty() {
+            return Ok(());
+        }
+        let mut descriptors: Vec<PollFd<'_>> = self
+            .polled
+            .iter()
+            .map(|(_, descriptor, events)| PollFd::new(&descriptor.file, *events))
+            .collect();
+        if poll_now(&mut descriptors)? == 0 {
+            return Ok(());
+        }
+        let ready = descriptors.iter().zip(&self.polled).filter(|(polled, _)| !polled.revents().is_empty());
+        let threads: Vec<ThreadId> = ready.map(|(_, (thread, ..))| *thread).collect();
+        for thread in threads {
+            self.wake(thread);
+        }
+        Ok(())
+    }
+
+    fn take_off_cpu(&mut self, thread: ThreadId) {
+        self.runnable.retain(|other| *other != thread);
+        if self.current == Some(thread) {
+            self.current = None;
+        }
+    }
+
+    /// Returns whether the thread was parked.
+    fn unpark(&mut self, thread: ThreadId) -> bool {
+        let Some(parked) = self.parked.remove(&thread) else { return false };
+        if let Parked::Until(deadline) = parked {
+            self.deadlines.remove(&(deadline, thread));
+            self.polled.retain(|(other, ..)| *other != thread);
+        }
+        true
+    }
+
+    fn draw(&mut self, one_in: Option<NonZeroU32>) -> bool {
+        one_in.is_some_and(|one_in| self.rng.random_ratio(1, one_in.get()))
+    }
+}

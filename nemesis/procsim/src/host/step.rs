@@ -1,0 +1,292 @@
+//! One step: the pending system call of a thread is handled, and the thread runs up to its next one.
+
+use std::io;
+use std::time::Duration;
+
+use nix::sys::ptrace;
+use nix::unistd::Pid;
+use rand::Rng;
+use syscalls::Sysno;
+
+use super::exit::Exit;
+use super::process::Progress;
+use super::{Host, Process, ProcessId, Shared, Thread, ThreadId, Wait};
+use crate::clock::Clock;
+use crate::error::StepError;
+use crate::launch::Role;
+use crate::procfs::{self, Status};
+use crate::time::nanos;
+use crate::trace::Entry;
+use crate::tracee::{Call, SYSCALL_INSTRUCTION, Stop, Tracee};
+use crate::{hardware_rng, vdso};
+
+const RDTSC: [u8; 2] = [0x0f, 0x31];
+const RDTSCP: [u8; 3] = [0x0f, 0x01, 0xf9];
+const PUSHF: u8 = 0x9c;
+
+/// The time stamp counter runs at 2 GHz.
+const CYCLES_PER_NS: u64 = 2;
+
+/// A step ends after so many signals and emulated instructions, so that a loop around `rdtsc` lets other threads run.
+const STOPS_MAX: usize = 100;
+
+/// The offset of the CPU times in the `siginfo_t` of SIGCHLD.
+const CHILD_TIMES: std::ops::Range<usize> = 32..48;
+
+pub(crate) struct Step<'a> {
+    pub(crate) host: &'a mut Host,
+    pub(crate) thread: &'a mut Thread,
+    pub(crate) shared: &'a mut Shared,
+}
+
+/// What a handler has decided about a system call.
+#[derive(Debug)]
+pub(crate) enum Outcome {
+    /// The kernel makes the call. It will not block.
+    Pass,
+    Return(i64),
+    /// The call stays pending.
+    Wait(Wait),
+    /// The thread has sent SIGKILL to its own process.
+    Killed,
+}
+
+/// What follows a stop.
+enum Next {
+    /// With this signal, or 0.
+    Resume(i32),
+    EndStep,
+    Exit(Exit),
+}
+
+impl Step<'_> {
+    /// Returns how the thread or its process is ending, if it is.
+    pub(super) fn run(&mut self) -> Result<Option<Exit>, StepError> {
+        let Some(call) = self.thread.tracee.pending_call() else { return self.run_on(None) };
+        let outcome = match self.handle(call) {
+            Err(StepError::Errno(errno)) => Outcome::Return(-(errno as i64)),
+            outcome => outcome?,
+        };
+        match outcome {
+            Outcome::Wait(wait) => {
+                self.thread.progress.has_waited = true;
+                self.host.scheduler.park(self.thread.id, wait);
+                return Ok(None);
+            }
+            Outcome::Killed => return Ok(Some(Exit::Process)),
+            Outcome::Return(result) => self.thread.tracee.set_result(result)?,
+            Outcome::Pass => self.host.scheduler.note_descriptors_changed(),
+        }
+        self.thread.progress = Progress::default();
+        self.host.futexes.remove(self.thread.id);
+        if call.kind() == Some(Sysno::exit_group) {
+            self.process().descriptors.clear();
+            self.thread.tracee.resume(0)?;
+            return Ok(Some(Exit::Process));
+        }
+        if is_simple(call)
+            && let Some(instructions) = self.host.scheduler.draw_preemption()
+        {
+            return self.preempt(instructions);
+        }
+        self.run_on(Some(call))
+    }
+
+    pub(crate) fn process(&mut self) -> &mut Process {
+        self.host.processes.get_mut(&self.thread.process).expect("a thread belongs to a process")
+    }
+
+    /// The clock that the thread reads.
+    pub(crate) fn own_clock(&self) -> Clock {
+        let is_observer = self.thread.process == ProcessId::FIRST && self.host.first_role == Role::Observer;
+        if is_observer { Clock::CORRECT } else { self.host.clock }
+    }
+
+    /// Resumes the thread until it makes a system call, must wait, or ends.
+    fn run_on(&mut self, call: Option<Call>) -> Result<Option<Exit>, StepError> {
+        self.run_from(Next::Resume(0), call)
+    }
+
+    fn run_from(&mut self, mut next: Next, call: Option<Call>) -> Result<Option<Exit>, StepError> {
+        for stops in 0.. {
+            let signal = match next {
+                Next::Resume(0) if STOPS_MAX <= stops => break,
+                Next::Resume(signal) => signal,
+                Next::EndStep => break,
+                Next::Exit(exit) => return Ok(Some(exit)),
+            };
+            self.publish_time();
+            self.thread.tracee.resume(signal)?;
+            let stop = self.thread.tracee.wait(self.shared.spin_limit)?;
+            self.account_clock_reads();
+            next = self.react(stop, call)?;
+        }
+        Ok(None)
+    }
+
+    /// Runs up to so many instructions one by one, which counts them exactly, and then stalls the thread.
+    fn preempt(&mut self, instructions: u32) -> Result<Option<Exit>, StepError> {
+        self.publish_time();
+        for _ in 0..instructions {
+            let code = self.code_at(self.thread.tracee.registers()?.rip);
+            let has_made_call = self.thread.tracee.pending_call().is_none();
+            // `pushf` would show the trap flag to the program.
+            if has_made_call && (code.starts_with(&SYSCALL_INSTRUCTION) || code[0] == PUSHF) {
+                break;
+            }
+            let stop = self.thread.tracee.single_step()?;
+            if stop != Stop::Signal(libc::SIGTRAP) {
+                self.account_clock_reads();
+                let next = self.react(stop, None)?;
+                return self.run_from(next, None);
+            }
+        }
+        self.account_clock_reads();
+        self.host.scheduler.stall(self.thread.id, self.host.now);
+        Ok(None)
+    }
+
+    /// `call` is the one with which the step began.
+    fn react(&mut self, stop: Stop, call: Option<Call>) -> Result<Next, StepError> {
+        let is_thread_exit = call.is_some_and(|call| call.kind() == Some(Sysno::exit));
+        Ok(match stop {
+            Stop::Call => {
+                self.record_call()?;
+                Next::EndStep
+            }
+            Stop::Clone => {
+                self.adopt_child()?;
+                Next::Resume(0)
+            }
+            Stop::Vfork => {
+                let child = self.adopt_child()?;
+                let child = self.host.processes.get_mut(&child).expect("it was just added");
+                child.vfork_parent = Some(self.thread.id);
+                self.host.scheduler.park_in_vfork(self.thread.id);
+                Next::EndStep
+            }
+            Stop::Exec => {
+                self.prepare_program()?;
+                Next::Resume(0)
+            }
+            Stop::Signal(signal) => self.deliver(signal)?,
+            Stop::SyscallBoundary | Stop::Other => Next::Resume(0),
+            Stop::Ended(status) if self.thread.is_leader() => Next::Exit(Exit::ReapedProcess(status)),
+            Stop::Ended(_) | Stop::Zombie if is_thread_exit => Next::Exit(Exit::Thread),
+            Stop::Ended(_) | Stop::Zombie => Next::Exit(Exit::Process),
+        })
+    }
+
+    fn record_call(&mut self) -> io::Result<()> {
+        let tid = self.thread.tracee.tid();
+        let regs = self.thread.tracee.load_call()?;
+        let (instruction_pointer, stack_pointer) = (regs.rip, regs.rsp);
+        let entry = Entry {
+            time: self.host.now,
+            host: &self.host.name,
+            thread: self.thread.id.0,
+            call: self.thread.tracee.pending_call().expect("it was just loaded"),
+            instruction_pointer,
+            stack_pointer,
+        };
+        self.shared.trace.add_call(&entry, || procfs::name(tid))
+    }
+
+    /// Adds the thread that the last call has created, and returns its process.
+    fn adopt_child(&mut self) -> Result<ProcessId, StepError> {
+        let tid = ptrace::getevent(self.thread.tracee.tid()).map_err(io::Error::from)?;
+        let tracee = Tracee::new(Pid::from_raw(tid as i32));
+        tracee.wait_without_limit()?;
+        let status = Status::of(tracee.tid())?;
+        let process = ProcessId(status.id("NStgid"));
+        let mut child = Thread::new(ThreadId(status.id("NSpid")), process, tracee);
+        if let Some(call) = self.thread.tracee.last_call()
+            && call.kind() == Some(Sysno::clone)
+            && call.int(0) & libc::CLONE_CHILD_CLEARTID != 0
+        {
+            child.exit_futex = call.args[3];
+        }
+        let pid = child.tracee.tid();
+        self.host.add_thread(child);
+        if process != self.thread.process {
+            let parent = self.thread.process;
+            let forked = self.process().child(parent, pid)?;
+            self.host.processes.insert(process, forked);
+        }
+        Ok(process)
+    }
+
+    fn deliver(&mut self, signal: i32) -> Result<Next, StepError> {
+        let tid = self.thread.tracee.tid();
+        match signal {
+            libc::SIGSEGV | libc::SIGILL if self.emulate_instruction()? => return Ok(Next::Resume(0)),
+            libc::SIGCHLD => crate::sys::edit_signal_info(tid, |info| info[CHILD_TIMES].fill(0))?,
+            // A thread that the kernel had stopped would not come back.
+            libc::SIGSTOP | libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU
+                if Status::of(tid)?.ignored().contains(signal) =>
+            {
+                return Ok(Next::Resume(0));
+            }
+            _ => {}
+        }
+        self.shared.trace.annotate(|| format!("signal {signal} to thread {}", self.thread.id.0))?;
+        // The first thread of a process can be reaped only after the others.
+        let has_siblings = self.host.threads.values().any(|other| other.process == self.thread.process);
+        if self.thread.is_leader() && has_siblings && Status::of(tid)?.is_fatal(signal) {
+            self.thread.tracee.resume(signal)?;
+            return Ok(Next::Exit(Exit::Process));
+        }
+        Ok(Next::Resume(signal))
+    }
+
+    /// Carries out the instruction that has faulted, if it reads the time stamp counter or random bits.
+    fn emulate_instruction(&mut self) -> io::Result<bool> {
+        let mut regs = self.thread.tracee.registers()?;
+        let code = self.code_at(regs.rip);
+        if let Some(instruction) =
+            [&RDTSC[..], &RDTSCP].into_iter().find(|instruction| code.starts_with(instruction))
+        {
+            self.host.spend(Duration::from_nanos(vdso::READ_NS));
+            let cycles = CYCLES_PER_NS * nanos(self.own_clock().monotonic(self.host.now));
+            regs.rax = cycles & 0xffff_ffff;
+            regs.rdx = cycles >> 32;
+            if instruction == RDTSCP {
+                // The number of the CPU.
+                regs.rcx = 0;
+            }
+            regs.rip += instruction.len() as u64;
+        } else if !hardware_rng::emulate(&code, &mut regs, || self.host.entropy.next_u64()) {
+            return Ok(false);
+        }
+        self.thread.tracee.set_registers(regs)?;
+        Ok(true)
+    }
+
+    /// Zeros where no memory is mapped.
+    fn code_at(&self, address: u64) -> [u8; 5] {
+        let mut code = [0; _];
+        self.thread.tracee.read_some(address, &mut code);
+        code
+    }
+
+    fn publish_time(&mut self) {
+        let clock = self.own_clock();
+        self.host.vdso.publish(clock.monotonic(self.host.now), clock.time_of_day(self.host.now));
+    }
+
+    fn account_clock_reads(&mut self) {
+        let advance = self.host.vdso.advance();
+        if !advance.is_zero() {
+            self.host.spend(self.own_clock().actual(advance));
+        }
+    }
+}
+
+/// Whether a call is frequent, and creates or ends nothing.
+fn is_simple(call: Call) -> bool {
+    use Sysno::{fcntl, fdatasync, fsync, futex, pread64, pwrite64, read, recvfrom, sendto, write};
+    matches!(
+        call.kind(),
+        Some(fcntl | fdatasync | fsync | futex | pread64 | pwrite64 | read | recvfrom | sendto | write)
+    )
+}

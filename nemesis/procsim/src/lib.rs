@@ -1,0 +1,50 @@
+//! Runs unmodified Linux programs deterministically: the same seed gives the same system calls, packets and files.
+//!
+//! A [`Simulation`] has hosts, each with its own namespaces, clock, disk and IP address. It traces their threads with ptrace and a seccomp
+//! filter, and keeps one invariant:
+//!
+//! **At most one thread is not stopped, and no thread sleeps in the kernel.**
+//!
+//! So the kernel has no choice to make, and it keeps doing what it does well: memory, files, locks, pipes, epoll and the delivery of
+//! signals. The simulation does the rest. It chooses the next thread, holds every system call that would block until it can complete,
+//! answers every question about time and randomness, and carries TCP and UDP between the hosts.
+//!
+//! A *step* makes one thread's pending system call and runs the thread up to its next one. Computing takes no virtual time; a step takes
+//! 2 us. Each host and each link has its own random stream and each host its own CPU, so a fault changes only what it reaches.
+//!
+//! This crate knows neither nodes nor schedules. All `unsafe` code is in the module `sys`.
+
+#![deny(unsafe_code)]
+
+mod calls;
+mod clock;
+mod cpu;
+mod descriptor;
+mod disk;
+mod error;
+mod filter;
+mod hardware_rng;
+mod host;
+mod inputs;
+mod launch;
+mod namespaces;
+mod net;
+mod procfs;
+mod random;
+mod simulation;
+#[expect(unsafe_code, reason = "fork, shared memory, and the system calls that nix and rustix lack")]
+mod sys;
+mod time;
+mod trace;
+mod tracee;
+mod vdso;
+
+pub use clock::{MONOTONIC_AT_START, UNIX_TIME_AT_START};
+pub use error::{Error, Obstacle};
+pub use host::{Event, HostConfig, HostId, Preemption};
+pub use inputs::Input;
+pub use launch::{Program, Role, check};
+pub use namespaces::STORAGE;
+pub use net::{Hold, LinkConditions, Traffic};
+pub use simulation::{Config, Simulation};
+pub use trace::{CallLog, Divergence, Summary};

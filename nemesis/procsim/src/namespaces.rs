@@ -1,0 +1,100 @@
+//! The namespaces of a host that outlive its programs: its user, its name, an empty network, and a tmpfs as its storage.
+//!
+//! A fresh tmpfs numbers its inodes and lists its directories in the same way every time, which the machine's file systems do not.
+
+use std::fs::{self, File};
+use std::io::{self, Read, Write};
+use std::net::Ipv4Addr;
+use std::os::fd::AsRawFd;
+use std::path::PathBuf;
+
+use nix::mount::{MsFlags, mount};
+use nix::sched::{CloneFlags, setns, unshare};
+use nix::unistd::{getegid, geteuid, sethostname};
+use rustix::net::{AddressFamily, SocketType, socket};
+
+use crate::launch::reap;
+use crate::sys;
+
+/// Where [`Program::prepare`](crate::Program::prepare) finds the storage of its host.
+pub const STORAGE: &str = "/dev/shm";
+
+/// The capacity of each host's storage.
+pub(crate) const STORAGE_BYTES: u64 = 4 << 30;
+
+/// Programs never run as root. Root becomes this user, `nobody`; all other users keep their ids.
+const NOBODY: u32 = 65_534;
+
+/// In the order in which they must be entered.
+const KINDS: [(&str, CloneFlags); 4] = [
+    ("user", CloneFlags::CLONE_NEWUSER),
+    ("net", CloneFlags::CLONE_NEWNET),
+    ("uts", CloneFlags::CLONE_NEWUTS),
+    ("mnt", CloneFlags::CLONE_NEWNS),
+];
+
+#[derive(Debug)]
+pub(crate) struct Namespaces {
+    handles: Vec<File>,
+    storage: File,
+}
+
+impl Namespaces {
+    /// A child process creates them, and ends once they are open here.
+    pub(crate) fn create(name: &str, address: Ipv4Addr) -> io::Result<Self> {
+        let (mut errors, mut error_writer) = io::pipe()?;
+        let (mut release_reader, release) = io::pipe()?;
+        let child = sys::fork(|| {
+            sys::close_all_but(&[error_writer.as_raw_fd(), release_reader.as_raw_fd()]);
+            if let Err(error) = set_up(name, address) {
+                let _ = write!(error_writer, "{error}");
+            }
+            sys::close_all_but(&[release_reader.as_raw_fd()]);
+            i32::from(release_reader.read(&mut [0]).is_err())
+        })?;
+        drop(error_writer);
+        let mut error = String::new();
+        let opened = errors.read_to_string(&mut error).and_then(|_| {
+            if !error.is_empty() {
+                return Err(io::Error::other(format!("cannot create the namespaces of a host: {error}")));
+            }
+            let open = |(kind, _)| File::open(format!("/proc/{child}/ns/{kind}"));
+            let handles = KINDS.into_iter().map(open).collect::<io::Result<_>>()?;
+            Ok(Self { handles, storage: File::open(format!("/proc/{child}/root{STORAGE}"))? })
+        });
+        drop(release);
+        reap(child);
+        opened
+    }
+
+    /// Moves the calling process into them. It must have only one thread.
+    pub(crate) fn enter(&self) -> io::Result<()> {
+        for (handle, (_, kind)) in self.handles.iter().zip(KINDS) {
+            setns(handle, kind)?;
+        }
+        Ok(())
+    }
+
+    /// A path of the storage that only this process can use.
+    pub(crate) fn storage(&self) -> PathBuf {
+        format!("/proc/self/fd/{}", self.storage.as_raw_fd()).into()
+    }
+}
+
+fn set_up(name: &str, address: Ipv4Addr) -> io::Result<()> {
+    let user = geteuid().as_raw();
+    let group = getegid().as_raw();
+    let map = |id: u32| format!("{} {id} 1", if id == 0 { NOBODY } else { id });
+    unshare(KINDS.into_iter().map(|(_, kind)| kind).collect())?;
+    fs::write("/proc/self/setgroups", "deny")?;
+    fs::write("/proc/self/uid_map", map(user))?;
+    fs::write("/proc/self/gid_map", map(group))?;
+    sethostname(name)?;
+    // No packet ever uses the interface. It is for programs that list their addresses.
+    sys::configure_loopback(socket(AddressFamily::INET, SocketType::DGRAM, None)?, address)?;
+    let none = None::<&str>;
+    mount(none, "/", none, MsFlags::MS_REC | MsFlags::MS_PRIVATE, none)?;
+    let options = format!("size={STORAGE_BYTES},mode=0755");
+    mount(Some("tmpfs"), STORAGE, Some("tmpfs"), MsFlags::MS_NOSUID | MsFlags::MS_NODEV, Some(&*options))?;
+    Ok(())
+}

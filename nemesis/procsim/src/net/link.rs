@@ -1,0 +1,287 @@
+//! The links between hosts, and the packets that are on their way.
+//!
+//! TCP's retransmissions are not simulated one by one. A segment that would be lost arrives later, and one that meets a cut link arrives
+//! when the link is healed.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use rand::RngExt;
+use rand_chacha::ChaCha8Rng;
+
+use super::packet::{Body, Packet};
+use crate::HostId;
+use crate::random::{Purpose, stream};
+use crate::time::{Time, nanos};
+
+/// The latency between two hosts. No host runs ahead of another by more than the minimum, so no packet arrives in a host's past.
+pub(crate) const LATENCY_MIN: Duration = Duration::from_micros(200);
+const LATENCY_MAX: Duration = Duration::from_micros(600);
+const LOOPBACK_LATENCY: Duration = Duration::from_micros(20);
+
+/// Linux's shortest retransmission timeout. It doubles with each further loss, up to so many times.
+const RETRANSMISSION_TIMEOUT: Duration = Duration::from_millis(200);
+const RETRANSMISSIONS_MAX: u32 = 4;
+
+/// What IP and TCP add to a payload, for limits of bandwidth.
+const HEADER_BYTES: usize = 52;
+
+/// A datagram that would wait longer for a slow link is dropped.
+const QUEUE_DELAY_MAX: Duration = Duration::from_secs(1);
+
+const MILLION: u32 = 1_000_000;
+
+/// How a link treats packets. The default is a healthy link.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct LinkConditions {
+    pub delay: Duration,
+    /// Up to this much is added to the delay.
+    pub jitter: Duration,
+    pub loss_ppm: u32,
+    /// 0 for no limit.
+    pub bytes_per_second: u64,
+    /// How many datagrams in a million arrive a second time, up to `spread` later.
+    pub duplicate_ppm: u32,
+    /// How many packets in a million are up to `spread` late.
+    pub reorder_ppm: u32,
+    pub spread: Duration,
+    /// The link is down for this long, then up for as long, and so on. Zero for a link that stays up.
+    pub flap: Duration,
+    pub hold: Option<Hold>,
+}
+
+/// No packet arrives until the hold ends. Then all do, in this order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Hold {
+    InOrder,
+    Reversed,
+}
+
+/// The packets with data that programs have sent on a link, whether they arrived or not.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Traffic {
+    pub segments: u64,
+    pub datagrams: u64,
+}
+
+#[derive(Debug)]
+pub(crate) struct Network {
+    /// By sender, then by receiver.
+    links: Vec<Vec<Link>>,
+    /// For each host, the packets on their way to it.
+    inboxes: Vec<BTreeMap<Arrival, Body>>,
+    has_power: Vec<bool>,
+}
+
+#[derive(Debug)]
+struct Link {
+    rng: ChaCha8Rng,
+    is_cut: bool,
+    conditions: LinkConditions,
+    held: Vec<Body>,
+    busy_until: Time,
+    /// When the last packet that kept its place in the order arrives.
+    last_arrival: Time,
+    packets: u64,
+    traffic: Traffic,
+}
+
+/// Orders the packets for one host.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Arrival {
+    time: Time,
+    from: HostId,
+    number: u64,
+}
+
+impl Network {
+    pub(crate) fn new(hosts: u16, seed: u64) -> Self {
+        let ids = || (0..hosts).map(HostId);
+        let link = |from, to| Link {
+            rng: stream(seed, Purpose::Link { from, to }),
+            is_cut: false,
+            conditions: LinkConditions::default(),
+            held: Vec::new(),
+            busy_until: Time(0),
+            last_arrival: Time(0),
+            packets: 0,
+            traffic: Traffic::default(),
+        };
+        Self {
+            links: ids().map(|from| ids().map(|to| link(from, to)).collect()).collect(),
+            inboxes: ids().map(|_| BTreeMap::new()).collect(),
+            has_power: vec![true; hosts.into()],
+        }
+    }
+
+    pub(crate) fn send(&mut self, now: Time, from: HostId, Packet { to, body }: Packet) {
+        let traffic = &mut self.link_mut(from, to).traffic;
+        match body {
+            Body::Datagram { .. } => traffic.datagrams += 1,
+            _ => traffic.segments += u64::from(!body.payload().is_empty()),
+        }
+        self.transmit(now, from, to, body);
+    }
+
+    pub(crate) fn next_arrival(&self, host: HostId) -> Time {
+        self.inboxes[usize::from(host.0)].first_key_value().map_or(Time::NEVER, |(arrival, _)| arrival.time)
+    }
+
+    /// The next packet that has arrived at `host`, with its sender.
+    pub(crate) fn receive(&mut self, now: Time, host: HostId) -> Option<(HostId, Body)> {
+        while self.next_arrival(host) <= now {
+            let (Arrival { from, .. }, body) = self.inboxes[usize::from(host.0)].pop_first()?;
+            if !self.is_blocked(from, host) {
+                return Some((from, body));
+            }
+            self.block(from, host, body);
+        }
+        None
+    }
+
+    pub(crate) fn cut(&mut self, from: HostId, to: HostId) {
+        self.link_mut(from, to).is_cut = true;
+    }
+
+    pub(crate) fn heal(&mut self, now: Time, from: HostId, to: HostId) {
+        self.link_mut(from, to).is_cut = false;
+        self.release(now, from, to);
+    }
+
+    pub(crate) fn set_conditions(&mut self, now: Time, from: HostId, to: HostId, conditions: LinkConditions) {
+        let link = self.link_mut(from, to);
+        if link.conditions.hold == Some(Hold::Reversed) && conditions.hold.is_none() {
+            link.held.reverse();
+        }
+        if conditions.bytes_per_second == 0 {
+            link.busy_until = now;
+        }
+        link.conditions = conditions;
+        self.release(now, from, to);
+    }
+
+    /// A host without power is silent.
+    pub(crate) fn switch_off(&mut self, host: HostId) {
+        self.has_power[usize::from(host.0)] = false;
+    }
+
+    pub(crate) fn switch_on(&mut self, now: Time, host: HostId) {
+        self.has_power[usize::from(host.0)] = true;
+        for other in (0..).map(HostId).take(self.links.len()) {
+            self.release(now, host, other);
+            self.release(now, other, host);
+        }
+    }
+
+    pub(crate) fn is_cut(&self, from: HostId, to: HostId) -> bool {
+        self.link(from, to).is_cut
+    }
+
+    pub(crate) fn conditions(&self, from: HostId, to: HostId) -> LinkConditions {
+        self.link(from, to).conditions
+    }
+
+    pub(crate) fn traffic(&self, from: HostId, to: HostId) -> Traffic {
+        self.link(from, to).traffic
+    }
+
+    fn transmit(&mut self, now: Time, from: HostId, to: HostId, body: Body) {
+        if self.is_blocked(from, to) {
+            return self.block(from, to, body);
+        }
+        let link = &mut self.links[usize::from(from.0)][usize::from(to.0)];
+        let arrivals =
+            if from == to { [Some(now + LOOPBACK_LATENCY), None] } else { link.arrivals(now, &body) };
+        let mut arrive = |time, body| {
+            link.packets += 1;
+            self.inboxes[usize::from(to.0)].insert(Arrival { time, from, number: link.packets }, body);
+        };
+        if let [_, Some(duplicate)] = arrivals {
+            arrive(duplicate, body.clone());
+        }
+        if let [Some(time), _] = arrivals {
+            arrive(time, body);
+        }
+    }
+
+    fn is_blocked(&self, from: HostId, to: HostId) -> bool {
+        let link = self.link(from, to);
+        let has_power = self.has_power[usize::from(from.0)] && self.has_power[usize::from(to.0)];
+        link.is_cut || !has_power || link.conditions.hold.is_some() || MILLION <= link.conditions.loss_ppm
+    }
+
+    fn block(&mut self, from: HostId, to: HostId, body: Body) {
+        let link = self.link_mut(from, to);
+        if body.is_tcp() || link.conditions.hold.is_some() && !link.is_cut {
+            link.held.push(body);
+        }
+    }
+
+    fn release(&mut self, now: Time, from: HostId, to: HostId) {
+        if !self.is_blocked(from, to) {
+            for body in std::mem::take(&mut self.link_mut(from, to).held) {
+                self.transmit(now, from, to, body);
+            }
+        }
+    }
+
+    fn link(&self, from: HostId, to: HostId) -> &Link {
+        &self.links[usize::from(from.0)][usize::from(to.0)]
+    }
+
+    fn link_mut(&mut self, from: HostId, to: HostId) -> &mut Link {
+        &mut self.links[usize::from(from.0)][usize::from(to.0)]
+    }
+}
+
+impl Link {
+    /// When a packet arrives, and when its duplicate does.
+    fn arrivals(&mut self, now: Time, body: &Body) -> [Option<Time>; 2] {
+        let conditions = self.conditions;
+        let Some(sent) = self.departure(now, body) else { return [None, None] };
+        let latency = LATENCY_MIN + self.up_to(LATENCY_MAX - LATENCY_MIN);
+        // Without a fault, packets keep their order.
+        self.last_arrival = self.last_arrival.max(now + latency);
+        let mut time = self.last_arrival + sent.since(now) + conditions.delay + self.up_to(conditions.jitter);
+        if self.happens(conditions.reorder_ppm) {
+            time += self.up_to(conditions.spread);
+        }
+        let is_duplicated = !body.is_tcp() && self.happens(conditions.duplicate_ppm);
+        [Some(time), is_duplicated.then(|| time + self.up_to(conditions.spread))]
+    }
+
+    /// When a packet gets through, after its queue and its retransmissions. `None` if it is lost.
+    fn departure(&mut self, now: Time, body: &Body) -> Option<Time> {
+        let LinkConditions { bytes_per_second, flap, loss_ppm, .. } = self.conditions;
+        let mut time = now;
+        let bytes = (body.payload().len() + HEADER_BYTES) as u64;
+        if let Some(transfer_ns) = (bytes * 1_000_000_000).checked_div(bytes_per_second) {
+            if !body.is_tcp() && QUEUE_DELAY_MAX < self.busy_until.since(now) {
+                return None;
+            }
+            self.busy_until = self.busy_until.max(now) + Duration::from_nanos(transfer_ns);
+            time = self.busy_until;
+        }
+        let queued_until = time;
+        if let Some(turn) = time.0.checked_div(nanos(flap))
+            && turn.is_multiple_of(2)
+        {
+            time = Time((turn + 1) * nanos(flap));
+        }
+        for losses in 0..RETRANSMISSIONS_MAX {
+            if !self.happens(loss_ppm) {
+                break;
+            }
+            time += RETRANSMISSION_TIMEOUT * (1 << losses);
+        }
+        (body.is_tcp() || time == queued_until).then_some(time)
+    }
+
+    fn happens(&mut self, ppm: u32) -> bool {
+        0 < ppm && self.rng.random_range(0..MILLION) < ppm
+    }
+
+    fn up_to(&mut self, limit: Duration) -> Duration {
+        if limit.is_zero() { limit } else { Duration::from_nanos(self.rng.random_range(0..=nanos(limit))) }
+    }
+}

@@ -1,0 +1,97 @@
+//! What hosts send to each other.
+
+use std::net::SocketAddr;
+
+use crate::HostId;
+
+#[derive(Debug, Clone)]
+pub(crate) struct Packet {
+    pub(crate) to: HostId,
+    pub(crate) body: Body,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) enum Body {
+    /// Asks for a TCP connection.
+    Syn {
+        from: Endpoint,
+        source: SocketAddr,
+        destination: SocketAddr,
+    },
+    /// Links never lose these, but they may reorder them. `number` counts those of one direction.
+    Segment {
+        to: Endpoint,
+        number: u64,
+        segment: Segment,
+    },
+    /// The other end of the connection does not exist.
+    Reset {
+        to: Endpoint,
+    },
+    Datagram {
+        destination: SocketAddr,
+        datagram: Datagram,
+    },
+    /// Nobody has received the datagram that went from `source` to `destination`.
+    Unreachable {
+        source: SocketAddr,
+        destination: SocketAddr,
+    },
+}
+
+#[derive(Debug, Clone)]
+pub(crate) enum Segment {
+    /// The connection is established.
+    SynAck,
+    Data(Vec<u8>),
+    /// The receiver has made room for so many more bytes.
+    Window(usize),
+    Fin,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct Datagram {
+    pub(crate) source: SocketAddr,
+    pub(crate) bytes: Vec<u8>,
+}
+
+/// One end of a TCP connection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Endpoint {
+    /// The host that has opened the connection, and how many it had opened before.
+    pub(crate) client: HostId,
+    pub(crate) connection: u64,
+    pub(crate) side: Side,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Side {
+    Client,
+    Server,
+}
+
+impl Endpoint {
+    pub(crate) const fn other(self) -> Self {
+        let side = match self.side {
+            Side::Client => Side::Server,
+            Side::Server => Side::Client,
+        };
+        Self { side, ..self }
+    }
+}
+
+impl Body {
+    /// The bytes that a program has sent in it.
+    pub(crate) fn payload(&self) -> &[u8] {
+        match self {
+            Self::Segment { segment: Segment::Data(bytes), .. }
+            | Self::Datagram { datagram: Datagram { bytes, .. }, .. } => bytes,
+            Self::Syn { .. } | Self::Segment { .. } | Self::Reset { .. } | Self::Unreachable { .. } => &[],
+        }
+    }
+
+    /// Whether it is sent again until it arrives.
+    pub(crate) const fn is_tcp(&self) -> bool {
+        !matches!(self, Self::Datagram { .. } | Self::Unreachable { .. })
+    }
+}

@@ -1,0 +1,407 @@
+//! The sockets of one host.
+//!
+//! A program's TCP or UDP socket is one end of a pair of Unix sockets, and the stack holds the other end. So the kernel buffers the bytes of
+//! a stream, and `epoll` works on it. Addresses, connections and datagrams exist only here.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::os::fd::OwnedFd;
+use std::rc::Rc;
+
+use nix::errno::Errno;
+use rustix::buffer::spare_capacity;
+use rustix::event::Timespec;
+use rustix::event::epoll::{self, EventData, EventFlags};
+use rustix::net::sockopt::socket_send_buffer_size;
+use rustix::net::{SendFlags, send};
+
+use super::packet::{Body, Datagram, Endpoint, Packet, Segment, Side};
+use super::socket::{Attachment, Protocol, SocketRef, State};
+use super::stream::{Extent, SEGMENT_BYTES_MAX, Stream};
+use crate::HostId;
+use crate::descriptor::Inode;
+use crate::error::StepError;
+
+const EPHEMERAL_PORTS: std::ops::Range<u16> = 32_768..61_000;
+
+/// Further connections are refused, and further datagrams are dropped.
+const QUEUE_LENGTH_MAX: usize = 4_096;
+
+/// How far a call of `connect` has got.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Connecting {
+    /// A UDP socket has its new peer.
+    Done,
+    Begun,
+    /// An earlier call has begun it.
+    Underway,
+    Established,
+}
+
+pub(crate) struct Stack {
+    host: HostId,
+    /// Of all hosts.
+    addresses: Rc<[Ipv4Addr]>,
+    /// Watches our ends of all sockets.
+    epoll: OwnedFd,
+    /// Whether a program may have written to a socket, read from a full one, or closed one.
+    has_activity: bool,
+    attached: BTreeMap<u64, SocketRef>,
+    by_inode: BTreeMap<Inode, SocketRef>,
+    streams: BTreeMap<Endpoint, SocketRef>,
+    /// The TCP sockets that listen, and the UDP sockets that are bound.
+    receivers: Vec<SocketRef>,
+    attachments: u64,
+    connections: u64,
+    last_port: u16,
+    buffer: Vec<u8>,
+    events: Vec<epoll::Event>,
+    pub(crate) outbox: Vec<Packet>,
+}
+
+impl Stack {
+    pub(crate) fn new(host: HostId, addresses: Rc<[Ipv4Addr]>) -> io::Result<Self> {
+        Ok(Self {
+            host,
+            addresses,
+            epoll: epoll::create(epoll::CreateFlags::CLOEXEC)?,
+            has_activity: false,
+            attached: BTreeMap::new(),
+            by_inode: BTreeMap::new(),
+            streams: BTreeMap::new(),
+            receivers: Vec::new(),
+            attachments: 0,
+            connections: 0,
+            last_port: EPHEMERAL_PORTS.start,
+            buffer: vec![0; SEGMENT_BYTES_MAX],
+            events: Vec::new(),
+            outbox: Vec::new(),
+        })
+    }
+
+    /// The socket for which the Unix socket with this inode stands.
+    pub(crate) fn find(&self, inode: Inode) -> Option<SocketRef> {
+        self.by_inode.get(&inode).cloned()
+    }
+
+    /// `inode` is that of the program's end.
+    pub(crate) fn attach(&mut self, socket: &SocketRef, our_end: OwnedFd, inode: Inode) -> io::Result<()> {
+        if socket.is_closed() {
+            return Ok(());
+        }
+        self.attachments += 1;
+        let number = self.attachments;
+        let events = EventFlags::IN | EventFlags::OUT | EventFlags::RDHUP | EventFlags::ET;
+        epoll::add(&self.epoll, &our_end, EventData::new_u64(number), events)?;
+        if let State::Stream(stream) = &mut socket.get_mut().state {
+            stream.deliver(&our_end, &mut self.outbox)?;
+        }
+        socket.get_mut().attachment = Some(Attachment { our_end, inode, number });
+        self.attached.insert(number, socket.clone());
+        self.by_inode.insert(inode, socket.clone());
+        Ok(())
+    }
+
+    pub(crate) fn bind(&mut self, socket: &SocketRef, mut address: SocketAddr) -> Result<(), Errno> {
+        if socket.get().local.is_some() {
+            return Err(Errno::EINVAL);
+        }
+        if self.host_of(address.ip()) != Some(self.host) {
+            return Err(Errno::EADDRNOTAVAIL);
+        }
+        if address.port() == 0 {
+            address.set_port(self.free_port());
+        }
+        socket.get_mut().local = Some(address);
+        if self.has_conflict(socket) {
+            socket.get_mut().local = None;
+            return Err(Errno::EADDRINUSE);
+        }
+        if socket.is_udp() {
+            self.receivers.push(socket.clone());
+        }
+        Ok(())
+    }
+
+    pub(crate) fn listen(&mut self, socket: &SocketRef) -> Result<(), Errno> {
+        match socket.get().state {
+            State::Unconnected => {}
+            State::Listening(_) => return Ok(()),
+            State::Datagrams(_) => return Err(Errno::EOPNOTSUPP),
+            State::Stream(_) | State::Closed => return Err(Errno::EINVAL),
+        }
+        self.bind_if_needed(socket)?;
+        if self.has_conflict(socket) {
+            return Err(Errno::EADDRINUSE);
+        }
+        socket.get_mut().state = State::Listening(VecDeque::new());
+        self.receivers.push(socket.clone());
+        Ok(())
+    }
+
+    /// Without a `destination`, a UDP socket forgets its peer. `their_end` is the program's.
+    pub(crate) fn connect(
+        &mut self,
+        socket: &SocketRef,
+        destination: Option<SocketAddr>,
+        their_end: &OwnedFd,
+    ) -> Result<Connecting, StepError> {
+        if socket.is_udp() && destination.is_none() {
+            socket.get_mut().peer = None;
+            socket.get_mut().source = None;
+            return Ok(Connecting::Done);
+        }
+        let error = socket.get_mut().error.take();
+        match &socket.get().state {
+            State::Unconnected | State::Datagrams(_) => {}
+            State::Stream(stream) if stream.is_connecting() => return Ok(Connecting::Underway),
+            State::Stream(_) | State::Listening(_) => return Ok(Connecting::Established),
+            State::Closed => return Err(error.unwrap_or(Errno::ECONNABORTED).into()),
+        }
+        let (remote, destination) = self.route(destination.ok_or(Errno::EAFNOSUPPORT)?)?;
+        let source = self.source(socket, destination)?;
+        socket.get_mut().source = Some(source);
+        socket.get_mut().peer = Some(destination);
+        if socket.is_udp() {
+            return Ok(Connecting::Done);
+        }
+        // A Unix socket is writable while at most a quarter of its buffer is used.
+        let filler = vec![0; socket_send_buffer_size(their_end)? / 4];
+        let filler_bytes =
+            send(their_end, &filler, SendFlags::DONTWAIT | SendFlags::NOSIGNAL).map_err(|_| Errno::EINVAL)?;
+        self.connections += 1;
+        let endpoint = Endpoint { client: self.host, connection: self.connections, side: Side::Client };
+        socket.get_mut().state = State::Stream(Stream::connecting(endpoint, remote, filler_bytes));
+        self.streams.insert(endpoint, socket.clone());
+        self.outbox.push(Packet { to: remote, body: Body::Syn { from: endpoint, source, destination } });
+        Ok(Connecting::Begun)
+    }
+
+    pub(crate) fn send_datagram(
+        &mut self,
+        socket: &SocketRef,
+        destination: Option<SocketAddr>,
+        bytes: Vec<u8>,
+    ) -> Result<(), Errno> {
+        let (remote, destination) = self.route(destination.or(socket.peer()).ok_or(Errno::EDESTADDRREQ)?)?;
+        let datagram = Datagram { source: self.source(socket, destination)?, bytes };
+        self.outbox.push(Packet { to: remote, body: Body::Datagram { destination, datagram } });
+        Ok(())
+    }
+
+    pub(crate) const fn note_activity(&mut self) {
+        self.has_activity = true;
+    }
+
+    /// Looks at what programs have done to their ends.
+    pub(crate) fn collect(&mut self) -> io::Result<()> {
+        if !std::mem::take(&mut self.has_activity) || self.attached.is_empty() {
+            return Ok(());
+        }
+        let mut events = std::mem::take(&mut self.events);
+        events.clear();
+        events.reserve(self.attached.len());
+        epoll::wait(&self.epoll, spare_capacity(&mut events), Some(&Timespec::default()))?;
+        // The kernel closes the sockets of a process in an order of its own.
+        events.sort_unstable_by_key(|event| event.data.u64());
+        for event in &events {
+            if let Some(socket) = self.attached.get(&event.data.u64()).cloned() {
+                self.serve(&socket, event.flags)?;
+            }
+        }
+        self.events = events;
+        Ok(())
+    }
+
+    /// Takes a packet that has arrived.
+    pub(crate) fn receive(&mut self, from: HostId, body: Body) -> io::Result<()> {
+        match body {
+            Body::Syn { from: client, source, destination } => {
+                self.accept(from, client.other(), source, destination)
+            }
+            Body::Segment { to, number, segment } => match self.streams.get(&to) {
+                Some(socket) => {
+                    let socket = &mut *socket.get_mut();
+                    let State::Stream(stream) = &mut socket.state else {
+                        unreachable!("only streams have endpoints")
+                    };
+                    let our_end = socket.attachment.as_ref().map(|attachment| &attachment.our_end);
+                    // After a FIN, the connection may be over in both directions.
+                    self.has_activity |= matches!(segment, Segment::Fin);
+                    stream.receive((number, segment), our_end, &mut self.buffer, &mut self.outbox)?;
+                }
+                None if matches!(segment, Segment::Fin | Segment::Window(_)) => {}
+                None => self.outbox.push(Packet { to: from, body: Body::Reset { to: to.other() } }),
+            },
+            Body::Reset { to } => {
+                if let Some(socket) = self.streams.get(&to).cloned() {
+                    let was_connecting =
+                        matches!(&socket.get().state, State::Stream(stream) if stream.is_connecting());
+                    socket.get_mut().error =
+                        Some(if was_connecting { Errno::ECONNREFUSED } else { Errno::ECONNRESET });
+                    socket.get_mut().peer = None;
+                    self.close(&socket);
+                }
+            }
+            Body::Datagram { destination, datagram } => self.queue_datagram(from, destination, datagram),
+            Body::Unreachable { source, destination } => {
+                if let Some(socket) = self.receiver(Protocol::Udp, source)
+                    && socket.peer() == Some(destination)
+                {
+                    socket.get_mut().error = Some(Errno::ECONNREFUSED);
+                    socket.get().signal_readiness();
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn serve(&mut self, socket: &SocketRef, events: EventFlags) -> io::Result<()> {
+        let is_closed = events.intersects(EventFlags::HUP | EventFlags::ERR);
+        {
+            let socket = &mut *socket.get_mut();
+            if let (State::Stream(stream), Some(Attachment { our_end, .. })) =
+                (&mut socket.state, &socket.attachment)
+            {
+                let has_ended = is_closed || events.contains(EventFlags::RDHUP);
+                if has_ended || events.contains(EventFlags::IN) {
+                    let extent = if has_ended { Extent::Everything } else { Extent::Window };
+                    stream.send_written(our_end, extent, &mut self.buffer, &mut self.outbox)?;
+                }
+                stream.deliver(our_end, &mut self.outbox)?;
+            }
+        }
+        if is_closed {
+            self.close(socket);
+        }
+        Ok(())
+    }
+
+    fn accept(&mut self, remote: HostId, endpoint: Endpoint, source: SocketAddr, destination: SocketAddr) {
+        if let Some(listener) = self.receiver(Protocol::Tcp, destination) {
+            let listener = &mut *listener.get_mut();
+            if let State::Listening(connections) = &mut listener.state
+                && connections.len() < QUEUE_LENGTH_MAX
+            {
+                let socket = SocketRef::new(listener.family, Protocol::Tcp);
+                socket.get_mut().local = Some(destination);
+                socket.get_mut().peer = Some(source);
+                socket.get_mut().state = State::Stream(Stream::accepted(endpoint, remote, &mut self.outbox));
+                self.streams.insert(endpoint, socket.clone());
+                connections.push_back(socket);
+                return listener.signal_readiness();
+            }
+        }
+        self.outbox.push(Packet { to: remote, body: Body::Reset { to: endpoint.other() } });
+    }
+
+    fn queue_datagram(&mut self, from: HostId, destination: SocketAddr, datagram: Datagram) {
+        let source = datagram.source;
+        let Some(socket) = self.receiver(Protocol::Udp, destination) else {
+            return self.outbox.push(Packet { to: from, body: Body::Unreachable { source, destination } });
+        };
+        let socket = &mut *socket.get_mut();
+        if let State::Datagrams(datagrams) = &mut socket.state
+            && datagrams.len() < QUEUE_LENGTH_MAX
+            && socket.peer.is_none_or(|peer| peer == source)
+        {
+            datagrams.push_back(datagram);
+            socket.signal_readiness();
+        }
+    }
+
+    /// Closes our end, which the program sees as the end of its input.
+    fn close(&mut self, socket: &SocketRef) {
+        let attachment = socket.get_mut().attachment.take();
+        if let Some(Attachment { our_end, inode, number }) = attachment {
+            // A child of this process may have a copy for a moment, which would keep it in the set.
+            let _ = epoll::delete(&self.epoll, &our_end);
+            self.attached.remove(&number);
+            self.by_inode.remove(&inode);
+        }
+        self.receivers.retain(|other| !other.is(socket));
+        let state = std::mem::replace(&mut socket.get_mut().state, State::Closed);
+        match state {
+            State::Stream(stream) => drop(self.streams.remove(&stream.endpoint)),
+            State::Listening(connections) => {
+                for connection in connections {
+                    if let State::Stream(stream) = &connection.get().state {
+                        self.outbox.push(stream.reset());
+                    }
+                    self.close(&connection);
+                }
+            }
+            State::Unconnected | State::Datagrams(_) | State::Closed => {}
+        }
+    }
+
+    /// The socket that gets what is sent to `address`. One that is bound to exactly this address comes first.
+    fn receiver(&self, protocol: Protocol, address: SocketAddr) -> Option<SocketRef> {
+        let candidates = self
+            .receivers
+            .iter()
+            .filter(|socket| socket.get().protocol == protocol && socket.get().covers(address));
+        candidates.min_by_key(|socket| socket.local().ip().is_unspecified()).cloned()
+    }
+
+    fn has_conflict(&self, socket: &SocketRef) -> bool {
+        self.receivers.iter().any(|other| {
+            let both_have = |name| {
+                socket.get().has_option(libc::SOL_SOCKET, name)
+                    && other.get().has_option(libc::SOL_SOCKET, name)
+            };
+            let may_share = both_have(libc::SO_REUSEPORT) || socket.is_udp() && both_have(libc::SO_REUSEADDR);
+            let overlaps = socket.get().covers(other.local()) || other.get().covers(socket.local());
+            socket.is_udp() == other.is_udp() && overlaps && !may_share
+        })
+    }
+
+    fn bind_if_needed(&mut self, socket: &SocketRef) -> Result<(), Errno> {
+        if socket.get().local.is_some() { Ok(()) } else { self.bind(socket, socket.local()) }
+    }
+
+    /// The address from which `socket` reaches `destination`.
+    fn source(&mut self, socket: &SocketRef, destination: SocketAddr) -> Result<SocketAddr, Errno> {
+        self.bind_if_needed(socket)?;
+        let local = socket.local();
+        let ip = match destination.ip() {
+            _ if !local.ip().is_unspecified() => local.ip(),
+            IpAddr::V6(_) => Ipv6Addr::LOCALHOST.into(),
+            ip if ip.is_loopback() => Ipv4Addr::LOCALHOST.into(),
+            IpAddr::V4(_) => self.addresses[usize::from(self.host.0)].into(),
+        };
+        Ok(SocketAddr::new(ip, local.port()))
+    }
+
+    /// The host of `destination`, and the address in which an unspecified one is replaced by that of the loopback interface.
+    fn route(&self, mut destination: SocketAddr) -> Result<(HostId, SocketAddr), Errno> {
+        match destination.ip() {
+            IpAddr::V4(Ipv4Addr::UNSPECIFIED) => destination.set_ip(Ipv4Addr::LOCALHOST.into()),
+            IpAddr::V6(Ipv6Addr::UNSPECIFIED) => destination.set_ip(Ipv6Addr::LOCALHOST.into()),
+            _ => {}
+        }
+        Ok((self.host_of(destination.ip()).ok_or(Errno::ENETUNREACH)?, destination))
+    }
+
+    fn host_of(&self, ip: IpAddr) -> Option<HostId> {
+        if ip.is_loopback() || ip.is_unspecified() {
+            return Some(self.host);
+        }
+        (0..).map(HostId).zip(&*self.addresses).find(|(_, address)| **address == ip).map(|(host, _)| host)
+    }
+
+    fn free_port(&mut self) -> u16 {
+        for _ in EPHEMERAL_PORTS {
+            self.last_port = if EPHEMERAL_PORTS.contains(&(self.last_port + 1)) {
+                self.last_port + 1
+            } else {
+                EPHEMERAL_PORTS.start
+            };
+            if self.receivers.iter().all(|socket| socket.local().port() != self.last_port) {
+                break;
+            }
+        }
+        self.last_port
+    }
+}

@@ -1,0 +1,193 @@
+//! One end of a TCP connection: it moves bytes between the program's Unix socket and segments, in order and within a window.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::io;
+use std::os::fd::OwnedFd;
+
+use rustix::io::Errno;
+use rustix::net::{RecvFlags, SendFlags, Shutdown, recv, send, shutdown};
+
+use super::packet::{Body, Endpoint, Packet, Segment};
+use crate::HostId;
+
+/// So many bytes may be on their way or unread. Then the sender's socket fills up.
+const WINDOW_BYTES: usize = 4 << 20;
+
+/// A receiver reports free room in steps of this size.
+const WINDOW_STEP_BYTES: usize = WINDOW_BYTES / 8;
+
+pub(super) const SEGMENT_BYTES_MAX: usize = 64 << 10;
+
+#[derive(Debug)]
+pub(super) struct Stream {
+    pub(super) endpoint: Endpoint,
+    remote: HostId,
+    /// While it connects: the number of bytes that keep the program's end from being writable.
+    filler_bytes: Option<usize>,
+    sent: u64,
+    has_sent_fin: bool,
+    /// How many more bytes it may send.
+    window: usize,
+    received: u64,
+    /// Segments that have overtaken others.
+    early: BTreeMap<u64, Segment>,
+    /// Bytes that the program's end has not taken yet.
+    backlog: VecDeque<u8>,
+    has_received_fin: bool,
+    /// Bytes that the program's end has taken since the last report of free room.
+    unreported: usize,
+}
+
+/// How much of what a program has written is sent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Extent {
+    Window,
+    /// The program will write no more.
+    Everything,
+}
+
+impl Stream {
+    pub(super) const fn connecting(endpoint: Endpoint, remote: HostId, filler_bytes: usize) -> Self {
+        Self::new(endpoint, remote, Some(filler_bytes))
+    }
+
+    pub(super) fn accepted(endpoint: Endpoint, remote: HostId, outbox: &mut Vec<Packet>) -> Self {
+        let mut stream = Self::new(endpoint, remote, None);
+        stream.send(Segment::SynAck, outbox);
+        stream
+    }
+
+    const fn new(endpoint: Endpoint, remote: HostId, filler_bytes: Option<usize>) -> Self {
+        Self {
+            endpoint,
+            remote,
+            filler_bytes,
+            sent: 0,
+            has_sent_fin: false,
+            window: WINDOW_BYTES,
+            received: 0,
+            early: BTreeMap::new(),
+            backlog: VecDeque::new(),
+            has_received_fin: false,
+            unreported: 0,
+        }
+    }
+
+    pub(super) const fn is_connecting(&self) -> bool {
+        self.filler_bytes.is_some()
+    }
+
+    pub(super) fn has_backlog(&self) -> bool {
+        !self.backlog.is_empty()
+    }
+
+    pub(super) fn reset(&self) -> Packet {
+        Packet { to: self.remote, body: Body::Reset { to: self.endpoint.other() } }
+    }
+
+    /// Takes a segment. `our_end` is `None` while no program has accepted the connection.
+    pub(super) fn receive(
+        &mut self,
+        (number, segment): (u64, Segment),
+        our_end: Option<&OwnedFd>,
+        buffer: &mut [u8],
+        outbox: &mut Vec<Packet>,
+    ) -> io::Result<()> {
+        self.early.insert(number, segment);
+        let mut may_send_more = false;
+        while let Some(segment) = self.early.remove(&self.received) {
+            self.received += 1;
+            match segment {
+                Segment::SynAck => {
+                    if let (Some(filler_bytes), Some(our_end)) = (self.filler_bytes.take(), our_end) {
+                        discard(our_end, filler_bytes, buffer)?;
+                    }
+                    may_send_more = true;
+                }
+                Segment::Data(bytes) => self.backlog.extend(bytes),
+                Segment::Window(bytes) => {
+                    self.window += bytes;
+                    may_send_more = true;
+                }
+                Segment::Fin => self.has_received_fin = true,
+            }
+        }
+        let Some(our_end) = our_end else { return Ok(()) };
+        if may_send_more {
+            self.send_written(our_end, Extent::Window, buffer, outbox)?;
+        }
+        self.deliver(our_end, outbox)
+    }
+
+    /// Sends what the program has written.
+    pub(super) fn send_written(
+        &mut self,
+        our_end: &OwnedFd,
+        extent: Extent,
+        buffer: &mut [u8],
+        outbox: &mut Vec<Packet>,
+    ) -> io::Result<()> {
+        while !self.is_connecting() && !self.has_sent_fin && (0 < self.window || extent == Extent::Everything)
+        {
+            match recv(our_end, &mut *buffer, RecvFlags::empty()) {
+                // The second means that the program has closed its end without reading everything.
+                Ok((0, _)) | Err(Errno::CONNRESET) => {
+                    self.has_sent_fin = true;
+                    self.send(Segment::Fin, outbox);
+                }
+                Ok((length, _)) => {
+                    self.window = self.window.saturating_sub(length);
+                    self.send(Segment::Data(buffer[..length].to_vec()), outbox);
+                    if length < buffer.len() && extent == Extent::Window {
+                        break;
+                    }
+                }
+                Err(Errno::AGAIN) => break,
+                Err(errno) => return Err(errno.into()),
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives the program's end as much as it takes of what has arrived.
+    pub(super) fn deliver(&mut self, our_end: &OwnedFd, outbox: &mut Vec<Packet>) -> io::Result<()> {
+        while self.has_backlog() {
+            let taken = match send(our_end, self.backlog.as_slices().0, SendFlags::NOSIGNAL) {
+                Ok(length) => length,
+                Err(Errno::AGAIN) => break,
+                // The program reads no more.
+                Err(Errno::PIPE | Errno::CONNRESET) => self.backlog.len(),
+                Err(errno) => return Err(errno.into()),
+            };
+            self.backlog.drain(..taken);
+            self.unreported += taken;
+        }
+        if WINDOW_STEP_BYTES <= self.unreported {
+            let free = std::mem::take(&mut self.unreported);
+            self.send(Segment::Window(free), outbox);
+        }
+        if !self.has_backlog() && std::mem::take(&mut self.has_received_fin) {
+            shutdown(our_end, Shutdown::Write)?;
+        }
+        Ok(())
+    }
+
+    fn send(&mut self, segment: Segment, outbox: &mut Vec<Packet>) {
+        outbox.push(Packet {
+            to: self.remote,
+            body: Body::Segment { to: self.endpoint.other(), number: self.sent, segment },
+        });
+        self.sent += 1;
+    }
+}
+
+fn discard(our_end: &OwnedFd, mut length: usize, buffer: &mut [u8]) -> io::Result<()> {
+    while 0 < length {
+        let part = length.min(buffer.len());
+        match recv(our_end, &mut buffer[..part], RecvFlags::empty())? {
+            (0, _) => break,
+            (read, _) => length -= read,
+        }
+    }
+    Ok(())
+}

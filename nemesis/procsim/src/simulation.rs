@@ -1,0 +1,390 @@
+//! The hosts of a simulation, the network between them, and the loop that runs them.
+
+use std::io::{self, Read, Write};
+use std::os::fd::AsFd;
+use std::path::PathBuf;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use clocks::Shift;
+use disks::{Failure, Filter, Loss};
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
+
+use crate::cpu::Pin;
+use crate::descriptor::Inode;
+use crate::disk::Disk;
+use crate::host::{Host, Shared};
+use crate::inputs::Inputs;
+use crate::net::{LATENCY_MIN, Network};
+use crate::sys::Ticker;
+use crate::time::Time;
+use crate::trace::Trace;
+use crate::tracee::WATCHDOG_PERIOD;
+use crate::{CallLog, Error, Event, HostConfig, HostId, Input, LinkConditions, Program, Summary, Traffic};
+
+/// How to set up a simulation.
+#[derive(Debug, Clone)]
+pub struct Config {
+    pub seed: u64,
+    pub hosts: Vec<HostConfig>,
+    /// A thread that uses more CPU time than this between two system calls ends the simulation.
+    pub spin_limit: Duration,
+    /// Ends the simulation when it is set.
+    pub interrupted: Arc<AtomicBool>,
+}
+
+/// Hosts that run programs in virtual time. Dropping it kills all programs, and so does the death of this process.
+///
+/// It belongs to the thread that created it, which is the tracer of the programs and is pinned to one CPU meanwhile. No other thread
+/// may start a process meanwhile: until its `execve`, that process would keep the programs' sockets and pipes open.
+pub struct Simulation {
+    now: Time,
+    hosts: Vec<Host>,
+    network: Network,
+    shared: Shared,
+    interrupted: Arc<AtomicBool>,
+    watchdog: Ticker,
+    _pin: Pin,
+}
+
+impl Simulation {
+    /// Creates the hosts, on which nothing runs yet.
+    ///
+    /// # Errors
+    /// When the machine refuses user namespaces, or lacks resources.
+    pub fn new(config: &Config) -> io::Result<Self> {
+        // The simulation has a copy of most descriptors that its programs have.
+        let (_, descriptors_max) = getrlimit(Resource::RLIMIT_NOFILE)?;
+        setrlimit(Resource::RLIMIT_NOFILE, descriptors_max, descriptors_max)?;
+        let pin = Pin::new()?;
+        let count = u16::try_from(config.hosts.len()).map_err(io::Error::other)?;
+        let addresses: Rc<[_]> = config.hosts.iter().map(|host| host.address).collect();
+        let host = |(id, host)| Host::new(HostId(id), host, Rc::clone(&addresses), config.seed);
+        Ok(Self {
+            now: Time(0),
+            hosts: (0..).zip(&config.hosts).map(host).collect::<io::Result<_>>()?,
+            network: Network::new(count, config.seed),
+            shared: Shared {
+                trace: Trace::new(),
+                inputs: Inputs::default(),
+                hardware_rng: crate::hardware_rng::Sites::default(),
+                events: Vec::new(),
+                file_filter: None,
+                spin_limit: config.spin_limit,
+            },
+            interrupted: Arc::clone(&config.interrupted),
+            watchdog: Ticker::new()?,
+            _pin: pin,
+        })
+    }
+
+    /// The virtual time since the start.
+    #[must_use]
+    pub const fn now(&self) -> Duration {
+        self.now.since_start()
+    }
+
+    /// Runs the programs until the time `until`, or until something happens. Returns what has happened.
+    ///
+    /// # Errors
+    /// When the simulation cannot go on.
+    pub fn run_until(&mut self, until: Duration) -> Result<Vec<Event>, Error> {
+        self.watchdog.set_period(WATCHDOG_PERIOD)?;
+        let result = self.run_hosts(Time::at(until));
+        self.watchdog.set_period(Duration::ZERO)?;
+        result.map(|()| std::mem::take(&mut self.shared.events))
+    }
+
+    /// A path of a host's storage, for this process. The storage outlives the host's programs.
+    #[must_use]
+    pub fn storage(&self, host: HostId) -> PathBuf {
+        self.host(host).namespaces.storage()
+    }
+
+    /// Starts the first program of a host that does not run. The host ends with this program.
+    ///
+    /// # Errors
+    /// When the program cannot be started or traced.
+    pub fn start(&mut self, host: HostId, program: Program<'_>) -> Result<(), Error> {
+        self.network.switch_on(self.now, host);
+        self.host_at_present(host);
+        self.hosts[usize::from(host.0)].start(program, &mut self.shared)
+    }
+
+    /// Whether the first program of a host has been started and has not ended.
+    #[must_use]
+    pub fn is_running(&self, host: HostId) -> bool {
+        self.host(host).is_running()
+    }
+
+    /// Whether a host runs and is paused.
+    #[must_use]
+    pub fn is_paused(&self, host: HostId) -> bool {
+        self.host(host).is_paused
+    }
+
+    /// Kills all programs of a host. Their connections are closed.
+    ///
+    /// # Errors
+    /// When its sockets cannot be read.
+    pub fn kill(&mut self, host: HostId) -> io::Result<()> {
+        let killed = self.host_at_present(host);
+        killed.kill();
+        killed.network.collect()?;
+        self.send_packets(host);
+        Ok(())
+    }
+
+    /// Sends SIGTERM to all programs of a host.
+    ///
+    /// # Errors
+    /// When a signal cannot be sent.
+    pub fn terminate(&mut self, host: HostId) -> io::Result<()> {
+        self.host_at_present(host).terminate()
+    }
+
+    /// The programs of a host make no step until it is resumed. It still accepts connections and bytes, as a kernel does.
+    pub fn pause(&mut self, host: HostId) {
+        let host = self.host_at_present(host);
+        host.is_paused = host.is_running();
+    }
+
+    /// Ends a pause.
+    pub fn resume(&mut self, host: HostId) {
+        self.host_at_present(host).is_paused = false;
+    }
+
+    /// Sets the clock of a host.
+    pub fn set_clock(&mut self, host: HostId, shift: Shift) {
+        let host = self.host_at_present(host);
+        host.clock.set(host.now, shift);
+    }
+
+    /// How the clock of a host was set last.
+    #[must_use]
+    pub fn clock(&self, host: HostId) -> Shift {
+        self.host(host).clock.shift()
+    }
+
+    /// Cuts one direction of a link.
+    pub fn cut(&mut self, from: HostId, to: HostId) {
+        self.network.cut(from, to);
+    }
+
+    /// Ends a cut. TCP continues at once.
+    pub fn heal(&mut self, from: HostId, to: HostId) {
+        self.network.heal(self.now, from, to);
+    }
+
+    /// Whether one direction of a link is cut.
+    #[must_use]
+    pub fn is_cut(&self, from: HostId, to: HostId) -> bool {
+        self.network.is_cut(from, to)
+    }
+
+    /// Sets how one direction of a link treats packets.
+    pub fn set_conditions(&mut self, from: HostId, to: HostId, conditions: LinkConditions) {
+        self.network.set_conditions(self.now, from, to, conditions);
+    }
+
+    /// How one direction of a link treats packets.
+    #[must_use]
+    pub fn conditions(&self, from: HostId, to: HostId) -> LinkConditions {
+        self.network.conditions(from, to)
+    }
+
+    /// What has been sent in one direction of a link.
+    #[must_use]
+    pub fn traffic(&self, from: HostId, to: HostId) -> Traffic {
+        self.network.traffic(from, to)
+    }
+
+    /// Puts these directories of a host's storage on a disk that can lose power and fail.
+    ///
+    /// # Errors
+    /// When they cannot be read or watched.
+    pub fn add_disk(&mut self, host: HostId, directories: Vec<PathBuf>) -> io::Result<()> {
+        self.host_at_present(host).disk = Some(Disk::new(directories)?);
+        Ok(())
+    }
+
+    /// Makes everything on all disks durable.
+    ///
+    /// # Errors
+    /// When a file cannot be read.
+    pub fn sync_disks(&mut self) -> io::Result<()> {
+        self.hosts
+            .iter_mut()
+            .filter_map(|host| host.disk.as_mut())
+            .try_for_each(|disk| disk.sync_all(self.now))
+    }
+
+    /// Kills the programs of a host, whose disk loses what was not synced. The host is silent until it is started again.
+    ///
+    /// # Errors
+    /// When it has no disk, or its files cannot be written.
+    pub fn lose_power(&mut self, host: HostId, loss: Loss) -> io::Result<()> {
+        self.network.switch_off(host);
+        self.kill(host)?;
+        self.host_at_present(host).power_losses += 1;
+        let now = self.now;
+        self.disk(host)?.lose_power(loss, now)
+    }
+
+    /// How often the power of a host has failed.
+    #[must_use]
+    pub fn power_losses(&self, host: HostId) -> u64 {
+        self.host(host).power_losses
+    }
+
+    /// Replaces everything that the disk of a host does wrong.
+    ///
+    /// # Errors
+    /// When it has no disk, or its files cannot be written.
+    pub fn set_disk_failures(&mut self, host: HostId, failures: Vec<Failure>) -> io::Result<()> {
+        let now = self.now;
+        self.disk(host)?.set_failures(failures, now)
+    }
+
+    /// What the disk of a host does wrong.
+    #[must_use]
+    pub fn disk_failures(&self, host: HostId) -> &[Failure] {
+        self.host(host).disk.as_ref().map_or(&[], Disk::failures)
+    }
+
+    /// From now on, a write of the host's programs to this file or pipe causes [`Event::Wrote`].
+    ///
+    /// # Errors
+    /// When `file` is not open.
+    pub fn watch_writes(&mut self, host: HostId, file: impl AsFd) -> io::Result<()> {
+        self.hosts[usize::from(host.0)].watched.insert(Inode::of(&rustix::fs::fstat(file)?));
+        Ok(())
+    }
+
+    /// The opposite of [`Self::watch_writes`].
+    ///
+    /// # Errors
+    /// When `file` is not open.
+    pub fn ignore_writes(&mut self, host: HostId, file: impl AsFd) -> io::Result<()> {
+        self.hosts[usize::from(host.0)].watched.remove(&Inode::of(&rustix::fs::fstat(file)?));
+        Ok(())
+    }
+
+    /// Replaces the filter that selects the operations on disks that cause [`Event::AboutTo`].
+    pub fn watch_disks(&mut self, filter: Option<Box<dyn Filter>>) {
+        self.shared.file_filter = filter;
+    }
+
+    /// Tells a host that this process has read from or written to a pipe of its programs.
+    ///
+    /// # Errors
+    /// When the descriptors cannot be polled.
+    pub fn notify(&mut self, host: HostId) -> io::Result<()> {
+        let scheduler = &mut self.host_at_present(host).scheduler;
+        scheduler.note_descriptors_changed();
+        scheduler.poll_descriptors()
+    }
+
+    /// Writes two bytes for each system call to `out`, for [`Self::compare_checksums`] of a later run.
+    pub fn record_checksums(&mut self, out: Box<dyn Write>) {
+        self.shared.trace.checksums = Some(out);
+    }
+
+    /// Compares each system call with that of an earlier run. [`Summary::divergence`] has the first that differs.
+    pub fn compare_checksums(&mut self, earlier: Box<dyn Read>) {
+        self.shared.trace.expected_checksums = Some(earlier);
+    }
+
+    /// Lists the system calls of a period.
+    pub fn log_calls(&mut self, log: CallLog) {
+        self.shared.trace.log = Some(log);
+    }
+
+    /// The files of the machine that programs have opened or tried to open.
+    #[must_use]
+    pub fn inputs(&self) -> Vec<Input> {
+        self.shared.inputs.list()
+    }
+
+    /// Kills all programs, and completes the trace. The storage can still be read.
+    ///
+    /// # Errors
+    /// When the checksums or the log cannot be written.
+    pub fn finish(&mut self) -> io::Result<Summary> {
+        self.hosts.iter_mut().for_each(Host::kill);
+        self.shared.trace.finish()
+    }
+
+    fn run_hosts(&mut self, until: Time) -> Result<(), Error> {
+        while self.shared.events.is_empty() {
+            if self.interrupted.load(Ordering::Relaxed) {
+                return Err(Error::Interrupted);
+            }
+            let next = self.hosts.iter().map(|host| (self.next_time(host), host.id)).min();
+            let Some((time, host)) = next.filter(|(time, _)| *time < until) else {
+                self.now = self.now.max(until);
+                break;
+            };
+            // Nothing that another host does from `time` on can reach this one earlier.
+            self.run_host(host, until.min(time + LATENCY_MIN))?;
+        }
+        Ok(())
+    }
+
+    /// Runs one host up to `horizon`, or until something happens.
+    fn run_host(&mut self, id: HostId, horizon: Time) -> Result<(), Error> {
+        loop {
+            let time = self.next_time(self.host(id));
+            if horizon <= time {
+                return Ok(());
+            }
+            let host = &mut self.hosts[usize::from(id.0)];
+            host.now = time;
+            if self.network.next_arrival(id) <= time {
+                while let Some((from, body)) = self.network.receive(time, id) {
+                    host.network.receive(from, body)?;
+                }
+                host.network.collect()?;
+                host.scheduler.note_descriptors_changed();
+                host.scheduler.poll_descriptors()?;
+            } else {
+                host.step(&mut self.shared)?;
+            }
+            self.send_packets(id);
+            if !self.shared.events.is_empty() {
+                self.now = self.now.max(self.host(id).now);
+                return Ok(());
+            }
+        }
+    }
+
+    fn next_time(&self, host: &Host) -> Time {
+        host.next_time().min(self.network.next_arrival(host.id).max(host.now))
+    }
+
+    fn send_packets(&mut self, id: HostId) {
+        let host = &mut self.hosts[usize::from(id.0)];
+        for packet in host.network.outbox.drain(..) {
+            self.shared.trace.add_bytes(packet.body.payload());
+            self.network.send(host.now, id, packet);
+        }
+    }
+
+    fn host(&self, id: HostId) -> &Host {
+        &self.hosts[usize::from(id.0)]
+    }
+
+    /// A host that was idle has not followed the time.
+    fn host_at_present(&mut self, id: HostId) -> &mut Host {
+        let host = &mut self.hosts[usize::from(id.0)];
+        host.now = host.now.max(self.now);
+        host
+    }
+
+    fn disk(&mut self, id: HostId) -> io::Result<&mut Disk> {
+        let host = self.host_at_present(id);
+        host.disk.as_mut().ok_or_else(|| io::Error::other(format!("{} has no disk that can fail", host.name)))
+    }
+}

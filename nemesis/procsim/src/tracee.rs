@@ -1,0 +1,359 @@
+//! One thread under ptrace: its stops, its registers, its memory, and system calls that are made in its name.
+
+use std::io::{self, IoSlice, IoSliceMut};
+use std::time::Duration;
+
+use libc::user_regs_struct;
+use nix::errno::Errno;
+use nix::sys::ptrace;
+use nix::sys::signal::{Signal, kill};
+use nix::sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev};
+use nix::unistd::Pid;
+use syscalls::Sysno;
+
+use crate::error::{Obstacle, StepError};
+use crate::procfs::{self, RunState};
+use crate::sys::{self, Resume};
+use crate::vdso::PAGE_BYTES;
+
+/// How often a wait for a thread is interrupted to see what the thread does. Real time never decides what a program computes.
+pub(crate) const WATCHDOG_PERIOD: Duration = Duration::from_millis(100);
+
+/// A thread that is asleep in the kernel at so many looks in a row hangs.
+const ASLEEP_LOOKS_MAX: u32 = 30;
+
+pub(crate) const SYSCALL_INSTRUCTION: [u8; 2] = [0x0f, 0x05];
+
+/// The stop signal of a system call, with `PTRACE_O_TRACESYSGOOD`.
+const SYSCALL_STOP: i32 = libc::SIGTRAP | 0x80;
+
+/// A system call with its arguments.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Call {
+    pub(crate) number: u64,
+    pub(crate) args: [u64; 6],
+}
+
+/// Why a thread no longer runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Stop {
+    /// The seccomp filter has trapped a call.
+    Call,
+    /// It enters or leaves a call.
+    SyscallBoundary,
+    /// It has created a thread or a process.
+    Clone,
+    /// The same, and it waits until the child has called `execve` or has ended.
+    Vfork,
+    Exec,
+    /// This signal is about to be delivered.
+    Signal(i32),
+    /// A stop without meaning, such as the first one of a new thread.
+    Other,
+    /// With this wait status.
+    Ended(i32),
+    /// The first thread of a process has ended. It can be reaped only after all others.
+    Zombie,
+}
+
+/// Where a stopped thread is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Position {
+    /// Before the call in its saved registers.
+    BeforeCall,
+    /// After that call, or after another one that was made in its place. The program has not seen a result.
+    AfterCall,
+    Elsewhere,
+}
+
+#[derive(Debug)]
+pub(crate) struct Tracee {
+    /// Its id on the machine.
+    tid: Pid,
+    position: Position,
+    /// The registers at its last trapped call.
+    saved: Option<user_regs_struct>,
+}
+
+impl Call {
+    pub(crate) fn new(call: Sysno, args: &[u64]) -> Self {
+        let mut all = [0; 6];
+        all[..args.len()].copy_from_slice(args);
+        Self { number: call.id() as u64, args: all }
+    }
+
+    pub(crate) fn kind(self) -> Option<Sysno> {
+        Sysno::new(self.number as usize)
+    }
+
+    pub(crate) fn name(self) -> String {
+        self.kind().map_or_else(|| format!("number {}", self.number), |kind| kind.name().to_owned())
+    }
+
+    /// An argument of the C type `int`.
+    pub(crate) const fn int(self, index: usize) -> i32 {
+        self.args[index] as i32
+    }
+
+    /// The same call with another argument.
+    pub(crate) const fn with(mut self, index: usize, value: u64) -> Self {
+        self.args[index] = value;
+        self
+    }
+
+    const fn of(regs: &user_regs_struct) -> Self {
+        Self { number: regs.orig_rax, args: [regs.rdi, regs.rsi, regs.rdx, regs.r10, regs.r8, regs.r9] }
+    }
+
+    const fn put(self, mut regs: user_regs_struct) -> user_regs_struct {
+        [regs.rdi, regs.rsi, regs.rdx, regs.r10, regs.r8, regs.r9] = self.args;
+        regs
+    }
+}
+
+impl Tracee {
+    pub(crate) const fn new(tid: Pid) -> Self {
+        Self { tid, position: Position::Elsewhere, saved: None }
+    }
+
+    pub(crate) const fn tid(&self) -> Pid {
+        self.tid
+    }
+
+    /// Kills its whole process.
+    pub(crate) fn kill(&self) {
+        // It fails only if the process has ended.
+        let _ = kill(self.tid, Signal::SIGKILL);
+    }
+
+    /// The call for whose result the program waits.
+    pub(crate) fn pending_call(&self) -> Option<Call> {
+        match self.position {
+            Position::BeforeCall | Position::AfterCall => self.last_call(),
+            Position::Elsewhere => None,
+        }
+    }
+
+    pub(crate) fn last_call(&self) -> Option<Call> {
+        self.saved.as_ref().map(Call::of)
+    }
+
+    /// Reads the call after [`Stop::Call`], and returns the registers.
+    pub(crate) fn load_call(&mut self) -> io::Result<&user_regs_struct> {
+        self.position = Position::BeforeCall;
+        Ok(self.saved.insert(ptrace::getregs(self.tid)?))
+    }
+
+    pub(crate) fn registers(&self) -> io::Result<user_regs_struct> {
+        Ok(ptrace::getregs(self.tid)?)
+    }
+
+    pub(crate) fn set_registers(&self, regs: user_regs_struct) -> io::Result<()> {
+        Ok(ptrace::setregs(self.tid, regs)?)
+    }
+
+    /// Ends the pending call with `result`. The program gets its other registers back unchanged.
+    pub(crate) fn set_result(&mut self, result: i64) -> io::Result<()> {
+        let mut regs = self.saved.expect("a call is pending");
+        regs.rax = result as u64;
+        if self.position == Position::BeforeCall {
+            // The kernel skips the call.
+            regs.orig_rax = u64::MAX;
+        }
+        self.position = Position::Elsewhere;
+        self.set_registers(regs)
+    }
+
+    /// Lets the thread run. The kernel makes the pending call, if there is one.
+    pub(crate) fn resume(&mut self, signal: i32) -> io::Result<()> {
+        assert_ne!(self.position, Position::AfterCall, "a call that was made has its result");
+        self.position = Position::Elsewhere;
+        sys::resume(self.tid, Resume::Continue, signal)
+    }
+
+    /// Makes `call` in place of the pending one, which stays pending, and returns its result. `call` must not block.
+    pub(crate) fn execute(&mut self, call: Call) -> Result<i64, StepError> {
+        let regs = self.saved.expect("a call is pending");
+        if self.position == Position::AfterCall {
+            return self.execute_at(call_address(&regs), regs, call);
+        }
+        if call != Call::of(&regs) {
+            self.set_registers(user_regs_struct { orig_rax: call.number, ..call.put(regs) })?;
+        }
+        self.position = Position::AfterCall;
+        self.run_to_syscall_boundary()?;
+        self.result()
+    }
+
+    /// Makes `call` with the `syscall` instruction at `address`. The caller restores the registers.
+    pub(crate) fn execute_at(
+        &mut self,
+        address: u64,
+        regs: user_regs_struct,
+        call: Call,
+    ) -> Result<i64, StepError> {
+        // No signal handler may run in between.
+        let mask = sys::swap_signal_mask(self.tid, u64::MAX)?;
+        self.set_registers(before_instruction(regs, call, address))?;
+        self.run_to_syscall_boundary()?;
+        self.run_to_syscall_boundary()?;
+        sys::swap_signal_mask(self.tid, mask)?;
+        self.result()
+    }
+
+    pub(crate) fn run_to_syscall_boundary(&mut self) -> Result<(), StepError> {
+        loop {
+            sys::resume(self.tid, Resume::ToSyscall, 0)?;
+            match self.wait_without_spinning()? {
+                Stop::SyscallBoundary => return Ok(()),
+                Stop::Call => {}
+                stop => return Err(io::Error::other(format!("{stop:?} within {}", self.last_name())).into()),
+            }
+        }
+    }
+
+    /// Runs one instruction, or the pending call.
+    pub(crate) fn single_step(&mut self) -> Result<Stop, StepError> {
+        self.position = Position::Elsewhere;
+        sys::resume(self.tid, Resume::OneInstruction, 0)?;
+        self.wait_without_spinning()
+    }
+
+    fn result(&self) -> Result<i64, StepError> {
+        let rax = std::mem::offset_of!(user_regs_struct, rax);
+        Ok(ptrace::read_user(self.tid, rax as ptrace::AddressType).map_err(io::Error::from)?)
+    }
+
+    pub(crate) fn wait_without_limit(&self) -> io::Result<Stop> {
+        loop {
+            match sys::wait(self.tid) {
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                status => return status.map(stop_of),
+            }
+        }
+    }
+
+    /// Waits for a thread that runs none of the program's code.
+    fn wait_without_spinning(&self) -> Result<Stop, StepError> {
+        self.wait(Duration::MAX)
+    }
+
+    /// Waits for the next stop, unless the thread hangs or uses more than `cpu_time_max`.
+    pub(crate) fn wait(&self, cpu_time_max: Duration) -> Result<Stop, StepError> {
+        let mut cpu_time_at_first_look = None;
+        let mut asleep_looks = 0;
+        loop {
+            match sys::wait(self.tid) {
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                status => return Ok(stop_of(status?)),
+            }
+            let (state, cpu_time) = procfs::run_state(self.tid)?;
+            match state {
+                RunState::Zombie if procfs::Status::of(self.tid)?.is_leader_of_others() => {
+                    return Ok(Stop::Zombie);
+                }
+                RunState::Asleep => asleep_looks += 1,
+                RunState::Zombie | RunState::Other => asleep_looks = 0,
+            }
+            if ASLEEP_LOOKS_MAX <= asleep_looks {
+                return Err(StepError::Obstacle(Obstacle::Hang(self.last_name())));
+            }
+            if cpu_time_max < cpu_time.saturating_sub(*cpu_time_at_first_look.get_or_insert(cpu_time)) {
+                let spin = Obstacle::Spin { after: self.last_name(), seconds: cpu_time_max.as_secs() };
+                return Err(StepError::Obstacle(spin));
+            }
+        }
+    }
+
+    fn last_name(&self) -> String {
+        self.last_call().map_or_else(|| "its start".to_owned(), Call::name)
+    }
+
+    /// Fills the beginning of `bytes`, as far as memory is mapped, and returns its length.
+    pub(crate) fn read_some(&self, address: u64, bytes: &mut [u8]) -> usize {
+        let remote = RemoteIoVec { base: address as usize, len: bytes.len() };
+        process_vm_readv(self.tid, &mut [IoSliceMut::new(bytes)], &[remote]).unwrap_or(0)
+    }
+
+    pub(crate) fn read(&self, address: u64, length: usize) -> Result<Vec<u8>, Errno> {
+        let mut bytes = vec![0; length];
+        if self.read_some(address, &mut bytes) == length { Ok(bytes) } else { Err(Errno::EFAULT) }
+    }
+
+    pub(crate) fn read_words<const N: usize>(&self, address: u64) -> Result<[u64; N], Errno> {
+        let mut words = [[0; 8]; N];
+        if self.read_some(address, words.as_flattened_mut()) < 8 * N {
+            return Err(Errno::EFAULT);
+        }
+        Ok(words.map(u64::from_ne_bytes))
+    }
+
+    pub(crate) fn read_u32(&self, address: u64) -> Result<u32, Errno> {
+        let mut bytes = [0; 4];
+        if self.read_some(address, &mut bytes) == 4 {
+            Ok(u32::from_ne_bytes(bytes))
+        } else {
+            Err(Errno::EFAULT)
+        }
+    }
+
+    /// Reads a C string of at most one page.
+    pub(crate) fn read_path(&self, address: u64) -> Result<Vec<u8>, Errno> {
+        // Most paths are short, and reading the next page would cost as much again.
+        for length in [256, PAGE_BYTES] {
+            let mut bytes = vec![0; length];
+            let read = self.read_some(address, &mut bytes);
+            if let Some(end) = memchr::memchr(0, &bytes[..read]) {
+                bytes.truncate(end);
+                return Ok(bytes);
+            }
+        }
+        Err(Errno::EFAULT)
+    }
+
+    pub(crate) fn write(&self, address: u64, bytes: &[u8]) -> Result<(), Errno> {
+        let remote = RemoteIoVec { base: address as usize, len: bytes.len() };
+        let written = process_vm_writev(self.tid, &[IoSlice::new(bytes)], &[remote]);
+        if written == Ok(bytes.len()) { Ok(()) } else { Err(Errno::EFAULT) }
+    }
+
+    pub(crate) fn write_words(&self, address: u64, words: &[u64]) -> Result<(), Errno> {
+        let words: Vec<[u8; 8]> = words.iter().map(|word| word.to_ne_bytes()).collect();
+        self.write(address, words.as_flattened())
+    }
+
+    /// Replaces two bytes of code, which is read-only, and returns the old ones.
+    pub(crate) fn patch(&self, address: u64, code: [u8; 2]) -> io::Result<[u8; 2]> {
+        let address = address as ptrace::AddressType;
+        let mut word = ptrace::read(self.tid, address)?.to_ne_bytes();
+        let old = [word[0], word[1]];
+        word[..2].copy_from_slice(&code);
+        ptrace::write(self.tid, address, i64::from_ne_bytes(word))?;
+        Ok(old)
+    }
+}
+
+/// The address of the `syscall` instruction at which the thread was trapped.
+const fn call_address(regs: &user_regs_struct) -> u64 {
+    regs.rip - SYSCALL_INSTRUCTION.len() as u64
+}
+
+/// Registers with which the instruction at `address` makes `call`.
+const fn before_instruction(regs: user_regs_struct, call: Call, address: u64) -> user_regs_struct {
+    user_regs_struct { rip: address, rax: call.number, orig_rax: u64::MAX, ..call.put(regs) }
+}
+
+const fn stop_of(status: i32) -> Stop {
+    if !libc::WIFSTOPPED(status) {
+        return Stop::Ended(status);
+    }
+    match (status >> 16, libc::WSTOPSIG(status)) {
+        (libc::PTRACE_EVENT_SECCOMP, _) => Stop::Call,
+        (libc::PTRACE_EVENT_CLONE | libc::PTRACE_EVENT_FORK, _) => Stop::Clone,
+        (libc::PTRACE_EVENT_VFORK, _) => Stop::Vfork,
+        (libc::PTRACE_EVENT_EXEC, _) => Stop::Exec,
+        (0, SYSCALL_STOP) => Stop::SyscallBoundary,
+        (0, signal) => Stop::Signal(signal),
+        _ => Stop::Other,
+    }
+}

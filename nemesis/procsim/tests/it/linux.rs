@@ -1,0 +1,90 @@
+//! Time, randomness, signals and locks behave as on Linux, and repeat.
+
+use std::num::NonZeroU32;
+use std::time::Duration;
+
+use clocks::{Ahead, Drift, Shift};
+use procsim::Preemption;
+
+use crate::cluster::{A, Cluster, config, probe};
+
+fn check(name: &str, expected: &str) {
+    for seed in 1..=3 {
+        let Some(output) = probe(name, seed) else { return };
+        assert_eq!(output, expected, "seed {seed}");
+    }
+}
+
+#[test]
+fn every_source_of_randomness_follows_the_seed() {
+    let Some(first) = probe("random_sources", 1) else { return };
+    assert_eq!(probe("random_sources", 1).as_ref(), Some(&first));
+    let other = probe("random_sources", 2).expect("it ran before");
+    assert!(3 <= first.lines().count(), "{first}");
+    for (one, other) in first.lines().zip(other.lines()) {
+        assert_ne!(one, other);
+    }
+}
+
+#[test]
+fn addresses_counters_and_proc_repeat() {
+    let Some(first) = probe("machine", 1) else { return };
+    assert!(first.contains("MemTotal: 4194304 kB\n") && first.ends_with("2030\n"), "{first}");
+    assert_eq!(probe("machine", 1), Some(first));
+}
+
+#[test]
+fn timers_fire_in_virtual_time() {
+    check("timers", "10 signal 14\n30 signal 10\nleft 3598\n65 expired 3\n70 expired 1\n");
+}
+
+#[test]
+fn signals_restart_or_interrupt_calls() {
+    check(
+        "signals",
+        "10 signal 10\nread 1\n30 signalfd 12\n40 signal 10\npoll Interrupted system call\nkilled by 9\n",
+    );
+}
+
+#[test]
+fn a_process_waits_for_file_locks() {
+    check("locks", "10 flock\n20 lockf\n");
+}
+
+/// The monotonic clock and the time of day, in seconds, after each of the program's sleeps of one second.
+fn readings(shift: Shift) -> Option<String> {
+    let mut cluster = Cluster::new(&config(1, Preemption::Never))?;
+    cluster.probe(A, "clocks");
+    cluster.run_until(0.5);
+    cluster.simulation.set_clock(A, shift);
+    cluster.run_until(2.2);
+    Some(cluster.output(A))
+}
+
+#[test]
+fn a_step_moves_only_the_time_of_day() {
+    let Some(readings) = readings(Shift::Ahead(Ahead::by(Duration::from_secs(100)))) else { return };
+    assert_eq!(readings, "0 0\n1 101\n2 102\n");
+}
+
+#[test]
+fn drift_moves_all_clocks_and_shortens_sleeps() {
+    let Some(readings) = readings(Shift::Drift(Drift::millionths(1_000_000))) else { return };
+    assert_eq!(readings, "0 0\n1 1\n2 2\n3 3\n");
+}
+
+#[test]
+fn preemption_finds_a_race_without_a_system_call() {
+    let run = |preemption| {
+        let mut cluster = Cluster::new(&config(1, preemption))?;
+        cluster.probe(A, "race");
+        cluster.run_until(10.0);
+        Some((cluster.output(A), cluster.simulation.finish().expect("nothing is written")))
+    };
+    let Some((without, _)) = run(Preemption::Never) else { return };
+    assert_eq!(without, "complete\n");
+    let often = Preemption::OneIn(NonZeroU32::new(10).expect("it is not zero"));
+    let (with, trace) = run(often).expect("it ran before");
+    assert_eq!(with, "lost update\n");
+    assert_eq!(run(often), Some((with, trace)));
+}

@@ -1,0 +1,33 @@
+//! What cannot be simulated ends the simulation with the name of a system call.
+
+use std::time::Duration;
+
+use procsim::{Config, Error, Obstacle, Preemption};
+
+use crate::cluster::{A, Cluster, config};
+
+fn check(probe: &str, spin_limit: Duration, expected: &Obstacle) {
+    let Some(mut cluster) = Cluster::new(&Config { spin_limit, ..config(1, Preemption::Never) }) else {
+        return;
+    };
+    cluster.probe(A, probe);
+    match cluster.try_run_until(1.0) {
+        Err(Error::Program { host, obstacle, .. }) => assert_eq!((&*host, &obstacle), ("a", expected)),
+        other => panic!("{other:?}"),
+    }
+}
+
+#[test]
+fn an_unsupported_call_is_named() {
+    check("unsupported", Duration::MAX, &Obstacle::Unsupported("msgget".to_owned()));
+}
+
+#[test]
+fn a_spin_loop_is_named_by_the_call_before_it() {
+    check("spin", Duration::from_millis(300), &Obstacle::Spin { after: "close".to_owned(), seconds: 0 });
+}
+
+#[test]
+fn a_call_that_blocks_in_the_kernel_is_named() {
+    check("fifo", Duration::MAX, &Obstacle::Hang("openat".to_owned()));
+}

@@ -1,0 +1,221 @@
+/* `probe NAME` uses one part of Linux, and prints what it sees. */
+#define _GNU_SOURCE
+#include <arpa/inet.h>
+#include <cpuid.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/auxv.h>
+#include <sys/file.h>
+#include <sys/mman.h>
+#include <sys/random.h>
+#include <sys/signalfd.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/timerfd.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+#include <x86intrin.h>
+
+#define say(...) dprintf(1, __VA_ARGS__)
+
+static long milliseconds(clockid_t clock) {
+    struct timespec now;
+    clock_gettime(clock, &now);
+    return now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+/* Tenths of a second since the start. */
+static long tenths(void) { return milliseconds(CLOCK_MONOTONIC) / 100 - 10000; }
+
+static void note(int signal) { say("%ld signal %d\n", tenths(), signal); }
+
+static struct sockaddr_in address(const char *ip) {
+    return (struct sockaddr_in){.sin_family = AF_INET, .sin_port = htons(7000), .sin_addr.s_addr = inet_addr(ip)};
+}
+
+__attribute__((target("rdrnd,rdseed"))) static void random_sources(void) {
+    unsigned long long value = 0;
+    unsigned a, b, c, d;
+    getrandom(&value, sizeof value, 0), say("getrandom %llx\n", value);
+    read(open("/dev/urandom", O_RDONLY), &value, sizeof value), say("urandom %llx\n", value);
+    say("auxv %llx\n", *(unsigned long long *)getauxval(AT_RANDOM));
+    if (__get_cpuid_count(7, 0, &a, &b, &c, &d) && b & bit_RDSEED) {
+        while (!_rdrand64_step(&value)) {}
+        say("rdrand %llx\n", value);
+        while (!_rdseed32_step(&a)) {}
+        say("rdseed %x\n", a);
+    }
+}
+
+static void machine(void) {
+    struct stat file;
+    fstat(creat("new", 0644), &file);
+    say("%p %p %llu %d %ld %lu %ld\n", (void *)&file, malloc(1 << 20), __rdtsc(), getpid(), clock(), file.st_ino, file.st_mtim.tv_nsec);
+    system("cat /proc/meminfo /proc/stat /proc/uptime /proc/loadavg /proc/self/stat /proc/self/status /proc/self/maps; nproc; ls -li; date");
+}
+
+static void timers(void) {
+    sigaction(SIGALRM, &(struct sigaction){.sa_handler = note}, NULL);
+    sigaction(SIGUSR1, &(struct sigaction){.sa_handler = note}, NULL);
+    alarm(1), pause();
+    timer_t timer;
+    timer_create(CLOCK_MONOTONIC, &(struct sigevent){.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGUSR1}, &timer);
+    timer_settime(timer, 0, &(struct itimerspec){.it_value = {2, 0}}, NULL);
+    say("left %u\n", sleep(3600));
+    int timerfd = timerfd_create(CLOCK_MONOTONIC, 0);
+    unsigned long expirations;
+    timerfd_settime(timerfd, 0, &(struct itimerspec){{1, 0}, {1, 0}}, NULL);
+    poll(NULL, 0, 3500), read(timerfd, &expirations, sizeof expirations);
+    say("%ld expired %lu\n", tenths(), expirations);
+    read(timerfd, &expirations, sizeof expirations);
+    say("%ld expired %lu\n", tenths(), expirations);
+    while (tenths() < 71) {}
+}
+
+static void signals(void) {
+    int ends[2], status;
+    char byte;
+    pipe(ends);
+    sigaction(SIGUSR1, &(struct sigaction){.sa_handler = note, .sa_flags = SA_RESTART}, NULL);
+    sigset_t set;
+    sigemptyset(&set), sigaddset(&set, SIGUSR2), sigprocmask(SIG_BLOCK, &set, NULL);
+    int signalfd_ = signalfd(-1, &set, 0), child = fork();
+    if (!child) {
+        int parent = getppid();
+        sleep(1), kill(parent, SIGUSR1), sleep(1), write(ends[1], "x", 1), sleep(1), kill(parent, SIGUSR2), sleep(1), kill(parent, SIGUSR1);
+        pause();
+    }
+    say("read %zd\n", read(ends[0], &byte, 1));
+    struct signalfd_siginfo info;
+    read(signalfd_, &info, sizeof info), say("%ld signalfd %u\n", tenths(), info.ssi_signo);
+    say("poll %s\n", poll(NULL, 0, -1) < 0 ? strerror(errno) : "ended");
+    kill(child, SIGKILL), waitpid(child, &status, 0), say("killed by %d\n", WTERMSIG(status));
+}
+
+static void locks(void) {
+    flock(creat("lock", 0644), LOCK_EX);
+    lockf(creat("range", 0644), F_LOCK, 0);
+    if (!fork()) {
+        close_range(3, 9, 0);
+        flock(open("lock", O_RDONLY), LOCK_EX), say("%ld flock\n", tenths());
+        lockf(open("range", O_WRONLY), F_LOCK, 0), say("%ld lockf\n", tenths());
+        exit(0);
+    }
+    sleep(1), close(3), sleep(1), close(4), wait(NULL);
+}
+
+/* More than all buffers and the window together, in one blocking write. */
+enum { BULK_BYTES = 6 << 20 };
+
+static void bulk_receiver(void) {
+    struct sockaddr_in own = address("0.0.0.0");
+    int listener = socket(AF_INET, SOCK_STREAM, 0);
+    bind(listener, (void *)&own, sizeof own), listen(listener, 1);
+    int connection = accept(listener, NULL, NULL);
+    sleep(2);
+    static unsigned char bytes[1 << 16];
+    long total = 0, wrong = 0;
+    for (ssize_t length; (length = read(connection, bytes, sizeof bytes)) > 0;)
+        for (ssize_t index = 0; index < length; index++) wrong += bytes[index] != total++ % 251;
+    say("%ld bytes, %ld wrong\n", total, wrong);
+}
+
+static void bulk_sender(void) {
+    struct sockaddr_in peer = address("10.0.0.1");
+    static unsigned char bytes[BULK_BYTES];
+    for (long index = 0; index < BULK_BYTES; index++) bytes[index] = index % 251;
+    int connection = socket(AF_INET, SOCK_STREAM, 0);
+    usleep(100000), connect(connection, (void *)&peer, sizeof peer);
+    ssize_t written = write(connection, bytes, BULK_BYTES);
+    say("%zd bytes, waited %d\n", written, tenths() >= 20);
+}
+
+static void udp_receiver(void) {
+    struct sockaddr_in own = address("0.0.0.0"), from;
+    int receiver = socket(AF_INET, SOCK_DGRAM, 0);
+    bind(receiver, (void *)&own, sizeof own);
+    for (char byte; recvfrom(receiver, &byte, 1, 0, (void *)&from, &(socklen_t){sizeof from}) == 1;)
+        say("%c from %s\n", byte, inet_ntoa(from.sin_addr));
+}
+
+static void udp_sender(void) {
+    struct sockaddr_in peer = address("10.0.0.1");
+    int sender = socket(AF_INET, SOCK_DGRAM, 0);
+    for (char byte = 'a'; byte <= 'c'; byte++) sleep(1), sendto(sender, &byte, 1, 0, (void *)&peer, sizeof peer);
+}
+
+static void connections(void) {
+    const char *ips[] = {"10.0.0.2", "127.0.0.1", "192.0.2.1"};
+    for (int index = 0; index < 3; index++) {
+        struct sockaddr_in peer = address(ips[index]);
+        say("%s\n", connect(socket(AF_INET, SOCK_STREAM, 0), (void *)&peer, sizeof peer) ? strerror(errno) : "connected");
+    }
+}
+
+static void clocks(void) {
+    for (long day = milliseconds(CLOCK_REALTIME), monotonic = milliseconds(CLOCK_MONOTONIC);; usleep(1000000))
+        say("%ld %ld\n", (milliseconds(CLOCK_MONOTONIC) - monotonic) / 1000, (milliseconds(CLOCK_REALTIME) - day) / 1000);
+}
+
+static void files(void) {
+    chdir("data");
+    int file = creat("synced", 0644);
+    write(file, "kept", 4), fsync(file), write(file, " lost", 5);
+    file = open("dsync", O_WRONLY | O_CREAT | O_DSYNC, 0644);
+    write(file, "kept", 4);
+    file = open("mapped", O_RDWR | O_CREAT, 0644);
+    ftruncate(file, 4);
+    char *bytes = mmap(NULL, 4, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+    memcpy(bytes, "kept", 4), msync(bytes, 4, MS_SYNC), memcpy(bytes, "lost", 4);
+    write(creat("new.tmp", 0644), "lost", 4), rename("new.tmp", "renamed"), fsync(open(".", O_RDONLY));
+    write(creat("unsynced", 0644), "lost", 4), unlink("synced");
+    pause();
+}
+
+static void failing_disk(void) {
+    for (int file = creat("data/log", 0644);; sleep(1))
+        say("%s\n", write(file, "x", 1) == 1 && fsync(file) == 0 ? "ok" : strerror(errno));
+}
+
+/* The window of this race has no system call. */
+static volatile long counter;
+
+static void *increment(void *unused) {
+    for (int round = 0; round < 100; round++) {
+        fcntl(0, F_GETLK, &(struct flock){0});
+        long value = counter;
+        for (volatile int work = 0; work < 20; work++) {}
+        counter = value + 1;
+    }
+    return unused;
+}
+
+static void race(void) {
+    pthread_t other;
+    pthread_create(&other, NULL, increment, NULL);
+    increment(NULL), pthread_join(other, NULL);
+    say("%s\n", counter == 200 ? "complete" : "lost update");
+}
+
+static void spin(void) {
+    for (close(9);;) counter++;
+}
+
+static void unsupported(void) { syscall(SYS_msgget, 0, 0); }
+
+static void fifo(void) { mkfifo("fifo", 0644), open("fifo", O_RDONLY); }
+
+int main(int count, char **arguments) {
+#define PROBE(name) if (count > 1 && !strcmp(arguments[1], #name)) return name(), 0;
+    PROBE(random_sources) PROBE(machine) PROBE(timers) PROBE(signals) PROBE(locks) PROBE(bulk_receiver) PROBE(bulk_sender)
+    PROBE(udp_receiver) PROBE(udp_sender) PROBE(connections) PROBE(clocks) PROBE(files) PROBE(failing_disk) PROBE(race)
+    PROBE(spin) PROBE(unsupported) PROBE(fifo)
+    return 2;
+}
