@@ -10,7 +10,7 @@ use record::text::quoting::path;
 use record::{Moment, counted};
 use report::terminal::{self, banner, coloured, print};
 use trials::Test;
-use trials::config::test::WorldKind;
+use trials::config::test::Execution;
 use trials::generator::Load;
 
 mod shortfall;
@@ -76,8 +76,9 @@ fn what_was_done(test: &Test, results: &Results) -> String {
             row("stopped", format!("early, at {}, because of the anomaly", Moment::after_begin(ns)))
         }),
     );
+    text.extend(results.repetition.iter().map(|repetition| row("repeated", format!("it {repetition}"))));
     text.extend(results.excuse.iter().map(|excuse| row("excused", excuse)));
-    text + &row("time", format!("{}; seed {}", time(results, test.world), test.seed))
+    text + &row("time", format!("{}; seed {}", time(results, test.execution()), test.seed))
 }
 
 fn system(test: &Test) -> String {
@@ -143,11 +144,15 @@ fn faults(results: &Results) -> String {
     text + &format!("; longest outage{of} {longest:.2} s{alone}")
 }
 
-fn time(results: &Results, world: WorldKind) -> String {
+fn time(results: &Results, execution: Execution) -> String {
     let spans = results.durations_ms;
-    match world {
-        WorldKind::Sim => format!("{:.1} s simulated", results.duration().as_secs_f64()),
-        WorldKind::Real => format!(
+    match execution {
+        Execution::InProcess => format!("{:.1} s simulated", results.duration().as_secs_f64()),
+        Execution::Traced => format!(
+            "{:.1} s simulated; latencies are not those of a real machine",
+            results.duration().as_secs_f64()
+        ),
+        Execution::Lab => format!(
             "serving after {:.0} ms, judged in {:.0} ms, stopped in {:.0} ms",
             spans.setup, spans.check, spans.teardown
         ),

@@ -73,7 +73,7 @@ pub use network::name_hosts;
 pub use network::probe::ProbeResult;
 pub use network::switch::QUEUE_DELAY_MAX;
 pub use node::cpu_waits::CpuWaits;
-pub use node::disk::NodeFileEvent;
+pub use node::disk::{FileTriggers, NodeFileEvent};
 pub use node::mounts::{Access, Files, Folder, can_isolate};
 pub use node::private_mount::private_mount;
 pub use node::state::{NodeState, group_state};

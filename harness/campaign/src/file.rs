@@ -88,7 +88,8 @@ pub struct CellEntry {
     pub system: Names,
     pub workload: Names,
     pub nemesis: Names,
-    pub world: WorldKind,
+    /// By default, systems with a manifest run in the real world, and all others in the simulated one.
+    pub world: Option<WorldKind>,
     /// Share of the time of all these combinations together, compared with other entries.
     #[serde(deserialize_with = "weight")]
     pub weight: f64,
@@ -222,7 +223,7 @@ impl CampaignFile {
 
 impl Default for CellEntry {
     fn default() -> Self {
-        let world = WorldKind::Sim;
+        let world = None;
         let options = Table::new();
         let all = || Names::parse(ALL);
         Self { system: all(), workload: all(), nemesis: all(), world, weight: 1.0, runs: None, options }
@@ -283,10 +284,10 @@ impl CellEntry {
         system: &SystemUnderTest,
         workload: &WorkloadChoice,
     ) -> Result<Settings, SettingsError> {
-        // Only the code of this program can be simulated.
-        let world = if system.is_external() { WorldKind::Real } else { self.world };
-        let is_shortened =
-            world == WorldKind::Sim && SIMULATED < workload.kind().definition().defaults.time_limit;
+        let world = self.world.unwrap_or(if system.is_external() { WorldKind::Real } else { WorldKind::Sim });
+        let is_shortened = world == WorldKind::Sim
+            && !system.is_external()
+            && SIMULATED < workload.kind().definition().defaults.time_limit;
         let mut settings = Settings {
             system: SystemName::of(&**system),
             workload: workload.argument(),

@@ -12,7 +12,7 @@ use record::aggregate::outcome::Outcome;
 use record::results::Cause;
 use record::store::Store;
 use trials::config::template::CaseTemplate;
-use trials::config::test::WorldKind;
+use trials::config::test::Execution;
 use trials::runner::progress::ProgressLine;
 use trials::runner::sim::SimRunOptions;
 use trials::runner::{interrupt, real};
@@ -39,16 +39,20 @@ impl Series {
     /// When no case can be made, the machine cannot run real clusters, or the reporter fails.
     pub fn run(&self, reporter: &mut dyn Reporter) -> io::Result<Totals> {
         let mut totals = Totals::new(self.template.test.seed, self.count);
-        match (self.template.test.world, self.count) {
-            (WorldKind::Real, _) => self.in_lab(&mut totals, reporter)?,
-            (WorldKind::Sim, 1) => self.single(&mut totals, reporter)?,
-            (WorldKind::Sim, _) => sweep::run(self, &mut totals, reporter)?,
+        match (self.template.test.execution(), self.count) {
+            (Execution::Lab, _) | (Execution::Traced, 1) => self.one_by_one(&mut totals, reporter)?,
+            (Execution::InProcess, 1) => self.single(&mut totals, reporter)?,
+            (Execution::InProcess, _) => sweep::run(self, &mut totals, reporter)?,
+            (Execution::Traced, _) => {
+                real::check(&[self.template.case(totals.seed(0), 0)?], self.options)?;
+                sweep::run(self, &mut totals, reporter)?;
+            }
         }
         Ok(totals)
     }
 
-    /// Real runs take turns, and each is kept.
-    fn in_lab(&self, totals: &mut Totals, reporter: &mut dyn Reporter) -> io::Result<()> {
+    /// Runs of processes take turns, and each is kept.
+    fn one_by_one(&self, totals: &mut Totals, reporter: &mut dyn Reporter) -> io::Result<()> {
         let cases = (0..self.count).map(|number| self.template.case(totals.seed(number), 0));
         let cases: Vec<Case> = cases.collect::<Result<_, _>>()?;
         real::check(&cases, self.options)?;

@@ -14,13 +14,14 @@ use record::store::{RunFolder, Store};
 use rustix::process::{Signal, set_parent_process_death_signal};
 use rustix::time::{ClockId, clock_gettime};
 use trials::config::template::CaseTemplate;
-use trials::config::test::WorldKind;
+use trials::config::test::Execution;
 use trials::flaw_search::{FlawSearch, templates};
 use trials::judge::analyzed_run::rewrite_page;
 use trials::runner::progress::NoProgress;
 use trials::runner::sim::SimRunOptions;
 use trials::shrink::{Attempts, Shrinker};
 use trials::{Case, Registry, RunOptions, Settings, StoredRun};
+use worlds::real::machine_time;
 
 use crate::expected_flaw::ExpectedFlaw;
 use crate::job::{Answer, Job, Setup};
@@ -94,8 +95,8 @@ impl Worker<'_> {
         let template = &cell.template;
         let others = (1..seeds.count).map(|number| seeds.first.wrapping_add(number));
         let seed = template.most_promising(seeds.first, others)?;
-        if template.test.world == WorldKind::Real {
-            return self.run_in_lab_with_faults(cell, seed);
+        if template.test.execution().has_processes() {
+            return self.run_processes(cell, seed);
         }
         let before = cpu_s();
         let run = template.run(seed, &SimRunOptions::recording(Recording::Nothing), &mut NoProgress)?;
@@ -104,8 +105,8 @@ impl Worker<'_> {
         Ok(Outcome { redrawn: run.redrawn, cpu_s: cpu_s() - before, ..outcome })
     }
 
-    /// Runs the case of `seed` with real processes. If nothing succeeded under a fault, the run shows nothing, and the next seed is tried.
-    fn run_in_lab_with_faults(&self, cell: &Cell, seed: u64) -> io::Result<Outcome> {
+    /// Runs the case of `seed` with processes. If nothing succeeded under a fault, the run shows nothing, and the next seed is tried.
+    fn run_processes(&self, cell: &Cell, seed: u64) -> io::Result<Outcome> {
         let mut redrawn = 0;
         loop {
             let outcome =
@@ -126,10 +127,15 @@ impl Worker<'_> {
 
     /// Runs a case. The directory stays only if the run is not valid.
     fn run_case(&self, case: &Case, options: RunOptions) -> io::Result<Outcome> {
-        let before = children_cpu_s()?;
+        // A simulation keeps one CPU busy, with this process or one of its programs.
+        let spent_s = || match case.test.execution() {
+            Execution::Traced => Ok(machine_time().as_secs_f64()),
+            Execution::Lab | Execution::InProcess => children_cpu_s(),
+        };
+        let before = spent_s()?;
         let StoredRun { folder, results } = trials::run(case, &self.store, options)?;
         let mut outcome = Outcome::of(&beyond(&self.known, &results), None);
-        outcome.cpu_s = children_cpu_s()? - before;
+        outcome.cpu_s = spent_s()? - before;
         match &mut outcome.red {
             Some(failure) => failure.record = Some(folder.path().to_owned()),
             None => _ = remove_run(&folder),
@@ -138,6 +144,10 @@ impl Worker<'_> {
     }
 
     fn keep(&self, template: &CaseTemplate, seed: u64, digest: Option<u64>) -> io::Result<Answer> {
+        if template.test.execution().has_processes() {
+            let run = trials::run(&template.case(seed, 0)?, &self.store, RunOptions::SILENT)?;
+            return Ok(Answer::Kept(run.folder.path().to_owned()));
+        }
         let trial = template.run(seed, &SimRunOptions::recording(Recording::Events), &mut NoProgress)?.trial;
         if digest.is_some_and(|before| before != digest_of(&trial.judgement.record.history)) {
             return Err(io::Error::other(format!(

@@ -23,6 +23,9 @@ use crate::{
 /// File name of a node's event log in the node's directory.
 pub const EVENT_LOG: &str = "events.jsonl";
 
+/// The environment variable that the programs of a simulated run have, with the value 1.
+pub const SIMULATED_VARIABLE: &str = "TRIBUNAL_SIMULATED";
+
 /// How long a real cluster may take to be formed, unless its system says otherwise.
 const STARTUP_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -150,6 +153,9 @@ pub trait System: fmt::Debug + Send + Sync {
         Ok(())
     }
 
+    /// The part of [`System::prepare`] that the process of the clients needs, where that is another one.
+    fn prepare_clients(&self, _addresses: &Addresses) {}
+
     /// The program that runs `node`.
     ///
     /// # Errors
@@ -201,7 +207,7 @@ pub trait System: fmt::Debug + Send + Sync {
         None
     }
 
-    /// A simulated cluster. Only built-in systems can be simulated.
+    /// A cluster that is simulated in this thread. External systems are traced instead.
     ///
     /// # Errors
     /// When the system cannot be simulated, or not with this setting.
@@ -242,6 +248,15 @@ pub struct Setting {
 /// The address on which each node listens.
 #[derive(Debug, Clone)]
 pub struct Addresses(pub BTreeMap<NodeId, SocketAddr>);
+
+impl Addresses {
+    /// The contents of `/etc/hosts` for the nodes and their clients.
+    #[must_use]
+    pub fn hosts_file(&self) -> String {
+        let nodes = self.0.iter().map(|(node, address)| format!("{} {node}\n", address.ip()));
+        format!("127.0.0.1 localhost\n{}", nodes.collect::<String>())
+    }
+}
 
 /// A flaw that can be injected into a system.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]

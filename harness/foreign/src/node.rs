@@ -21,6 +21,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use contract::NodeConfig;
+use contract::system::SIMULATED_VARIABLE;
 use nemesis::lab::private_mount;
 use nix::unistd::User;
 use replication::NodeId;
@@ -30,6 +31,7 @@ use self::assertions::Assertions;
 use self::output::{Output, catch_up, shortened};
 use self::probe::{Pace, Probe};
 use self::query::Query;
+use self::wakeup::POLL_INTERVAL;
 use crate::event::{Event, EventLog};
 #[cfg(feature = "maelstrom")]
 use crate::maelstrom::relay::Relay;
@@ -39,14 +41,17 @@ use crate::package::create_parent;
 use crate::template::Template;
 use crate::{Manifest, Package, antithesis};
 
-/// Time between two checks of the server's state.
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// The longest time between two checks of a server that prints nothing.
+const IDLE_TIME_MAX: Duration = Duration::from_millis(250);
 
 /// Time limit for one run of `ready`, `primary` or a command of `values`.
 const PROBE_TIME_MAX: Duration = Duration::from_secs(5);
 
-const READY: Pace = Pace { every: Duration::from_millis(100), limit: PROBE_TIME_MAX };
-const PRIMARY: Pace = Pace { every: Duration::from_millis(300), limit: PROBE_TIME_MAX };
+const READY: Pace = Pace::steady(Duration::from_millis(100), PROBE_TIME_MAX);
+const PRIMARY: Pace = Pace::steady(Duration::from_millis(300), PROBE_TIME_MAX);
+
+/// Starting programs is most of the work of a simulation. So there, `ready` and `primary` slow down to this while nothing happens.
+const SIMULATED_PAUSE_MAX: Duration = Duration::from_millis(1_500);
 
 /// Time between two attempts of `setup`.
 const SETUP_INTERVAL: Duration = Duration::from_millis(250);
@@ -110,6 +115,9 @@ pub fn run(manifest: &Path, node: NodeId, place: &NodeConfig) -> io::Result<u8> 
     let queries = manifest.value_commands().zip(1..).map(|(values, number)| {
         Query::new(number, values, command(&values.command, manifest, &template, data), &records)
     });
+    let is_simulated = std::env::var_os(SIMULATED_VARIABLE).is_some();
+    let slowing =
+        |pace: Pace| if is_simulated { Pace { every_max: SIMULATED_PAUSE_MAX, ..pace } } else { pace };
     // The first node sets the cluster up.
     let is_first = place.addresses.0.keys().next() == Some(&node);
     let needs_setup = is_first && !home.join(SETUP_DONE).exists();
@@ -117,9 +125,9 @@ pub fn run(manifest: &Path, node: NodeId, place: &NodeConfig) -> io::Result<u8> 
     let watch = Watch {
         #[cfg(feature = "maelstrom")]
         relay: relay.transpose()?,
-        setup: probe(setup, "setup.log", Pace { every: SETUP_INTERVAL, limit: manifest.starts_within.0 }),
-        ready: probe(manifest.ready.as_ref(), "ready.log", READY),
-        primary: probe(manifest.primary_command(), "primary.log", PRIMARY),
+        setup: probe(setup, "setup.log", Pace::steady(SETUP_INTERVAL, manifest.starts_within.0)),
+        ready: probe(manifest.ready.as_ref(), "ready.log", slowing(READY)),
+        primary: probe(manifest.primary_command(), "primary.log", slowing(PRIMARY)),
         version: probe(if is_first { manifest.version.as_ref() } else { None }, VERSION, READY),
         queries: queries.collect::<io::Result<_>>()?,
         records: &records,
@@ -247,8 +255,23 @@ impl Watch<'_> {
                 self.query()?;
             }
             self.note_version()?;
-            self.output.wait(POLL_INTERVAL);
+            let has_printed = self.output.wait(if is_silent { POLL_INTERVAL } else { self.idle_time() });
+            if has_printed {
+                self.ready.iter_mut().chain(&mut self.primary).for_each(Probe::hasten);
+            }
         }
+    }
+
+    /// How long nothing needs to be checked, unless the server prints something or a child process ends.
+    fn idle_time(&self) -> Duration {
+        if self.is_stopping.load(Ordering::Relaxed) {
+            return POLL_INTERVAL;
+        }
+        let starting = self.setup.as_ref().or(self.ready.as_ref());
+        let probes =
+            starting.or(self.primary.as_ref()).into_iter().chain(&self.version).map(Probe::idle_time);
+        let queries = self.queries.iter().filter(|_| starting.is_none()).map(Query::idle_time);
+        probes.chain(queries).fold(IDLE_TIME_MAX, Duration::min)
     }
 
     /// Whether the node ends, given that its command has ended. A shell that got SIGTERM leaves its server alone for a moment.

@@ -217,16 +217,21 @@ impl System for ExternalSystem {
 
     /// Makes the names of all nodes resolve, for nodes and clients alike.
     fn prepare(&self, addresses: &Addresses, folder: &Path) -> io::Result<()> {
-        let nodes = addresses.0.iter().map(|(node, address)| format!("{} {node}\n", address.ip()));
         let hosts = folder.join("hosts");
-        fs::write(&hosts, format!("127.0.0.1 localhost\n{}", nodes.collect::<String>()))?;
+        fs::write(&hosts, addresses.hosts_file())?;
+        self.prepare_clients(addresses);
         #[cfg(feature = "maelstrom")]
         if let Some(Protocol::Maelstrom) = self.package.manifest.protocol {
-            let settings = &self.package.manifest.maelstrom;
-            self.router.get_or_init(|| Router::open(addresses, settings.topology));
-            console::follow(settings, addresses, folder);
+            console::follow(&self.package.manifest.maelstrom, addresses, folder);
         }
         name_hosts(&hosts)
+    }
+
+    #[cfg(feature = "maelstrom")]
+    fn prepare_clients(&self, addresses: &Addresses) {
+        if let Some(Protocol::Maelstrom) = self.package.manifest.protocol {
+            self.router.get_or_init(|| Router::open(addresses, self.package.manifest.maelstrom.topology));
+        }
     }
 
     fn node_program(&self, node: NodeId, place: &NodeConfig) -> io::Result<NodeProgram> {

@@ -10,6 +10,7 @@ mod legacy;
 pub(crate) mod naming;
 pub mod net;
 mod property;
+mod repetition;
 pub mod stable_latency;
 mod unjudged;
 
@@ -37,6 +38,7 @@ pub use decision::{Cause, VerdictKind};
 pub use gap::Gap;
 pub use involved_nodes::InvolvedNodes;
 pub use property::{Property, PropertyKind, PropertyStatus};
+pub use repetition::Repetition;
 
 #[doc(hidden)]
 pub use crate::compat::in_results::*;
@@ -148,6 +150,9 @@ pub struct Results {
     /// When the run stopped because it had shown an anomaly, since the start of the load.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stopped_early_ns: Option<u64>,
+    /// How a simulated run of an external system compares with another run of its case, if one was made.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub repetition: Option<Repetition>,
     /// What else people should know.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,

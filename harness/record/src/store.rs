@@ -171,6 +171,24 @@ impl RunFolder {
         self.path.join("packets.pcapng")
     }
 
+    /// `simulation.json`: what the programs of a simulated run did and read.
+    #[must_use]
+    pub fn simulation(&self) -> PathBuf {
+        self.path.join("simulation.json")
+    }
+
+    /// `calls.bin`: a checksum of each of their system calls.
+    #[must_use]
+    pub fn call_checksums(&self) -> PathBuf {
+        self.path.join("calls.bin")
+    }
+
+    /// `calls.log`: the system calls that a replay was asked to list.
+    #[must_use]
+    pub fn call_log(&self) -> PathBuf {
+        self.path.join("calls.log")
+    }
+
     /// `messages.jsonl`: the messages around the first thing that went wrong.
     #[must_use]
     pub fn messages(&self) -> PathBuf {

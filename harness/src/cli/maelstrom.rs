@@ -17,6 +17,7 @@ use report::progress_bar::ProgressMode;
 use toml::{Table, toml};
 use trials::config::consistency::Consistency;
 use trials::config::settings::{Concurrency, SettingsError};
+use trials::config::test::WorldKind;
 use trials::config::test::{KEYS_MAX, NODES_MAX, OPS_PER_KEY_MAX, TXN_LENGTH_MAX};
 use trials::generator::Load;
 use trials::workload::custom::SHIPPED;
@@ -25,7 +26,7 @@ use trials::{Registry, Settings};
 use super::CliError;
 use super::run::{RUNS_MAX, RunArgs};
 
-/// Where the files of the system and of its workload are, in the store. They are nested deeper than runs, so that none is errorn for one.
+/// Where the files of the system and of its workload are, in the store. They are nested deeper than runs, so that none is mistaken for one.
 const FOLDER: &str = "maelstrom/inputs";
 
 /// Maelstrom's number of nodes.
@@ -131,6 +132,9 @@ struct TestArgs {
     /// Number of runs, each with the next seed
     #[arg(long, default_value = "1")]
     test_count: Count<RUNS_MAX>,
+    /// Where the program runs
+    #[arg(long, value_enum, default_value = "real")]
+    world: WorldKind,
     /// Print what the nodes write to standard error
     #[arg(long, overrides_with = "log_stderr")]
     log_stderr: bool,
@@ -211,6 +215,11 @@ impl MaelstromArgs {
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         let Command::Test(test) = self.command;
         test.jepsen.refuse()?;
+        if test.world == WorldKind::Sim && (test.log_stderr || test.log_net_send || test.log_net_recv) {
+            warn(
+                "a simulated run does not print the logs of its nodes; they are in its directory when it has ended",
+            );
+        }
         let files = test.write_files()?;
         test.warn_of_unused_options();
         let mut code = VALID;
@@ -295,6 +304,7 @@ impl TestArgs {
             time_limit: Some(self.time_limit),
             nemesis_interval: Some(self.nemesis_interval),
             seed: self.seed,
+            world: self.world,
             keys: self.key_count,
             ops_per_key: self.max_writes_per_key,
             max_txn_length: self.max_txn_length,

@@ -28,7 +28,6 @@ use record::text::duration::nanos;
 
 use serde_json::Value;
 
-use crate::config::test::WorldKind;
 use crate::generator::{Generator, Load, Next, Op};
 use crate::interpreter::displaced_clients::DisplacedClients;
 use crate::interpreter::faults::{FaultContext, Faults};
@@ -326,7 +325,7 @@ impl<'run> Interpreter<'run> {
             Function::Acquire => drop(self.lock_holders.insert(*process)),
             Function::Release => drop(self.lock_holders.remove(process)),
             Function::Read => {}
-            _ if self.test.world == WorldKind::Real => self.last_written = Some(key.clone()),
+            _ if self.test.execution().has_processes() => self.last_written = Some(key.clone()),
             _ => {}
         }
     }

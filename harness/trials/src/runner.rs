@@ -1,4 +1,4 @@
-//! The steps of every run, in both worlds: [`execute`] the case, then [`finish`] by judging what was recorded.
+//! The steps of every run, in every world: [`execute`] the case, then [`finish`] by judging what was recorded.
 
 pub(crate) mod anomaly_watch;
 pub(crate) mod artifacts;
@@ -6,11 +6,13 @@ mod engine;
 pub mod entry;
 pub mod interrupt;
 pub mod node_command;
+mod processes;
 pub mod progress;
 pub mod real;
 pub mod sim;
 mod size_limit;
 pub(crate) mod stored_run;
+pub mod traced;
 
 use std::io;
 use std::sync::atomic::AtomicBool;

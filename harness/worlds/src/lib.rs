@@ -1,7 +1,8 @@
-//! The two worlds in which a run can take place.
+//! The worlds in which a run can take place.
 //!
-//! [`real`] starts processes in network namespaces of their own; [`sim`] runs the same protocol code in one thread under virtual time.
-//! Both offer the interpreter the same [`contract::World`], so that generators, schedules, faults and judges cannot tell them apart.
+//! [`real`] starts processes in network namespaces of their own; [`sim`] runs the same protocol code in one thread under virtual time;
+//! [`traced`] runs unmodified programs under virtual time. All offer the interpreter the same [`contract::World`], so that generators,
+//! schedules, faults and judges cannot tell them apart.
 
 mod active_faults;
 pub mod builtin;
@@ -11,6 +12,7 @@ mod member_changes;
 pub mod node_args;
 pub mod real;
 pub mod sim;
+pub mod traced;
 mod trigger_watch;
 
 #[doc(hidden)]

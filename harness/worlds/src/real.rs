@@ -6,14 +6,14 @@
 
 mod admin;
 pub mod clients;
-mod cluster;
+pub(crate) mod cluster;
 mod log_limit;
 mod network_log;
-mod packets;
+pub(crate) mod packets;
 mod pcap;
 mod readiness;
 mod runtime_thread;
-mod shortages;
+pub(crate) mod shortages;
 mod starvation;
 
 use std::collections::BTreeMap;

@@ -459,10 +459,7 @@ impl Volume {
     ///
     /// # Errors
     /// Those of [`Volume::read`].
-    pub fn pages(
-        &self,
-        file: FileId,
-    ) -> Result<impl Iterator<Item = (u64, &[u8; PAGE_BYTES])>, Errno> {
+    pub fn pages(&self, file: FileId) -> Result<impl Iterator<Item = (u64, &[u8; PAGE_BYTES])>, Errno> {
         self.contents(file).map(Contents::pages)
     }
 

@@ -15,7 +15,7 @@ use std::process::ExitStatus;
 use std::rc::Rc;
 use std::time::Duration;
 
-use disks::{Deed, Filter};
+use disks::{FileOp, Filter};
 use rand_chacha::ChaCha8Rng;
 
 use crate::calls::{Devices, FutexQueue};
@@ -76,7 +76,7 @@ pub enum Event {
     /// A program has written to a file that is watched.
     Wrote { host: HostId },
     /// A program is about to do something to a file on its disk. It waits a moment, so that a fault can come first.
-    AboutTo { host: HostId, deed: Deed, name: String },
+    AboutTo { host: HostId, operation: FileOp, name: String },
 }
 
 /// What all hosts share.

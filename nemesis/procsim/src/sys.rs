@@ -313,7 +313,19 @@ global_asm!(
     "mov [rdi], rax",
     "7:",
     "ret",
+    // getcpu(rdi: CPU or null, rsi: NUMA node or null). Rust's rustix panics without it.
     ".org PROCSIM_VDSO_CODE + 3 * {function_bytes}",
+    "xor eax, eax",
+    "test rdi, rdi",
+    "jz 8f",
+    "mov [rdi], eax",
+    "8:",
+    "test rsi, rsi",
+    "jz 9f",
+    "mov [rsi], eax",
+    "9:",
+    "ret",
+    ".org PROCSIM_VDSO_CODE + 4 * {function_bytes}",
     ".popsection",
     cpu_clocks = const 1 << libc::CLOCK_PROCESS_CPUTIME_ID | 1 << libc::CLOCK_THREAD_CPUTIME_ID,
     time_of_day_clocks = const 1 << libc::CLOCK_REALTIME
@@ -331,5 +343,5 @@ global_asm!(
 
 // SAFETY: the assembly above defines the symbol, with this many bytes.
 unsafe extern "C" {
-    pub(crate) safe static PROCSIM_VDSO_CODE: [u8; 3 * vdso::FUNCTION_BYTES];
+    pub(crate) safe static PROCSIM_VDSO_CODE: [u8; 4 * vdso::FUNCTION_BYTES];
 }

@@ -14,6 +14,8 @@ use crate::tracee::Call;
 pub struct CallLog {
     /// In virtual time since the start of the simulation.
     pub period: Range<Duration>,
+    /// The time that the log calls zero.
+    pub origin: Duration,
     pub out: Box<dyn Write>,
 }
 
@@ -81,10 +83,10 @@ impl Trace {
                 self.diverge(format!("{} by thread {thread} ({}) of {host}", call.name(), program()));
             }
         }
-        if let Some(CallLog { period, out }) = &mut self.log
+        if let Some(CallLog { period, origin, out }) = &mut self.log
             && period.contains(&time.since_start())
         {
-            let seconds = time.since_start().as_secs_f64();
+            let seconds = time.since_start().as_secs_f64() - origin.as_secs_f64();
             let args = call.args.map(|arg| format!("{arg:#x}")).join(", ");
             writeln!(
                 out,
@@ -99,7 +101,7 @@ impl Trace {
     /// Adds a line about the last call to the log.
     pub(crate) fn annotate(&mut self, text: impl FnOnce() -> String) -> io::Result<()> {
         match &mut self.log {
-            Some(CallLog { period, out }) if period.contains(&self.last_time.since_start()) => {
+            Some(CallLog { period, out, .. }) if period.contains(&self.last_time.since_start()) => {
                 writeln!(out, "    {}", text())
             }
             _ => Ok(()),
@@ -150,7 +152,7 @@ impl fmt::Display for Divergence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "system call {}, {:.6} s after the start: {}",
+            "system call {}, {:.6} s after the nodes were started: {}",
             self.number,
             self.time.as_secs_f64(),
             self.call

@@ -40,7 +40,7 @@ const VERSION: &str = "LINUX_2.6";
 const VERSION_HASH: usize = 0x3ae_75f6;
 
 /// The functions in the order of their code, and the room that each has.
-const FUNCTIONS: [&str; 3] = ["__vdso_clock_gettime", "__vdso_gettimeofday", "__vdso_time"];
+const FUNCTIONS: [&str; 4] = ["__vdso_clock_gettime", "__vdso_gettimeofday", "__vdso_time", "__vdso_getcpu"];
 pub(crate) const FUNCTION_BYTES: usize = 128;
 
 // The offsets of the parts of the image.
@@ -111,8 +111,8 @@ fn image() -> Vec<u8> {
         symbols.extend(fields(&[(8, FUNCTION_BYTES)]));
         strings.extend([name, "\0"]);
     }
-    // One bucket, whose chain leads through symbols 1 to 3.
-    let hash_table = [1, FUNCTIONS.len() + 1, 1, 0, 2, 3, 0].map(|word| (4, word));
+    // One bucket, whose chain leads through symbols 1 to 4.
+    let hash_table = [1, FUNCTIONS.len() + 1, 1, 0, 2, 3, 4, 0].map(|word| (4, word));
     let dynamic = [
         [4, HASH_TABLE],                    // DT_HASH
         [5, STRINGS],                       // DT_STRTAB
@@ -135,7 +135,7 @@ fn image() -> Vec<u8> {
     put(0, &elf_header(segments.len()));
     put(PROGRAM_HEADERS, &segments.concat());
     put(DYNAMIC, &fields(&dynamic));
-    put(SYMBOL_VERSIONS, &fields(&[0, 2, 2, 2].map(|version| (2, version))));
+    put(SYMBOL_VERSIONS, &fields(&[0, 2, 2, 2, 2].map(|version| (2, version))));
     put(VERSION_DEFINITIONS, &version_definitions());
     put(HASH_TABLE, &fields(&hash_table));
     put(SYMBOLS, &symbols);

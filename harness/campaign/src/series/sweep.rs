@@ -5,6 +5,8 @@ use std::io;
 
 use record::aggregate::outcome::{FailureInfo, Outcome};
 use record::results::VerdictKind;
+use record::store::RunFolder;
+use record::store::tidy::remove_run;
 use trials::config::fail_fast::FailFast;
 use trials::runner::interrupt;
 
@@ -56,31 +58,41 @@ pub(super) fn run(series: &Series, totals: &mut Totals, reporter: &mut dyn Repor
 
 impl Sweep<'_> {
     /// Counts the finished runs in the order of their seeds.
-    fn count(&mut self, seed: u64, answer: Answer) {
+    fn count(&mut self, seed: u64, answer: Answer) -> io::Result<()> {
         self.finished.add(seed.wrapping_sub(self.totals.seed(0)), answer.outcome());
         while !self.totals.ends_by(self.fail_fast)
             && let Some(outcome) = self.finished.take()
         {
             match outcome {
-                Ok(outcome) => self.add(outcome),
+                Ok(outcome) => self.add(outcome)?,
                 Err(reason) => self.totals.add_failed(reason),
             }
         }
+        Ok(())
     }
 
     /// Has the run kept if it is the last one, or one of the first that fail in this way.
-    fn add(&mut self, outcome: Outcome) {
+    fn add(&mut self, outcome: Outcome) -> io::Result<()> {
         self.totals.add(&outcome);
         let Outcome { seed, verdict, red: failure, .. } = outcome;
         let alike = |failure: &FailureInfo| {
             self.red.values().filter(|(_, kept)| kept.failure == failure.failure).count()
         };
         let is_last = seed == self.totals.seed(self.totals.asked - 1);
-        if is_last || failure.as_ref().is_some_and(|failure| alike(failure) < KEPT_PER_FAILURE) {
-            let digest = failure.as_ref().and_then(|failure| failure.digest);
-            self.to_keep.push_back(Job::Keep { cell: 0, seed, digest });
-            self.red.extend(failure.map(|failure| (seed, (verdict, failure))));
+        let is_kept = is_last || failure.as_ref().is_some_and(|failure| alike(failure) < KEPT_PER_FAILURE);
+        // A failing run of processes has a directory already.
+        let record = failure.as_ref().and_then(|failure| failure.record.clone());
+        if !is_kept {
+            record.iter().for_each(|record| _ = remove_run(&RunFolder::open(record)));
+            return Ok(());
         }
+        let digest = failure.as_ref().and_then(|failure| failure.digest);
+        self.red.extend(failure.map(|failure| (seed, (verdict, failure))));
+        match record {
+            Some(record) => self.kept(seed, Answer::Kept(record))?,
+            None => self.to_keep.push_back(Job::Keep { cell: 0, seed, digest }),
+        }
+        Ok(())
     }
 
     fn kept(&mut self, seed: u64, answer: Answer) -> io::Result<()> {
@@ -112,7 +124,7 @@ impl Scheduler for Sweep<'_> {
 
     fn done(&mut self, job: Job, answer: Answer) -> io::Result<()> {
         match job {
-            Job::Run { seeds, .. } => self.count(seeds.first, answer),
+            Job::Run { seeds, .. } => self.count(seeds.first, answer)?,
             Job::Keep { seed, .. } => self.kept(seed, answer)?,
             job => unreachable!("a series has no {job:?}"),
         }

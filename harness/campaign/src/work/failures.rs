@@ -42,10 +42,10 @@ impl<'a, 'b> Failures<'a, 'b> {
     fn job(&self, group: &Group) -> Option<Job> {
         let goals = &self.work.plan.goals;
         let FailingRun { cell, seed } = group.first();
-        let within = goals.shrink.unwrap_or(match goals.cells[cell].settings.world {
-            WorldKind::Sim => SHRINK_SIMULATED,
-            WorldKind::Real => SHRINK_REAL,
-        });
+        let settings = &goals.cells[cell].settings;
+        // Only the runs of built-in systems have a digest.
+        let is_quick = settings.world == WorldKind::Sim && group.red.digest.is_some();
+        let within = goals.shrink.unwrap_or(if is_quick { SHRINK_SIMULATED } else { SHRINK_REAL });
         match (&group.red.record, group.red.digest) {
             (None, digest @ Some(_)) => Some(Job::Keep { cell, seed, digest }),
             (Some(run), _) if group.is_invalid() && group.shrunk.is_none() => {

@@ -12,8 +12,8 @@ use replication::NodeId;
 use replication::replica::Incarnation;
 use serde::{Deserialize, Serialize};
 
-use super::assertions::Assertions;
-use super::wakeup::Wakeup;
+use super::assertions::{self, Assertions};
+use super::wakeup::{POLL_INTERVAL, Wakeup};
 use crate::Manifest;
 use crate::event::{Event, EventLog, machine_ns};
 use crate::manifest::Primary;
@@ -25,6 +25,9 @@ const LOGS: [(&str, Source); 2] = [("stdout.log", Source::Stdout), ("stderr.log"
 
 /// The file in a node's home with the [`Cursor`].
 const CURSOR: &str = "cursor.json";
+
+/// How long a line for which a fault may wait stays unread at most.
+const TRIGGER_SPACING: Duration = Duration::from_millis(2);
 
 /// The longest line of a server that is kept, in bytes.
 const LINE_BYTES_MAX: usize = 64 << 10;
@@ -96,24 +99,21 @@ impl<'a> Output<'a> {
         let has_triggers = matches!(manifest.primary, Some(Primary::Log(_)))
             || manifest.election.is_some()
             || manifest.value_patterns().next().is_some();
+        let watched = [LOGS[0].0, LOGS[1].0, assertions::FOLDER].map(|name| home.join(name));
         let output = Self {
             streams,
             assertions: Assertions::at(home, log.incarnation(), 0),
             cursor: StateFile::open(&records.join(CURSOR))?,
             reader: Reader { manifest, alarms: 0 },
-            wakeup: if has_triggers {
-                Wakeup::on_writes_to(&LOGS.map(|(name, _)| home.join(name)))
-            } else {
-                Wakeup::Timer
-            },
+            wakeup: Wakeup::new(&watched, if has_triggers { TRIGGER_SPACING } else { POLL_INTERVAL })?,
         };
         output.save_cursor(log)?;
         Ok(output)
     }
 
-    /// Waits for `limit`, or less if the server prints something for which a fault may wait.
-    pub(super) fn wait(&self, limit: Duration) {
-        self.wakeup.wait(limit);
+    /// Waits for `limit`, or less if the server prints something or a child process ends. Returns whether it has printed.
+    pub(super) fn wait(&mut self, limit: Duration) -> bool {
+        self.wakeup.wait(limit)
     }
 
     /// Logs the events of the complete lines that were printed since the last call.

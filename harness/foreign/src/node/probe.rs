@@ -9,6 +9,8 @@ use std::time::{Duration, Instant};
 
 use crate::shell::end;
 
+use super::wakeup::POLL_INTERVAL;
+
 /// Longer output of one run is discarded.
 const OUTPUT_BYTES_MAX: u64 = 16 << 20;
 
@@ -19,6 +21,10 @@ pub(super) struct Probe {
     /// Receives the output of the latest run.
     output: PathBuf,
     pace: Pace,
+    /// The current time between two runs.
+    pause: Duration,
+    /// Of the last run.
+    result: Option<bool>,
     state: State,
 }
 
@@ -27,8 +33,16 @@ pub(super) struct Probe {
 pub(super) struct Pace {
     /// Time between two runs.
     pub(super) every: Duration,
+    /// While the server prints nothing and the result stays the same, that time doubles up to this.
+    pub(super) every_max: Duration,
     /// Time limit for one run.
     pub(super) limit: Duration,
+}
+
+impl Pace {
+    pub(super) const fn steady(every: Duration, limit: Duration) -> Self {
+        Self { every, every_max: every, limit }
+    }
 }
 
 #[derive(Debug)]
@@ -39,7 +53,30 @@ enum State {
 
 impl Probe {
     pub(super) fn new(command: Command, output: &Path, pace: Pace) -> Self {
-        Self { command, output: output.to_owned(), pace, state: State::Waiting { until: Instant::now() } }
+        Self {
+            command,
+            output: output.to_owned(),
+            pace,
+            pause: pace.every,
+            result: None,
+            state: State::Waiting { until: Instant::now() },
+        }
+    }
+
+    /// Returns to the shortest time between two runs, because the result may have changed.
+    pub(super) fn hasten(&mut self) {
+        self.pause = self.pace.every;
+        if let State::Waiting { until } = &mut self.state {
+            *until = (*until).min(Instant::now() + self.pace.every);
+        }
+    }
+
+    /// How long it need not be polled.
+    pub(super) fn idle_time(&self) -> Duration {
+        match self.state {
+            State::Waiting { until } => until.saturating_duration_since(Instant::now()),
+            State::Running { .. } => POLL_INTERVAL,
+        }
     }
 
     /// Starts a run, or checks the current one, without waiting. When a run has ended, returns whether it succeeded.
@@ -65,8 +102,14 @@ impl Probe {
                     end(child);
                 }
                 let Some(status) = child.try_wait()? else { return Ok(None) };
-                self.state = State::Waiting { until: Instant::now() + self.pace.every };
-                Ok(Some(status.success() && !overdue))
+                let result = Some(status.success() && !overdue);
+                if result != self.result {
+                    self.pause = self.pace.every;
+                }
+                self.result = result;
+                self.state = State::Waiting { until: Instant::now() + self.pause };
+                self.pause = self.pace.every_max.min(2 * self.pause);
+                Ok(result)
             }
         }
     }

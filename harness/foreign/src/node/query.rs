@@ -5,12 +5,14 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 use std::{fs, io};
 
 use nemesis::lab::safe_open;
 
 use super::PROBE_TIME_MAX;
 use super::probe::{Pace, Probe};
+use super::wakeup::POLL_INTERVAL;
 use crate::event::Event;
 use crate::manifest::{Pattern, ValueCommand};
 use crate::report::{Report, Source};
@@ -42,7 +44,7 @@ impl<'a> Query<'a> {
     ) -> io::Result<Self> {
         fs::create_dir_all(records.join(FOLDER))?;
         let output = records.join(FOLDER).join(format!("{number}.running"));
-        let probe = Probe::new(shell, &output, Pace { every: command.every.0, limit: PROBE_TIME_MAX });
+        let probe = Probe::new(shell, &output, Pace::steady(command.every.0, PROBE_TIME_MAX));
         Ok(Self { number, pattern: &command.pattern, probe, output, reports: 0 })
     }
 
@@ -50,6 +52,11 @@ impl<'a> Query<'a> {
     pub(super) fn poll(&mut self) -> Vec<Event> {
         // A node that is short of memory or file descriptors tries again later.
         self.try_poll().unwrap_or_default()
+    }
+
+    /// How long it need not be polled. A command that cannot be started is not tried again at once.
+    pub(super) fn idle_time(&self) -> Duration {
+        self.probe.idle_time().max(POLL_INTERVAL)
     }
 
     fn try_poll(&mut self) -> io::Result<Vec<Event>> {

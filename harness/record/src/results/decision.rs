@@ -57,6 +57,8 @@ pub enum Cause {
     Harness,
     /// A rule of the workload could not read a value, or the program that judges gave no verdict.
     Workload,
+    /// A program did something that cannot be simulated: an unsupported system call, or a long computation without any call.
+    Unsupported,
 }
 
 impl VerdictKind {

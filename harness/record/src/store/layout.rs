@@ -19,7 +19,7 @@ use crate::store::{NAME_TIME, ORIGINAL, RunFolder, SHRUNK};
 const SETTINGS: [&str; 2] = ["test.toml", "schedule.toml"];
 
 /// The other files at the top.
-const FILES: [&str; 11] = [
+const FILES: [&str; 14] = [
     "journal.jsonl",
     "run-log.json",
     "results.json",
@@ -29,6 +29,9 @@ const FILES: [&str; 11] = [
     "certificate.jsonl",
     "history.edn",
     "hosts",
+    "simulation.json",
+    "calls.bin",
+    "calls.log",
     SHRUNK,
     ORIGINAL,
 ];

@@ -136,7 +136,7 @@ impl Selection {
             system: names(&self.systems, default.system),
             workload: names(&self.workloads, default.workload),
             nemesis: names(&self.nemeses, default.nemesis),
-            world: self.world.unwrap_or(default.world),
+            world: self.world,
             runs: self.runs.map(Count::get),
             ..default
         }
@@ -158,7 +158,7 @@ impl Selection {
         } else {
             file.cases(first_seed, registry).map_err(CliError::arguments)?
         };
-        cases.retain(|case| case.test.world == WorldKind::Real);
+        cases.retain(|case| case.test.execution().has_processes());
         real::check(&cases, RunOptions::SILENT)?;
         let systems = goals
             .builds

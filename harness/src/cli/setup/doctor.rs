@@ -23,6 +23,7 @@ impl DoctorArgs {
         let probes = examine().map_err(CliError::harness)?;
         let missing = check().is_err();
         print(&probes.iter().map(row).collect::<String>())?;
+        print(&tracing_row())?;
         print(&format!(
             "\nSystems that come with a manifest:\n{}",
             trials::Registry::shipped().iter().map(|system| installed(&**system)).collect::<String>()
@@ -42,6 +43,15 @@ fn installed(system: &dyn System) -> String {
         None => format!("works    {}: {}\n", system.name(), system.summary()),
         Some(missing) => format!("missing  {missing}\n"),
     }
+}
+
+fn tracing_row() -> String {
+    let (colour, mark, details) = match worlds::traced::check() {
+        Ok(()) => (AnsiColor::Green, "works  ", String::new()),
+        Err(error) => (AnsiColor::Red, "MISSING", format!("         {error}\n")),
+    };
+    let style = Style::new().fg_color(Some(colour.into()));
+    format!("{style}{mark}{style:#}  traced processes (only for --world sim with a manifest)\n{details}")
 }
 
 fn row(probe: &Probe) -> String {

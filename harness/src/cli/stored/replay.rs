@@ -4,7 +4,9 @@
 //! timing. So the command reports how many repetitions end in the same way.
 
 mod outcomes;
+mod traced;
 
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -20,7 +22,7 @@ use record::text::quoting::shell;
 use report::terminal;
 use trials::config::fail_fast::FailFast;
 use trials::config::settings::SettingsError;
-use trials::config::test::{COMMIT, WorldKind};
+use trials::config::test::{COMMIT, Execution};
 use trials::runner::interrupt;
 use trials::runner::progress::NoProgress;
 use trials::runner::sim::{SimRun, SimRunOptions};
@@ -45,7 +47,7 @@ pub struct ReplayArgs {
     /// Number of repetitions
     #[arg(long, default_value = "1")]
     times: Count<TIMES_MAX>,
-    /// Manifest of another build of the system, for runs of real processes [default: the one of the run, as it is now]
+    /// Manifest of another build of the system, for runs of processes [default: the one of the run, as it is now]
     #[arg(long)]
     system: Option<SystemName>,
     /// Run the copy of the system that the run has kept
@@ -57,6 +59,9 @@ pub struct ReplayArgs {
     /// Let a real run go to its end, whatever it shows
     #[arg(long, conflicts_with = "fail_fast")]
     no_fail_fast: bool,
+    /// List the system calls of a simulated system with a manifest in calls.log, between these times of the run, such as 4s..4.5s
+    #[arg(long, value_name = "FROM..TO", value_parser = traced::parse_period)]
+    calls: Option<Range<Duration>>,
     /// Directory in which runs are kept
     #[arg(long, default_value = "store")]
     store: PathBuf,
@@ -77,20 +82,28 @@ impl ReplayArgs {
                 registry.installed(system).map_err(|error| SettingsError::of_system(system, &error))?,
             );
         }
-        match case.test.world {
-            WorldKind::Sim if self.system.is_some() => {
-                Err(CliError::arguments("--system needs a run of real processes; this one was simulated"))
-            }
-            WorldKind::Sim if self.fail_fast => Err(CliError::arguments(
+        let execution = case.test.execution();
+        if self.calls.is_some() && execution != Execution::Traced {
+            return Err(CliError::arguments("--calls needs a simulated run of a system with a manifest"));
+        }
+        match execution {
+            Execution::InProcess if self.system.is_some() => Err(CliError::arguments(
+                "--system needs a run of processes; this one was simulated in one thread",
+            )),
+            Execution::InProcess | Execution::Traced if self.fail_fast => Err(CliError::arguments(
                 "--fail-fast needs a run of real processes; a simulated one always runs to completion",
             )),
-            WorldKind::Sim => self.simulated(&folder, &case, registry),
-            WorldKind::Real => {
+            Execution::InProcess => self.simulated(&folder, &case, registry),
+            Execution::Lab | Execution::Traced => {
                 if self.system.is_none() {
                     self.take_current_system(&mut case, registry)?;
                 }
                 case.test.system.check_installed().map_err(CliError::arguments)?;
-                self.real(&folder, case)
+                if execution == Execution::Traced {
+                    self.traced(&folder, case)
+                } else {
+                    self.real(&folder, case)
+                }
             }
         }
     }

@@ -26,7 +26,7 @@ use record::store::{RunFolder, Store};
 use record::text::quantity::Count;
 use record::text::quoting::path;
 use report::terminal;
-use trials::config::test::WorldKind;
+use trials::config::test::Execution;
 use trials::judge::analyzed_run::rewrite_page;
 use trials::runner::{interrupt, real};
 use trials::shrink::{Attempts, End, Jobs, Repeated, Reproducer, Shrinker, Shrunk};
@@ -64,7 +64,7 @@ pub struct ShrinkArgs {
     /// Kind of anomaly that smaller cases must show, such as alarm [default: the first one of the report]
     #[arg(long, value_name = "KIND")]
     anomaly: Option<String>,
-    /// Number of real runs at a time [default: two for each CPU, at most 8]
+    /// Number of runs of processes at a time [default: two real ones or one simulated one for each CPU, at most 8]
     #[arg(short, long)]
     jobs: Option<Count<JOBS_MAX>>,
     /// Maximum number of cases to try [default: 4000 simulated ones, 400 real ones]
@@ -92,9 +92,11 @@ impl ShrinkArgs {
         let case = Case::load(&folder, registry).map_err(CliError::arguments)?;
         case.test.system.check_installed().map_err(CliError::arguments)?;
         let results = Results::read(&folder.results())?;
-        let goal = Goal::of(&results, case.test.world, self.anomaly.as_deref())?;
-        if case.test.world == WorldKind::Sim && self.jobs.is_some() {
-            return Err(CliError::arguments("--jobs needs a run of real processes; this one was simulated"));
+        let goal = Goal::of(&results, case.test.execution(), self.anomaly.as_deref())?;
+        if case.test.execution() == Execution::InProcess && self.jobs.is_some() {
+            return Err(CliError::arguments(
+                "--jobs needs a run of processes; this one was simulated in one thread",
+            ));
         }
         let skipped = match results.faults.iter().filter(|fault| fault.skipped.is_some()).count() {
             0 => String::new(),
@@ -104,7 +106,7 @@ impl ShrinkArgs {
         let name = format!("shrink-{}-{}", Timestamp::now().as_millisecond(), std::process::id());
         let scratch = Store::at(self.store.join(name));
         let original = Original { folder, case, failure: goal.failure };
-        if original.case.test.world == WorldKind::Sim {
+        if original.case.test.execution() == Execution::InProcess {
             return Ok(self.simulated(&original, scratch)?);
         }
         real::check(slice::from_ref(&original.case), RunOptions::SILENT)?;
@@ -132,8 +134,10 @@ impl ShrinkArgs {
 
     fn real(&self, original: &Original, results: Results, scratch: Store) -> io::Result<u8> {
         let within = self.within.unwrap_or(WITHIN_REAL);
+        let is_traced = original.case.test.execution() == Execution::Traced;
+        let per_processor = if is_traced { 1 } else { JOBS_PER_PROCESSOR };
         let jobs =
-            self.jobs.map_or_else(|| (JOBS_PER_PROCESSOR * processors()).min(JOBS_DEFAULT_MAX), Count::size);
+            self.jobs.map_or_else(|| (per_processor * processors()).min(JOBS_DEFAULT_MAX), Count::size);
         let at_a_time = counted(jobs as u64, "run");
         let within_s = within.as_secs_f64();
         terminal::print(&format!("{at_a_time} at a time (--jobs), for at most {within_s} s (--within)\n"))?;
@@ -147,6 +151,9 @@ impl ShrinkArgs {
         let shrinker = Shrinker::new(&mut tries, original.failure.clone(), self.tries.unwrap_or(TRIES_REAL));
         let shrunk = shrinker.shrink_failing(original.case.clone(), results, show_progress)?;
         tries.until = tries.until.map(|until| until + for_repetitions);
+        if is_traced {
+            tries.repetitions = 1;
+        }
         let Repeated { runs, failed } = tries.repeat(&shrunk.case, &original.failure)?;
         let repeated = format!("{failed} of {}", counted(runs, "repetition"));
         if tries.failed.is_none() {
@@ -157,9 +164,13 @@ impl ShrinkArgs {
             ))?;
             return Ok(UNKNOWN);
         }
-        let confidence =
-            if runs == 0 { "it failed once".to_owned() } else { format!("it failed again in {repeated}") };
-        conclude(original, &shrunk, &tries.keep(&shrunk, &Store::at(&self.store))?, &confidence)
+        let kept = tries.keep(&shrunk, &Store::at(&self.store))?;
+        let confidence = match &kept.results.repetition {
+            Some(repetition) => format!("it {repetition}"),
+            None if runs == 0 => "it failed once".to_owned(),
+            None => format!("it failed again in {repeated}"),
+        };
+        conclude(original, &shrunk, &kept, &confidence)
     }
 }
 

@@ -10,7 +10,7 @@ use record::store::{RunFolder, Store};
 
 use crate::Registry;
 use crate::config::legacy_kills::KilledNodes;
-use crate::config::test::{Test, WorldKind};
+use crate::config::test::Test;
 use crate::config::test_file::{self, TestFile, invalid};
 
 /// Everything needed to repeat a run.
@@ -30,7 +30,7 @@ impl Case {
         let path = folder.schedule();
         let text = fs_err::read_to_string(&path)?;
         let mut schedule = test.parse_schedule(&path.display().to_string(), &text).map_err(invalid)?;
-        if test.world == WorldKind::Sim && kills_expendable(&text) {
+        if !test.execution().has_processes() && kills_expendable(&text) {
             schedule = KilledNodes::read(folder)?.in_schedule(schedule, &test.roster());
         }
         Ok(Self { test, schedule })

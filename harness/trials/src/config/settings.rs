@@ -23,6 +23,7 @@ use crate::config::consistency::Consistency;
 use crate::config::fail_fast::FailFast;
 use crate::config::swarm::{self, Choice, Randomized};
 use crate::config::template::CaseTemplate;
+use crate::config::test::Execution;
 use crate::config::test::{
     KEYS_MAX, NODES_MAX, OPS_PER_KEY_MAX, RESERVE, SystemError, SystemUnderTest, TXN_LENGTH_MAX, TestError,
     WorldKind, families,
@@ -265,13 +266,23 @@ impl Settings {
             return Err(SettingsError::new("pcap", &NO_PACKETS));
         }
         if self.world == WorldKind::Sim && self.tcp_rto_max.is_some() {
-            return Err(SettingsError::new("tcp-rto-max", &"--tcp-rto-max: a simulated run has no TCP"));
+            return Err(SettingsError::new(
+                "tcp-rto-max",
+                &"--tcp-rto-max: a simulated run does not retransmit",
+            ));
         }
-        let nemeses = self.nemeses(&system)?;
+        let execution = Execution::of(self.world, system.is_external());
+        if execution == Execution::Traced && self.swarm == Swarm::On {
+            return Err(SettingsError::new(
+                "swarm",
+                &"--swarm on: the settings of a system with a manifest are not drawn",
+            ));
+        }
+        let nemeses = self.nemeses(&system, execution)?;
         let mut test = self.test(system, &workload, &nemeses)?;
         test.check()?;
         let schedule = self.schedule.as_ref().map(|path| read_schedule(path, &mut test)).transpose()?;
-        let free = (self.world == WorldKind::Sim && self.draws_settings()).then(|| self.free(&workload));
+        let free = (execution == Execution::InProcess && self.draws_settings()).then(|| self.free(&workload));
         Ok(CaseTemplate { test, nemeses, free, schedule })
     }
 
@@ -350,8 +361,14 @@ impl Settings {
         }
     }
 
-    fn nemeses(&self, system: &SystemUnderTest) -> Result<Selection, SettingsError> {
-        Selection::within(&self.nemesis, &families(&**system)).map_err(|error| match error {
+    fn nemeses(&self, system: &SystemUnderTest, execution: Execution) -> Result<Selection, SettingsError> {
+        Selection::within(&self.nemesis, &execution.families(&**system)).map_err(|error| match error {
+            SelectionError::NotHere(name) if Selection::within(&name, &families(&**system)).is_ok() => {
+                SettingsError::new(
+                    "nemesis",
+                    &format!("nemesis {name:?} cannot be simulated for {system}; use --world real"),
+                )
+            }
             SelectionError::NotHere(name) => {
                 let reason =
                     format!("nemesis {name:?} cannot be applied to {system}: its members do not change");

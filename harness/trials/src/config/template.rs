@@ -10,7 +10,7 @@ use record::results::Cause;
 
 use crate::config::case::Case;
 use crate::config::swarm::{Randomized, draw};
-use crate::config::test::{Test, WorldKind};
+use crate::config::test::Test;
 use crate::runner::progress::Progress;
 use crate::runner::sim::{SimRun, SimRunOptions};
 
@@ -112,14 +112,16 @@ impl CaseTemplate {
 
 fn draw_schedule(test: &Test, nemeses: Selection) -> Result<Schedule, TemplateError> {
     let detector = test.conditions.unwrap_or_default().timeout(test.system.detector());
-    let is_real = test.world == WorldKind::Real;
-    let interval = if is_real && test.nemesis_interval.is_zero() {
+    let execution = test.execution();
+    let interval = if execution.has_processes() && test.nemesis_interval.is_zero() {
         Profile::INTERVAL_DEFAULT
     } else {
         test.nemesis_interval
     };
-    let profile = Profile::new(nemeses, interval, test.time_limit, detector, test.world.visibility())?;
-    if is_real && let Some(reactive) = Schedule::reactive(profile.nemeses(), &test.roster())? {
+    let profile = Profile::new(nemeses, interval, test.time_limit, detector, execution.visibility())?;
+    if execution.has_processes()
+        && let Some(reactive) = Schedule::reactive(profile.nemeses(), &test.roster())?
+    {
         return Ok(reactive);
     }
     Ok(Schedule::draw(&profile, test.seed, &test.roster())?)

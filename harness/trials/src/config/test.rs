@@ -1,5 +1,6 @@
 //! A test: the settings of a run, as stored in `test.toml`.
 
+mod execution;
 mod workload;
 
 use std::fmt;
@@ -30,6 +31,8 @@ use crate::config::field_names;
 use crate::generator::{GeneratorVersion, Load};
 use crate::workload::Workload;
 use crate::workload::custom::CustomWorkload;
+
+pub use execution::Execution;
 
 /// The version of this program, as recorded in every run.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -64,6 +67,9 @@ pub const TXN_LENGTH_MAX: u64 = 1_000;
 
 /// By default a system may take as long to recover as it claims, and at least this.
 pub const RECOVERY_MIN: Duration = Duration::from_secs(10);
+
+/// The highest default rate of traced programs. More operations cost CPU time, and hardly find more.
+const TRACED_RATE_MAX: f64 = 50.0;
 
 /// The settings of a run. Together with a schedule of faults they make a [`crate::config::case::Case`].
 ///
@@ -170,7 +176,7 @@ pub struct SystemUnderTest(pub(crate) Arc<dyn System>);
 pub enum WorldKind {
     /// Real processes and packets on this machine
     Real,
-    /// The same code in one thread, under simulated time
+    /// The same code one thread at a time, under simulated time: a seed always gives the same run
     Sim,
 }
 
@@ -205,6 +211,9 @@ impl Test {
     pub fn new(system: SystemUnderTest, workload: Workload, world: WorldKind) -> Self {
         let defaults = workload.definition().defaults;
         let claims = system.claims();
+        let execution = Execution::of(world, system.is_external());
+        let rate =
+            if execution == Execution::Traced { defaults.rate.min(TRACED_RATE_MAX) } else { defaults.rate };
         let nodes = defaults.nodes.unwrap_or(claims.servers_default) as u64;
         let recovery = claims.recovers_within.max(RECOVERY_MIN);
         let delivery = match workload.definition().object {
@@ -226,12 +235,13 @@ impl Test {
             nodes: Count::new(nodes),
             reserve: 0,
             concurrency: Count::new(nodes * defaults.clients_per_node),
-            rate: Rate::new(defaults.rate),
+            rate: Rate::new(rate),
             load: Load::Steady,
             time_limit: defaults.time_limit,
-            nemesis_interval: match world {
-                WorldKind::Real => Duration::ZERO,
-                WorldKind::Sim => Profile::INTERVAL_DEFAULT,
+            nemesis_interval: if execution.has_processes() {
+                Duration::ZERO
+            } else {
+                Profile::INTERVAL_DEFAULT
             },
             recovery,
             keys: Count::new(5),
@@ -247,8 +257,14 @@ impl Test {
             fail_fast: FailFast::Never,
             version: VERSION.to_owned(),
             commit: COMMIT.to_owned(),
-            conditions: (world == WorldKind::Sim).then(Conditions::default),
+            conditions: (execution == Execution::InProcess).then(Conditions::default),
         }
+    }
+
+    /// How its nodes are executed.
+    #[must_use]
+    pub fn execution(&self) -> Execution {
+        Execution::of(self.world, self.system.is_external())
     }
 
     /// Replaces the system under test with another build.
@@ -309,7 +325,8 @@ impl Test {
             Schedule::parse(name, text, &self.roster()).map_err(|error| refuse(error.to_string()))?;
         let system = &self.system;
         let world = self.world.name();
-        let possible = families(&*self.system);
+        let execution = self.execution();
+        let possible = execution.families(&*self.system);
         let is_unknown = |trigger: &&nemesis::Trigger| {
             trigger.event == nemesis::Event::Change
                 && !system.value_names().contains(&trigger.detail.as_str())
@@ -322,10 +339,10 @@ impl Test {
             )));
         }
         let impossible = |episode: &&Episode| {
-            !possible.contains(&episode.fault.family()) || episode.exists_at(self.world.visibility()).is_err()
+            !possible.contains(&episode.fault.family()) || episode.exists_at(execution.visibility()).is_err()
         };
         let is_possible =
-            self.world == WorldKind::Real && schedule.families().iter().all(|it| possible.contains(it));
+            execution.has_processes() && schedule.families().iter().all(|it| possible.contains(it));
         if let Some(nemeses) = schedule.reactive_nemeses()
             && !is_possible
         {

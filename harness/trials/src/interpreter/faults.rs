@@ -22,7 +22,7 @@ use record::fault::{FINAL_KILL, FaultRecord};
 use record::text::duration::nanos;
 
 use crate::Case;
-use crate::config::test::WorldKind;
+use crate::config::test::Execution;
 use crate::generator::is_read;
 use crate::interpreter::latest_primary::LatestPrimary;
 
@@ -49,7 +49,7 @@ pub struct Faults {
     /// `None` in runs that do not need to know it.
     primary: Option<LatestPrimary>,
     renaming: Renaming,
-    world: WorldKind,
+    execution: Execution,
     /// The triggers that the world was given last.
     watched: Vec<Trigger>,
     active: BTreeMap<FaultId, Active>,
@@ -95,14 +95,14 @@ impl Faults {
         let last_id = schedule.episodes().iter().map(|episode| episode.id).max().unwrap_or(FaultId(0));
         let has_roles =
             schedule.episodes().iter().any(|episode| matches!(episode.target, Target::Relative { .. }));
-        let is_real_with_faults = test.world == WorldKind::Real && !schedule.families().is_empty();
+        let has_processes_and_faults = test.execution().has_processes() && !schedule.families().is_empty();
         Self {
             agenda: Agenda::new(schedule),
             reactive: schedule.reactive_nemeses().map(|nemeses| reactive::nemesis_of(test, nemeses)),
             drawn: None,
-            primary: (has_roles || is_real_with_faults).then(LatestPrimary::default),
+            primary: (has_roles || has_processes_and_faults).then(LatestPrimary::default),
             renaming: Renaming::default(),
-            world: test.world,
+            execution: test.execution(),
             watched: Vec::new(),
             active: BTreeMap::new(),
             records: Vec::new(),
@@ -125,7 +125,7 @@ impl Faults {
 
     /// What is known of the primary in a real run with faults.
     pub(crate) fn primary(&mut self) -> Option<&mut LatestPrimary> {
-        if self.world == WorldKind::Real { self.primary.as_mut() } else { None }
+        if self.execution.has_processes() { self.primary.as_mut() } else { None }
     }
 
     /// The records of the faults that have begun.

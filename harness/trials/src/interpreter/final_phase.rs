@@ -15,7 +15,6 @@ use super::faults::FaultContext;
 use super::final_answers::FinalAnswers;
 use super::final_reads::Reads;
 use super::{Interpreter, LAST_KEY, TICK};
-use crate::config::test::WorldKind;
 use crate::generator::Op;
 use crate::runner::progress::Phase;
 use crate::workload::custom::File;
@@ -32,7 +31,7 @@ impl Interpreter<'_> {
         self.phase = Phase::LastReads;
         let definition = self.test.workload.definition();
         // Simulated runs stay as they were recorded.
-        let write = if self.test.world == WorldKind::Real { definition.last_write } else { None };
+        let write = if self.test.execution().has_processes() { definition.last_write } else { None };
         let written = write.map(|attempt| self.write_once(attempt)).transpose()?;
         let keys = std::mem::take(&mut self.touched).keys;
         let reads = match definition.recovered {

@@ -18,6 +18,9 @@ use record::{NodeOutput, OperationNaming, Story};
 use report::Run;
 use serde_json::Value;
 
+use record::results::Repetition;
+use worlds::traced::NotSimulated;
+
 use crate::config::case::Case;
 use crate::judge::run_log::RunLog;
 use crate::judge::transactions;
@@ -79,6 +82,7 @@ impl AnalyzedRun {
         let (cause, reason) = match error.kind() {
             io::ErrorKind::Interrupted => (Cause::Interrupted, "the run was interrupted".to_owned()),
             _ if BrokenProgram::caused(error) => (Cause::BrokenProgram, error.to_string()),
+            _ if NotSimulated::caused(error) => (Cause::Unsupported, error.to_string()),
             _ => (Cause::Harness, error.to_string()),
         };
         // It lasted at least until the last call.
@@ -130,6 +134,14 @@ impl AnalyzedRun {
             run.messages = messages(&times);
         }
         self.run = Some(run);
+    }
+
+    /// Records how the run compares with another one of its case.
+    pub(crate) fn set_repetition(&mut self, repetition: Option<Repetition>) {
+        if let Some(run) = &mut self.run {
+            run.results.repetition.clone_from(&repetition);
+        }
+        self.results.repetition = repetition;
     }
 
     fn for_reports(&self, traces: NodeOutput) -> Run {

@@ -15,7 +15,7 @@ use report::wording::{Excuse, Inconclusive, Phase, Violation};
 use super::quorums::{self, QuorumOutage};
 use super::starved_clients::Kind;
 use super::{Check, Facts, busy};
-use crate::config::test::{Test, WorldKind};
+use crate::config::test::Test;
 use crate::interpreter::LAST_KEY;
 use crate::judge::run_log::SystemFacts;
 
@@ -203,7 +203,7 @@ pub(super) fn measure(
             results.longest_unavailable_of = Some(format!("{}s", kind.noun()));
         }
     }
-    if test.world == WorldKind::Real {
+    if test.execution().has_processes() {
         measure_groups(test, history, results);
     }
 }

@@ -6,11 +6,10 @@ use record::results::Gap;
 use report::wording::CoverageGap;
 
 use super::Facts;
-use crate::config::test::WorldKind;
 
-/// A gap for each. Simulated runs have none, because each of them draws only some of the names on purpose.
+/// A gap for each. Simulated runs of built-in systems have none, because each of them draws only some of the names on purpose.
 pub(super) fn without_faults(Facts { test, observations, .. }: Facts<'_>) -> Vec<Gap> {
-    if test.world == WorldKind::Sim || test.shrunk {
+    if !test.execution().has_processes() || test.shrunk {
         return Vec::new();
     }
     let happened = || observations.faults.iter().filter(|fault| fault.skipped.is_none() && !fault.is_final());
@@ -34,6 +33,7 @@ mod tests {
 
     use super::*;
     use crate::Test;
+    use crate::config::test::WorldKind;
 
     #[test]
     fn a_name_without_a_fault_is_a_gap() {

@@ -12,6 +12,7 @@ use nemesis::Roster;
 use record::text::duration::nanoseconds;
 use serde::{Deserialize, Serialize};
 
+use crate::config::test::Execution;
 use crate::config::test::{NODES_MAX, Test};
 use crate::judge::{Budget, quiet};
 use crate::runner::artifacts::NodeArtifacts;
@@ -52,6 +53,12 @@ pub struct SystemFacts {
     pub availability: Option<f64>,
     /// Whether a user's manifest describes it. Its client is then a program of that user, too.
     pub has_manifest: bool,
+}
+
+impl Test<SystemFacts> {
+    pub(crate) const fn execution(&self) -> Execution {
+        Execution::of(self.world, self.system.has_manifest)
+    }
 }
 
 impl RunLog {

@@ -12,6 +12,7 @@ use record::exit_code::{BAD_ARGUMENTS, HARNESS_FAILURE};
 use crate::Registry;
 use crate::runner::engine::Engine;
 use crate::runner::node_command::{NodeCommand, NodeError};
+use crate::runner::traced::serve_clients;
 use crate::shrink::run_folder;
 
 #[derive(Parser)]
@@ -19,6 +20,10 @@ enum Role {
     Engine(Engine),
     /// Waits for one of several labs.
     RunFolder {
+        folder: PathBuf,
+    },
+    /// Runs the clients inside a simulation.
+    Clients {
         folder: PathBuf,
     },
     #[command(subcommand)]
@@ -36,6 +41,9 @@ pub fn entry_with(registry: &Registry) -> Option<ExitCode> {
             }
             Role::RunFolder { folder } => {
                 run_folder(&folder, registry).unwrap_or_else(|error| refuse(HARNESS_FAILURE, &error))
+            }
+            Role::Clients { folder } => {
+                serve_clients(&folder, registry).map_or_else(|error| refuse(HARNESS_FAILURE, &error), |()| 0)
             }
             Role::Node(command) => node(command, registry),
         }))

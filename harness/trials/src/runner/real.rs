@@ -14,6 +14,7 @@ use record::store::{RunFolder, Store};
 use record::text::quoting::shell;
 use worlds::real::machine_time;
 
+use crate::config::test::Execution;
 use crate::judge::analyzed_run::RunRecord;
 use crate::{AnalyzedRun, Case, RunOptions, StoredRun};
 
@@ -28,6 +29,10 @@ pub fn check(cases: &[Case], options: RunOptions) -> io::Result<()> {
     let needs = |is_needed: bool, by: &str, probe: fn() -> Result<(), _>| {
         if is_needed { probe().map_err(|missing| io::Error::other(format!("{by}{missing}"))) } else { Ok(()) }
     };
+    if cases.iter().any(|case| case.test.execution() == Execution::Traced) {
+        worlds::traced::check()?;
+    }
+    let cases: Vec<&Case> = cases.iter().filter(|case| case.test.execution() != Execution::Traced).collect();
     needs(!cases.is_empty(), "", lab::check)?;
     needs(
         cases.iter().any(|case| case.schedule.needs_disks()),
@@ -49,11 +54,16 @@ pub(crate) fn run(case: &Case, store: &Store, options: RunOptions) -> io::Result
         if results.verdict == VerdictKind::Valid {
             drop_data(&folder);
         }
-        // The verdict counts, also if the store cannot be tidied.
-        drop(record::store::dedup::share(&folder));
-        drop(tidy(store.root(), DATA_BYTES_MAX, Extent::Data));
+        limit_disk_use(store, &folder);
     }
     Ok(StoredRun { folder, results })
+}
+
+/// Shares the files of the run in `folder` with earlier runs, and removes the data of old ones.
+pub(super) fn limit_disk_use(store: &Store, folder: &RunFolder) {
+    // The verdict counts, also if the store cannot be tidied.
+    drop(record::store::dedup::share(folder));
+    drop(tidy(store.root(), DATA_BYTES_MAX, Extent::Data));
 }
 
 /// Runs `case`, which is in `folder` already. Its setup `started` at this time of the machine's clock.

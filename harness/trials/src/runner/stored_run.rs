@@ -9,10 +9,11 @@ use record::store::{RunFolder, Store};
 use report::progress_bar::ProgressMode;
 
 use crate::Case;
-use crate::config::test::WorldKind;
+use crate::config::test::Execution;
 use crate::runner::progress::NoProgress;
 use crate::runner::real;
 use crate::runner::sim::{SimRun, SimRunOptions};
+use crate::runner::traced;
 
 /// A run in a store.
 #[derive(Debug)]
@@ -44,9 +45,10 @@ impl RunOptions {
 /// # Errors
 /// When the run cannot be written, or the lab cannot be set up. Any other failure of the harness is in the results.
 pub fn run(case: &Case, store: &Store, options: RunOptions) -> io::Result<StoredRun> {
-    match case.test.world {
-        WorldKind::Real => real::run(case, store, options),
-        WorldKind::Sim => {
+    match case.test.execution() {
+        Execution::Lab => real::run(case, store, options),
+        Execution::Traced => traced::run(case, store, options, &traced::Replay::default()),
+        Execution::InProcess => {
             let run = SimRun::run(case, &SimRunOptions::recording(Recording::Events), &mut NoProgress);
             Ok(StoredRun { folder: run.keep(store)?, results: run.judgement.results })
         }

@@ -17,9 +17,10 @@ use record::store::{RunFolder, Store};
 use worlds::real::machine_time;
 
 use super::{End, Jobs, Reproducer, Shrunk, one_by_one};
-use crate::config::test::WorldKind;
+use crate::config::test::Execution;
 use crate::runner::progress::NoProgress;
 use crate::runner::sim::{SimRun, SimRunOptions};
+use crate::runner::traced;
 use crate::{Case, RunOptions, StoredRun, run};
 
 /// How smaller cases are tried.
@@ -73,13 +74,14 @@ impl Attempts {
     /// # Errors
     /// When it cannot be written, or no real run has failed.
     pub fn keep(self, Shrunk { case, tried, .. }: &Shrunk, store: &Store) -> io::Result<StoredRun> {
-        match (case.test.world, self.failed) {
-            (WorldKind::Sim, _) => run(case, store, RunOptions::SILENT),
-            (WorldKind::Real, Some(run)) => {
+        match (case.test.execution(), self.failed) {
+            (Execution::InProcess, _) => run(case, store, RunOptions::SILENT),
+            (Execution::Traced, Some(run)) => traced::run_again(&run, store),
+            (Execution::Lab, Some(run)) => {
                 let folder = store.take(&run)?;
                 Results::read(&folder.results()).map(|results| StoredRun { folder, results })
             }
-            (WorldKind::Real, None) => {
+            (Execution::Lab | Execution::Traced, None) => {
                 Err(io::Error::other(format!("none of {tried} smaller cases failed in the same way")))
             }
         }
@@ -93,20 +95,19 @@ impl Attempts {
         let mut cases = (0..self.repetitions).map(|_| case.clone());
         let mut repeated = Repeated::default();
         while self.stop().is_none() && self.start_next(&mut cases)? {
-            if let Some((_, run)) = self.jobs.poll()? {
+            if let Some((case, run)) = self.jobs.poll()? {
                 repeated.runs += 1;
-                repeated.failed += u64::from(self.keep_if_failed(run, failure).is_some());
+                repeated.failed += u64::from(self.keep_if_failed(&case, run, failure).is_some());
             }
         }
         self.jobs.cancel_all();
         Ok(repeated)
     }
 
-    fn accepts(&self, failure: &Failure, results: &Results) -> bool {
+    fn accepts(&self, case: &Case, failure: &Failure, results: &Results) -> bool {
         // The cause of a real run also depends on what else had happened when it stopped.
-        let is_real = results.world == WorldKind::Real.name();
         let has_kind = results.anomalies.iter().any(|anomaly| failure.kinds.contains(&anomaly.kind));
-        let is_same = failure.is_that_of(results) || is_real && has_kind;
+        let is_same = failure.is_that_of(results) || case.test.execution().has_processes() && has_kind;
         is_same && (self.signature.is_none() || self.signature == Signature::of(results))
     }
 
@@ -117,7 +118,7 @@ impl Attempts {
             let mut case = case.clone();
             case.test.seed = case.test.seed.wrapping_add(other);
             let results = SimRun::run(&case, &options, &mut NoProgress).judgement.results;
-            self.accepts(failure, &results).then_some((case, results))
+            self.accepts(&case, failure, &results).then_some((case, results))
         })
     }
 
@@ -129,7 +130,7 @@ impl Attempts {
     ) -> io::Result<Option<(Case, Results)>> {
         while self.stop().is_none() && self.start_next(cases)? {
             if let Some((case, run)) = self.jobs.poll()?
-                && let Some(results) = self.keep_if_failed(run, failure)
+                && let Some(results) = self.keep_if_failed(&case, run, failure)
             {
                 let faults = case.schedule.episodes().len();
                 self.jobs.cancel(|other| faults <= other.schedule.episodes().len());
@@ -153,10 +154,11 @@ impl Attempts {
     /// Keeps a run that failed instead of the last one that did, and returns its results. Removes any other run.
     fn keep_if_failed(
         &mut self,
+        case: &Case,
         StoredRun { folder, results }: StoredRun,
         failure: &Failure,
     ) -> Option<Results> {
-        if !self.accepts(failure, &results) {
+        if !self.accepts(case, failure, &results) {
             remove_run(&folder);
             return None;
         }
@@ -169,9 +171,11 @@ impl Attempts {
 
 impl Reproducer for Attempts {
     fn reproduce(&mut self, case: &Case, failure: &Failure) -> io::Result<Option<(Case, Results)>> {
-        match case.test.world {
-            WorldKind::Sim => Ok(self.simulated(case, failure)),
-            WorldKind::Real => self.real(&mut (0..self.repetitions).map(|_| case.clone()), failure),
+        match case.test.execution() {
+            Execution::InProcess => Ok(self.simulated(case, failure)),
+            Execution::Lab | Execution::Traced => {
+                self.real(&mut (0..self.repetitions).map(|_| case.clone()), failure)
+            }
         }
     }
 
@@ -181,9 +185,9 @@ impl Reproducer for Attempts {
         failure: &Failure,
     ) -> io::Result<Option<(Case, Results)>> {
         let mut cases = cases.peekable();
-        match cases.peek().map(|case| case.test.world) {
-            Some(WorldKind::Sim) => one_by_one(self, &mut cases, failure),
-            Some(WorldKind::Real) | None => self.real(&mut cases, failure),
+        match cases.peek().map(|case| case.test.execution()) {
+            Some(Execution::InProcess) => one_by_one(self, &mut cases, failure),
+            Some(Execution::Lab | Execution::Traced) | None => self.real(&mut cases, failure),
         }
     }
 

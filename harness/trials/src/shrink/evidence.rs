@@ -11,7 +11,7 @@ use replication::NodeId;
 
 use super::reduction::{AFTER_SHOWN, load_until, with_faults};
 use crate::Case;
-use crate::config::test::WorldKind;
+use crate::config::test::Execution;
 
 /// How long a real load continues after the time at which the anomaly showed. Real processes may show it later the next time.
 const AFTER_SHOWN_REAL: Duration = Duration::from_secs(2);
@@ -37,9 +37,9 @@ impl Evidence<'_> {
         };
         let needed = case.schedule.episodes().iter().filter(is_needed).cloned().collect();
         let case = with_faults(case, needed).unwrap_or_else(|| case.clone());
-        let after = match case.test.world {
-            WorldKind::Sim => AFTER_SHOWN,
-            WorldKind::Real => AFTER_SHOWN_REAL,
+        let after = match case.test.execution() {
+            Execution::InProcess => AFTER_SHOWN,
+            Execution::Lab | Execution::Traced => AFTER_SHOWN_REAL,
         };
         load_until(&case, shown.map(|at| at + after)).pop().unwrap_or(case)
     }

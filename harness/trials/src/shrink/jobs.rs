@@ -1,4 +1,4 @@
-//! Real runs side by side. A process can wait for only one lab, so each run has a process of its own.
+//! Runs of processes side by side. A process can wait for only one lab or simulation, so each run has a process of its own.
 #![expect(clippy::disallowed_methods, reason = "it polls its child processes")]
 
 use std::io;
@@ -14,7 +14,9 @@ use record::store::{RunFolder, Store};
 use rustix::process::{Pid, Signal, kill_process, set_parent_process_death_signal};
 use worlds::real::machine_time;
 
+use crate::config::test::Execution;
 use crate::runner::real;
+use crate::runner::traced;
 use crate::{Case, Registry, RunOptions, StoredRun};
 
 /// The program itself, even if its file was replaced meanwhile.
@@ -116,8 +118,13 @@ impl Job {
 pub(crate) fn run_folder(folder: &Path, registry: &Registry) -> io::Result<u8> {
     set_parent_process_death_signal(Some(Signal::KILL))?;
     let folder = RunFolder::open(folder);
-    Ok(real::run_in(&Case::load(&folder, registry)?, &folder, machine_time(), RunOptions::SILENT)?
-        .exit_code())
+    let case = Case::load(&folder, registry)?;
+    let results = if case.test.execution() == Execution::Traced {
+        traced::run_in(&case, &folder, RunOptions::SILENT, &traced::Replay::default())?
+    } else {
+        real::run_in(&case, &folder, machine_time(), RunOptions::SILENT)?
+    };
+    Ok(results.exit_code())
 }
 
 #[cfg(test)]

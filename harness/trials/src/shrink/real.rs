@@ -14,6 +14,7 @@ use replication::NodeId;
 use super::evidence::Evidence;
 use super::reduction::{with_faults, with_test};
 use crate::Case;
+use crate::config::test::{Execution, Test};
 use crate::generator::Load;
 
 /// Lower limits of the proposals.
@@ -70,7 +71,8 @@ impl Proposals {
                 return None;
             }
             *tried += 1;
-            step.apply(case, round).filter(|smaller| smaller != case)
+            let smaller = step.apply(case, round).filter(|smaller| smaller != case)?;
+            Some(with_test(&smaller, |test| test.seed = step.seed(test, round)))
         })
     }
 }
@@ -101,6 +103,15 @@ fn simpler(case: &Case, evidence: Evidence<'_>) -> Vec<Step> {
 }
 
 impl Step {
+    /// A traced case that has passed would pass again, so it gets another seed whenever the step proposes it again.
+    fn seed(&self, test: &Test, round: u64) -> u64 {
+        match (test.execution(), self) {
+            (Execution::Traced, Self::OnlyFaults(_)) => test.seed.wrapping_add(round / 2),
+            (Execution::Traced, _) => test.seed.wrapping_add(round),
+            (Execution::Lab | Execution::InProcess, _) => test.seed,
+        }
+    }
+
     /// `case` after this step. `None` if that is not a valid case.
     fn apply(&self, case: &Case, round: u64) -> Option<Case> {
         match self {

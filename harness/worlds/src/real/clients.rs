@@ -28,7 +28,7 @@ pub struct ClientThread {
 }
 
 #[derive(Debug)]
-enum ClientCommand {
+pub(crate) enum ClientCommand {
     Invoke(Invocation),
     Retire(Process),
     Pause(Pause),
@@ -45,7 +45,8 @@ impl ClientThread {
     pub fn start(clients: Box<dyn Clients>) -> io::Result<Self> {
         let (orders, inbox) = unbounded_channel();
         let (outbox, completions) = mpsc::channel();
-        let work = async move || dispatch(clients, inbox, outbox).await;
+        let work =
+            async move || dispatch(clients, inbox, move |completion| drop(outbox.send(completion))).await;
         Ok(Self { orders, _thread: RuntimeThread::start("clients", work)?, completions })
     }
 
@@ -118,10 +119,11 @@ impl ClientThread {
     }
 }
 
-async fn dispatch(
+/// Executes `orders` until their sender is dropped. Calls `done` for each completed operation.
+pub(crate) async fn dispatch(
     clients: Box<dyn Clients>,
     mut orders: UnboundedReceiver<ClientCommand>,
-    done: mpsc::Sender<Completion>,
+    done: impl Fn(Completion) + Clone + 'static,
 ) {
     let clients: Rc<dyn Clients> = clients.into();
     let mut open: BTreeMap<Process, UnboundedSender<Invocation>> = BTreeMap::new();
@@ -200,7 +202,7 @@ async fn unless_paused<T>(
 fn run_client(
     process: Process,
     clients: &Rc<dyn Clients>,
-    done: &mpsc::Sender<Completion>,
+    done: &(impl Fn(Completion) + Clone + 'static),
     paused: &watch::Receiver<Pause>,
 ) -> UnboundedSender<Invocation> {
     let (invoke, mut inbox) = unbounded_channel::<Invocation>();
@@ -217,10 +219,7 @@ fn run_client(
         } {
             let outcome = unless_paused(client.invoke(&invocation), process, &mut paused).await;
             let node = client.answered_by().map(|node| node.as_str().into());
-            let sent = done.send(Completion { process: invocation.process, outcome, node });
-            if sent.is_err() {
-                break;
-            }
+            done(Completion { process: invocation.process, outcome, node });
         }
     });
     invoke

@@ -565,7 +565,7 @@ impl Cluster for RealCluster {
 }
 
 /// The error of a crash at the end of the file at `path`, or else its last line that is not empty.
-fn last_line(path: &Path) -> Option<String> {
+pub(crate) fn last_line(path: &Path) -> Option<String> {
     let text = safe_open::read_end(path, LOG_TAIL_BYTES).ok()?;
     let text = String::from_utf8_lossy(&text);
     let last = text.lines().rev().map(str::trim).find(|line| !line.is_empty())?;

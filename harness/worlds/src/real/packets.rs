@@ -8,7 +8,7 @@ use nemesis::{Fate, Link};
 use crate::active_faults::ActiveFaults;
 
 /// The combined effect of the active `faults` on `link`.
-pub(super) fn impairment(faults: &ActiveFaults, link: Link) -> Impairment {
+pub(crate) fn impairment(faults: &ActiveFaults, link: Link) -> Impairment {
     faults.fates(link).fold(Impairment::NONE, with)
 }
 

@@ -8,36 +8,36 @@ use replication::NodeId;
 
 /// The shortages of one resource. Times are those of the machine's monotonic clock.
 #[derive(Debug, Default)]
-pub(super) struct Shortages {
+pub(crate) struct Shortages {
     /// When those began that still last.
     open: BTreeMap<NodeId, Duration>,
     closed: Vec<Shortage>,
 }
 
 impl Shortages {
-    pub(super) fn begin(&mut self, node: NodeId, now: Duration) {
+    pub(crate) fn begin(&mut self, node: NodeId, now: Duration) {
         self.open.entry(node).or_insert(now);
     }
 
     /// Ends the shortage of `node`, if it has one.
-    pub(super) fn end(&mut self, node: NodeId, end: Duration) {
+    pub(crate) fn end(&mut self, node: NodeId, end: Duration) {
         if let Some(begin) = self.open.remove(&node) {
             self.closed.push(Shortage { node, during: begin..end });
         }
     }
 
     /// Lets the last shortage of `node` last at least until `end`.
-    pub(super) fn prolong(&mut self, node: NodeId, end: Duration) {
+    pub(crate) fn prolong(&mut self, node: NodeId, end: Duration) {
         if let Some(last) = self.closed.iter_mut().rfind(|shortage| shortage.node == node) {
             last.during.end = last.during.end.max(end);
         }
     }
 
-    pub(super) fn lasts(&self, node: NodeId) -> bool {
+    pub(crate) fn lasts(&self, node: NodeId) -> bool {
         self.open.contains_key(&node)
     }
 
-    pub(super) fn all(&self) -> impl Iterator<Item = Shortage> {
+    pub(crate) fn all(&self) -> impl Iterator<Item = Shortage> {
         let open = self.open.iter().map(|(&node, &begin)| Shortage { node, during: begin..Duration::MAX });
         self.closed.iter().cloned().chain(open)
     }

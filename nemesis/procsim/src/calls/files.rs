@@ -7,7 +7,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::FileExt;
 use std::time::Duration;
 
-use disks::{Deed, Sync};
+use disks::{FileOp, Sync};
 use nix::errno::Errno;
 use rustix::fs::{OFlags, fstat, tell};
 use syscalls::Sysno;
@@ -93,7 +93,7 @@ impl Step<'_> {
         disk.allow(if is_growing { Change::Growing } else { Change::InPlace })?;
         if matches!(call.kind(), Some(rename | renameat | renameat2)) {
             let name = String::from_utf8_lossy(path.rsplit(|byte| *byte == b'/').next().unwrap_or_default());
-            if let Some(wait) = self.announce(Deed::Rename, &name) {
+            if let Some(wait) = self.announce(FileOp::Rename, &name) {
                 return Ok(wait);
             }
         }
@@ -153,7 +153,7 @@ impl Step<'_> {
         let Some(disk) = self.disk_with(inode) else { return Ok(Outcome::Pass) };
         disk.allow(Change::Growing)?;
         let name = disk.name_of(inode);
-        if let Some(wait) = self.announce(Deed::Write, &name) {
+        if let Some(wait) = self.announce(FileOp::Write, &name) {
             return Ok(wait);
         }
         let flags = descriptor.flags(self.host.flags_version)?;
@@ -192,7 +192,7 @@ impl Step<'_> {
         };
         if let Some(inode) = inode
             && let Some(name) = self.disk_with(inode).map(|disk| disk.name_of(inode))
-            && let Some(wait) = self.announce(Deed::Sync, &name)
+            && let Some(wait) = self.announce(FileOp::Sync, &name)
         {
             return Ok(wait);
         }
@@ -245,14 +245,15 @@ impl Step<'_> {
     }
 
     /// Raises [`Event::AboutTo`] if it is wanted, once for each call. The call then waits.
-    fn announce(&mut self, deed: Deed, name: &str) -> Option<Outcome> {
-        let is_wanted = self.shared.file_filter.as_ref().is_some_and(|filter| filter.selects(deed, name));
+    fn announce(&mut self, operation: FileOp, name: &str) -> Option<Outcome> {
+        let is_wanted =
+            self.shared.file_filter.as_ref().is_some_and(|filter| filter.selects(operation, name));
         let progress = &mut self.thread.progress;
         if !is_wanted || progress.is_announced || progress.deadline.is_some() {
             return None;
         }
         progress.is_announced = true;
-        self.shared.events.push(Event::AboutTo { host: self.host.id, deed, name: name.to_owned() });
+        self.shared.events.push(Event::AboutTo { host: self.host.id, operation, name: name.to_owned() });
         Some(Outcome::Wait(Wait::until(self.host.now + ANNOUNCEMENT_TIME)))
     }
 

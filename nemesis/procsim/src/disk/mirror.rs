@@ -12,7 +12,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use disks::{Attributes, FileId, New, Owner, PAGE_BYTES, Place, ROOT, Taken, Volume};
+use disks::{Attributes, DirEntry, FileId, NewFile, Owner, PAGE_BYTES, ROOT, RenameMode, Volume};
 use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
 use rustix::fs::{FileType, Mode, OFlags, SeekFrom, fstat, lstat, open, seek};
 use rustix::io::Errno;
@@ -53,8 +53,8 @@ struct Notification {
 }
 
 impl Notification {
-    fn place(&self) -> Place<'_> {
-        Place { folder: self.directory, name: &self.name }
+    fn dir_entry(&self) -> DirEntry<'_> {
+        DirEntry { folder: self.directory, name: &self.name }
     }
 }
 
@@ -68,7 +68,7 @@ impl Mirror {
             directories: BTreeMap::new(),
         };
         for (index, path) in directories.iter().enumerate() {
-            mirror.add(Place { folder: ROOT, name: index.to_string().as_ref() }, path, Time(0))?;
+            mirror.add(DirEntry { folder: ROOT, name: index.to_string().as_ref() }, path, Time(0))?;
         }
         mirror.volume.sync_all();
         Ok(mirror)
@@ -125,20 +125,20 @@ impl Mirror {
         if let Some((from, to)) = renames.next() {
             // An exchange is reported as two renames.
             self.rename(
-                from.place(),
-                to.place(),
-                if renames.next().is_some() { Taken::Exchange } else { Taken::Replace },
+                from.dir_entry(),
+                to.dir_entry(),
+                if renames.next().is_some() { RenameMode::Exchange } else { RenameMode::Replace },
             )?;
         }
         for notification in with(ReadFlags::DELETE) {
-            self.remove(notification.place())?;
+            self.remove(notification.dir_entry())?;
         }
         for notification in with(ReadFlags::CREATE) {
             let path = path_of(&self.files[&notification.directory].handle).join(&notification.name);
-            self.add(notification.place(), &path, now)?;
+            self.add(notification.dir_entry(), &path, now)?;
         }
         for notification in with(ReadFlags::MODIFY).chain(with(ReadFlags::ATTRIB)) {
-            if let Ok(id) = self.volume.find(notification.place()) {
+            if let Ok(id) = self.volume.find(notification.dir_entry()) {
                 self.refresh(id, now)?;
             }
         }
@@ -178,19 +178,19 @@ impl Mirror {
     }
 
     /// Adds what is at `path`, with everything in it.
-    fn add(&mut self, place: Place<'_>, path: &Path, now: Time) -> io::Result<()> {
+    fn add(&mut self, dir_entry: DirEntry<'_>, path: &Path, now: Time) -> io::Result<()> {
         let stat = lstat(path)?;
         if let Some(id) = self.id_of(Inode::of(&stat)) {
-            return Ok(self.volume.link(id, place)?);
+            return Ok(self.volume.link(id, dir_entry)?);
         }
         let kind = FileType::from_raw_mode(stat.st_mode);
         let new = match kind {
-            FileType::RegularFile => New::File,
-            FileType::Directory => New::Folder,
-            FileType::Symlink => New::Link(fs::read_link(path)?.into()),
-            _ => New::Special { kind: kind.as_raw_mode(), device: 0 },
+            FileType::RegularFile => NewFile::File,
+            FileType::Directory => NewFile::Folder,
+            FileType::Symlink => NewFile::Link(fs::read_link(path)?.into()),
+            _ => NewFile::Special { kind: kind.as_raw_mode(), device: 0 },
         };
-        let id = self.volume.make(place, new, attributes(stat.st_mode))?;
+        let id = self.volume.make(dir_entry, new, attributes(stat.st_mode))?;
         match kind {
             FileType::RegularFile => {
                 self.attach(id, path)?;
@@ -201,7 +201,7 @@ impl Mirror {
                 self.attach(id, path)?;
                 for entry in fs::read_dir(path)? {
                     let entry = entry?;
-                    self.add(Place { folder: id, name: &entry.file_name() }, &entry.path(), now)?;
+                    self.add(DirEntry { folder: id, name: &entry.file_name() }, &entry.path(), now)?;
                 }
                 Ok(())
             }
@@ -209,21 +209,21 @@ impl Mirror {
         }
     }
 
-    fn rename(&mut self, from: Place<'_>, to: Place<'_>, taken: Taken) -> io::Result<()> {
+    fn rename(&mut self, from: DirEntry<'_>, to: DirEntry<'_>, mode: RenameMode) -> io::Result<()> {
         let replaced = self.volume.find(to);
-        self.volume.rename(from, to, taken)?;
+        self.volume.rename(from, to, mode)?;
         if let Some(file) = self.files.get_mut(&self.volume.find(to)?) {
             to.name.clone_into(&mut file.name);
         }
         replaced.map_or(Ok(()), |id| self.forget_if_unlinked(id))
     }
 
-    fn remove(&mut self, place: Place<'_>) -> io::Result<()> {
-        let id = self.volume.find(place)?;
+    fn remove(&mut self, dir_entry: DirEntry<'_>) -> io::Result<()> {
+        let id = self.volume.find(dir_entry)?;
         if self.volume.entries(id).is_ok() {
-            self.volume.remove_folder(place)
+            self.volume.remove_folder(dir_entry)
         } else {
-            self.volume.unlink(place)
+            self.volume.unlink(dir_entry)
         }?;
         self.forget_if_unlinked(id)
     }

@@ -240,7 +240,10 @@ impl Stack {
                         matches!(&socket.get().state, State::Stream(stream) if stream.is_connecting());
                     socket.get_mut().error =
                         Some(if was_connecting { Errno::ECONNREFUSED } else { Errno::ECONNRESET });
-                    socket.get_mut().peer = None;
+                    // `accept` names the peer of a connection that was reset while it waited in the queue.
+                    if socket.get().attachment.is_some() {
+                        socket.get_mut().peer = None;
+                    }
                     self.close(&socket);
                 }
             }

@@ -24,19 +24,31 @@ pub struct NodeFileEvent {
 
 /// The triggers that wait for something to happen to a file.
 #[derive(Debug)]
-struct Waiting(Vec<Trigger>);
+pub struct FileTriggers(Vec<Trigger>);
 
-impl Filter for Waiting {
-    fn selects(&self, op: FileOp, name: &str) -> bool {
-        self.0.iter().any(|trigger| trigger.concerns(event(op), name))
+impl FileTriggers {
+    /// Those among `triggers`. `None` if there are none.
+    #[must_use]
+    pub fn of(triggers: &[Trigger]) -> Option<Self> {
+        let of_files: Vec<Trigger> =
+            triggers.iter().filter(|trigger| trigger.event.is_of_file()).cloned().collect();
+        (!of_files.is_empty()).then_some(Self(of_files))
+    }
+
+    /// The event of an operation on a file.
+    #[must_use]
+    pub const fn event(op: FileOp) -> Event {
+        match op {
+            FileOp::Write => Event::FileWrite,
+            FileOp::Sync => Event::FileSync,
+            FileOp::Rename => Event::FileRename,
+        }
     }
 }
 
-fn event(op: FileOp) -> Event {
-    match op {
-        FileOp::Write => Event::FileWrite,
-        FileOp::Sync => Event::FileSync,
-        FileOp::Rename => Event::FileRename,
+impl Filter for FileTriggers {
+    fn selects(&self, op: FileOp, name: &str) -> bool {
+        self.0.iter().any(|trigger| trigger.concerns(Self::event(op), name))
     }
 }
 
@@ -88,9 +100,7 @@ impl NodeDisk {
 
     /// Reports the file events for which `triggers` wait.
     pub(crate) fn watch(&self, triggers: &[Trigger]) {
-        let of_files = triggers.iter().filter(|trigger| trigger.event.is_of_file());
-        let waiting = Waiting(of_files.cloned().collect());
-        self.disk.watch(if waiting.0.is_empty() { None } else { Some(Box::new(waiting)) });
+        self.disk.watch(FileTriggers::of(triggers).map(|filter| Box::new(filter) as _));
     }
 
     /// The pending file events. Their programs block until [`NodeDisk::pass`].
@@ -99,7 +109,7 @@ impl NodeDisk {
         notices.map(move |FileEvent { number, deed: op, name }| NodeFileEvent {
             node,
             number,
-            event: event(op),
+            event: FileTriggers::event(op),
             name,
         })
     }

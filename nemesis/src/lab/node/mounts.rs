@@ -118,7 +118,10 @@ impl Files {
 
     /// Gives this view to the calling process, which must have its own mount namespace, and starts `program` next. The programs it starts
     /// cannot change the view.
-    pub(crate) fn apply(&self, program: &mut Command) -> io::Result<()> {
+    ///
+    /// # Errors
+    /// When a directory cannot be opened or mounted.
+    pub fn apply(&self, program: &mut Command) -> io::Result<()> {
         let Self::Isolated(folders) = self else { return Ok(()) };
         for folder in folders.iter().filter(|folder| folder.access == Access::Entrusted) {
             pass_mount_fd(&folder.source, program)?;

@@ -30,7 +30,8 @@ pub(crate) fn pass_mount_fd(folder: &Path, program: &mut Command) -> io::Result<
     if number < 0 {
         return Err(named(folder)(io::Error::last_os_error()));
     }
-    program.env(DESCRIPTOR, number.to_string());
+    // With a fixed length, so that the addresses on the stack of a simulated program do not depend on it.
+    program.env(DESCRIPTOR, format!("{number:07}"));
     Ok(())
 }
 

@@ -6,7 +6,7 @@ use contract::rng::{Purpose, stream};
 use histories::Function;
 use record::text::quantity::Count;
 
-use super::{Test, WorldKind};
+use super::Test;
 use crate::generator::{self, Load, Pacing, Until};
 use crate::workload::criteria::Criteria;
 use crate::workload::{Params, WorkloadSettings};
@@ -42,7 +42,7 @@ impl WorkloadSettings for Test {
         Params {
             seed: self.seed,
             version: self.generator,
-            is_simulated: self.world == WorldKind::Sim,
+            is_simulated: !self.execution().has_processes(),
             clients: self.concurrency.get(),
             keys: self.keys.get(),
             ops_per_key: self.ops_per_key.get(),

@@ -13,7 +13,6 @@ use replication::NodeId;
 use serde_json::{Value, json};
 
 use super::{Active, Executor, FaultContext, Faults, blank};
-use crate::config::test::WorldKind;
 
 impl Faults {
     pub(super) fn begin(
@@ -25,7 +24,7 @@ impl Faults {
         let state = context.world.cluster().standing();
         let needs_primary = matches!(episode.target, Target::Primaries | Target::Backups);
         // Recorded simulations depend on such a fault being skipped.
-        if needs_primary && state.primaries.is_empty() && self.world == WorldKind::Real {
+        if needs_primary && state.primaries.is_empty() && self.execution.has_processes() {
             self.wait_for(Trigger::next(Event::NewPrimary), Phase::Begin, episode.clone(), context);
             return Ok(());
         }

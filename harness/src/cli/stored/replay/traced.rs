@@ -1,0 +1,88 @@
+//! Replays a simulated run of a system with a manifest, and compares every system call with the recorded one.
+
+use std::ops::Range;
+use std::slice;
+use std::time::Duration;
+
+use histories::plain;
+use record::exit_code::UNKNOWN;
+use record::results::{Cause, Repetition, Results};
+use record::store::{RunFolder, Store};
+use record::text::duration;
+use record::text::quoting::path;
+use report::terminal;
+use trials::config::test::COMMIT;
+use trials::runner::real;
+use trials::runner::traced::{self, LoggedCalls, Recorded, Replay};
+use trials::{Case, StoredRun};
+
+use super::ReplayArgs;
+use super::outcomes::{Outcomes, ending};
+use crate::cli::error::CliError;
+use crate::summary;
+
+/// At most so many changed inputs are named.
+const CHANGES_SHOWN_MAX: usize = 5;
+
+impl ReplayArgs {
+    pub(super) fn traced(&self, folder: &RunFolder, mut case: Case) -> Result<u8, CliError> {
+        crate::cli::run::check_for_simulation(self.engine)?;
+        real::check(slice::from_ref(&case), self.engine)?;
+        // `latest` will soon be another run.
+        let folder = RunFolder::open(fs_err::canonicalize(folder.path())?);
+        let before = Results::read(&folder.results()).ok();
+        let recorded = Recorded::read(&folder)?;
+        if let Some(recorded) = &recorded {
+            recorded.restore_schedule(&mut case)?;
+            terminal::print(&changes(recorded, &case))?;
+        }
+        let began =
+            Duration::from_nanos(before.as_ref().and_then(|results| results.began_ns).unwrap_or_default());
+        let log_calls = self.calls.clone().map(|period| LoggedCalls { began, period });
+        let replay = Replay { of: recorded.is_some().then_some(&folder), log_calls };
+        let mut outcomes = Outcomes::new(before.as_ref());
+        let mut exact = 0;
+        for number in 1..=self.times.get() {
+            let StoredRun { folder, results } =
+                traced::run(&case, &Store::at(&self.store), self.engine, &replay)?;
+            outcomes.count(&results);
+            if results.cause == Some(Cause::Interrupted) {
+                terminal::print(&format!("{}\n", ending(&results)))?;
+                return Ok(outcomes.code.max(UNKNOWN));
+            }
+            exact += u64::from(matches!(results.repetition, Some(Repetition::Exact { .. })));
+            if number == self.times.get() {
+                summary::verdict(&case.test, &results, Some(&folder), None)?;
+                if self.calls.is_some() {
+                    terminal::print(&format!("  calls     {}\n", path(&folder.call_log())))?;
+                }
+            }
+        }
+        terminal::print(&format!("  exact       {exact} of {}\n{outcomes}", self.times))?;
+        Ok(outcomes.code)
+    }
+}
+
+/// A row with what has changed since the run was recorded. Empty if nothing has.
+fn changes(recorded: &Recorded, case: &Case) -> String {
+    let program = (case.test.commit != COMMIT)
+        .then(|| format!("tribunal itself (the run is by commit {})", case.test.commit));
+    let all: Vec<String> = program.into_iter().chain(recorded.changed_inputs(case)).collect();
+    let (shown, others) = all.split_at(all.len().min(CHANGES_SHOWN_MAX));
+    match (plain(&shown.join(", ")), others.len()) {
+        _ if all.is_empty() => String::new(),
+        (shown, 0) => format!("  changed     {shown}\n"),
+        (shown, others) => format!("  changed     {shown}, and {others} more\n"),
+    }
+}
+
+/// Parses `4s..4.5s`.
+pub(super) fn parse_period(text: &str) -> Result<Range<Duration>, String> {
+    let (from, to) = text.split_once("..").ok_or("expected two times, such as 4s..4.5s")?;
+    let time = |text: &str| match text {
+        "0" | "0s" => Ok(Duration::ZERO),
+        text => duration::parse(text).map_err(|error| error.to_string()),
+    };
+    let period = time(from)?..time(to)?;
+    if period.is_empty() { Err("the period must end after it begins".to_owned()) } else { Ok(period) }
+}

@@ -1,0 +1,47 @@
+//! How the nodes of a test are executed, which follows from its world and its system.
+
+use contract::System;
+use nemesis::{Family, Visibility};
+
+use super::{WorldKind, families};
+
+/// How the nodes of a test are executed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Execution {
+    /// As processes in real time.
+    Lab,
+    /// As processes in virtual time. This is the simulated world of a system with a manifest.
+    Traced,
+    /// As values in one thread of this program. This is the simulated world of a system that is compiled into it.
+    InProcess,
+}
+
+impl Execution {
+    pub(crate) const fn of(world: WorldKind, has_manifest: bool) -> Self {
+        match (world, has_manifest) {
+            (WorldKind::Real, _) => Self::Lab,
+            (WorldKind::Sim, true) => Self::Traced,
+            (WorldKind::Sim, false) => Self::InProcess,
+        }
+    }
+
+    /// Whether the nodes are processes. They are then known only by their logs, and faults are drawn while they run.
+    #[must_use]
+    pub const fn has_processes(self) -> bool {
+        matches!(self, Self::Lab | Self::Traced)
+    }
+
+    /// How much of the system's internals a nemesis can observe.
+    pub(crate) const fn visibility(self) -> Visibility {
+        if self.has_processes() { Visibility::Outside } else { Visibility::Inside }
+    }
+
+    /// The families of faults that can be injected into `system`.
+    pub(crate) fn families(self, system: &dyn System) -> Vec<Family> {
+        let mut families = families(system);
+        if self == Self::Traced {
+            families.retain(|family| *family != Family::Resource);
+        }
+        families
+    }
+}

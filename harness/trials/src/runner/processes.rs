@@ -1,0 +1,120 @@
+//! Judges a run whose nodes were processes, real or simulated, from the files that they have left in its directory.
+
+use std::cell::OnceCell;
+use std::ops::RangeInclusive;
+use std::sync::atomic::AtomicBool;
+use std::{io, mem};
+
+use contract::MessageTotals;
+use contract::log_checker::{LogChecker, LogReport, RunFacts, Shortage};
+use contract::observations::Observations;
+use histories::History;
+use histories::checker::progress::Window;
+use record::fault::FaultRecord;
+use record::results::net::Net;
+use record::results::stable_latency::StableLatencies;
+use record::results::{Property, Results};
+use record::store::{RunFolder, files};
+use record::{Message, NodeOutput};
+use worlds::real::NetworkLog;
+
+use crate::config::case::Case;
+use crate::config::test::Test;
+use crate::judge::analyzed_run::{AnalyzedRun, RunRecord};
+use crate::runner::artifacts::{NodeArtifacts, log_checker_of};
+use crate::runner::finish;
+
+/// What a world knows beside the files, after its processes have ended.
+pub(super) struct Ended<'a> {
+    pub(super) began_ns: u64,
+    /// `None` if the packets were not captured.
+    pub(super) network: Option<&'a NetworkLog>,
+    pub(super) shortages: Vec<Shortage>,
+    pub(super) totals: Option<MessageTotals>,
+}
+
+struct Artifacts<'a> {
+    test: &'a Test,
+    ended: Ended<'a>,
+    traces: NodeOutput,
+    faults: &'a [FaultRecord],
+    /// The checker of the event logs, which also provides properties and warnings.
+    log_checker: OnceCell<Box<dyn LogChecker>>,
+}
+
+/// Judges the run in `folder`. If its faults were drawn during the run, they replace its schedule.
+pub(super) fn judge(
+    case: &Case,
+    folder: &RunFolder,
+    observations: &Observations,
+    ended: Ended<'_>,
+    interrupted: &AtomicBool,
+) -> io::Result<AnalyzedRun> {
+    let mut case = case.clone();
+    if let Some(schedule) = &observations.drawn {
+        files::write(&folder.schedule(), schedule.to_string())?;
+        case.schedule = schedule.clone();
+    }
+    let record = RunRecord::read(fs_err::read(folder.journal())?)?;
+    let traces = NodeOutput::read(folder.path())?;
+    let mut artifacts = Artifacts {
+        test: &case.test,
+        ended,
+        traces,
+        faults: &observations.faults,
+        log_checker: OnceCell::new(),
+    };
+    Ok(finish(&case, observations.clone(), record, &mut artifacts, interrupted))
+}
+
+/// The run in `folder`, which `error` has ended.
+pub(super) fn failed(case: &Case, folder: &RunFolder, error: &io::Error) -> AnalyzedRun {
+    // Without a journal, nothing happened. A defective one adds nothing to the error.
+    let record = fs_err::read(folder.journal()).and_then(RunRecord::read).unwrap_or_default();
+    AnalyzedRun::failed(case, error, record)
+}
+
+/// Writes the results. An error has the verdict, which would be lost otherwise.
+pub(super) fn write(analyzed: &AnalyzedRun, folder: &RunFolder) -> io::Result<()> {
+    analyzed.write(folder).map_err(|error| {
+        let results = &analyzed.results;
+        let verdict = results.verdict.name().to_uppercase();
+        let reason = results.reason.as_ref().map_or_else(String::new, |reason| format!(": {reason}"));
+        io::Error::other(format!(
+            "{verdict} with seed {}{reason}; the run was not kept: {error}",
+            results.seed
+        ))
+    })
+}
+
+impl NodeArtifacts for Artifacts<'_> {
+    fn examine(&self, history: &History, quiet: Option<Window>) -> Option<LogReport> {
+        let mut log_checker = log_checker_of(self.test, &self.traces, &self.ended.shortages, self.faults)?;
+        let began_ns = self.ended.began_ns;
+        let clients = self.test.setting().clients.lifetime();
+        let log_report = log_checker.examine(&RunFacts { history, began_ns, clients, quiet, traffic: None });
+        self.log_checker.get_or_init(|| log_checker);
+        Some(log_report)
+    }
+
+    fn add_measurements(&self, history: &History, results: &mut Results) {
+        if let Some(log_checker) = self.log_checker.get() {
+            results.notes.extend(log_checker.warnings());
+            results.properties = log_checker.properties();
+            results.not_exercised.extend(results.properties.iter().filter_map(Property::gap));
+        }
+        if let Some(totals) = &self.ended.totals {
+            results.notes.extend_from_slice(&totals.warnings);
+            results.net = Some(Net::new(totals.servers, totals.clients, results.ops.invoked));
+            results.stable_latencies = StableLatencies::of(history);
+        }
+    }
+
+    fn traces(&mut self) -> Option<NodeOutput> {
+        Some(mem::take(&mut self.traces))
+    }
+
+    fn messages(&self, times: &[RangeInclusive<i64>]) -> Vec<Message> {
+        self.ended.network.map(|network| network.messages(&*self.test.system, times)).unwrap_or_default()
+    }
+}

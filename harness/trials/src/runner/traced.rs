@@ -1,0 +1,222 @@
+//! A simulated run of an external system. It leaves the same files as a real run, and what a replay needs in order to be compared with it.
+
+mod recording;
+
+use std::fs::File;
+use std::io::{self, BufReader, BufWriter, Write};
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use contract::World;
+use contract::observations::Observations;
+use histories::journal::Journal;
+use procsim::{CallLog, MONOTONIC_AT_START};
+use record::results::{Repetition, Results, VerdictKind};
+use record::store::{RunFolder, Store, layout};
+use record::text::duration::nanos;
+use worlds::real::Disks;
+use worlds::traced::{Trace, TracedConfig, TracedWorld, client_host};
+
+use crate::Registry;
+use crate::config::case::Case;
+use crate::config::test::Test;
+use crate::config::test_file::{self, TestFile};
+use crate::generator::Generator;
+use crate::interpreter::faults::FaultContext;
+use crate::judge::analyzed_run::AnalyzedRun;
+use crate::runner::processes::{self, Ended};
+use crate::runner::progress::{NoProgress, Progress, ProgressLine};
+use crate::runner::size_limit::SizeLimited;
+use crate::runner::stored_run::{RunOptions, StoredRun};
+use crate::runner::{execute, interrupt, real};
+
+pub use recording::Recorded;
+
+/// What a run is compared with.
+#[derive(Debug, Clone, Default)]
+pub struct Replay<'a> {
+    /// The earlier run. Without one, a run that is invalid is made a second time, and compared with that.
+    pub of: Option<&'a RunFolder>,
+    pub log_calls: Option<LoggedCalls>,
+}
+
+/// The system calls that are listed in `calls.log`.
+#[derive(Debug, Clone)]
+pub struct LoggedCalls {
+    /// What the clock of the event logs shows when the load begins.
+    pub began: Duration,
+    /// Since then. A period from zero includes the start of the cluster.
+    pub period: Range<Duration>,
+}
+
+/// A simulation that has reached its end.
+struct Simulated {
+    observations: Observations,
+    trace: Trace,
+}
+
+/// Runs `case`, judges it, and writes the run to a new directory in `store`.
+///
+/// # Errors
+/// When the run cannot be written. Any other failure of the harness is in the results.
+pub fn run(case: &Case, store: &Store, options: RunOptions, replay: &Replay<'_>) -> io::Result<StoredRun> {
+    case.test.system.check_installed().map_err(io::Error::other)?;
+    let folder = case.create_in(store)?;
+    // From its copy of the system, like every later replay.
+    let stored = Case::load(&folder, &Registry::new(Vec::new()))?;
+    let results = run_in(&stored, &folder, options, replay)?;
+    real::limit_disk_use(store, &folder);
+    Ok(StoredRun { folder, results })
+}
+
+/// Repeats the run in `earlier` as a new run in `store`, whose results say whether it was the same.
+pub(crate) fn run_again(earlier: &RunFolder, store: &Store) -> io::Result<StoredRun> {
+    let mut case = Case::load(earlier, &Registry::new(Vec::new()))?;
+    if let Some(recorded) = Recorded::read(earlier)? {
+        recorded.restore_schedule(&mut case)?;
+    }
+    run(&case, store, RunOptions::SILENT, &Replay { of: Some(earlier), log_calls: None })
+}
+
+/// Runs `case`, which is in `folder` already.
+pub(crate) fn run_in(
+    case: &Case,
+    folder: &RunFolder,
+    options: RunOptions,
+    replay: &Replay<'_>,
+) -> io::Result<Results> {
+    let analyzed = attempt(case, folder, options, replay)
+        .unwrap_or_else(|error| processes::failed(case, folder, &error));
+    processes::write(&analyzed, folder)?;
+    // The verdict counts, also if the list cannot be written.
+    drop(layout::list(folder.path()));
+    Ok(analyzed.results)
+}
+
+/// `tribunal clients`: runs the clients of the test in `directory`, inside a simulation.
+pub(super) fn serve_clients(directory: &Path, registry: &Registry) -> io::Result<()> {
+    let test = TestFile::read(&RunFolder::open(directory))?.load(registry)?;
+    let roster = test.roster();
+    let addresses = client_host::addresses(&roster);
+    test.system.prepare_clients(&addresses);
+    client_host::serve(test.system.clients(&roster, &addresses, test.setting().clients))
+}
+
+fn attempt(
+    case: &Case,
+    folder: &RunFolder,
+    options: RunOptions,
+    replay: &Replay<'_>,
+) -> io::Result<AnalyzedRun> {
+    let test = &case.test;
+    let mut world = new_world(case)?;
+    world.simulation().record_checksums(Box::new(BufWriter::new(File::create(folder.call_checksums())?)));
+    if let Some(earlier) = replay.of {
+        compare_with(&mut world, earlier)?;
+    }
+    if let Some(LoggedCalls { began, period }) = &replay.log_calls {
+        let origin = began.saturating_sub(MONOTONIC_AT_START);
+        let start = if period.start.is_zero() { Duration::ZERO } else { origin + period.start };
+        let out = Box::new(BufWriter::new(File::create(folder.call_log())?));
+        world.simulation().log_calls(CallLog { period: start..origin + period.end, origin, out });
+    }
+    let mut progress = ProgressLine::new(options.progress.on_terminals(), test.time_limit);
+    let simulated = simulate(case, &mut world, folder.create_journal()?, &mut progress);
+    drop(progress);
+    world.export_logs(folder.path())?;
+    let Simulated { observations, trace } = simulated?;
+    Recorded::new(case, &observations, &trace).write(folder)?;
+    test.system.flush_logs(&test.roster(), folder.path())?;
+    let ended = Ended {
+        began_ns: nanos(world.began()),
+        network: None,
+        shortages: world.shortages(),
+        totals: test.system.message_totals(&test.roster(), folder.path()),
+    };
+    let mut analyzed = processes::judge(case, folder, &observations, ended, &*interrupted()?)?;
+    let is_valid = analyzed.results.verdict == VerdictKind::Valid;
+    if !is_valid {
+        world.export_data(folder.path())?;
+    }
+    drop(world);
+    let repetition = match replay.of {
+        Some(earlier) => Some(recording::compare(earlier, &trace, &analyzed.record.journal)?),
+        // A case that is being shrunk is repeated at the end.
+        None if analyzed.results.verdict == VerdictKind::Invalid && !test.shrunk => {
+            Some(repeat(case, folder))
+        }
+        None => None,
+    };
+    analyzed.set_repetition(repetition);
+    Ok(analyzed)
+}
+
+/// Simulates `case` a second time, and compares that with the run in `first`.
+fn repeat(case: &Case, first: &RunFolder) -> Repetition {
+    let second = || {
+        let mut world = new_world(case)?;
+        compare_with(&mut world, first)?;
+        let mut journal = Vec::new();
+        let simulated = simulate(case, &mut world, &mut journal, &mut NoProgress)?;
+        recording::compare(first, &simulated.trace, &journal)
+    };
+    second().unwrap_or_else(|error| Repetition::Differs { first_difference: format!("its end: {error}") })
+}
+
+fn new_world(Case { test, schedule }: &Case) -> io::Result<TracedWorld> {
+    // Where the system came from is nothing that a program may see.
+    let for_clients = Test { origin: Some(PathBuf::new()), system_commit: None, ..test.clone() };
+    let config = TracedConfig {
+        setting: test.setting(),
+        seed: test.seed,
+        disks: if schedule.needs_disks() { Disks::ThatFail } else { Disks::OfTheMachine },
+        write_client_files: &|directory| test_file::write(&for_clients, &RunFolder::open(directory)),
+        interrupted: interrupted()?,
+    };
+    TracedWorld::new(&*test.system, &config)
+}
+
+fn compare_with(world: &mut TracedWorld, earlier: &RunFolder) -> io::Result<()> {
+    world
+        .simulation()
+        .compare_checksums(Box::new(BufReader::new(fs_err::File::open(earlier.call_checksums())?)));
+    Ok(())
+}
+
+/// Afterwards no program of `world` runs, also after an error.
+fn simulate(
+    case: &Case,
+    world: &mut TracedWorld,
+    journal: impl Write,
+    progress: &mut dyn Progress,
+) -> io::Result<Simulated> {
+    let test = &case.test;
+    let run = || {
+        let mut load = test.operations();
+        load.prepare(&interrupted()?);
+        world.start(&*test.system)?;
+        // Without the paths of the system, so that the journal of a replay has the same bytes.
+        let mut header = Test { origin: None, ..test.clone() }.header(nanos(world.began()));
+        header.test["system"] = test.system.name().into();
+        let mut journal = Journal::create(journal, &header)?;
+        let context = FaultContext { world: &mut *world, recorder: &mut SizeLimited::new(&mut journal) };
+        execute(case, &mut load, context, progress, None)
+    };
+    let observations = run();
+    // If the simulation could not go on, that is the cause of any other error.
+    let trace = world.finish()?;
+    Ok(Simulated { observations: observations?, trace })
+}
+
+/// One flag for all runs of this process, which may be thousands.
+fn interrupted() -> io::Result<Arc<AtomicBool>> {
+    static FLAG: OnceLock<Arc<AtomicBool>> = OnceLock::new();
+    if let Some(flag) = FLAG.get() {
+        return Ok(Arc::clone(flag));
+    }
+    let flag = interrupt::flag()?;
+    Ok(Arc::clone(FLAG.get_or_init(|| flag)))
+}

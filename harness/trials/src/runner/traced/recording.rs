@@ -1,0 +1,110 @@
+//! `simulation.json`: what a simulated run of an external system did and read, so that a replay can be compared with it.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::Path;
+
+use contract::observations::Observations;
+use procsim::Input;
+use record::results::Repetition;
+use record::store::{RunFolder, files};
+use serde::{Deserialize, Serialize};
+use worlds::traced::Trace;
+
+use crate::config::case::Case;
+
+/// The contents of the file.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Recorded {
+    /// The number of trapped system calls.
+    calls: u64,
+    /// Of all calls and packets, in hexadecimal.
+    hash: String,
+    /// Identifies the files of the system.
+    system: Option<String>,
+    /// If the faults were drawn during the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    schedules: Option<Schedules>,
+    /// The size and time of each file of the machine that a program has opened or tried to open.
+    inputs: BTreeMap<String, String>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+struct Schedules {
+    /// With which the run began. Only this one repeats it exactly.
+    initial: String,
+    /// The faults that were drawn, as they were written to `schedule.toml`.
+    drawn: String,
+}
+
+impl Recorded {
+    pub(super) fn new(case: &Case, observations: &Observations, trace: &Trace) -> Self {
+        let schedules = |drawn: &nemesis::Schedule| Schedules {
+            initial: case.schedule.to_string(),
+            drawn: drawn.to_string(),
+        };
+        // Programs may try any bytes as a path.
+        let input = |input: &Input| Some((input.path.to_str()?.to_owned(), input.version.clone()));
+        Self {
+            calls: trace.summary.calls,
+            hash: hash(trace),
+            system: case.test.system.build(),
+            schedules: observations.drawn.as_ref().map(schedules),
+            inputs: trace.inputs.iter().filter_map(input).collect(),
+        }
+    }
+
+    /// Reads that of the run in `folder`. `None` if it has none, because it did not reach its end or is only a case.
+    ///
+    /// # Errors
+    /// When the file cannot be read.
+    pub fn read(folder: &RunFolder) -> io::Result<Option<Self>> {
+        files::optional(files::read_json(&folder.simulation()))
+    }
+
+    pub(super) fn write(&self, folder: &RunFolder) -> io::Result<()> {
+        files::write(&folder.simulation(), files::json(self)?)
+    }
+
+    /// Gives `case` the schedule with which the run began, unless the drawn faults have been edited since.
+    ///
+    /// # Errors
+    /// When that schedule does not fit the case.
+    pub fn restore_schedule(&self, case: &mut Case) -> io::Result<()> {
+        if let Some(Schedules { initial, drawn }) = &self.schedules
+            && *drawn == case.schedule.to_string()
+        {
+            case.schedule = case.test.parse_schedule("simulation.json", initial).map_err(io::Error::other)?;
+        }
+        Ok(())
+    }
+
+    /// The inputs of the run that are no longer what they were: the files of the system in `case`, and paths of the machine.
+    #[must_use]
+    pub fn changed_inputs(&self, case: &Case) -> Vec<String> {
+        let system =
+            (self.system != case.test.system.build()).then(|| format!("the files of {}", case.test.system));
+        let changed =
+            self.inputs.iter().filter(|(path, version)| Input::at(Path::new(path)).version != **version);
+        system.into_iter().chain(changed.map(|(path, _)| path.clone())).collect()
+    }
+}
+
+/// How a run with this `trace` and `journal` compares with the one in `earlier`.
+pub(super) fn compare(earlier: &RunFolder, trace: &Trace, journal: &[u8]) -> io::Result<Repetition> {
+    let recorded: Recorded = files::read_json(&earlier.simulation())?;
+    let first_difference = if let Some(divergence) = &trace.summary.divergence {
+        divergence.to_string()
+    } else if recorded.hash != hash(trace) {
+        "its last packets".to_owned()
+    } else if fs_err::read(earlier.journal())? != journal {
+        "its journal, although its system calls were the same".to_owned()
+    } else {
+        return Ok(Repetition::Exact { calls: recorded.calls });
+    };
+    Ok(Repetition::Differs { first_difference })
+}
+
+fn hash(trace: &Trace) -> String {
+    format!("{:016x}", trace.summary.hash)
+}

@@ -1,0 +1,319 @@
+//! The simulated world of external systems: unmodified programs that [`procsim`] traces, in virtual time.
+//!
+//! Everything that touches a node runs inside the simulation, as it does inside the lab: the process that watches each node, its probes,
+//! and the clients. Only the interpreter stays outside. Nothing here depends on real time, so a seed gives the same run every time.
+
+pub mod client_host;
+mod clients;
+mod cluster;
+mod export;
+mod hosts;
+mod protocol;
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+use contract::log_checker::Shortage;
+use contract::observations::UnexpectedExit;
+use contract::{BrokenProgram, Pause, ReplicaStates, Setting, System, World};
+use histories::{Completion, Invocation, Key, Process};
+use nemesis::{Cluster, Verification};
+use procsim::{Input, MONOTONIC_AT_START, Simulation, Summary};
+use replication::NodeId;
+
+use self::clients::ClientChannel;
+use self::cluster::TracedCluster;
+use self::protocol::{Reply, Request};
+use crate::cluster::Machine;
+use crate::real::Disks;
+
+/// While the clients' host has not taken all requests, the simulation is interrupted this often to pass more.
+const FLUSH_INTERVAL: Duration = Duration::from_millis(1);
+
+/// Time between two reads of replicas that do not agree yet.
+const REPLICA_POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+/// The clients give up on every request by themselves. This limit only guarantees an end.
+const REQUEST_TIME_MAX: Duration = Duration::from_hours(1);
+
+/// How to simulate a cluster of an external system.
+pub struct TracedConfig<'a> {
+    pub setting: Setting,
+    pub seed: u64,
+    pub disks: Disks,
+    /// Writes to a directory what `tribunal clients` reads there.
+    pub write_client_files: &'a dyn Fn(&Path) -> io::Result<()>,
+    pub interrupted: Arc<AtomicBool>,
+}
+
+/// A simulated cluster of an external system, and its clients.
+pub struct TracedWorld {
+    cluster: TracedCluster,
+    clients: ClientChannel,
+    /// The virtual time at which the load began.
+    start: Duration,
+    /// Why the simulation cannot go on. The run then ends as if it had been interrupted.
+    failure: Option<io::Error>,
+    /// The time that the interpreter has waited for since then.
+    skipped: Duration,
+}
+
+/// What the programs of a run did and read.
+#[derive(Debug, Clone)]
+pub struct Trace {
+    pub summary: Summary,
+    pub inputs: Vec<Input>,
+}
+
+/// The error of a run in which a program did something that cannot be simulated.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}; test this system with --world real")]
+pub struct NotSimulated(procsim::Error);
+
+impl NotSimulated {
+    /// Whether `error` is of this type.
+    #[must_use]
+    pub fn caused(error: &io::Error) -> bool {
+        error.get_ref().is_some_and(|inner| inner.is::<Self>())
+    }
+}
+
+impl TracedWorld {
+    /// Creates the hosts, on which nothing runs yet.
+    ///
+    /// # Errors
+    /// When the machine cannot run simulations, or a file cannot be written.
+    pub fn new(system: &dyn System, config: &TracedConfig<'_>) -> io::Result<Self> {
+        Ok(Self {
+            cluster: TracedCluster::new(system, config)?,
+            clients: ClientChannel::new()?,
+            start: Duration::ZERO,
+            failure: None,
+            skipped: Duration::ZERO,
+        })
+    }
+
+    /// For recording and comparing its system calls.
+    pub const fn simulation(&mut self) -> &mut Simulation {
+        &mut self.cluster.simulation
+    }
+
+    /// Starts the nodes and the clients. Returns when the cluster serves requests, and the clients have tried their operations.
+    ///
+    /// # Errors
+    /// When a node exits, the cluster does not serve in time, a client fails, or a program cannot be simulated.
+    pub fn start(&mut self, system: &dyn System) -> io::Result<()> {
+        self.cluster.start_all()?;
+        let limit = system.forms_within();
+        while !self.cluster.observer().formed() {
+            if limit <= self.cluster.simulation.now() {
+                let missing =
+                    self.cluster.observer().missing().map(|what| format!(": {what}")).unwrap_or_default();
+                return Err(BrokenProgram::error(format!(
+                    "the cluster did not serve within {limit:?}{missing}"
+                )));
+            }
+            self.advance(limit)?;
+            self.cluster.check_running()?;
+        }
+        self.clients.start(&mut self.cluster)?;
+        let warmed_up = self.request(&Request::WarmUp, TracedCluster::check_running)?;
+        if let Reply::Checked(Err(reason)) = warmed_up {
+            return Err(BrokenProgram::error(reason));
+        }
+        // How the nodes are installed is not under test.
+        self.cluster.simulation.sync_disks()?;
+        self.start = self.cluster.simulation.now();
+        Ok(())
+    }
+
+    /// What the clock of the event logs showed when the load began.
+    #[must_use]
+    pub fn began(&self) -> Duration {
+        MONOTONIC_AT_START + self.start
+    }
+
+    /// Kills all programs.
+    ///
+    /// # Errors
+    /// What has kept the simulation from going on.
+    pub fn finish(&mut self) -> io::Result<Trace> {
+        let summary = self.cluster.simulation.finish()?;
+        self.failure
+            .take()
+            .map_or_else(|| Ok(Trace { summary, inputs: self.cluster.simulation.inputs() }), Err)
+    }
+
+    /// Copies the logs of the nodes and the clients to the directory of the run. No program may run any more.
+    ///
+    /// # Errors
+    /// When a file cannot be copied.
+    pub fn export_logs(&self, run: &Path) -> io::Result<()> {
+        export::logs(&self.cluster.simulation, &self.cluster.hosts, run)
+    }
+
+    /// The same for the data of the nodes.
+    ///
+    /// # Errors
+    /// When a file cannot be copied.
+    pub fn export_data(&self, run: &Path) -> io::Result<()> {
+        export::data(&self.cluster.simulation, &self.cluster.hosts, run)
+    }
+
+    /// Runs the simulation until something happens, at the latest until the virtual time `until`.
+    fn advance(&mut self, mut until: Duration) -> io::Result<()> {
+        let clients = self.cluster.hosts.clients();
+        if self.clients.flush()? {
+            self.cluster.simulation.notify(clients)?;
+        }
+        if self.clients.has_unsent() {
+            until = until.min(self.cluster.simulation.now() + FLUSH_INTERVAL);
+        }
+        for event in self.cluster.simulation.run_until(until).map_err(io_error)? {
+            match event {
+                procsim::Event::Wrote { host } if host == clients => {
+                    if self.clients.receive()? {
+                        self.cluster.simulation.notify(clients)?;
+                    }
+                }
+                procsim::Event::Exited { host, status } if host == clients => {
+                    let last_line = self.cluster.last_line(host);
+                    return Err(io::Error::other(format!(
+                        "the host of the clients ended: {status}{last_line}"
+                    )));
+                }
+                event => self.cluster.handle(event),
+            }
+        }
+        self.cluster.notice_first_messages();
+        Ok(())
+    }
+
+    /// Sends a request to the clients, and runs the simulation until they reply or `check` fails.
+    fn request(
+        &mut self,
+        request: &Request,
+        check: fn(&TracedCluster) -> io::Result<()>,
+    ) -> io::Result<Reply> {
+        self.clients.send(request);
+        let deadline = self.cluster.simulation.now() + REQUEST_TIME_MAX;
+        while self.cluster.simulation.now() < deadline {
+            self.advance(deadline)?;
+            check(&self.cluster)?;
+            if let Some(reply) = self.clients.take_reply() {
+                return Ok(reply);
+            }
+        }
+        Err(io::Error::other("the host of the clients did not reply"))
+    }
+
+    /// The same during the load, where an error ends the run.
+    fn try_request(&mut self, request: &Request) -> Option<Reply> {
+        if self.failure.is_some() {
+            return None;
+        }
+        self.request(request, |_| Ok(())).map_err(|error| self.failure = Some(error)).ok()
+    }
+}
+
+impl World for TracedWorld {
+    fn now(&self) -> Duration {
+        self.cluster.simulation.now().saturating_sub(self.start).max(self.skipped)
+    }
+
+    fn invoke(&mut self, invocation: &Invocation) {
+        self.clients.send(&Request::invoke(invocation));
+    }
+
+    fn wait(&mut self, until: Duration) -> Vec<Completion> {
+        while self.now() < until && !self.clients.has_completions() && !self.cluster.has_news() {
+            if self.failure.is_some() {
+                self.skipped = until;
+            } else if let Err(error) = self.advance(self.start.saturating_add(until)) {
+                self.failure = Some(error);
+                break;
+            }
+        }
+        self.clients.take_completions()
+    }
+
+    fn retire(&mut self, process: Process) {
+        self.clients.send(&Request::Retire(process));
+    }
+
+    fn pause_clients(&mut self, pause: Pause) {
+        self.clients.send(&Request::pause(pause));
+    }
+
+    fn verify_pause(&mut self) -> Verification {
+        match self.try_request(&Request::VerifyPause) {
+            Some(Reply::Checked(Ok(()))) => Verification::Holds,
+            Some(Reply::Checked(Err(seen))) => Verification::DoesNot(seen),
+            _ => Verification::DoesNot("the simulation has ended".to_owned()),
+        }
+    }
+
+    fn cluster(&mut self) -> &mut dyn Cluster {
+        &mut self.cluster
+    }
+
+    fn departures(&mut self) -> Vec<UnexpectedExit> {
+        self.cluster.take_exits(self.now())
+    }
+
+    fn shortages(&self) -> Vec<Shortage> {
+        self.cluster.shortages()
+    }
+
+    fn interrupted(&self) -> bool {
+        self.failure.is_some()
+    }
+
+    fn applied(&mut self) -> BTreeMap<NodeId, u64> {
+        self.cluster.observer().applied()
+    }
+
+    fn copies(&mut self, keys: &[Key], within: Duration) -> Option<ReplicaStates> {
+        let deadline = self.now() + within;
+        let request =
+            Request::ReadReplicas { nodes: self.cluster.roster().replicas.clone(), keys: keys.to_vec() };
+        loop {
+            let Reply::Replicas(states) = self.try_request(&request)? else { return None };
+            let states = states?;
+            if states.agree() || deadline < self.now() {
+                return Some(states);
+            }
+            let next = self.cluster.simulation.now() + REPLICA_POLL_INTERVAL;
+            while self.failure.is_none() && self.cluster.simulation.now() < next {
+                self.failure = self.advance(next).err();
+            }
+        }
+    }
+
+    fn excuse(&mut self) -> Option<String> {
+        let running = self.cluster.running();
+        self.cluster.observer().excuse(&running)
+    }
+}
+
+/// Checks that this machine can simulate external systems.
+///
+/// # Errors
+/// What it lacks.
+pub fn check() -> io::Result<()> {
+    procsim::check().map_err(|error| {
+        io::Error::other(format!("to simulate a system with a manifest, this machine must allow user namespaces and ptrace: {error}"))
+    })
+}
+
+fn io_error(error: procsim::Error) -> io::Error {
+    match error {
+        procsim::Error::Program { .. } => io::Error::other(NotSimulated(error)),
+        procsim::Error::Interrupted => io::ErrorKind::Interrupted.into(),
+        procsim::Error::Io(error) => error,
+    }
+}

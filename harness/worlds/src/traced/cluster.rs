@@ -1,0 +1,447 @@
+//! The nodes of a simulated external system, and the faults that are applied to them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::process::ExitStatus;
+use std::sync::Arc;
+use std::time::Duration;
+
+use contract::event_log::EventLog;
+use contract::log_checker::Shortage;
+use contract::observations::{ExitReason, UnexpectedExit};
+use contract::system::EVENT_LOG;
+use contract::{BrokenProgram, ClusterObserver, LogObserver, System};
+use nemesis::lab::{FileTriggers, Impairment, NodeState};
+use nemesis::{
+    Action, Cluster, ClusterState, Disturbance, Event, Failure, FaultId, Limit, Limits, Link, Loss,
+    Occurrence, Release, Roster, Shift, Trigger, Verification,
+};
+use procsim::{Hold, HostId, LinkConditions, MONOTONIC_AT_START, Simulation};
+use replication::NodeId;
+
+use super::TracedConfig;
+use super::hosts::{self, DATA, Hosts, OUTPUTS, append_to};
+use crate::active_faults::LinkState;
+use crate::cluster::{self, DesiredState, Machine};
+use crate::real::Disks;
+use crate::real::cluster::last_line;
+use crate::real::packets::impairment;
+use crate::real::shortages::Shortages;
+
+/// A thread that computes for longer without a system call makes the run unknown.
+const SPIN_LIMIT: Duration = Duration::from_secs(10);
+
+const NO_LIMITS: &str = "a simulation cannot limit resources";
+
+pub(super) struct TracedCluster {
+    pub(super) simulation: Simulation,
+    pub(super) hosts: Hosts,
+    roster: Roster,
+    desired: DesiredState,
+    observer: Box<dyn LogObserver>,
+    event_logs: BTreeMap<NodeId, EventLog>,
+    /// What the nodes print. Read only while a fault waits for a line of it.
+    outputs: Vec<(NodeId, EventLog)>,
+    /// The nodes that have sent nothing to another node since their last start, each with the number of packets that it sent before.
+    silent: BTreeMap<NodeId, u64>,
+    /// The nodes that were asked to end.
+    stopping: BTreeSet<NodeId>,
+    /// The nodes that have not been started since their power failed.
+    without_power: BTreeSet<NodeId>,
+    /// When disks failed. Their nodes may exit on their own meanwhile.
+    without_disk: Shortages,
+    /// Nodes that have exited on their own, until they are reported.
+    exits: Vec<(NodeId, ExitStatus)>,
+    /// Whether a node has ended since [`Self::has_news`] was last called.
+    has_new_exit: bool,
+}
+
+impl TracedCluster {
+    pub(super) fn new(system: &dyn System, config: &TracedConfig<'_>) -> io::Result<Self> {
+        let roster = system.roster_with_reserve(config.setting.nodes, config.setting.reserve);
+        let mut simulation = Simulation::new(&procsim::Config {
+            seed: config.seed,
+            hosts: hosts::configs(&roster),
+            spin_limit: SPIN_LIMIT,
+            interrupted: Arc::clone(&config.interrupted),
+        })?;
+        let hosts = Hosts::install(&simulation, system, &roster, config)?;
+        let mut event_logs = BTreeMap::new();
+        for (id, node) in hosts.nodes() {
+            let home = hosts.home(&simulation, id);
+            simulation.watch_writes(id, append_to(&home.join(EVENT_LOG))?)?;
+            event_logs.insert(node, EventLog::new(home.join(EVENT_LOG)));
+            if config.disks == Disks::ThatFail {
+                simulation.add_disk(
+                    id,
+                    DATA.map(|name| home.join(name)).into_iter().filter(|path| path.is_dir()).collect(),
+                )?;
+            }
+        }
+        Ok(Self {
+            simulation,
+            hosts,
+            observer: system.witness(&roster),
+            roster,
+            desired: DesiredState::default(),
+            event_logs,
+            outputs: Vec::new(),
+            silent: BTreeMap::new(),
+            stopping: BTreeSet::new(),
+            without_power: BTreeSet::new(),
+            without_disk: Shortages::default(),
+            exits: Vec::new(),
+            has_new_exit: false,
+        })
+    }
+
+    pub(super) fn start_all(&mut self) -> io::Result<()> {
+        self.roster.all_nodes().into_iter().try_for_each(|node| self.start(node))
+    }
+
+    /// Before the load, it is an error if a node has exited.
+    pub(super) fn check_running(&self) -> io::Result<()> {
+        let Some((node, status)) = self.exits.first() else { return Ok(()) };
+        let last_line = self.last_line(self.hosts.id(*node));
+        Err(BrokenProgram::error(format!("{node} ended while the cluster started: {status}{last_line}")))
+    }
+
+    /// The end of a sentence about a host that has exited.
+    pub(super) fn last_line(&self, host: HostId) -> String {
+        let home = self.hosts.home(&self.simulation, host);
+        let line = OUTPUTS.iter().rev().find_map(|name| last_line(&home.join(name)));
+        line.map_or_else(String::new, |line| format!("; its last log line: {}", histories::plain(&line)))
+    }
+
+    pub(super) fn handle(&mut self, event: procsim::Event) {
+        match event {
+            procsim::Event::Wrote { host } => self.read_logs(self.hosts.name(host)),
+            procsim::Event::AboutTo { host, operation, name } => {
+                self.desired.watch.notice(FileTriggers::event(operation), &name, self.hosts.name(host));
+            }
+            procsim::Event::Exited { host, status } => {
+                let node = self.hosts.name(host);
+                self.read_logs(node);
+                if !self.stopping.contains(&node) && !self.without_disk.lasts(node) {
+                    self.exits.push((node, status));
+                    self.has_new_exit = true;
+                }
+            }
+        }
+    }
+
+    pub(super) fn notice_first_messages(&mut self) {
+        let silent = std::mem::take(&mut self.silent);
+        for (node, before) in silent {
+            if before < self.packets_to_nodes(node) {
+                self.desired.watch.notice(Event::FirstMessage, "", node);
+            } else {
+                self.silent.insert(node, before);
+            }
+        }
+    }
+
+    /// Whether the interpreter has something to react to.
+    pub(super) fn has_news(&mut self) -> bool {
+        std::mem::take(&mut self.has_new_exit) || self.desired.watch.has_seen()
+    }
+
+    pub(super) fn take_exits(&mut self, at: Duration) -> Vec<UnexpectedExit> {
+        let exit = |(node, status): (NodeId, ExitStatus)| UnexpectedExit {
+            node,
+            status: ExitReason::ByItself(status.to_string()),
+            at,
+        };
+        self.exits.drain(..).map(exit).collect()
+    }
+
+    pub(super) fn shortages(&self) -> Vec<Shortage> {
+        self.without_disk.all().collect()
+    }
+
+    fn start(&mut self, node: NodeId) -> io::Result<()> {
+        self.stopping.remove(&node);
+        self.without_power.remove(&node);
+        self.silent.insert(node, self.packets_to_nodes(node));
+        self.hosts.start_node(&mut self.simulation, self.hosts.id(node))
+    }
+
+    fn state(&self, node: NodeId) -> NodeState {
+        let id = self.hosts.id(node);
+        match (self.simulation.is_running(id), self.simulation.is_paused(id)) {
+            (false, _) => NodeState::Down,
+            (true, true) => NodeState::Paused,
+            (true, false) => NodeState::Running,
+        }
+    }
+
+    fn packets_to_nodes(&self, node: NodeId) -> u64 {
+        let from = self.hosts.id(node);
+        let others = self.hosts.nodes().filter(|(to, _)| *to != from);
+        others
+            .map(|(to, _)| self.simulation.traffic(from, to))
+            .map(|sent| sent.segments + sent.datagrams)
+            .sum()
+    }
+
+    fn read_logs(&mut self, node: NodeId) {
+        let watch = &mut self.desired.watch;
+        // An unreadable log reports nothing new. Every wait for a report has a timeout.
+        for line in self.event_logs.get_mut(&node).and_then(|log| log.fresh_lines().ok()).unwrap_or_default()
+        {
+            if let Some(milestone) = self.observer.note(node, &line) {
+                watch.notice(milestone, "", node);
+            }
+            for name in self.observer.take_changed_values() {
+                watch.notice(Event::Change, &name, node);
+            }
+            watch.notice(Event::Log, &line, node);
+        }
+        for (_, output) in self.outputs.iter_mut().filter(|(printer, _)| *printer == node) {
+            for line in output.fresh_lines().unwrap_or_default() {
+                watch.notice(Event::Log, &line, node);
+            }
+        }
+    }
+
+    /// Begins to read what the nodes print from now on.
+    fn follow_outputs(&mut self) -> io::Result<()> {
+        for (id, node) in self.hosts.nodes() {
+            for path in OUTPUTS.map(|name| self.hosts.home(&self.simulation, id).join(name)) {
+                self.simulation.watch_writes(id, append_to(&path)?)?;
+                let mut output = EventLog::new(path);
+                output.fresh_lines()?;
+                self.outputs.push((node, output));
+            }
+        }
+        Ok(())
+    }
+
+    fn ends(&self, link: Link) -> (HostId, HostId) {
+        (self.hosts.id(link.from), self.hosts.id(link.to))
+    }
+
+    fn set_conditions(&mut self, links: &BTreeSet<Link>) {
+        for link in links {
+            let (from, to) = self.ends(*link);
+            self.simulation.set_conditions(from, to, conditions(&impairment(&self.desired.faults, *link)));
+        }
+    }
+}
+
+impl Machine for TracedCluster {
+    const KINDS: &'static [&'static str] = &[];
+
+    fn demands(&mut self) -> &mut DesiredState {
+        &mut self.desired
+    }
+
+    fn time(&self) -> Duration {
+        MONOTONIC_AT_START + self.simulation.now()
+    }
+
+    fn running(&self) -> BTreeSet<NodeId> {
+        self.hosts.nodes().filter(|(id, _)| self.simulation.is_running(*id)).map(|(_, node)| node).collect()
+    }
+
+    fn observer(&mut self) -> &dyn ClusterObserver {
+        &*self.observer
+    }
+
+    fn has_administrator(&self) -> bool {
+        false
+    }
+
+    fn set_node(&mut self, node: NodeId, wanted: NodeState) -> io::Result<()> {
+        let id = self.hosts.id(node);
+        let is_down = self.state(node) == NodeState::Down;
+        if is_down && wanted != NodeState::Down {
+            self.start(node)?;
+        }
+        match wanted {
+            NodeState::Down if is_down => {}
+            NodeState::Down => {
+                self.simulation.kill(id)?;
+                self.observer.note_death(node);
+            }
+            NodeState::Paused => self.simulation.pause(id),
+            NodeState::Running => self.simulation.resume(id),
+        }
+        Ok(())
+    }
+
+    fn stop(&mut self, node: NodeId) -> io::Result<()> {
+        if self.state(node) != NodeState::Down {
+            self.stopping.insert(node);
+            self.simulation.terminate(self.hosts.id(node))?;
+            self.observer.note_death(node);
+        }
+        Ok(())
+    }
+
+    fn set_link(&mut self, link: Link, wanted: LinkState) -> io::Result<()> {
+        let (from, to) = self.ends(link);
+        match wanted {
+            LinkState::Cut => self.simulation.cut(from, to),
+            LinkState::Open => self.simulation.heal(from, to),
+        }
+        Ok(())
+    }
+
+    fn disturb(&mut self, _: FaultId, disturbance: &Disturbance) -> io::Result<()> {
+        self.set_conditions(&disturbance.links);
+        Ok(())
+    }
+
+    fn end_disturbance(&mut self, _: FaultId, disturbance: &Disturbance) -> io::Result<()> {
+        self.set_conditions(&disturbance.links);
+        Ok(())
+    }
+
+    /// The members of an external system do not change.
+    fn ask_for_members(&mut self, _: &BTreeSet<NodeId>) {}
+
+    fn lose_power(&mut self, nodes: &BTreeSet<NodeId>, loss: Loss) -> io::Result<()> {
+        for node in nodes {
+            self.simulation.lose_power(self.hosts.id(*node), loss)?;
+            self.without_power.insert(*node);
+            self.observer.note_death(*node);
+        }
+        Ok(())
+    }
+
+    fn set_disk_failures(&mut self, node: NodeId, failures: Vec<Failure>) -> io::Result<()> {
+        if failures.iter().any(|failure| failure.ends_programs()) {
+            self.without_disk.begin(node, self.time());
+        } else {
+            self.without_disk.end(node, self.time());
+        }
+        self.simulation.set_disk_failures(self.hosts.id(node), failures)
+    }
+
+    fn set_clock(&mut self, node: NodeId, shift: Shift) -> io::Result<()> {
+        self.simulation.set_clock(self.hosts.id(node), shift);
+        Ok(())
+    }
+
+    fn set_limits(&mut self, _: NodeId, _: Limits) -> io::Result<()> {
+        Err(io::Error::other(NO_LIMITS))
+    }
+
+    fn settled(&mut self, node: NodeId, _: NodeState) -> Result<NodeState, String> {
+        Ok(self.state(node))
+    }
+
+    fn check_cut(&mut self, link: Link) -> Result<(), String> {
+        let (from, to) = self.ends(link);
+        if self.simulation.is_cut(from, to) { Ok(()) } else { Err(format!("the link {link} is not cut")) }
+    }
+
+    fn check_disturbed(&mut self, _: FaultId, disturbance: &Disturbance) -> Result<(), String> {
+        disturbance.links.iter().try_for_each(|&link| {
+            let (from, to) = self.ends(link);
+            let seen = self.simulation.conditions(from, to);
+            let holds = seen == conditions(&impairment(&self.desired.faults, link))
+                && seen != LinkConditions::default();
+            if holds { Ok(()) } else { Err(format!("the link {link} treats packets like this: {seen:?}")) }
+        })
+    }
+
+    fn check_lost(&mut self, node: NodeId) -> Result<(), String> {
+        if self.without_power.contains(&node) { Ok(()) } else { Err(format!("{node} has power")) }
+    }
+
+    fn check_disk(&mut self, node: NodeId, failure: Failure) -> Result<(), String> {
+        let holds = self.simulation.disk_failures(self.hosts.id(node)).contains(&failure);
+        if holds { Ok(()) } else { Err(format!("it is not true of the disk of {node} that {failure}")) }
+    }
+
+    fn check_clock(&mut self, node: NodeId) -> Result<(), String> {
+        let seen = self.simulation.clock(self.hosts.id(node));
+        if seen == self.desired.faults.clock(node) {
+            Ok(())
+        } else {
+            Err(format!("the clock of {node} is set like this: {seen:?}"))
+        }
+    }
+
+    fn check_limit(&mut self, _: NodeId, _: Limit) -> Result<(), String> {
+        Err(NO_LIMITS.to_owned())
+    }
+}
+
+impl Cluster for TracedCluster {
+    fn roster(&self) -> &Roster {
+        &self.roster
+    }
+
+    fn standing(&mut self) -> ClusterState {
+        cluster::standing(self)
+    }
+
+    fn inject(&mut self, id: FaultId, action: &Action) -> io::Result<()> {
+        cluster::inject(self, id, action)
+    }
+
+    fn verify(&mut self, id: FaultId, action: &Action) -> Verification {
+        cluster::verify(self, id, action)
+    }
+
+    fn uses_datagrams(&self) -> bool {
+        let sends_datagrams = |from| {
+            self.hosts.nodes().any(|(to, _)| to != from && 0 < self.simulation.traffic(from, to).datagrams)
+        };
+        self.hosts.nodes().any(|(from, _)| sends_datagrams(from))
+    }
+
+    fn watch(&mut self, triggers: Vec<Trigger>) {
+        self.simulation.watch_disks(FileTriggers::of(&triggers).map(|filter| Box::new(filter) as _));
+        self.desired.watch.set(triggers);
+        if !self.desired.watch.wants(Event::Log) {
+            self.outputs.clear();
+        } else if self.outputs.is_empty() {
+            // Without the lines, the fault begins or ends at its latest time.
+            drop(self.follow_outputs());
+        }
+    }
+
+    fn occurrences(&mut self) -> Vec<Occurrence> {
+        self.desired.watch.take()
+    }
+
+    fn heal(&mut self, id: FaultId, action: &Action) -> io::Result<()> {
+        cluster::heal(self, id, action)
+    }
+}
+
+/// A receiver drops a corrupted packet, so that is a loss.
+const fn conditions(impairment: &Impairment) -> LinkConditions {
+    let &Impairment {
+        delay,
+        jitter,
+        loss_ppm,
+        bytes_per_second,
+        duplicate_ppm,
+        reorder_ppm,
+        spread,
+        corrupt_ppm,
+        flap,
+        hold,
+    } = impairment;
+    let hold = match hold {
+        Some(Release::InOrder) => Some(Hold::InOrder),
+        Some(Release::Reversed) => Some(Hold::Reversed),
+        None => None,
+    };
+    LinkConditions {
+        delay,
+        jitter,
+        loss_ppm: loss_ppm + corrupt_ppm,
+        bytes_per_second,
+        duplicate_ppm,
+        reorder_ppm,
+        spread,
+        flap,
+        hold,
+    }
+}

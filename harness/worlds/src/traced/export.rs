@@ -1,0 +1,82 @@
+//! Copies files from the storage of the hosts to the directory of a run, where a real run would have left them.
+//!
+//! Programs have written them, so symbolic links are copied and never followed.
+
+use std::fs::{self, File};
+use std::io::{self, Read};
+use std::os::unix::fs::{FileExt, symlink};
+use std::path::Path;
+
+use procsim::Simulation;
+
+use super::hosts::{DATA, HOSTS_FILE, Hosts, SYSTEM};
+
+/// The directory beside the manifest with the logs of the client programs.
+const CLIENT_LOGS: &str = "clients";
+
+const CHUNK_BYTES: usize = 64 << 10;
+
+pub(super) fn logs(simulation: &Simulation, hosts: &Hosts, run: &Path) -> io::Result<()> {
+    for (id, node) in hosts.nodes() {
+        let to = run.join(node.as_str());
+        fs::create_dir_all(&to)?;
+        for entry in fs::read_dir(hosts.home(simulation, id))? {
+            let entry = entry?;
+            if !DATA.iter().any(|data| entry.file_name() == *data) {
+                copy(&entry.path(), &to.join(entry.file_name()))?;
+            }
+        }
+    }
+    let clients = simulation.storage(hosts.clients());
+    if clients.join(SYSTEM).symlink_metadata().is_ok_and(|system| system.is_dir()) {
+        copy(&clients.join(SYSTEM).join(CLIENT_LOGS), &run.join(SYSTEM).join(CLIENT_LOGS))?;
+    }
+    // The clients could have changed their own copy.
+    let (first, _) = hosts.nodes().next().expect("a cluster has a node");
+    copy(&simulation.storage(first).join(HOSTS_FILE), &run.join(HOSTS_FILE))
+}
+
+pub(super) fn data(simulation: &Simulation, hosts: &Hosts, run: &Path) -> io::Result<()> {
+    for (id, node) in hosts.nodes() {
+        for name in DATA {
+            copy(&hosts.home(simulation, id).join(name), &run.join(node.as_str()).join(name))?;
+        }
+    }
+    Ok(())
+}
+
+/// Does nothing if `from` does not exist, or is a pipe or a socket.
+fn copy(from: &Path, to: &Path) -> io::Result<()> {
+    let kind = match from.symlink_metadata() {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        metadata => metadata?.file_type(),
+    };
+    if kind.is_symlink() {
+        symlink(fs::read_link(from)?, to)
+    } else if kind.is_dir() {
+        fs::create_dir_all(to)?;
+        fs::read_dir(from)?
+            .try_for_each(|entry| entry.and_then(|entry| copy(&entry.path(), &to.join(entry.file_name()))))
+    } else if kind.is_file() {
+        copy_sparse(File::open(from)?, &File::create_new(to)?)
+    } else {
+        Ok(())
+    }
+}
+
+/// Databases preallocate large logs that stay nearly empty.
+fn copy_sparse(mut from: File, to: &File) -> io::Result<()> {
+    let zeros = vec![0; CHUNK_BYTES];
+    let mut chunk = zeros.clone();
+    let mut offset = 0;
+    loop {
+        let length = from.read(&mut chunk)?;
+        if length == 0 {
+            return to.set_len(offset);
+        }
+        if chunk[..length] != zeros[..length] {
+            to.write_all_at(&chunk[..length], offset)?;
+        }
+        offset += length as u64;
+    }
+}

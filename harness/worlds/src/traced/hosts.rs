@@ -1,0 +1,236 @@
+//! The hosts of a simulated cluster: their addresses, their files, and the programs that start on them.
+//!
+//! Nothing that a program sees may differ between two runs of a case. So each host has its own copy of the system at a fixed path, and
+//! gets only the environment variables that say where software is installed.
+
+use std::env;
+use std::ffi::{OsStr, OsString};
+use std::fs::{self, File};
+use std::io::{self, PipeReader, PipeWriter};
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use contract::rng::{Purpose, stream};
+use contract::system::{EVENT_LOG, SIMULATED_VARIABLE};
+use contract::{Addresses, NodeConfig, NodeProgram, System};
+use nemesis::Roster;
+use nemesis::lab::{Access, Files, Folder, name_hosts, program_folders};
+use procsim::{HostConfig, HostId, Preemption, Program, Role, STORAGE, Simulation};
+use rand::Rng;
+use replication::NodeId;
+
+use super::{TracedConfig, io_error};
+
+/// Where programs see the storage of their host. It is laid out like the directory of a run.
+const VIEW: &str = "/run/tribunal";
+
+pub(super) const SYSTEM: &str = "system";
+pub(super) const HOSTS_FILE: &str = "hosts";
+
+/// The files in a node's directory to which its programs print.
+pub(super) const OUTPUTS: [&str; 2] = ["stdout.log", "stderr.log"];
+
+/// The directories in a node's directory that are on its disk.
+pub(super) const DATA: [&str; 2] = ["data", "private"];
+
+/// The port of systems that do not choose their own, as in the lab.
+const PORT: u16 = 7000;
+
+/// Programs inherit the variables with these names, and those whose names have these endings.
+const INHERITED_NAMES: [&str; 6] = ["HOME", "LANG", "LC_ALL", "TZ", "VIRTUAL_ENV", "CONDA_PREFIX"];
+const INHERITED_ENDINGS: [&str; 3] = ["PATH", "_HOME", "ROOT"];
+
+/// The nodes come first, and the clients' host last.
+#[derive(Debug)]
+pub(super) struct Hosts {
+    names: Vec<NodeId>,
+    /// Of each node, with paths as it sees them.
+    programs: Vec<NodeProgram>,
+    /// What the clients can read beside the machine's files.
+    client_folders: Vec<Folder>,
+}
+
+pub(super) fn addresses(nodes: &[NodeId]) -> Addresses {
+    Addresses(
+        (0..).zip(nodes).map(|(index, node)| (*node, SocketAddr::new(address(index).into(), PORT))).collect(),
+    )
+}
+
+pub(super) fn configs(roster: &Roster) -> Vec<HostConfig> {
+    let nodes = roster.all_nodes().into_iter().map(|node| (node, Preemption::Seeded));
+    let hosts = (0..).zip(nodes.chain([(roster.clients, Preemption::Never)]));
+    hosts
+        .map(|(index, (name, preemption))| HostConfig {
+            name: name.to_string(),
+            address: address(index),
+            preemption,
+        })
+        .collect()
+}
+
+impl Hosts {
+    /// Writes the files of every host to its storage.
+    pub(super) fn install(
+        simulation: &Simulation,
+        system: &dyn System,
+        roster: &Roster,
+        config: &TracedConfig<'_>,
+    ) -> io::Result<Self> {
+        let nodes = roster.all_nodes();
+        let addresses = addresses(&nodes);
+        let names: Vec<NodeId> = nodes.iter().copied().chain([roster.clients]).collect();
+        let mut hosts = Self { names, programs: Vec::new(), client_folders: Vec::new() };
+        let mut seeds = stream(config.seed, Purpose::Nodes);
+        let original = system.manifest().and_then(|manifest| Some(manifest.parent()?.to_owned()));
+        for node in nodes {
+            let storage = simulation.storage(hosts.id(node));
+            let home = storage.join(node.as_str());
+            fs::create_dir_all(home.join(DATA[0]))?;
+            system.save(&storage.join(SYSTEM))?;
+            let node_config = NodeConfig {
+                addresses: addresses.clone(),
+                reserve: roster.reserve.clone(),
+                data: home.join(DATA[0]),
+                events: home.join(EVENT_LOG),
+                seed: seeds.next_u64(),
+                options: config.setting.options.clone(),
+            };
+            let paths = Paths { storage: &storage, system: original.as_deref() };
+            hosts.programs.push(paths.translate(system.node_program(node, &node_config)?));
+        }
+        if let Some(NodeProgram { files: Files::Isolated(folders), .. }) = hosts.programs.first() {
+            hosts
+                .client_folders
+                .extend(folders.iter().filter(|folder| folder.path == folder.source).cloned());
+        }
+        hosts.client_folders.push(Folder {
+            path: VIEW.into(),
+            source: STORAGE.into(),
+            access: Access::Writable,
+        });
+        let clients = simulation.storage(hosts.clients());
+        (config.write_client_files)(&clients)?;
+        fs::create_dir_all(clients.join(roster.clients.as_str()))?;
+        for (id, _) in hosts.all() {
+            fs::write(simulation.storage(id).join(HOSTS_FILE), addresses.hosts_file())?;
+        }
+        Ok(hosts)
+    }
+
+    pub(super) fn id(&self, name: NodeId) -> HostId {
+        self.all().find(|(_, known)| *known == name).expect("faults name only hosts of the run").0
+    }
+
+    pub(super) fn name(&self, id: HostId) -> NodeId {
+        self.names[usize::from(id.0)]
+    }
+
+    pub(super) fn clients(&self) -> HostId {
+        self.all().last().expect("there is a host for the clients").0
+    }
+
+    pub(super) fn nodes(&self) -> impl Iterator<Item = (HostId, NodeId)> {
+        self.all().take(self.names.len() - 1)
+    }
+
+    /// The directory of a host with its logs, for this process.
+    pub(super) fn home(&self, simulation: &Simulation, id: HostId) -> PathBuf {
+        simulation.storage(id).join(self.name(id).as_str())
+    }
+
+    pub(super) fn start_node(&self, simulation: &mut Simulation, id: HostId) -> io::Result<()> {
+        let NodeProgram { program, args, files } = &self.programs[usize::from(id.0)];
+        let [stdout, stderr] = OUTPUTS.map(|name| append_to(&self.home(simulation, id).join(name)));
+        let mut command = command(program);
+        command.args(args).current_dir(Path::new(VIEW).join(self.name(id).as_str()));
+        command.stdin(Stdio::null()).stdout(stdout?).stderr(stderr?);
+        start(simulation, id, command, files)
+    }
+
+    pub(super) fn start_clients(
+        &self,
+        simulation: &mut Simulation,
+        input: PipeReader,
+        output: PipeWriter,
+    ) -> io::Result<()> {
+        let id = self.clients();
+        let stderr = append_to(&self.home(simulation, id).join(OUTPUTS[1]))?;
+        let mut command = command(Path::new("/proc/self/exe"));
+        command.args(["clients", VIEW]).current_dir(VIEW).stdin(input).stdout(output).stderr(stderr);
+        start(simulation, id, command, &Files::Isolated(self.client_folders.clone()))
+    }
+
+    fn all(&self) -> impl Iterator<Item = (HostId, NodeId)> {
+        (0..).map(HostId).zip(self.names.iter().copied())
+    }
+}
+
+/// The directories of this process that have other paths on a host.
+struct Paths<'a> {
+    storage: &'a Path,
+    /// The original of the host's copy of the system.
+    system: Option<&'a Path>,
+}
+
+impl Paths<'_> {
+    fn translate(&self, NodeProgram { program, args, files }: NodeProgram) -> NodeProgram {
+        let folder = |Folder { path, source, access }: Folder| Folder {
+            path: self.below(VIEW, &path),
+            source: self.below(STORAGE, &source),
+            access,
+        };
+        NodeProgram {
+            program,
+            args: args.iter().map(|arg| self.below(VIEW, Path::new(arg)).into_os_string()).collect(),
+            files: match files {
+                Files::Isolated(folders) => Files::Isolated(folders.into_iter().map(folder).collect()),
+                Files::Shared => Files::Shared,
+            },
+        }
+    }
+
+    /// `path` as it is called where the storage is at `root`.
+    fn below(&self, root: &str, path: &Path) -> PathBuf {
+        if let Ok(rest) = path.strip_prefix(self.storage) {
+            Path::new(root).join(rest).components().collect()
+        } else if let Some(rest) = self.system.and_then(|system| path.strip_prefix(system).ok()) {
+            Path::new(root).join(SYSTEM).join(rest).components().collect()
+        } else {
+            path.to_owned()
+        }
+    }
+}
+
+fn start(simulation: &mut Simulation, id: HostId, command: Command, files: &Files) -> io::Result<()> {
+    let prepare = |command: &mut Command| {
+        name_hosts(&Path::new(STORAGE).join(HOSTS_FILE))?;
+        files.apply(command)
+    };
+    simulation.start(id, Program { command, role: Role::Observer, prepare: &prepare }).map_err(io_error)
+}
+
+fn command(program: &Path) -> Command {
+    let mut command = Command::new(program);
+    command.env_clear().envs(env::vars_os().filter(|(name, _)| is_inherited(name)));
+    command.env("PATH", env::join_paths(program_folders()).unwrap_or_else(|_| OsString::new()));
+    command.env(SIMULATED_VARIABLE, "1");
+    // The home directory is read-only, and compilers refuse to work without a cache.
+    command.env("XDG_CACHE_HOME", "/tmp/cache");
+    command
+}
+
+fn is_inherited(name: &OsStr) -> bool {
+    let name = name.to_str().unwrap_or_default();
+    INHERITED_NAMES.contains(&name) || INHERITED_ENDINGS.iter().any(|ending| name.ends_with(ending))
+}
+
+pub(super) fn append_to(path: &Path) -> io::Result<File> {
+    File::options().create(true).append(true).open(path)
+}
+
+/// The same as in the lab: 10.0.0.1 for the first host.
+fn address(index: u16) -> Ipv4Addr {
+    let [high, low] = (index + 1).to_be_bytes();
+    Ipv4Addr::new(10, 0, high, low)
+}
