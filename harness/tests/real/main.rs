@@ -29,6 +29,7 @@ mod results;
 mod runner;
 mod runs;
 mod scenario;
+mod traced;
 mod trial;
 mod wait;
 

@@ -189,6 +189,11 @@ impl Running {
         self.outer.try_wait().expect("it is our child").is_some()
     }
 
+    /// Of the process that was started.
+    pub(crate) fn id(&self) -> u32 {
+        self.outer.id()
+    }
+
     /// Sends a signal to the process that was started.
     pub(crate) fn signal(&self, signal: Signal) {
         kill_process(Pid::from_child(&self.outer), signal).expect("it has not been waited for");

@@ -9,7 +9,7 @@ use rustix::process::{geteuid, getpid, set_child_subreaper};
 
 use crate::{
     DOCTOR, cluster, coverage, deaths, faulty_systems, flaws, folders, foreign, library, maelstrom, runs,
-    scenario,
+    scenario, traced,
 };
 
 /// A test: the claim that is its name, and the function that panics unless it holds.
@@ -20,6 +20,10 @@ const AT_A_TIME: usize = 5;
 
 /// The tests that only the full suite runs, in addition to those on a cluster. Shorter tests cover the same features.
 const LONG: &[&str] = &[
+    "a_simulated_failure_shrinks_to_a_case_that_replays_exactly",
+    "a_series_and_a_campaign_simulate_a_system_with_a_manifest",
+    "a_simulated_power_loss_takes_only_what_was_not_synced",
+    "a_program_for_maelstrom_can_be_simulated",
     "a_campaign_reduces_a_failing_run_of_real_processes",
     "a_sole_primary_that_serves_after_its_restart_is_found",
     "a_system_that_never_accepts_a_write_again_is_unavailable",
@@ -74,12 +78,16 @@ pub(crate) fn run() -> ExitCode {
         .into_iter()
         .chain(of_users)
         .chain(of_failures)
+        .chain([traced::TESTS])
         .flatten()
         .map(|(name, test)| beside_others(name, test));
     let everywhere = deaths::TESTS.iter().map(alone).chain(confined).chain(whole);
     let has_other_users = arguments.list || runs::has_other_users();
-    let (name, test) = runs::UNPRIVILEGED;
-    let unprivileged = beside_others(name, test).with_ignored_flag(!possible || !has_other_users);
+    let unprivileged = [(runs::UNPRIVILEGED, true), (traced::UNPRIVILEGED, skipped::is_full_suite())].map(
+        |((name, test), is_wanted)| {
+            beside_others(name, test).with_ignored_flag(!possible || !has_other_users || !is_wanted)
+        },
+    );
     let on_cluster = cluster::TESTS.map(|it| {
         let is_ignored = !skipped::is_full_suite()
             || !arguments.list && skipped::unless((it.is_possible)(), it.needs, it.name);
@@ -89,7 +97,7 @@ pub(crate) fn run() -> ExitCode {
         let is_left_out = LONG.contains(&trial.name()) && !skipped::is_full_suite();
         trial.with_ignored_flag(!possible || is_left_out)
     });
-    let trials = everywhere.chain([unprivileged]);
+    let trials = everywhere.chain(unprivileged);
     libtest_mimic::run(&arguments, trials.chain(on_cluster).collect()).exit_code()
 }
 

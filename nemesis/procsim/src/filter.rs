@@ -50,6 +50,9 @@ const UNTRAPPED: &[Sysno] = &[
 const UNTRAPPED_FCNTL: [i32; 5] =
     [libc::F_DUPFD, libc::F_DUPFD_CLOEXEC, libc::F_GETFD, libc::F_SETFD, libc::F_GETFL];
 
+/// The requests of `ioctl` that do the same.
+const UNTRAPPED_IOCTL: [libc::Ioctl; 4] = [libc::FIOCLEX, libc::FIONREAD, libc::TCGETS, libc::TIOCGWINSZ];
+
 const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
 
 // Offsets in `seccomp_data`.
@@ -83,6 +86,11 @@ pub(crate) fn instructions() -> Vec<sock_filter> {
     for command in UNTRAPPED_FCNTL {
         program.extend(allow_if(Sysno::fcntl, &[Test { argument: 1, mask: !0, value: command }]));
     }
+    for request in UNTRAPPED_IOCTL {
+        program.extend(allow_if(Sysno::ioctl, &[Test { argument: 1, mask: !0, value: request as i32 }]));
+    }
+    // Go's scheduler polls without a timeout before every wait. A loop of such polls ends through its reads of the clock.
+    program.extend(allow_if(Sysno::epoll_pwait, &[Test { argument: 3, mask: !0, value: 0 }]));
     program.push(action(libc::SECCOMP_RET_TRACE));
     program
 }

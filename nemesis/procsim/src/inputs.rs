@@ -7,7 +7,10 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 /// What is in these directories is made by the simulation or by its programs.
-const NOT_INPUTS: [&[u8]; 6] = [b"/dev/", b"/proc/", b"/run/", b"/sys/", b"/tmp/", b"/var/tmp/"];
+const NOT_INPUTS: [&[u8]; 4] = [b"/dev/", b"/proc/", b"/run/", b"/sys/"];
+
+/// Programs have their own copies of these, but directories of the machine may be mounted in them.
+const TEMPORARY: [&str; 2] = ["/tmp", "/var/tmp"];
 
 /// Bounds the memory if a program tries ever new paths.
 const PATHS_MAX: usize = 100_000;
@@ -45,6 +48,8 @@ impl Inputs {
     }
 
     pub(crate) fn list(&self) -> Vec<Input> {
-        self.0.iter().map(|path| Input::at(Path::new(OsStr::from_bytes(path)))).collect()
+        let is_temporary = |path: &Path| TEMPORARY.iter().any(|directory| path.starts_with(directory));
+        let paths = self.0.iter().map(|path| Path::new(OsStr::from_bytes(path)));
+        paths.filter(|path| !is_temporary(path) || path.is_file()).map(Input::at).collect()
     }
 }

@@ -32,6 +32,7 @@ mod net;
 mod procfs;
 mod random;
 mod simulation;
+mod spin;
 #[expect(unsafe_code, reason = "fork, shared memory, and the system calls that nix and rustix lack")]
 mod sys;
 mod time;

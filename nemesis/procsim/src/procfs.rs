@@ -115,7 +115,7 @@ impl Status {
     }
 }
 
-/// The state of a thread, and the CPU time that it has used.
+/// The state of a thread, and the CPU time that it has used outside the kernel.
 pub(crate) fn run_state(tid: Pid) -> io::Result<(RunState, Duration)> {
     let stat = read(&format!("/proc/{tid}/task/{tid}/stat"))?;
     // The name before the state may contain any character.
@@ -125,8 +125,7 @@ pub(crate) fn run_state(tid: Pid) -> io::Result<(RunState, Duration)> {
         Some(&"Z") => RunState::Zombie,
         _ => RunState::Other,
     };
-    let user_and_system = fields.iter().skip(11).take(2);
-    let ticks: u32 = user_and_system.filter_map(|ticks| ticks.parse::<u32>().ok()).sum();
+    let ticks: u32 = fields.get(11).and_then(|ticks| ticks.parse().ok()).unwrap_or(0);
     Ok((state, CLOCK_TICK * ticks))
 }
 

@@ -13,14 +13,21 @@ use syscalls::Sysno;
 
 use crate::error::{Obstacle, StepError};
 use crate::procfs::{self, RunState};
+use crate::spin;
 use crate::sys::{self, Resume};
 use crate::vdso::PAGE_BYTES;
 
 /// How often a wait for a thread is interrupted to see what the thread does. Real time never decides what a program computes.
-pub(crate) const WATCHDOG_PERIOD: Duration = Duration::from_millis(100);
+pub(crate) const WATCHDOG_PERIOD: Duration = Duration::from_millis(20);
 
 /// A thread that is asleep in the kernel at so many looks in a row hangs.
-const ASLEEP_LOOKS_MAX: u32 = 30;
+const ASLEEP_LOOKS_MAX: u32 = 150;
+
+/// A thread is examined for a spin loop after this much CPU time, and whenever that has doubled.
+const FIRST_EXAMINATION: Duration = Duration::from_millis(20);
+
+/// An examination makes one single step for this much CPU time so far, which slows a long computation down by about a quarter.
+const CPU_TIME_PER_STEP: Duration = Duration::from_micros(200);
 
 pub(crate) const SYSCALL_INSTRUCTION: [u8; 2] = [0x0f, 0x05];
 
@@ -48,6 +55,8 @@ pub(crate) enum Stop {
     Exec,
     /// This signal is about to be delivered.
     Signal(i32),
+    /// It waits for another thread in a loop without a system call.
+    Spinning,
     /// A stop without meaning, such as the first one of a new thread.
     Other,
     /// With this wait status.
@@ -206,7 +215,7 @@ impl Tracee {
             sys::resume(self.tid, Resume::ToSyscall, 0)?;
             match self.wait_without_spinning()? {
                 Stop::SyscallBoundary => return Ok(()),
-                Stop::Call => {}
+                Stop::Call | Stop::Other => {}
                 stop => return Err(io::Error::other(format!("{stop:?} within {}", self.last_name())).into()),
             }
         }
@@ -215,6 +224,11 @@ impl Tracee {
     /// Runs one instruction, or the pending call.
     pub(crate) fn single_step(&mut self) -> Result<Stop, StepError> {
         self.position = Position::Elsewhere;
+        self.step_instruction()
+    }
+
+    /// Runs one instruction of a thread that has no pending call.
+    pub(crate) fn step_instruction(&self) -> Result<Stop, StepError> {
         sys::resume(self.tid, Resume::OneInstruction, 0)?;
         self.wait_without_spinning()
     }
@@ -241,6 +255,7 @@ impl Tracee {
     /// Waits for the next stop, unless the thread hangs or uses more than `cpu_time_max`.
     pub(crate) fn wait(&self, cpu_time_max: Duration) -> Result<Stop, StepError> {
         let mut cpu_time_at_first_look = None;
+        let mut next_examination = FIRST_EXAMINATION;
         let mut asleep_looks = 0;
         loop {
             match sys::wait(self.tid) {
@@ -258,11 +273,32 @@ impl Tracee {
             if ASLEEP_LOOKS_MAX <= asleep_looks {
                 return Err(StepError::Obstacle(Obstacle::Hang(self.last_name())));
             }
-            if cpu_time_max < cpu_time.saturating_sub(*cpu_time_at_first_look.get_or_insert(cpu_time)) {
+            let used = cpu_time.saturating_sub(*cpu_time_at_first_look.get_or_insert(cpu_time));
+            if cpu_time_max < used {
                 let spin = Obstacle::Spin { after: self.last_name(), seconds: cpu_time_max.as_secs() };
                 return Err(StepError::Obstacle(spin));
             }
+            if next_examination <= used {
+                next_examination = 2 * used;
+                let steps = used.div_duration_f64(CPU_TIME_PER_STEP) as usize;
+                if let Some(stop) = self.interrupt_and_examine(steps)? {
+                    return Ok(stop);
+                }
+            }
         }
+    }
+
+    /// `None` if the thread runs again.
+    fn interrupt_and_examine(&self, steps: usize) -> Result<Option<Stop>, StepError> {
+        ptrace::interrupt(self.tid).map_err(io::Error::from)?;
+        let stop = match self.wait_without_spinning()? {
+            Stop::Other => spin::examine(self, steps)?,
+            stop => Some(stop),
+        };
+        if stop.is_none() {
+            sys::resume(self.tid, Resume::Continue, 0)?;
+        }
+        Ok(stop)
     }
 
     fn last_name(&self) -> String {

@@ -60,6 +60,8 @@ pub(crate) struct Thread {
     pub(crate) progress: Progress,
     /// Whether a signal may be pending. Only the kernel knows for sure, and asking it is slow.
     pub(crate) may_have_signal: bool,
+    /// How often it was stalled in a spin loop since its last system call.
+    pub(crate) spins: u32,
     /// The futex that the kernel clears when the thread ends, or 0.
     pub(crate) exit_futex: u64,
 }
@@ -122,6 +124,7 @@ impl Thread {
             tracee,
             progress: Progress::default(),
             may_have_signal: false,
+            spins: 0,
             exit_futex: 0,
         })
     }

@@ -18,7 +18,7 @@ use crate::procfs::{self, Status};
 use crate::time::nanos;
 use crate::trace::Entry;
 use crate::tracee::{Call, SYSCALL_INSTRUCTION, Stop, Tracee};
-use crate::{hardware_rng, vdso};
+use crate::{hardware_rng, spin, vdso};
 
 const RDTSC: [u8; 2] = [0x0f, 0x31];
 const RDTSCP: [u8; 3] = [0x0f, 0x01, 0xf9];
@@ -29,6 +29,10 @@ const CYCLES_PER_NS: u64 = 2;
 
 /// A step ends after so many signals and emulated instructions, so that a loop around `rdtsc` lets other threads run.
 const STOPS_MAX: usize = 100;
+
+/// How long a thread in a spin loop is stalled before it looks again. The time doubles while it keeps spinning.
+const SPIN_STALL_MIN: Duration = Duration::from_millis(1);
+const SPIN_DOUBLINGS_MAX: u32 = 6;
 
 /// The offset of the CPU times in the `siginfo_t` of SIGCHLD.
 const CHILD_TIMES: std::ops::Range<usize> = 32..48;
@@ -62,6 +66,9 @@ enum Next {
 impl Step<'_> {
     /// Returns how the thread or its process is ending, if it is.
     pub(super) fn run(&mut self) -> Result<Option<Exit>, StepError> {
+        if 0 < self.thread.spins {
+            return self.continue_spin();
+        }
         let Some(call) = self.thread.tracee.pending_call() else { return self.run_on(None) };
         let outcome = match self.handle(call) {
             Err(StepError::Errno(errno)) => Outcome::Return(-(errno as i64)),
@@ -124,6 +131,15 @@ impl Step<'_> {
         Ok(None)
     }
 
+    /// Examines the thread at once, because it would take much real time to notice its loop again.
+    fn continue_spin(&mut self) -> Result<Option<Exit>, StepError> {
+        self.publish_time();
+        let stop = spin::examine(&self.thread.tracee, spin::STEPS_MAX)?;
+        self.account_clock_reads();
+        let next = stop.map_or(Ok(Next::Resume(0)), |stop| self.react(stop, None))?;
+        self.run_from(next, None)
+    }
+
     /// Runs up to so many instructions one by one, which counts them exactly, and then stalls the thread.
     fn preempt(&mut self, instructions: u32) -> Result<Option<Exit>, StepError> {
         self.publish_time();
@@ -151,6 +167,7 @@ impl Step<'_> {
         let is_thread_exit = call.is_some_and(|call| call.kind() == Some(Sysno::exit));
         Ok(match stop {
             Stop::Call => {
+                self.thread.spins = 0;
                 self.record_call()?;
                 Next::EndStep
             }
@@ -170,6 +187,12 @@ impl Step<'_> {
                 Next::Resume(0)
             }
             Stop::Signal(signal) => self.deliver(signal)?,
+            Stop::Spinning => {
+                let stall = SPIN_STALL_MIN * 2_u32.pow(self.thread.spins.min(SPIN_DOUBLINGS_MAX));
+                self.thread.spins += 1;
+                self.host.scheduler.park(self.thread.id, Wait::until(self.host.now + stall));
+                Next::EndStep
+            }
             Stop::SyscallBoundary | Stop::Other => Next::Resume(0),
             Stop::Ended(status) if self.thread.is_leader() => Next::Exit(Exit::ReapedProcess(status)),
             Stop::Ended(_) | Stop::Zombie if is_thread_exit => Next::Exit(Exit::Thread),

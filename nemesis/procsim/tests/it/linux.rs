@@ -88,3 +88,16 @@ fn preemption_finds_a_race_without_a_system_call() {
     assert_eq!(with, "lost update\n");
     assert_eq!(run(often), Some((with, trace)));
 }
+
+#[test]
+fn a_thread_that_spins_on_a_flag_lets_the_others_run() {
+    let run = || {
+        let mut cluster = Cluster::new(&config(1, Preemption::Never))?;
+        cluster.probe(A, "spin_on_flag");
+        cluster.run_until(1.0);
+        Some((cluster.output(A), cluster.simulation.finish().expect("nothing is written")))
+    };
+    let Some((output, trace)) = run() else { return };
+    assert_eq!(output, "raised\n");
+    assert_eq!(run(), Some((output, trace)));
+}

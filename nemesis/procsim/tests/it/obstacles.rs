@@ -23,7 +23,7 @@ fn an_unsupported_call_is_named() {
 }
 
 #[test]
-fn a_spin_loop_is_named_by_the_call_before_it() {
+fn a_spin_loop_that_counts_is_named_by_the_call_before_it() {
     check("spin", Duration::from_millis(300), &Obstacle::Spin { after: "close".to_owned(), seconds: 0 });
 }
 

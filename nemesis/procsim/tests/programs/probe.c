@@ -208,6 +208,20 @@ static void spin(void) {
     for (close(9);;) counter++;
 }
 
+static volatile int flag;
+
+static void *raise_flag(void *unused) {
+    usleep(5000), flag = 1;
+    return unused;
+}
+
+static void spin_on_flag(void) {
+    pthread_t other;
+    pthread_create(&other, NULL, raise_flag, NULL);
+    while (!flag) {}
+    say("raised\n");
+}
+
 static void unsupported(void) { syscall(SYS_msgget, 0, 0); }
 
 static void fifo(void) { mkfifo("fifo", 0644), open("fifo", O_RDONLY); }
@@ -216,6 +230,6 @@ int main(int count, char **arguments) {
 #define PROBE(name) if (count > 1 && !strcmp(arguments[1], #name)) return name(), 0;
     PROBE(random_sources) PROBE(machine) PROBE(timers) PROBE(signals) PROBE(locks) PROBE(bulk_receiver) PROBE(bulk_sender)
     PROBE(udp_receiver) PROBE(udp_sender) PROBE(connections) PROBE(clocks) PROBE(files) PROBE(failing_disk) PROBE(race)
-    PROBE(spin) PROBE(unsupported) PROBE(fifo)
+    PROBE(spin) PROBE(spin_on_flag) PROBE(unsupported) PROBE(fifo)
     return 2;
 }

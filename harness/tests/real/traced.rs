@@ -1,0 +1,237 @@
+//! Systems with a manifest in the simulated world.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use rustix::process::Signal;
+
+use crate::program::{Ended, Place};
+use crate::runner::Test;
+use crate::wait::{await_some, await_that};
+
+pub(crate) const TESTS: &[Test] = &[
+    ("a_simulated_stale_read_is_found_and_replays_exactly", || stale_read(&Place::new())),
+    ("a_simulated_failure_shrinks_to_a_case_that_replays_exactly", shrinking),
+    ("faults_that_were_drawn_during_a_simulated_run_replay_exactly", drawn_faults),
+    ("a_simulated_seed_gives_the_same_journal_and_another_seed_does_not", seeds),
+    ("a_simulated_replay_names_a_changed_file_and_the_first_call_that_differs", changed_input),
+    ("a_call_that_cannot_be_simulated_is_not_blamed_on_the_system", unsupported_call),
+    ("a_simulated_node_writes_only_to_its_own_directories", confinement),
+    ("a_simulated_power_loss_takes_only_what_was_not_synced", power_loss),
+    ("no_simulated_program_survives_sigkill", sigkill),
+    ("a_program_for_maelstrom_can_be_simulated", maelstrom),
+    ("a_series_and_a_campaign_simulate_a_system_with_a_manifest", many_runs),
+    ("what_a_simulation_cannot_do_is_refused", refusals),
+];
+
+pub(crate) const UNPRIVILEGED: Test =
+    ("a_simulated_run_replays_exactly_without_privileges", || stale_read(&Place::unprivileged()));
+
+/// The system of the tutorial, whose nodes read their own copy.
+const TUTORIAL: &str = "--world sim --system register --workload register --rate 30 --keys 1 --seed 1";
+
+/// Its third node then misses writes, and still answers reads.
+const ISOLATION: &str = "[[fault]]\nfrom = '1s'\nuntil = '4s'\nfault = 'partition.one'\ntarget = ['n3']\n";
+
+/// One node, as [`one_node`] describes it.
+const ONE_NODE: &str =
+    "--world sim --system one.toml --workload register --rate 10 --concurrency 2 --time-limit 2s";
+
+const WAIT_MAX: Duration = Duration::from_mins(1);
+
+/// Writes the manifest of a correct server on one node, which first runs `command`. `more` are further keys.
+fn one_node(place: &Place, command: &str, more: &str) {
+    place.write("faulty.py", include_str!("faulty.py"));
+    place.write("faulty_client.py", include_str!("faulty_client.py"));
+    let manifest = format!(
+        "nodes = 1\nrun = '''{command}\nexec python3 faulty.py none 8000'''\nready = 'grep -q serving {{log}}'\n\
+         client = 'exec python3 faulty_client.py {{name}} plain'\noffers = ['read', 'write']\n{more}"
+    );
+    place.write("one.toml", manifest);
+}
+
+/// Simulated programs compute more slowly than real ones, and a busy machine delays them without limit.
+fn run(place: &Place, options: &str) -> Ended {
+    place.call(&format!("run {options}"))
+}
+
+fn journal(run: &Path) -> String {
+    fs::read_to_string(run.join("journal.jsonl")).expect("the run has a journal")
+}
+
+fn stale_read(place: &Place) {
+    place.write("faults.toml", ISOLATION);
+    let options = format!("{TUTORIAL} --schedule faults.toml --time-limit 4s");
+    run(place, &options).exits(1).says(&["A read returned an old value", "it replays exactly"]);
+    assert_eq!(place.json("store/latest/results.json")["repetition"]["result"], "exact");
+    let first = place.latest();
+
+    place.call("replay latest --calls 1s..1.5s").exits(1).says(&["exact       1 of 1"]).omits(&["changed"]);
+    assert_ne!(place.latest(), first);
+    assert_eq!(journal(&place.latest()), journal(&first));
+    let calls = place.read("store/latest/calls.log");
+    let times = calls.lines().filter(|line| !line.starts_with(' ')).map(|line| line.split(' ').next());
+    assert!(times.map(|time| time.unwrap().parse().unwrap()).all(|time: f64| (1.0..=1.5).contains(&time)));
+    assert!(calls.contains(" python3 sendto("), "{calls}");
+}
+
+fn shrinking() {
+    let place = Place::new();
+    let pause = "[[fault]]
+from = '0.2s'
+until = '0.4s'
+fault = 'pause'
+target = ['n1']
+";
+    place.write("faults.toml", format!("{pause}{ISOLATION}"));
+    run(&place, &format!("{TUTORIAL} --schedule faults.toml --time-limit 5s")).exits(1);
+    place.call("shrink latest --tries 6 --jobs 1").exits(1).says(&[
+        "From 2 faults",
+        "to 1 fault",
+        "it replays exactly",
+    ]);
+    place.call("replay latest").exits(1).says(&["exact       1 of 1"]);
+}
+
+fn drawn_faults() {
+    let place = Place::new();
+    one_node(&place, "", "durable = false");
+    let options = "--world sim --system one.toml --workload register --concurrency 2 --rate 20";
+    run(&place, &format!("{options} --nemesis pause --time-limit 8s --seed 1")).exits(0);
+    let drawn = place.read("store/latest/schedule.toml");
+    assert!(drawn.contains("[[fault]]"), "{drawn}");
+    place.call("replay latest").exits(0).says(&["exact       1 of 1"]);
+    assert_eq!(place.read("store/latest/schedule.toml"), drawn);
+}
+
+fn seeds() {
+    // The directory is nothing that a program can see.
+    let [first, again, other] = [1, 1, 2].map(|seed| {
+        let place = Place::new();
+        one_node(&place, "", "");
+        run(&place, &format!("{ONE_NODE} --seed {seed}")).exits(0);
+        (journal(&place.latest()), place.json("store/latest/simulation.json")["hash"].clone())
+    });
+    assert_eq!(first, again);
+    assert_ne!(first.0, other.0);
+    assert_ne!(first.1, other.1);
+}
+
+fn changed_input() {
+    let place = Place::new();
+    let outside = Place::new();
+    let input = outside.write("repeats", "1");
+    let command = format!("for _ in $(seq $(cat {input:?})); do echo starting; done");
+    one_node(&place, &command, &format!("readable = [{:?}]", outside.path("")));
+    run(&place, &format!("{ONE_NODE} --seed 1")).exits(0);
+    outside.write("repeats", "10");
+    let changed = input.display().to_string();
+    place.call("replay latest").exits(0).says(&[
+        "  changed  ",
+        &changed,
+        "first differed in system call ",
+        "exact       0 of 1",
+    ]);
+}
+
+fn unsupported_call() {
+    let place = Place::new();
+    one_node(&place, "python3 -c 'import ctypes; ctypes.CDLL(None).msgget(0, 0)'", "");
+    run(&place, ONE_NODE).exits(2).says(&["UNKNOWN (unsupported)", "msgget", "--world real"]);
+}
+
+fn confinement() {
+    let place = Place::new();
+    let kept = place.write("inputs/kept", "before");
+    let command = format!("echo after > {kept:?}; echo forged >> ../events.jsonl; echo own > own; cat own");
+    one_node(&place, &command, &format!("readable = [{:?}]", place.path("inputs")));
+    run(&place, ONE_NODE).exits(0);
+    assert_eq!(place.read("inputs/kept"), "before");
+    assert_eq!(place.read("store/latest/n1/stderr.log").matches("Read-only file system").count(), 2);
+    assert!(place.read("store/latest/n1/stdout.log").starts_with("own\n"));
+}
+
+fn power_loss() {
+    let place = Place::new();
+    place.write("power.toml", "[[fault]]\nfrom = '2s'\nuntil = '2.5s'\nfault = 'power'\ntarget = 'all'\n");
+    let options =
+        "--world sim --workload txn --schedule power.toml --rate 20 --concurrency 2 --time-limit 5s --seed 1";
+    run(&place, &format!("--system sqlite {options}")).exits(0);
+    run(&place, &format!("--system sqlite-unsynced {options}")).exits(1).says(&["it replays exactly"]);
+}
+
+/// The directories in `/proc` of all processes that `tracer` traces.
+fn tracees(tracer: u32) -> Vec<PathBuf> {
+    let line = format!("\nTracerPid:\t{tracer}\n");
+    let all = fs::read_dir("/proc").expect("it is mounted").flatten().map(|entry| entry.path());
+    all.filter(|path| fs::read_to_string(path.join("status")).is_ok_and(|status| status.contains(&line)))
+        .collect()
+}
+
+fn sigkill() {
+    let place = Place::new();
+    one_node(&place, "setsid sleep 100000 &", "");
+    let running = place.begin("run --world sim --system one.toml --workload register --time-limit 10h");
+    let has_begun =
+        || fs::metadata(place.path("store/latest/journal.jsonl")).is_ok_and(|file| 0 < file.len());
+    assert!(await_that(WAIT_MAX, has_begun));
+    // Two processes of tribunal, the server, its daemon, and at least one client.
+    let traced = await_some(WAIT_MAX, || Some(tracees(running.id())).filter(|found| 5 <= found.len()));
+    let traced = traced.expect("the programs are traced");
+    running.signal(Signal::KILL);
+    running.end();
+    let is_gone = |process: &PathBuf| {
+        fs::read_to_string(process.join("status")).map_or(true, |it| it.contains("(zombie)"))
+    };
+    assert!(await_that(WAIT_MAX, || traced.iter().all(is_gone)), "some of {traced:?} are left");
+}
+
+fn maelstrom() {
+    let place = Place::new();
+    let program = place.write("bin/node.py", include_str!("maelstrom.py"));
+    place.set_mode("bin/node.py", 0o755);
+    let options = "--world sim -w lin-kv --node-count 3 --time-limit 4 --rate 50 --seed 1";
+    let test = |error: &str| place.call(&format!("maelstrom test {options} --bin {program:?} -- {error}"));
+    test("none").exits(0).says(&[" s simulated"]);
+    test("seq-kv").exits(1).says(&["it replays exactly"]);
+}
+
+fn many_runs() {
+    let place = Place::new();
+    one_node(&place, "", "");
+    run(&place, &format!("{ONE_NODE} --seed 1 --test-count 3")).exits(0).says(&["3 valid"]);
+    assert_eq!(place.runs().len(), 1);
+
+    place.write("faults.toml", ISOLATION);
+    let cell = "[[cells]]
+system = 'register'
+workload = 'register'
+nemesis = 'partition'
+world = 'sim'
+runs = 2
+";
+    let options = "schedule = 'faults.toml'
+time-limit = '4s'
+rate = 30
+keys = 1
+";
+    place.write(
+        "campaign.toml",
+        format!(
+            "shrink = '1s'
+{cell}{options}"
+        ),
+    );
+    place.call("campaign campaign.toml --seed 1").exits(1).says(&["register"]).omits(&["(real)"]);
+}
+
+fn refusals() {
+    let place = Place::new();
+    run(&place, &format!("{TUTORIAL} --nemesis resource"))
+        .exits(254)
+        .says(&["cannot be simulated", "--world real"]);
+    run(&place, &format!("{TUTORIAL} --swarm on")).exits(254).says(&["--swarm on"]);
+    run(&place, "--world sim --system vr --workload register --time-limit 1s").exits(0);
+    place.call("replay latest --calls 0..1s").exits(254).says(&["a system with a manifest"]);
+}
