@@ -83,11 +83,13 @@ pub(crate) fn run() -> ExitCode {
         .map(|(name, test)| beside_others(name, test));
     let everywhere = deaths::TESTS.iter().map(alone).chain(confined).chain(whole);
     let has_other_users = arguments.list || runs::has_other_users();
-    let unprivileged = [(runs::UNPRIVILEGED, true), (traced::UNPRIVILEGED, skipped::is_full_suite())].map(
-        |((name, test), is_wanted)| {
-            beside_others(name, test).with_ignored_flag(!possible || !has_other_users || !is_wanted)
-        },
-    );
+    let unprivileged = [
+        (runs::UNPRIVILEGED, has_other_users),
+        // A simulation needs no device, only another user.
+        (traced::UNPRIVILEGED, is_root() && skipped::is_full_suite()),
+    ];
+    let unprivileged = unprivileged
+        .map(|((name, test), can_run)| beside_others(name, test).with_ignored_flag(!possible || !can_run));
     let on_cluster = cluster::TESTS.map(|it| {
         let is_ignored = !skipped::is_full_suite()
             || !arguments.list && skipped::unless((it.is_possible)(), it.needs, it.name);

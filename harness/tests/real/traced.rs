@@ -62,8 +62,12 @@ fn journal(run: &Path) -> String {
 
 fn stale_read(place: &Place) {
     place.write("faults.toml", ISOLATION);
-    let options = format!("{TUTORIAL} --schedule faults.toml --time-limit 4s");
-    run(place, &options).exits(1).says(&["A read returned an old value", "it replays exactly"]);
+    let options = format!("{TUTORIAL} --schedule faults.toml --time-limit 1m --fail-fast");
+    run(place, &options).exits(1).says(&[
+        "stopped   early",
+        "A read returned an old value",
+        "it replays exactly",
+    ]);
     assert_eq!(place.json("store/latest/results.json")["repetition"]["result"], "exact");
     let first = place.latest();
 

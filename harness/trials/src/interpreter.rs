@@ -36,7 +36,7 @@ use crate::interpreter::latest_primary::LatestPrimary;
 use crate::interpreter::primary_watch::PrimaryWatch;
 use crate::interpreter::process_pool::ProcessPool;
 use crate::interpreter::used_keys::UsedKeys;
-use crate::runner::anomaly_watch::AnomalyWatch;
+use crate::runner::anomaly_watch::StopCondition;
 use crate::runner::progress::{Phase, Progress};
 
 use crate::workload::Recovered;
@@ -82,7 +82,7 @@ pub struct Interpreter<'run> {
     /// `Some` while the last operations of a custom workload are in progress.
     final_answers: Option<FinalAnswers>,
     /// `None` unless the run stops at an anomaly.
-    anomalies: Option<AnomalyWatch>,
+    anomalies: Option<&'run mut dyn StopCondition>,
 }
 
 impl<'run> Interpreter<'run> {
@@ -114,7 +114,7 @@ impl<'run> Interpreter<'run> {
     }
 
     /// The same interpreter, which stops when `anomalies` says so.
-    pub(crate) fn stopped_by(self, anomalies: Option<AnomalyWatch>) -> Self {
+    pub(crate) fn stopped_by(self, anomalies: Option<&'run mut dyn StopCondition>) -> Self {
         Self { anomalies, ..self }
     }
 

@@ -25,7 +25,7 @@ use crate::interpreter::faults::FaultContext;
 use crate::judge::analyzed_run::RunRecord;
 use crate::judge::run_log::RunLog;
 use crate::judge::{Checking, Recorded, analyze};
-use crate::runner::anomaly_watch::AnomalyWatch;
+use crate::runner::anomaly_watch::StopCondition;
 use crate::runner::artifacts::NodeArtifacts;
 use crate::runner::progress::Progress;
 use crate::{AnalyzedRun, Case};
@@ -36,7 +36,7 @@ pub(crate) fn execute<'a>(
     load: &mut dyn Generator,
     context: FaultContext<'a>,
     progress: &'a mut dyn Progress,
-    anomalies: Option<AnomalyWatch>,
+    anomalies: Option<&'a mut dyn StopCondition>,
 ) -> io::Result<Observations> {
     Interpreter::new(case, context, progress).stopped_by(anomalies).run(load)
 }

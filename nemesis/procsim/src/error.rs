@@ -19,8 +19,8 @@ pub enum Error {
 pub enum Obstacle {
     #[error("made a system call that the simulation does not support: {0}")]
     Unsupported(String),
-    #[error("ran for {seconds} s of CPU time without a system call after {after}, perhaps in a spin loop")]
-    Spin { after: String, seconds: u64 },
+    #[error("kept running without a system call after {0}, in a long computation or a spin loop")]
+    Spin(String),
     #[error("blocked in the kernel in {0}")]
     Hang(String),
 }

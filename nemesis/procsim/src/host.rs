@@ -30,6 +30,7 @@ use crate::namespaces::Namespaces;
 use crate::net::Stack;
 use crate::procfs;
 use crate::random::{Purpose, stream};
+use crate::spin::Detector;
 use crate::time::Time;
 use crate::trace::Trace;
 use crate::vdso::Vdso;
@@ -87,7 +88,7 @@ pub(crate) struct Shared {
     pub(crate) events: Vec<Event>,
     /// Selects the operations on disks that cause [`Event::AboutTo`].
     pub(crate) file_filter: Option<Box<dyn Filter>>,
-    pub(crate) spin_limit: Duration,
+    pub(crate) spins: Detector,
 }
 
 pub(crate) struct Host {

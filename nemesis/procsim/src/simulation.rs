@@ -18,6 +18,7 @@ use crate::disk::Disk;
 use crate::host::{Host, Shared};
 use crate::inputs::Inputs;
 use crate::net::{LATENCY_MIN, Network};
+use crate::spin::Detector;
 use crate::sys::Ticker;
 use crate::time::Time;
 use crate::trace::Trace;
@@ -29,7 +30,7 @@ use crate::{CallLog, Error, Event, HostConfig, HostId, Input, LinkConditions, Pr
 pub struct Config {
     pub seed: u64,
     pub hosts: Vec<HostConfig>,
-    /// A thread that uses more CPU time than this between two system calls ends the simulation.
+    /// A thread that uses more CPU time than this between two system calls ends the simulation, unless it waits in a spin loop.
     pub spin_limit: Duration,
     /// Ends the simulation when it is set.
     pub interrupted: Arc<AtomicBool>,
@@ -72,7 +73,7 @@ impl Simulation {
                 hardware_rng: crate::hardware_rng::Sites::default(),
                 events: Vec::new(),
                 file_filter: None,
-                spin_limit: config.spin_limit,
+                spins: Detector::new(config.spin_limit),
             },
             interrupted: Arc::clone(&config.interrupted),
             watchdog: Ticker::new()?,

@@ -1,16 +1,35 @@
 //! Finds threads that wait for another thread in a loop without a system call. Nothing else would run while they do.
 //!
-//! Real time decides when a thread is examined, so the examination must leave no trace of that moment. A loop counts only if each round
-//! has the same registers and operands as the one before, and the thread is then always left at the same instruction of the round.
+//! Real time decides when a thread is examined, and that moment should leave no trace. So the thread is always left at the same
+//! instruction of its loop. If every round has the same registers and operands, its state is then the same in every run.
+//!
+//! A loop that counts its rounds cannot be told from a long computation. It is taken for a wait only when the run would have to end
+//! otherwise. Its count differs between runs; if that matters, the checksums of the calls show it.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
 
 use iced_x86::{Decoder, DecoderOptions, Instruction, Mnemonic, OpKind, Register};
 use libc::user_regs_struct;
 
-use crate::error::StepError;
+use crate::error::{Obstacle, StepError};
 use crate::tracee::{Stop, Tracee};
 
-/// The most single steps of one examination. A round may have a third as many instructions.
-pub(crate) const STEPS_MAX: usize = 15_000;
+/// A thread is examined after this much CPU time, and whenever that has doubled.
+const FIRST_EXAMINATION: Duration = Duration::from_millis(20);
+
+/// An examination makes one single step for this much CPU time so far, which slows a long computation down by about a quarter.
+const CPU_TIME_PER_STEP: Duration = Duration::from_micros(200);
+
+/// The most single steps of one examination. They must cover three rounds of a loop.
+const STEPS_MAX: usize = 15_000;
+
+/// A thread in a loop is stalled for this long. The time doubles while it stays in the loop.
+const STALL_MIN: Duration = Duration::from_millis(1);
+const DOUBLINGS_MAX: u32 = 6;
+
+/// A loop that no other thread has ended after so many stalls, which take half a minute, is not a wait.
+const STALLS_MAX: u32 = 500;
 
 const INSTRUCTION_BYTES_MAX: usize = 15;
 
@@ -33,32 +52,135 @@ const GENERAL_REGISTERS: [Register; 16] = {
 /// The carry, parity, zero, sign and overflow flags.
 const ARITHMETIC_FLAGS: u64 = 0x8c5;
 
-/// Makes up to so many single `steps`. Returns [`Stop::Spinning`] if the thread is in such a loop, or any other stop that came first. `None` if the
-/// thread makes progress.
-pub(crate) fn examine(tracee: &Tracee, steps: usize) -> Result<Option<Stop>, StepError> {
-    let mut states: Vec<State> = Vec::new();
-    let mut destination = None;
-    for _ in 0..steps.min(STEPS_MAX) {
-        let Some(state) = state(tracee)? else { break };
-        states.push(state);
-        destination = destination.or_else(|| repeated_round(&states)?.iter().min().copied());
-        if destination == Some(state) {
-            return Ok(Some(Stop::Spinning));
-        }
-        match tracee.step_instruction()? {
-            Stop::Signal(libc::SIGTRAP) => {}
-            stop => return Ok(Some(stop)),
-        }
-    }
-    Ok(None)
+#[derive(Debug)]
+pub(crate) struct Detector {
+    /// The most CPU time between two system calls.
+    limit: Duration,
+    /// The loops that have reached the limit before.
+    known: BTreeSet<Vec<u64>>,
 }
 
-/// The last round, if `states` end with the same round twice.
-fn repeated_round(states: &[State]) -> Option<&[State]> {
-    (1..=states.len() / 2).find_map(|length| {
-        let (before, round) = states.split_at(states.len() - length);
-        before.ends_with(round).then_some(round)
-    })
+/// A loop in which a thread is stalled.
+#[derive(Debug)]
+pub(crate) struct Spin {
+    /// The addresses of the instructions of one round. The thread is at the first.
+    path: Vec<u64>,
+    stalls: u32,
+}
+
+/// Why a thread does not run.
+#[derive(Debug)]
+pub(crate) enum Halt {
+    Stop(Stop),
+    Spin(Spin),
+}
+
+impl Detector {
+    pub(crate) const fn new(limit: Duration) -> Self {
+        Self { limit, known: BTreeSet::new() }
+    }
+
+    /// Waits for a thread that was resumed.
+    pub(crate) fn wait(&mut self, tracee: &Tracee) -> Result<Halt, StepError> {
+        let mut used = Duration::ZERO;
+        loop {
+            let more = used.max(FIRST_EXAMINATION).min(self.limit - used);
+            if let Some(stop) = tracee.wait_within(more)? {
+                return Ok(Halt::Stop(stop));
+            }
+            used += more;
+            if let Some(halt) = self.examine(tracee, used)? {
+                return Ok(halt);
+            }
+            if used == self.limit {
+                return Err(endless(tracee));
+            }
+            tracee.run_on()?;
+        }
+    }
+
+    /// Interrupts a thread that has `used` so much CPU time, and single-steps it. `None` if it seems to make progress.
+    fn examine(&mut self, tracee: &Tracee, used: Duration) -> Result<Option<Halt>, StepError> {
+        match tracee.interrupt()? {
+            Stop::Other => {}
+            stop => return Ok(Some(Halt::Stop(stop))),
+        }
+        let mut states = Vec::new();
+        for _ in 0..STEPS_MAX.min(used.div_duration_f64(CPU_TIME_PER_STEP) as usize) {
+            let Some(state) = state(tracee)? else { return Ok(None) };
+            states.push(state);
+            if let Some(stop) = step(tracee)? {
+                return Ok(Some(Halt::Stop(stop)));
+            }
+        }
+        let addresses: Vec<u64> = states.iter().map(|state| state.instruction_pointer).collect();
+        let exact = period(&states);
+        let Some(length) = exact.or_else(|| period(&addresses)) else { return Ok(None) };
+        // The last round is also the next one. It is rotated to begin at the same place in every run.
+        let last = states.len() - length;
+        let offset = if exact.is_some() {
+            least_rotation(&states[last..])
+        } else {
+            least_rotation(&addresses[last..])
+        };
+        let (before, after) = addresses[last..].split_at(offset);
+        let path = [after, before].concat();
+        if exact.is_none() && used == self.limit {
+            self.known.insert(path.clone());
+        }
+        if exact.is_none() && !self.known.contains(&path) {
+            return Ok(None);
+        }
+        follow(tracee, before, Spin { path, stalls: 0 })
+    }
+}
+
+impl Spin {
+    /// How long the thread is stalled now.
+    pub(crate) fn stall(&self) -> Duration {
+        STALL_MIN * 2_u32.pow(self.stalls.min(DOUBLINGS_MAX))
+    }
+
+    /// Lets the thread make one more round. `None` if it has left the loop, and can be resumed.
+    pub(crate) fn next_round(self, tracee: &Tracee) -> Result<Option<Halt>, StepError> {
+        if STALLS_MAX <= self.stalls {
+            return Err(endless(tracee));
+        }
+        follow(tracee, &self.path.clone(), Self { stalls: self.stalls + 1, ..self })
+    }
+}
+
+/// Single-steps a thread to the beginning of `spin`. `None` if it does not take the `path`.
+fn follow(tracee: &Tracee, path: &[u64], spin: Spin) -> Result<Option<Halt>, StepError> {
+    for address in path {
+        if tracee.registers()?.rip != *address {
+            return Ok(None);
+        }
+        if let Some(stop) = step(tracee)? {
+            return Ok(Some(Halt::Stop(stop)));
+        }
+    }
+    Ok((tracee.registers()?.rip == spin.path[0]).then_some(Halt::Spin(spin)))
+}
+
+/// Runs one instruction. Returns the stop if it has caused one.
+fn step(tracee: &Tracee) -> Result<Option<Stop>, StepError> {
+    Ok(Some(tracee.step_instruction()?).filter(|stop| *stop != Stop::Signal(libc::SIGTRAP)))
+}
+
+fn endless(tracee: &Tracee) -> StepError {
+    StepError::Obstacle(Obstacle::Spin(tracee.last_name()))
+}
+
+/// The shortest period of `items`, if they have at least three.
+fn period<T: PartialEq>(items: &[T]) -> Option<usize> {
+    (1..=items.len() / 3).find(|length| items.starts_with(&items[*length..]))
+}
+
+/// Where the rotation of `items` begins that is least in lexicographic order.
+fn least_rotation<T: Ord>(items: &[T]) -> usize {
+    let rotation = |start: usize| items[start..].iter().chain(&items[..start]);
+    (0..items.len()).min_by(|one, other| rotation(*one).cmp(rotation(*other))).unwrap_or(0)
 }
 
 /// `None` if the next instruction cannot be single-stepped unnoticed.

@@ -13,7 +13,6 @@ use syscalls::Sysno;
 
 use crate::error::{Obstacle, StepError};
 use crate::procfs::{self, RunState};
-use crate::spin;
 use crate::sys::{self, Resume};
 use crate::vdso::PAGE_BYTES;
 
@@ -22,12 +21,6 @@ pub(crate) const WATCHDOG_PERIOD: Duration = Duration::from_millis(20);
 
 /// A thread that is asleep in the kernel at so many looks in a row hangs.
 const ASLEEP_LOOKS_MAX: u32 = 150;
-
-/// A thread is examined for a spin loop after this much CPU time, and whenever that has doubled.
-const FIRST_EXAMINATION: Duration = Duration::from_millis(20);
-
-/// An examination makes one single step for this much CPU time so far, which slows a long computation down by about a quarter.
-const CPU_TIME_PER_STEP: Duration = Duration::from_micros(200);
 
 pub(crate) const SYSCALL_INSTRUCTION: [u8; 2] = [0x0f, 0x05];
 
@@ -55,8 +48,6 @@ pub(crate) enum Stop {
     Exec,
     /// This signal is about to be delivered.
     Signal(i32),
-    /// It waits for another thread in a loop without a system call.
-    Spinning,
     /// A stop without meaning, such as the first one of a new thread.
     Other,
     /// With this wait status.
@@ -249,23 +240,22 @@ impl Tracee {
 
     /// Waits for a thread that runs none of the program's code.
     fn wait_without_spinning(&self) -> Result<Stop, StepError> {
-        self.wait(Duration::MAX)
+        Ok(self.wait_within(Duration::MAX)?.expect("no thread has that much time"))
     }
 
-    /// Waits for the next stop, unless the thread hangs or uses more than `cpu_time_max`.
-    pub(crate) fn wait(&self, cpu_time_max: Duration) -> Result<Stop, StepError> {
+    /// Waits for the next stop, unless the thread hangs. `None` if it has used more than `cpu_time_max`, and still runs.
+    pub(crate) fn wait_within(&self, cpu_time_max: Duration) -> Result<Option<Stop>, StepError> {
         let mut cpu_time_at_first_look = None;
-        let mut next_examination = FIRST_EXAMINATION;
         let mut asleep_looks = 0;
         loop {
             match sys::wait(self.tid) {
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                status => return Ok(stop_of(status?)),
+                status => return Ok(Some(stop_of(status?))),
             }
             let (state, cpu_time) = procfs::run_state(self.tid)?;
             match state {
                 RunState::Zombie if procfs::Status::of(self.tid)?.is_leader_of_others() => {
-                    return Ok(Stop::Zombie);
+                    return Ok(Some(Stop::Zombie));
                 }
                 RunState::Asleep => asleep_looks += 1,
                 RunState::Zombie | RunState::Other => asleep_looks = 0,
@@ -275,33 +265,24 @@ impl Tracee {
             }
             let used = cpu_time.saturating_sub(*cpu_time_at_first_look.get_or_insert(cpu_time));
             if cpu_time_max < used {
-                let spin = Obstacle::Spin { after: self.last_name(), seconds: cpu_time_max.as_secs() };
-                return Err(StepError::Obstacle(spin));
-            }
-            if next_examination <= used {
-                next_examination = 2 * used;
-                let steps = used.div_duration_f64(CPU_TIME_PER_STEP) as usize;
-                if let Some(stop) = self.interrupt_and_examine(steps)? {
-                    return Ok(stop);
-                }
+                return Ok(None);
             }
         }
     }
 
-    /// `None` if the thread runs again.
-    fn interrupt_and_examine(&self, steps: usize) -> Result<Option<Stop>, StepError> {
+    /// Stops a thread that runs. The result is [`Stop::Other`], unless it has stopped for another reason first.
+    pub(crate) fn interrupt(&self) -> Result<Stop, StepError> {
         ptrace::interrupt(self.tid).map_err(io::Error::from)?;
-        let stop = match self.wait_without_spinning()? {
-            Stop::Other => spin::examine(self, steps)?,
-            stop => Some(stop),
-        };
-        if stop.is_none() {
-            sys::resume(self.tid, Resume::Continue, 0)?;
-        }
-        Ok(stop)
+        self.wait_without_spinning()
     }
 
-    fn last_name(&self) -> String {
+    /// Resumes a thread that was interrupted.
+    pub(crate) fn run_on(&self) -> io::Result<()> {
+        sys::resume(self.tid, Resume::Continue, 0)
+    }
+
+    /// The name of its last call.
+    pub(crate) fn last_name(&self) -> String {
         self.last_call().map_or_else(|| "its start".to_owned(), Call::name)
     }
 

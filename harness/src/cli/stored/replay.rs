@@ -90,7 +90,10 @@ impl ReplayArgs {
             Execution::InProcess if self.system.is_some() => Err(CliError::arguments(
                 "--system needs a run of processes; this one was simulated in one thread",
             )),
-            Execution::InProcess | Execution::Traced if self.fail_fast => Err(CliError::arguments(
+            Execution::Traced if self.fail_fast || self.no_fail_fast => Err(CliError::arguments(
+                "--fail-fast and --no-fail-fast need a real run; a simulated replay stops where the recorded run stopped",
+            )),
+            Execution::InProcess if self.fail_fast => Err(CliError::arguments(
                 "--fail-fast needs a run of real processes; a simulated one always runs to completion",
             )),
             Execution::InProcess => self.simulated(&folder, &case, registry),

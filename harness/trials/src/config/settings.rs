@@ -116,7 +116,7 @@ pub struct Settings {
     /// Whether each seed of a simulation draws its own settings, as far as they are not given here [auto: with --nemesis all]
     #[arg(long, value_enum, default_value = "auto")]
     pub swarm: Swarm,
-    /// Stop a real run at its first anomaly, and --test-count at the first invalid run
+    /// Stop a run of processes at its first anomaly, and --test-count at the first invalid run
     #[arg(long)]
     pub fail_fast: bool,
     /// Flaw to inject, to see it detected (see: tribunal list flaws)

@@ -152,7 +152,7 @@ pub struct Test<S = SystemUnderTest, W = CustomWorkload> {
     /// Whether the case was reduced to what one failure needs.
     #[serde(skip_serializing_if = "std::ops::Not::not", default)]
     pub shrunk: bool,
-    /// The anomalies at which a real run stops.
+    /// The anomalies at which a run of processes stops.
     #[serde(skip_serializing_if = "FailFast::is_never", default)]
     pub fail_fast: FailFast,
     /// Version of the program that made the test.

@@ -42,6 +42,13 @@ const CHECK_TIME_MIN: Duration = Duration::from_secs(2);
 const SHORTAGE_LINGERS: Duration = Duration::from_secs(5);
 
 /// Tells the interpreter when to stop.
+pub(crate) trait StopCondition {
+    /// Whether the run should stop now, after these `departures` and `faults`.
+    fn says_stop(&mut self, world: &dyn World, departures: &[UnexpectedExit], faults: &[FaultRecord])
+    -> bool;
+}
+
+/// The condition of a real run.
 #[derive(Debug)]
 pub(crate) struct AnomalyWatch {
     fail_fast: FailFast,
@@ -99,8 +106,22 @@ impl AnomalyWatch {
         Ok(Some(Self { fail_fast, folder, found: BTreeSet::new(), due, requests, replies, is_over }))
     }
 
-    /// Whether the run should stop now, after these `departures` and `faults`. Starts a check if one is due, and does not wait for it.
-    pub(crate) fn says_stop(
+    fn prefix(&self, world: &dyn World, faults: &[FaultRecord]) -> Prefix {
+        let journal_bytes = std::fs::metadata(self.folder.journal()).map_or(0, |file| file.len());
+        let until = machine_time();
+        let mut shortages = world.shortages();
+        for Shortage { during, .. } in &mut shortages {
+            if until.saturating_sub(SHORTAGE_LINGERS) < during.end {
+                during.end = Duration::MAX;
+            }
+        }
+        Prefix { journal_bytes, until, shortages, faults: faults.to_vec() }
+    }
+}
+
+impl StopCondition for AnomalyWatch {
+    /// Starts a check if one is due, and does not wait for it.
+    fn says_stop(
         &mut self,
         world: &dyn World,
         departures: &[UnexpectedExit],
@@ -119,18 +140,6 @@ impl AnomalyWatch {
             drop(self.requests.send(self.prefix(world, faults)));
         }
         self.fail_fast.stops_at(&self.found)
-    }
-
-    fn prefix(&self, world: &dyn World, faults: &[FaultRecord]) -> Prefix {
-        let journal_bytes = std::fs::metadata(self.folder.journal()).map_or(0, |file| file.len());
-        let until = machine_time();
-        let mut shortages = world.shortages();
-        for Shortage { during, .. } in &mut shortages {
-            if until.saturating_sub(SHORTAGE_LINGERS) < during.end {
-                during.end = Duration::MAX;
-            }
-        }
-        Prefix { journal_bytes, until, shortages, faults: faults.to_vec() }
     }
 }
 
@@ -178,14 +187,23 @@ impl Worker {
         let deadline = machine_time() + within;
         let is_over = &*self.is_over;
         let may_go_on = || machine_time() < deadline && !is_over.load(Ordering::Relaxed);
-        let limits = Limits { may_go_on: &may_go_on, ..Limits::default() };
-        let checkers = self.test.criteria().workload_checkers();
-        let anomalies = checkers.iter().flat_map(|checker| match checker.check(history, &limits).verdict {
-            Verdict::Invalid(anomalies) => anomalies,
-            Verdict::Valid | Verdict::Unknown(_) => Vec::new(),
-        });
-        anomalies.map(|anomaly| anomaly.kind).collect()
+        anomalies_in(&self.test, history, &may_go_on)
     }
+}
+
+/// What the checkers of `test` find in `history` as long as they `may_go_on`.
+pub(super) fn anomalies_in(
+    test: &Test,
+    history: &History,
+    may_go_on: &(dyn Fn() -> bool + Sync),
+) -> BTreeSet<AnomalyKind> {
+    let limits = Limits { may_go_on, ..Limits::default() };
+    let checkers = test.criteria().workload_checkers();
+    let anomalies = checkers.iter().flat_map(|checker| match checker.check(history, &limits).verdict {
+        Verdict::Invalid(anomalies) => anomalies,
+        Verdict::Valid | Verdict::Unknown(_) => Vec::new(),
+    });
+    anomalies.map(|anomaly| anomaly.kind).collect()
 }
 
 /// The CPU time of this thread so far.
@@ -194,7 +212,7 @@ fn thread_time() -> Duration {
 }
 
 /// The history in the complete lines of `journal`, as if the run had stopped `at` this time.
-fn history_so_far(mut journal: Vec<u8>, at: Duration) -> io::Result<History> {
+pub(super) fn history_so_far(mut journal: Vec<u8>, at: Duration) -> io::Result<History> {
     journal.truncate(last_line_start(&journal));
     let stop = json!({"t": nanos(at), "type": "info", "process": "nemesis", "f": STOPPED_EARLY, "value": Value::Null});
     journal.extend(format!("{stop}\n").into_bytes());

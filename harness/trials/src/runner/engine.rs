@@ -68,10 +68,12 @@ impl Engine {
         let began_ns = nanos(machine_time().saturating_sub(world.now()));
         let recorder = &mut Journal::create(journal, &test.header(began_ns))?;
         let mut progress = ProgressLine::new(self.options.progress, test.time_limit);
-        let anomalies = AnomalyWatch::start(test, folder, began_ns)?;
+        let mut watch = AnomalyWatch::start(test, folder, began_ns)?;
+        let anomalies = watch.as_mut().map(|watch| watch as _);
         let observations =
             execute(case, &mut load, FaultContext { world: &mut world, recorder }, &mut progress, anomalies)?;
 
+        drop(watch);
         test.system.flush_logs(&test.roster(), folder.path())?;
         let totals = test.system.message_totals(&test.roster(), folder.path());
         let shortages = world.shortages();

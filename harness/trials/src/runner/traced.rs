@@ -1,7 +1,9 @@
 //! A simulated run of an external system. It leaves the same files as a real run, and what a replay needs in order to be compared with it.
 
+mod periodic_check;
 mod recording;
 
+use std::cell::RefCell;
 use std::fs::File;
 use std::io::{self, BufReader, BufWriter, Write};
 use std::ops::Range;
@@ -20,6 +22,7 @@ use record::text::duration::nanos;
 use worlds::real::Disks;
 use worlds::traced::{Trace, TracedConfig, TracedWorld, client_host};
 
+use self::periodic_check::{PeriodicCheck, Tee};
 use crate::Registry;
 use crate::config::case::Case;
 use crate::config::test::Test;
@@ -56,6 +59,7 @@ pub struct LoggedCalls {
 struct Simulated {
     observations: Observations,
     trace: Trace,
+    journal: Vec<u8>,
 }
 
 /// Runs `case`, judges it, and writes the run to a new directory in `store`.
@@ -127,7 +131,7 @@ fn attempt(
     let simulated = simulate(case, &mut world, folder.create_journal()?, &mut progress);
     drop(progress);
     world.export_logs(folder.path())?;
-    let Simulated { observations, trace } = simulated?;
+    let Simulated { observations, trace, journal } = simulated?;
     Recorded::new(case, &observations, &trace).write(folder)?;
     test.system.flush_logs(&test.roster(), folder.path())?;
     let ended = Ended {
@@ -143,7 +147,7 @@ fn attempt(
     }
     drop(world);
     let repetition = match replay.of {
-        Some(earlier) => Some(recording::compare(earlier, &trace, &analyzed.record.journal)?),
+        Some(earlier) => Some(recording::compare(earlier, &trace, &journal)?),
         // A case that is being shrunk is repeated at the end.
         None if analyzed.results.verdict == VerdictKind::Invalid && !test.shrunk => {
             Some(repeat(case, folder))
@@ -159,9 +163,8 @@ fn repeat(case: &Case, first: &RunFolder) -> Repetition {
     let second = || {
         let mut world = new_world(case)?;
         compare_with(&mut world, first)?;
-        let mut journal = Vec::new();
-        let simulated = simulate(case, &mut world, &mut journal, &mut NoProgress)?;
-        recording::compare(first, &simulated.trace, &journal)
+        let simulated = simulate(case, &mut world, io::sink(), &mut NoProgress)?;
+        recording::compare(first, &simulated.trace, &simulated.journal)
     };
     second().unwrap_or_else(|error| Repetition::Differs { first_difference: format!("its end: {error}") })
 }
@@ -190,10 +193,11 @@ fn compare_with(world: &mut TracedWorld, earlier: &RunFolder) -> io::Result<()> 
 fn simulate(
     case: &Case,
     world: &mut TracedWorld,
-    journal: impl Write,
+    file: impl Write,
     progress: &mut dyn Progress,
 ) -> io::Result<Simulated> {
     let test = &case.test;
+    let copy = RefCell::default();
     let run = || {
         let mut load = test.operations();
         load.prepare(&interrupted()?);
@@ -201,14 +205,15 @@ fn simulate(
         // Without the paths of the system, so that the journal of a replay has the same bytes.
         let mut header = Test { origin: None, ..test.clone() }.header(nanos(world.began()));
         header.test["system"] = test.system.name().into();
-        let mut journal = Journal::create(journal, &header)?;
+        let mut journal = Journal::create(Tee { file, copy: &copy }, &header)?;
+        let mut check = PeriodicCheck::new(test, &copy);
         let context = FaultContext { world: &mut *world, recorder: &mut SizeLimited::new(&mut journal) };
-        execute(case, &mut load, context, progress, None)
+        execute(case, &mut load, context, progress, check.as_mut().map(|check| check as _))
     };
     let observations = run();
     // If the simulation could not go on, that is the cause of any other error.
     let trace = world.finish()?;
-    Ok(Simulated { observations: observations?, trace })
+    Ok(Simulated { observations: observations?, trace, journal: copy.take() })
 }
 
 /// One flag for all runs of this process, which may be thousands.

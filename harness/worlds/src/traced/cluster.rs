@@ -28,7 +28,7 @@ use crate::real::cluster::last_line;
 use crate::real::packets::impairment;
 use crate::real::shortages::Shortages;
 
-/// A thread that computes for longer without a system call makes the run unknown.
+/// A thread that computes for longer without a system call makes the run unknown, unless it waits in a spin loop.
 const SPIN_LIMIT: Duration = Duration::from_secs(10);
 
 const NO_LIMITS: &str = "a simulation cannot limit resources";

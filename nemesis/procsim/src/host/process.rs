@@ -11,6 +11,7 @@ use rustix::process::{PidfdFlags, pidfd_open};
 use super::TimerId;
 use crate::descriptor::Descriptor;
 use crate::procfs::SignalSet;
+use crate::spin::Spin;
 use crate::time::Time;
 use crate::tracee::Tracee;
 
@@ -60,8 +61,8 @@ pub(crate) struct Thread {
     pub(crate) progress: Progress,
     /// Whether a signal may be pending. Only the kernel knows for sure, and asking it is slow.
     pub(crate) may_have_signal: bool,
-    /// How often it was stalled in a spin loop since its last system call.
-    pub(crate) spins: u32,
+    /// The loop in which it is stalled.
+    pub(crate) spin: Option<Spin>,
     /// The futex that the kernel clears when the thread ends, or 0.
     pub(crate) exit_futex: u64,
 }
@@ -124,7 +125,7 @@ impl Thread {
             tracee,
             progress: Progress::default(),
             may_have_signal: false,
-            spins: 0,
+            spin: None,
             exit_futex: 0,
         })
     }

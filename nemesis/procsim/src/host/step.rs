@@ -15,10 +15,11 @@ use crate::clock::Clock;
 use crate::error::StepError;
 use crate::launch::Role;
 use crate::procfs::{self, Status};
+use crate::spin::{Halt, Spin};
 use crate::time::nanos;
 use crate::trace::Entry;
 use crate::tracee::{Call, SYSCALL_INSTRUCTION, Stop, Tracee};
-use crate::{hardware_rng, spin, vdso};
+use crate::{hardware_rng, vdso};
 
 const RDTSC: [u8; 2] = [0x0f, 0x31];
 const RDTSCP: [u8; 3] = [0x0f, 0x01, 0xf9];
@@ -29,10 +30,6 @@ const CYCLES_PER_NS: u64 = 2;
 
 /// A step ends after so many signals and emulated instructions, so that a loop around `rdtsc` lets other threads run.
 const STOPS_MAX: usize = 100;
-
-/// How long a thread in a spin loop is stalled before it looks again. The time doubles while it keeps spinning.
-const SPIN_STALL_MIN: Duration = Duration::from_millis(1);
-const SPIN_DOUBLINGS_MAX: u32 = 6;
 
 /// The offset of the CPU times in the `siginfo_t` of SIGCHLD.
 const CHILD_TIMES: std::ops::Range<usize> = 32..48;
@@ -66,8 +63,8 @@ enum Next {
 impl Step<'_> {
     /// Returns how the thread or its process is ending, if it is.
     pub(super) fn run(&mut self) -> Result<Option<Exit>, StepError> {
-        if 0 < self.thread.spins {
-            return self.continue_spin();
+        if let Some(spin) = self.thread.spin.take() {
+            return self.continue_spin(spin);
         }
         let Some(call) = self.thread.tracee.pending_call() else { return self.run_on(None) };
         let outcome = match self.handle(call) {
@@ -124,20 +121,30 @@ impl Step<'_> {
             };
             self.publish_time();
             self.thread.tracee.resume(signal)?;
-            let stop = self.thread.tracee.wait(self.shared.spin_limit)?;
+            let halt = self.shared.spins.wait(&self.thread.tracee)?;
             self.account_clock_reads();
-            next = self.react(stop, call)?;
+            next = self.react_to_halt(halt, call)?;
         }
         Ok(None)
     }
 
-    /// Examines the thread at once, because it would take much real time to notice its loop again.
-    fn continue_spin(&mut self) -> Result<Option<Exit>, StepError> {
+    fn continue_spin(&mut self, spin: Spin) -> Result<Option<Exit>, StepError> {
         self.publish_time();
-        let stop = spin::examine(&self.thread.tracee, spin::STEPS_MAX)?;
+        let halt = spin.next_round(&self.thread.tracee)?;
         self.account_clock_reads();
-        let next = stop.map_or(Ok(Next::Resume(0)), |stop| self.react(stop, None))?;
+        let next = halt.map_or(Ok(Next::Resume(0)), |halt| self.react_to_halt(halt, None))?;
         self.run_from(next, None)
+    }
+
+    fn react_to_halt(&mut self, halt: Halt, call: Option<Call>) -> Result<Next, StepError> {
+        match halt {
+            Halt::Stop(stop) => self.react(stop, call),
+            Halt::Spin(spin) => {
+                self.host.scheduler.park(self.thread.id, Wait::until(self.host.now + spin.stall()));
+                self.thread.spin = Some(spin);
+                Ok(Next::EndStep)
+            }
+        }
     }
 
     /// Runs up to so many instructions one by one, which counts them exactly, and then stalls the thread.
@@ -167,7 +174,6 @@ impl Step<'_> {
         let is_thread_exit = call.is_some_and(|call| call.kind() == Some(Sysno::exit));
         Ok(match stop {
             Stop::Call => {
-                self.thread.spins = 0;
                 self.record_call()?;
                 Next::EndStep
             }
@@ -187,12 +193,6 @@ impl Step<'_> {
                 Next::Resume(0)
             }
             Stop::Signal(signal) => self.deliver(signal)?,
-            Stop::Spinning => {
-                let stall = SPIN_STALL_MIN * 2_u32.pow(self.thread.spins.min(SPIN_DOUBLINGS_MAX));
-                self.thread.spins += 1;
-                self.host.scheduler.park(self.thread.id, Wait::until(self.host.now + stall));
-                Next::EndStep
-            }
             Stop::SyscallBoundary | Stop::Other => Next::Resume(0),
             Stop::Ended(status) if self.thread.is_leader() => Next::Exit(Exit::ReapedProcess(status)),
             Stop::Ended(_) | Stop::Zombie if is_thread_exit => Next::Exit(Exit::Thread),

@@ -91,13 +91,19 @@ fn preemption_finds_a_race_without_a_system_call() {
 
 #[test]
 fn a_thread_that_spins_on_a_flag_lets_the_others_run() {
-    let run = || {
-        let mut cluster = Cluster::new(&config(1, Preemption::Never))?;
-        cluster.probe(A, "spin_on_flag");
+    let run = |probe, spin_limit| {
+        let mut cluster = Cluster::new(&procsim::Config { spin_limit, ..config(1, Preemption::Never) })?;
+        cluster.probe(A, probe);
         cluster.run_until(1.0);
         Some((cluster.output(A), cluster.simulation.finish().expect("nothing is written")))
     };
-    let Some((output, trace)) = run() else { return };
-    assert_eq!(output, "raised\n");
-    assert_eq!(run(), Some((output, trace)));
+    for (probe, limit) in [("spin_on_flag", Duration::MAX), ("spin_and_count", Duration::from_millis(100))] {
+        let Some((output, trace)) = run(probe, limit) else { return };
+        assert_eq!(
+            output,
+            "raised
+"
+        );
+        assert_eq!(run(probe, limit), Some((output, trace)));
+    }
 }

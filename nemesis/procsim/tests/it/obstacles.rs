@@ -11,7 +11,7 @@ fn check(probe: &str, spin_limit: Duration, expected: &Obstacle) {
         return;
     };
     cluster.probe(A, probe);
-    match cluster.try_run_until(1.0) {
+    match cluster.try_run_until(60.0) {
         Err(Error::Program { host, obstacle, .. }) => assert_eq!((&*host, &obstacle), ("a", expected)),
         other => panic!("{other:?}"),
     }
@@ -23,8 +23,8 @@ fn an_unsupported_call_is_named() {
 }
 
 #[test]
-fn a_spin_loop_that_counts_is_named_by_the_call_before_it() {
-    check("spin", Duration::from_millis(300), &Obstacle::Spin { after: "close".to_owned(), seconds: 0 });
+fn a_spin_loop_that_never_ends_is_named_by_the_call_before_it() {
+    check("spin", Duration::from_millis(300), &Obstacle::Spin("close".to_owned()));
 }
 
 #[test]

@@ -222,6 +222,13 @@ static void spin_on_flag(void) {
     say("raised\n");
 }
 
+static void spin_and_count(void) {
+    pthread_t other;
+    pthread_create(&other, NULL, raise_flag, NULL);
+    while (!flag) counter++;
+    say("raised\n");
+}
+
 static void unsupported(void) { syscall(SYS_msgget, 0, 0); }
 
 static void fifo(void) { mkfifo("fifo", 0644), open("fifo", O_RDONLY); }
@@ -230,6 +237,6 @@ int main(int count, char **arguments) {
 #define PROBE(name) if (count > 1 && !strcmp(arguments[1], #name)) return name(), 0;
     PROBE(random_sources) PROBE(machine) PROBE(timers) PROBE(signals) PROBE(locks) PROBE(bulk_receiver) PROBE(bulk_sender)
     PROBE(udp_receiver) PROBE(udp_sender) PROBE(connections) PROBE(clocks) PROBE(files) PROBE(failing_disk) PROBE(race)
-    PROBE(spin) PROBE(spin_on_flag) PROBE(unsupported) PROBE(fifo)
+    PROBE(spin) PROBE(spin_and_count) PROBE(spin_on_flag) PROBE(unsupported) PROBE(fifo)
     return 2;
 }

@@ -1,0 +1,69 @@
+//! Checks the history of a simulated run from time to time, so that the run can stop at an anomaly. Unlike the watch of a real run, it
+//! does not depend on real time: a replay stops at the same moment.
+
+use std::cell::RefCell;
+use std::io::{self, Write};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use contract::World;
+use contract::observations::UnexpectedExit;
+use histories::AnomalyKind;
+use record::fault::FaultRecord;
+
+use crate::Test;
+use crate::runner::anomaly_watch::{StopCondition, anomalies_in, history_so_far};
+
+/// The time between two checks is at least this, and a tenth of the run so far.
+const PAUSE_MIN: Duration = Duration::from_millis(500);
+
+/// How many times the checkers may ask whether to continue. They ask some thousand times a second.
+const STEPS_MAX: u64 = 5_000;
+
+pub(super) struct PeriodicCheck<'a> {
+    test: &'a Test,
+    journal: &'a RefCell<Vec<u8>>,
+    due: Duration,
+}
+
+/// Writes a journal to `file`, and keeps a `copy`.
+pub(super) struct Tee<'a, W> {
+    pub(super) file: W,
+    pub(super) copy: &'a RefCell<Vec<u8>>,
+}
+
+impl<'a> PeriodicCheck<'a> {
+    /// `None` if `test` never stops early.
+    pub(super) fn new(test: &'a Test, journal: &'a RefCell<Vec<u8>>) -> Option<Self> {
+        (!test.fail_fast.is_never()).then_some(Self { test, journal, due: PAUSE_MIN })
+    }
+}
+
+impl StopCondition for PeriodicCheck<'_> {
+    fn says_stop(&mut self, world: &dyn World, departures: &[UnexpectedExit], _: &[FaultRecord]) -> bool {
+        let now = world.now();
+        if now < self.due {
+            return false;
+        }
+        self.due = now + PAUSE_MIN.max(now / 10);
+        // If the journal cannot be read, the judge of the finished run reports that.
+        let Ok(history) = history_so_far(self.journal.borrow().clone(), now) else { return false };
+        let steps = AtomicU64::new(0);
+        let mut found =
+            anomalies_in(self.test, &history, &|| steps.fetch_add(1, Ordering::Relaxed) < STEPS_MAX);
+        found.extend(departures.first().map(|_| AnomalyKind::Departed));
+        self.test.fail_fast.stops_at(&found)
+    }
+}
+
+impl<W: Write> Write for Tee<'_, W> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let written = self.file.write(bytes)?;
+        self.copy.borrow_mut().extend(&bytes[..written]);
+        Ok(written)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.file.flush()
+    }
+}
