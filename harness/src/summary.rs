@@ -66,7 +66,10 @@ fn what_was_done(test: &Test, results: &Results) -> String {
         let elements = counted(elements, "element");
         text += &row("delivered", format!("{elements}, {repeated} again, {overtaken} after a later one"));
     }
-    text.extend(results.latency.iter().map(|(f, latency)| row("latency", format!("{f}: {latency}"))));
+    // Traced programs compute in no time, so their latencies say nothing about a real machine.
+    if test.execution() != Execution::Traced {
+        text.extend(results.latency.iter().map(|(f, latency)| row("latency", format!("{f}: {latency}"))));
+    }
     text.extend(results.net.map(|net| row("messages", net)));
     text.extend(results.stable_latencies.map(|latencies| row("stable", format!("latencies: {latencies}"))));
     text.extend(results.checkers.iter().map(|checker| row("checked", checker)));
@@ -147,11 +150,9 @@ fn faults(results: &Results) -> String {
 fn time(results: &Results, execution: Execution) -> String {
     let spans = results.durations_ms;
     match execution {
-        Execution::InProcess => format!("{:.1} s simulated", results.duration().as_secs_f64()),
-        Execution::Traced => format!(
-            "{:.1} s simulated; latencies are not those of a real machine",
-            results.duration().as_secs_f64()
-        ),
+        Execution::InProcess | Execution::Traced => {
+            format!("{:.1} s simulated", results.duration().as_secs_f64())
+        }
         Execution::Lab => format!(
             "serving after {:.0} ms, judged in {:.0} ms, stopped in {:.0} ms",
             spans.setup, spans.check, spans.teardown

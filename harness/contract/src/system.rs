@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::net::SocketAddr;
+use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fmt, io};
@@ -155,6 +156,11 @@ pub trait System: fmt::Debug + Send + Sync {
 
     /// The part of [`System::prepare`] that the process of the clients needs, where that is another one.
     fn prepare_clients(&self, _addresses: &Addresses) {}
+
+    /// When its programs are simulated, a thread is stalled shortly after one in so many system calls. `None` if the seed decides.
+    fn preempt_one_in(&self) -> Option<NonZeroU32> {
+        None
+    }
 
     /// The program that runs `node`.
     ///

@@ -7,6 +7,7 @@ mod value_source;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::num::NonZeroU32;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -126,6 +127,8 @@ pub struct Manifest {
     pub detects_within: Time,
     /// The share of all operations that the system serves under any fault, from 0 to 1.
     pub availability: Option<f64>,
+    /// In a simulated run, a thread is stalled shortly after one in so many system calls. By default the seed decides.
+    pub preempt_one_in: Option<NonZeroU32>,
     /// The network of programs written for Maelstrom.
     #[serde(default)]
     pub maelstrom: Settings,

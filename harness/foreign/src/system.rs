@@ -1,5 +1,6 @@
 //! Implements [`System`] for a system that a manifest describes.
 
+use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
@@ -193,6 +194,10 @@ impl System for ExternalSystem {
 
     fn manifest(&self) -> Option<PathBuf> {
         self.package.path.clone()
+    }
+
+    fn preempt_one_in(&self) -> Option<NonZeroU32> {
+        self.package.manifest.preempt_one_in
     }
 
     fn is_external(&self) -> bool {

@@ -98,6 +98,7 @@ fn facts(results: &Results, again: &str) -> String {
         ("Operations", Some(format!("{invoked}: {ok} ok, {fail} failed, {info} with unknown outcome"))),
         ("Faults", Some(faults(results))),
         ("Messages", results.net.map(|net| net.to_string())),
+        ("Repeated", results.repetition.as_ref().map(|repetition| format!("It {repetition}."))),
         ("Stable latencies", results.stable_latencies.map(|latencies| latencies.to_string())),
         ("Skipped", skipped(results)),
         ("Checked", (!checked.is_empty()).then(|| checked.join(", "))),
@@ -155,8 +156,14 @@ fn latencies(results: &Results) -> String {
     if rows.is_empty() {
         return rows;
     }
+    let is_simulated = results.world == "sim";
+    let hint = if is_simulated {
+        "<p class=\"hint\">These times are simulated, and say nothing about a real machine.</p>\n"
+    } else {
+        ""
+    };
     format!(
         "<div class=\"wide\"><table class=\"latency\">\n<tr><th>Successful operations</th><th>Number</th><th>Per second</th><th>p50 in ms</th>\
-         <th>p95 in ms</th><th>p99 in ms</th><th>Longest in ms</th></tr>\n{rows}</table></div>\n"
+         <th>p95 in ms</th><th>p99 in ms</th><th>Longest in ms</th></tr>\n{rows}</table></div>\n{hint}"
     )
 }

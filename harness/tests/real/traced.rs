@@ -71,12 +71,14 @@ fn stale_read(place: &Place) {
     assert_eq!(place.json("store/latest/results.json")["repetition"]["result"], "exact");
     let first = place.latest();
 
-    place.call("replay latest --calls 1s..1.5s").exits(1).says(&["exact       1 of 1"]).omits(&["changed"]);
+    place.call("replay latest --calls 0.5s..1s").exits(1).says(&["exact       1 of 1"]).omits(&["changed"]);
     assert_ne!(place.latest(), first);
     assert_eq!(journal(&place.latest()), journal(&first));
     let calls = place.read("store/latest/calls.log");
-    let times = calls.lines().filter(|line| !line.starts_with(' ')).map(|line| line.split(' ').next());
-    assert!(times.map(|time| time.unwrap().parse().unwrap()).all(|time: f64| (1.0..=1.5).contains(&time)));
+    for line in calls.lines().filter(|line| !line.starts_with(' ')) {
+        let time = line.split(' ').next().and_then(|time| time.parse().ok());
+        assert!(time.is_some_and(|time: f64| (0.5..=1.0).contains(&time)), "{line}");
+    }
     assert!(calls.contains(" python3 sendto("), "{calls}");
 }
 

@@ -39,7 +39,7 @@ pub(crate) type Handled = Result<Outcome, StepError>;
 const SUCCESS: Handled = Ok(Outcome::Return(0));
 
 impl Step<'_> {
-    #[expect(clippy::enum_glob_use, reason = "it names hundreds of calls")]
+    #[cfg_attr(not(test), expect(clippy::enum_glob_use, reason = "it names hundreds of calls"))]
     #[expect(clippy::too_many_lines, reason = "it is one table")]
     pub(crate) fn handle(&mut self, call: Call) -> Handled {
         use Sysno::*;

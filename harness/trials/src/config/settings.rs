@@ -271,7 +271,7 @@ impl Settings {
                 &"--tcp-rto-max: a simulated run does not retransmit",
             ));
         }
-        let execution = Execution::of(self.world, system.is_external());
+        let execution = Execution::of(self.world, &*system);
         if execution == Execution::Traced && self.swarm == Swarm::On {
             return Err(SettingsError::new(
                 "swarm",
@@ -363,7 +363,7 @@ impl Settings {
 
     fn nemeses(&self, system: &SystemUnderTest, execution: Execution) -> Result<Selection, SettingsError> {
         Selection::within(&self.nemesis, &execution.families(&**system)).map_err(|error| match error {
-            SelectionError::NotHere(name) if Selection::within(&name, &families(&**system)).is_ok() => {
+            SelectionError::NotHere(name) if Selection::within(name, &families(&**system)).is_ok() => {
                 SettingsError::new(
                     "nemesis",
                     &format!("nemesis {name:?} cannot be simulated for {system}; use --world real"),

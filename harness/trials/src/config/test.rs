@@ -211,7 +211,7 @@ impl Test {
     pub fn new(system: SystemUnderTest, workload: Workload, world: WorldKind) -> Self {
         let defaults = workload.definition().defaults;
         let claims = system.claims();
-        let execution = Execution::of(world, system.is_external());
+        let execution = Execution::of(world, &*system);
         let rate =
             if execution == Execution::Traced { defaults.rate.min(TRACED_RATE_MAX) } else { defaults.rate };
         let nodes = defaults.nodes.unwrap_or(claims.servers_default) as u64;
@@ -264,7 +264,7 @@ impl Test {
     /// How its nodes are executed.
     #[must_use]
     pub fn execution(&self) -> Execution {
-        Execution::of(self.world, self.system.is_external())
+        Execution::of(self.world, &*self.system)
     }
 
     /// Replaces the system under test with another build.

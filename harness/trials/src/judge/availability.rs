@@ -203,7 +203,7 @@ pub(super) fn measure(
             results.longest_unavailable_of = Some(format!("{}s", kind.noun()));
         }
     }
-    if test.execution().has_processes() {
+    if test.had_processes() {
         measure_groups(test, history, results);
     }
 }

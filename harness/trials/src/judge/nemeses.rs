@@ -9,7 +9,7 @@ use super::Facts;
 
 /// A gap for each. Simulated runs of built-in systems have none, because each of them draws only some of the names on purpose.
 pub(super) fn without_faults(Facts { test, observations, .. }: Facts<'_>) -> Vec<Gap> {
-    if !test.execution().has_processes() || test.shrunk {
+    if !test.had_processes() || test.shrunk {
         return Vec::new();
     }
     let happened = || observations.faults.iter().filter(|fault| fault.skipped.is_none() && !fault.is_final());

@@ -12,7 +12,7 @@ use nemesis::Roster;
 use record::text::duration::nanoseconds;
 use serde::{Deserialize, Serialize};
 
-use crate::config::test::Execution;
+use crate::config::test::WorldKind;
 use crate::config::test::{NODES_MAX, Test};
 use crate::judge::{Budget, quiet};
 use crate::runner::artifacts::NodeArtifacts;
@@ -56,8 +56,9 @@ pub struct SystemFacts {
 }
 
 impl Test<SystemFacts> {
-    pub(crate) const fn execution(&self) -> Execution {
-        Execution::of(self.world, self.system.has_manifest)
+    /// Whether its nodes were processes, real or simulated.
+    pub(crate) fn had_processes(&self) -> bool {
+        self.world == WorldKind::Real || self.system.has_manifest
     }
 }
 

@@ -9,6 +9,7 @@ use record::text::quantity::{Count, Rate};
 use replication::NodeId;
 
 use super::*;
+use crate::config::test::WorldKind;
 use crate::generator::Load;
 use crate::{Test, fixtures};
 

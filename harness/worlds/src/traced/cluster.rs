@@ -61,7 +61,7 @@ impl TracedCluster {
         let roster = system.roster_with_reserve(config.setting.nodes, config.setting.reserve);
         let mut simulation = Simulation::new(&procsim::Config {
             seed: config.seed,
-            hosts: hosts::configs(&roster),
+            hosts: hosts::configs(system, &roster),
             spin_limit: SPIN_LIMIT,
             interrupted: Arc::clone(&config.interrupted),
         })?;

@@ -57,8 +57,9 @@ pub(super) fn addresses(nodes: &[NodeId]) -> Addresses {
     )
 }
 
-pub(super) fn configs(roster: &Roster) -> Vec<HostConfig> {
-    let nodes = roster.all_nodes().into_iter().map(|node| (node, Preemption::Seeded));
+pub(super) fn configs(system: &dyn System, roster: &Roster) -> Vec<HostConfig> {
+    let of_nodes = system.preempt_one_in().map_or(Preemption::Seeded, Preemption::OneIn);
+    let nodes = roster.all_nodes().into_iter().map(|node| (node, of_nodes));
     let hosts = (0..).zip(nodes.chain([(roster.clients, Preemption::Never)]));
     hosts
         .map(|(index, (name, preemption))| HostConfig {

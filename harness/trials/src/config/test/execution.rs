@@ -17,8 +17,8 @@ pub enum Execution {
 }
 
 impl Execution {
-    pub(crate) const fn of(world: WorldKind, has_manifest: bool) -> Self {
-        match (world, has_manifest) {
+    pub(crate) fn of(world: WorldKind, system: &dyn System) -> Self {
+        match (world, system.is_external()) {
             (WorldKind::Real, _) => Self::Lab,
             (WorldKind::Sim, true) => Self::Traced,
             (WorldKind::Sim, false) => Self::InProcess,
