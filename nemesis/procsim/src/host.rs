@@ -51,6 +51,7 @@ const BUSY_STEP_TIME: Duration = Duration::from_micros(50);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct HostId(pub u16);
 
+/// How to set up a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HostConfig {
     pub name: String,
