@@ -21,7 +21,8 @@ mod txn;
 
 use std::str::FromStr;
 
-use contract::{FlawNote, System};
+use contract::{Delivery, FlawNote, Object, System};
+use histories::ModelName;
 use nemesis::UnknownName;
 use serde::{Deserialize, Serialize};
 use strum::{Display, IntoStaticStr, VariantArray};
@@ -87,6 +88,14 @@ impl Workload {
     #[must_use]
     pub const fn definition(self) -> &'static Definition {
         &DEFINITIONS[self as usize]
+    }
+
+    /// The model of its objects. That of a queue depends on the promised `delivery`.
+    pub(crate) const fn model(self, delivery: Delivery) -> ModelName {
+        match self.definition().object {
+            Object::Queue => delivery.model(),
+            _ => self.definition().model,
+        }
     }
 
     /// Its name in files and options.

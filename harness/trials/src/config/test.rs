@@ -477,8 +477,8 @@ impl<S: fmt::Display> Test<S> {
 
     /// The kind of the objects in its history.
     #[must_use]
-    pub fn model(&self) -> ModelName {
-        self.criteria().model()
+    pub const fn model(&self) -> ModelName {
+        self.workload.model(self.delivery)
     }
 
     /// The isolation level that its transactions keep, if it has any.

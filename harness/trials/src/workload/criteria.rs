@@ -131,10 +131,7 @@ impl Criteria {
     /// The kind of the objects in the history.
     #[must_use]
     pub const fn model(&self) -> ModelName {
-        match self.workload.definition().object {
-            Object::Queue => self.delivery.model(),
-            _ => self.workload.definition().model,
-        }
+        self.workload.model(self.delivery)
     }
 
     /// The isolation level that the transactions must keep, if the workload has any.
