@@ -9,9 +9,12 @@ jobs:
       TRIBUNAL_MAY_SKIP: porcupine-data tcp-rto-max
     steps:
       - uses: actions/checkout@v4
+        with:
+          # .ci/api compares with an earlier commit.
+          fetch-depth: 0
       - uses: taiki-e/install-action@v2
         with:
-          tool: cargo-deny
+          tool: cargo-deny,cargo-semver-checks
       # Ubuntu 24.04 does not let unprivileged users create user namespaces. Without root the lab needs them.
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       # Root installs what the tests need, and runs them once more without privileges.

@@ -54,9 +54,18 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
-      - run: sudo apt-get update && sudo apt-get install -y musl-tools
-      # .ci/run runs the one that needs Porcupine's histories, where these are.
-      - run: cargo test --release --workspace --locked --lib --test it -- --ignored --skip porcupines_files
+      # .ci/run runs all other ignored tests.
+      - run: cargo test --release --locked -p explorer --test it -- --ignored
+  # What a newcomer types: unoptimised, and with the small default suite.
+  default-tests:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - run: cargo test --locked
+      # Also for the crates with `doctest = false`, in case one of them has got an example.
+      - run: cargo test --locked --doc
   fuzzers:
     runs-on: ubuntu-24.04
     timeout-minutes: 180
