@@ -12,6 +12,7 @@ use serde_json::Value;
 pub(crate) const OUTPUT_VARIABLE: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
 
 /// The SDK for Python begins a line on standard output with this when the variable is set.
+#[cfg(feature = "maelstrom")]
 pub(crate) const BANNER: &str = "Assertion output will be sent to: ";
 
 /// The longest message, location or details that are kept.

@@ -7,6 +7,10 @@
 //! Programs rely on behaviour that Maelstrom's protocol does not specify, so we keep it: nodes are numbered from `n0`, a client stays with
 //! its node, and partitions spare the clients.
 #![cfg_attr(
+    not(feature = "maelstrom"),
+    expect(dead_code, reason = "manifests and workloads need only parts of the remaining modules")
+)]
+#![cfg_attr(
     feature = "maelstrom",
     expect(
         clippy::disallowed_methods,

@@ -11,7 +11,9 @@ mod query;
 mod wakeup;
 
 use std::fs;
-use std::io::{self, Write};
+use std::io;
+#[cfg(feature = "maelstrom")]
+use std::io::Write;
 use std::os::unix::fs::{chown, symlink};
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::path::{Path, PathBuf};
@@ -63,6 +65,7 @@ const SETUP_DONE: &str = "setup.done";
 const VERSION: &str = "version.log";
 
 /// The exit code of a node whose program has broken its protocol: `EX_PROTOCOL` of `sysexits.h`.
+#[cfg(feature = "maelstrom")]
 const PROTOCOL_ERROR: u8 = 76;
 
 /// Runs `node` until its last process ends. Returns the exit code of its command. The parent of its data directory is its home, with its
@@ -104,6 +107,7 @@ pub fn run(manifest: &Path, node: NodeId, place: &NodeConfig) -> io::Result<u8> 
     log.write(Event::Started)?;
     let without_shell =
         |error: io::Error| io::Error::new(error.kind(), format!("failed to start a shell: {error}"));
+    #[cfg_attr(not(feature = "maelstrom"), expect(unused_mut, reason = "only a relay takes its pipes"))]
     let mut server = server.spawn().map_err(without_shell)?;
     #[cfg(feature = "maelstrom")]
     let relay = manifest
