@@ -16,7 +16,10 @@ use crate::{
 pub(crate) type Test = (&'static str, fn());
 
 /// Each test starts a cluster, and waits for it most of the time.
-const AT_A_TIME: usize = 5;
+const AT_A_TIME: usize = 4;
+
+/// The same in the full suite, which has heavier tests.
+const AT_A_TIME_IN_FULL_SUITE: usize = 3;
 
 /// The tests that only the full suite runs, in addition to those on a cluster. Shorter tests cover the same features.
 const LONG: &[&str] = &[
@@ -64,7 +67,7 @@ pub(crate) fn run() -> ExitCode {
     let mut arguments = Arguments::from_args();
     // Tests that this machine cannot run stay ignored in the full suite.
     arguments.include_ignored = false;
-    arguments.test_threads = Some(AT_A_TIME);
+    arguments.test_threads = Some(skipped::by_size(AT_A_TIME, AT_A_TIME_IN_FULL_SUITE));
     set_child_subreaper(Some(getpid())).expect("any process may adopt orphans");
     let possible = arguments.list || is_possible();
     let confined = scenario::ALL.iter().map(|(name, _)| beside_others(name, || scenario::confined(name)));
