@@ -23,7 +23,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use contract::NodeConfig;
-use contract::system::SIMULATED_VARIABLE;
 use nemesis::lab::private_mount;
 use nix::unistd::User;
 use replication::NodeId;
@@ -51,9 +50,6 @@ const PROBE_TIME_MAX: Duration = Duration::from_secs(5);
 
 const READY: Pace = Pace::steady(Duration::from_millis(100), PROBE_TIME_MAX);
 const PRIMARY: Pace = Pace::steady(Duration::from_millis(300), PROBE_TIME_MAX);
-
-/// Starting programs is most of the work of a simulation. So there, `ready` and `primary` slow down to this while nothing happens.
-const SIMULATED_PAUSE_MAX: Duration = Duration::from_millis(1_500);
 
 /// Time between two attempts of `setup`.
 const SETUP_INTERVAL: Duration = Duration::from_millis(250);
@@ -119,9 +115,6 @@ pub fn run(manifest: &Path, node: NodeId, place: &NodeConfig) -> io::Result<u8> 
     let queries = manifest.value_commands().zip(1..).map(|(values, number)| {
         Query::new(number, values, command(&values.command, manifest, &template, data), &records)
     });
-    let is_simulated = std::env::var_os(SIMULATED_VARIABLE).is_some();
-    let slowing =
-        |pace: Pace| if is_simulated { Pace { every_max: SIMULATED_PAUSE_MAX, ..pace } } else { pace };
     // The first node sets the cluster up.
     let is_first = place.addresses.0.keys().next() == Some(&node);
     let needs_setup = is_first && !home.join(SETUP_DONE).exists();
@@ -130,8 +123,8 @@ pub fn run(manifest: &Path, node: NodeId, place: &NodeConfig) -> io::Result<u8> 
         #[cfg(feature = "maelstrom")]
         relay: relay.transpose()?,
         setup: probe(setup, "setup.log", Pace::steady(SETUP_INTERVAL, manifest.starts_within.0)),
-        ready: probe(manifest.ready.as_ref(), "ready.log", slowing(READY)),
-        primary: probe(manifest.primary_command(), "primary.log", slowing(PRIMARY)),
+        ready: probe(manifest.ready.as_ref(), "ready.log", READY.slowing()),
+        primary: probe(manifest.primary_command(), "primary.log", PRIMARY.slowing()),
         version: probe(if is_first { manifest.version.as_ref() } else { None }, VERSION, READY),
         queries: queries.collect::<io::Result<_>>()?,
         records: &records,
@@ -262,6 +255,7 @@ impl Watch<'_> {
             let has_printed = self.output.wait(if is_silent { POLL_INTERVAL } else { self.idle_time() });
             if has_printed {
                 self.ready.iter_mut().chain(&mut self.primary).for_each(Probe::hasten);
+                self.queries.iter_mut().for_each(Query::hasten);
             }
         }
     }

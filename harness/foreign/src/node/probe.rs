@@ -7,9 +7,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::time::{Duration, Instant};
 
-use crate::shell::end;
+use contract::system::SIMULATED_VARIABLE;
 
 use super::wakeup::POLL_INTERVAL;
+use crate::shell::end;
+
+/// By how much a command may slow down in a simulation.
+const SLOWDOWN_MAX: u32 = 5;
 
 /// Longer output of one run is discarded.
 const OUTPUT_BYTES_MAX: u64 = 16 << 20;
@@ -42,6 +46,12 @@ pub(super) struct Pace {
 impl Pace {
     pub(super) const fn steady(every: Duration, limit: Duration) -> Self {
         Self { every, every_max: every, limit }
+    }
+
+    /// Starting programs is most of the work of a simulation. So there, a command slows down while nothing happens.
+    pub(super) fn slowing(self) -> Self {
+        let is_simulated = std::env::var_os(SIMULATED_VARIABLE).is_some();
+        if is_simulated { Self { every_max: SLOWDOWN_MAX * self.every, ..self } } else { self }
     }
 }
 

@@ -44,7 +44,7 @@ impl<'a> Query<'a> {
     ) -> io::Result<Self> {
         fs::create_dir_all(records.join(FOLDER))?;
         let output = records.join(FOLDER).join(format!("{number}.running"));
-        let probe = Probe::new(shell, &output, Pace::steady(command.every.0, PROBE_TIME_MAX));
+        let probe = Probe::new(shell, &output, Pace::steady(command.every.0, PROBE_TIME_MAX).slowing());
         Ok(Self { number, pattern: &command.pattern, probe, output, reports: 0 })
     }
 
@@ -57,6 +57,11 @@ impl<'a> Query<'a> {
     /// How long it need not be polled. A command that cannot be started is not tried again at once.
     pub(super) fn idle_time(&self) -> Duration {
         self.probe.idle_time().max(POLL_INTERVAL)
+    }
+
+    /// Returns to the usual pace, because the values may have changed.
+    pub(super) fn hasten(&mut self) {
+        self.probe.hasten();
     }
 
     fn try_poll(&mut self) -> io::Result<Vec<Event>> {
