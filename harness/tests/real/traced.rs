@@ -197,10 +197,15 @@ fn maelstrom() {
     let place = Place::new();
     let program = place.write("bin/node.py", include_str!("maelstrom.py"));
     place.set_mode("bin/node.py", 0o755);
-    let options = "--world sim -w lin-kv --node-count 3 --time-limit 4 --rate 50 --seed 1";
-    let test = |error: &str| place.call(&format!("maelstrom test {options} --bin {program:?} -- {error}"));
-    test("none").exits(0).says(&[" s simulated"]);
-    test("seq-kv").exits(1).says(&["it replays exactly"]);
+    let options = "--world sim --node-count 3 --time-limit 4 --rate 50 --seed 1";
+    let test = |workload: &str, error: &str| {
+        place.call(&format!("maelstrom test -w {workload} {options} --bin {program:?} -- {error}"))
+    };
+    // This workload is a file, like those of users.
+    test("broadcast", "none").exits(0);
+    place.call("replay latest").exits(0).says(&["exact       1 of 1"]);
+    test("lin-kv", "none").exits(0).says(&[" s simulated"]);
+    test("lin-kv", "seq-kv").exits(1).says(&["it replays exactly"]);
 }
 
 fn many_runs() {

@@ -99,7 +99,7 @@ pub(crate) fn write(test: &Test, folder: &RunFolder) -> io::Result<()> {
         None => SystemName::of(&*test.system),
     };
     let custom = match &test.own {
-        Some(custom) => Some(here(WORKLOAD_HERE, &PathBuf::from(custom.save(&folder.workload())?))),
+        Some(custom) => Some(here(WORKLOAD_HERE, &custom.copy_to(&folder.workload())?)),
         None => None,
     };
     let mut stored = test.clone().with(system, custom);

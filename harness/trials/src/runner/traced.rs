@@ -14,11 +14,12 @@ use std::time::Duration;
 
 use contract::World;
 use contract::observations::Observations;
-use histories::journal::Journal;
+use histories::journal::{Header, Journal};
 use procsim::{CallLog, MONOTONIC_AT_START};
 use record::results::{Repetition, Results, VerdictKind};
 use record::store::{RunFolder, Store, layout};
 use record::text::duration::nanos;
+use serde_json::Value;
 use worlds::real::Disks;
 use worlds::traced::{Trace, TracedConfig, TracedWorld, client_host};
 
@@ -202,9 +203,7 @@ fn simulate(
         let mut load = test.operations();
         load.prepare(&interrupted()?);
         world.start(&*test.system)?;
-        // Without the paths of the system, so that the journal of a replay has the same bytes.
-        let mut header = Test { origin: None, ..test.clone() }.header(nanos(world.began()));
-        header.test["system"] = test.system.name().into();
+        let header = header(test, world);
         let mut journal = Journal::create(Tee { file, copy: &copy }, &header)?;
         let mut check = PeriodicCheck::new(test, &copy);
         let context = FaultContext { world: &mut *world, recorder: &mut SizeLimited::new(&mut journal) };
@@ -214,6 +213,16 @@ fn simulate(
     // If the simulation could not go on, that is the cause of any other error.
     let trace = world.finish()?;
     Ok(Simulated { observations: observations?, trace, journal: copy.take() })
+}
+
+/// Without the paths of this run's files, so that the journal of a replay has the same bytes.
+fn header(test: &Test, world: &TracedWorld) -> Header {
+    let mut header = Test { origin: None, ..test.clone() }.header(nanos(world.began()));
+    header.test["system"] = test.system.name().into();
+    if let Some(Value::String(path)) = header.test.get_mut("workload-file") {
+        *path = path.rsplit('/').next().unwrap_or_default().to_owned();
+    }
+    header
 }
 
 /// One flag for all runs of this process, which may be thousands.

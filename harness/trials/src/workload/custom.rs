@@ -125,11 +125,16 @@ impl CustomWorkload {
     /// # Errors
     /// When a file cannot be read or written.
     pub fn save(&self, folder: &Path) -> io::Result<Self> {
+        Self::load(&self.copy_to(folder)?).map_err(io::Error::other)
+    }
+
+    /// The same without loading the copy. Returns its path.
+    pub(crate) fn copy_to(&self, folder: &Path) -> io::Result<PathBuf> {
         fs_err::create_dir_all(folder)?;
         package::copy(&self.0.needed, self.folder(), folder)?;
         let path = folder.join(self.0.path.file_name().unwrap_or_default());
         fs_err::write(&path, &self.0.text)?;
-        Self::load(&path).map_err(io::Error::other)
+        Ok(path)
     }
 }
 
