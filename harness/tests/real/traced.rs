@@ -25,8 +25,12 @@ pub(crate) const TESTS: &[Test] = &[
     ("what_a_simulation_cannot_do_is_refused", refusals),
 ];
 
-pub(crate) const UNPRIVILEGED: Test =
-    ("a_simulated_run_replays_exactly_without_privileges", || stale_read(&Place::unprivileged()));
+pub(crate) const UNPRIVILEGED: Test = ("a_simulated_run_replays_exactly_without_privileges", || {
+    let place = Place::unprivileged();
+    stale_read(&place);
+    one_node(&place, "echo > /dev/null || exit", "");
+    run(&place, ONE_NODE).exits(0);
+});
 
 /// The system of the tutorial, whose nodes read their own copy.
 const TUTORIAL: &str = "--world sim --system register --workload register --rate 30 --keys 1 --seed 1";

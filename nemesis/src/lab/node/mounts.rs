@@ -177,8 +177,9 @@ fn cover(path: &Path) -> io::Result<()> {
         return Ok(());
     }
     let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV;
-    mount(Some("tmpfs"), path, Some("tmpfs"), flags, Some("mode=1777"))
-        .map_err(|error| named(path)(error.into()))
+    // In a sticky directory, Linux refuses `O_CREAT` on another user's device, and so `> /dev/null`.
+    let options = if path == Path::new("/dev") { "mode=755" } else { "mode=1777" };
+    mount(Some("tmpfs"), path, Some("tmpfs"), flags, Some(options)).map_err(|error| named(path)(error.into()))
 }
 
 fn bind(source: &File, path: &Path) -> io::Result<()> {
