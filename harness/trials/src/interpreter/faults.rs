@@ -248,7 +248,8 @@ impl Faults {
                     .inject(Family::Kill, Action::Kill([*node].into()), record, context)
                     .map(|()| true);
             }
-            if give_up <= context.world.now() {
+            // The clock of an interrupted simulation stands still.
+            if give_up <= context.world.now() || context.world.interrupted() {
                 return Ok(false);
             }
             context.world.wait(context.world.now() + RETRY);

@@ -182,6 +182,9 @@ impl Interpreter<'_> {
         self.phase = Phase::AfterPrimary;
         if self.faults.kill_primary(&mut self.context, self.test.recovery)? {
             self.read_all(reads).map(PrimaryKill::Killed)
+        } else if self.context.world.interrupted() {
+            self.observations.interrupted = true;
+            Ok(PrimaryKill::NotReached)
         } else {
             Ok(PrimaryKill::NoneExpendable)
         }
