@@ -126,7 +126,8 @@ async fn await_start(client: &mut ExternalClient) -> Result<(), String> {
     let begin = Instant::now();
     let mut program = client.ready_program()?;
     program.await_start().await?;
-    sleep(EARLY_EXIT_TIMEOUT).await;
+    // On a busy machine, a crash may take as long as the start.
+    sleep(EARLY_EXIT_TIMEOUT.max(2 * begin.elapsed())).await;
     if program.has_extra_output() || program.has_ended() {
         // It treats whatever one read returns as a whole request. Its successor gets as much time to start.
         program = client.ready_program()?;
