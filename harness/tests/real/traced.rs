@@ -248,5 +248,6 @@ fn refusals() {
         .says(&["cannot be simulated", "--world real"]);
     run(&place, &format!("{TUTORIAL} --swarm on")).exits(254).says(&["--swarm on"]);
     run(&place, "--world sim --system vr --workload register --time-limit 1s").exits(0);
+    place.call("replay latest --system register").exits(254).says(&["real processes"]);
     place.call("replay latest --calls 0..1s").exits(254).says(&["a system with a manifest"]);
 }

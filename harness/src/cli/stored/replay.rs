@@ -77,18 +77,20 @@ impl ReplayArgs {
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         let folder = find(&self.store, &self.run)?;
         let mut case = Case::load(&folder, registry).map_err(CliError::arguments)?;
+        let recorded = case.test.execution();
         if let Some(system) = &self.system {
             case.test.take_system(
                 registry.installed(system).map_err(|error| SettingsError::of_system(system, &error))?,
             );
         }
-        let execution = case.test.execution();
+        // A manifest does not turn the run of a built-in system into one of traced programs.
+        let execution = if recorded == Execution::InProcess { recorded } else { case.test.execution() };
         if self.calls.is_some() && execution != Execution::Traced {
             return Err(CliError::arguments("--calls needs a simulated run of a system with a manifest"));
         }
         match execution {
             Execution::InProcess if self.system.is_some() => Err(CliError::arguments(
-                "--system needs a run of processes; this one was simulated in one thread",
+                "--system needs a run of real processes, or a manifest and a simulated run of one",
             )),
             Execution::Traced if self.fail_fast || self.no_fail_fast => Err(CliError::arguments(
                 "--fail-fast and --no-fail-fast need a real run; a simulated replay stops where the recorded run stopped",

@@ -95,7 +95,7 @@ impl ShrinkArgs {
         let goal = Goal::of(&results, case.test.execution(), self.anomaly.as_deref())?;
         if case.test.execution() == Execution::InProcess && self.jobs.is_some() {
             return Err(CliError::arguments(
-                "--jobs needs a run of processes; this one was simulated in one thread",
+                "--jobs needs a run of real processes, or of a system with a manifest",
             ));
         }
         let skipped = match results.faults.iter().filter(|fault| fault.skipped.is_some()).count() {
