@@ -265,11 +265,19 @@ impl Watch<'_> {
         if self.is_stopping.load(Ordering::Relaxed) {
             return POLL_INTERVAL;
         }
-        let starting = self.setup.as_ref().or(self.ready.as_ref());
-        let probes =
-            starting.or(self.primary.as_ref()).into_iter().chain(&self.version).map(Probe::idle_time);
-        let queries = self.queries.iter().filter(|_| starting.is_none()).map(Query::idle_time);
-        probes.chain(queries).fold(IDLE_TIME_MAX, Duration::min)
+        let idle_times: Vec<Duration> = match self.setup.as_ref().or(self.ready.as_ref()) {
+            Some(starting) => vec![starting.idle_time()],
+            None => self
+                .primary
+                .iter()
+                .map(Probe::idle_time)
+                .chain(self.queries.iter().map(Query::idle_time))
+                .collect(),
+        };
+        idle_times
+            .into_iter()
+            .chain(self.version.as_ref().map(Probe::idle_time))
+            .fold(IDLE_TIME_MAX, Duration::min)
     }
 
     /// Whether the node ends, given that its command has ended. A shell that got SIGTERM leaves its server alone for a moment.

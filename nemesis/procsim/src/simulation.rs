@@ -234,12 +234,6 @@ impl Simulation {
         self.disk(host)?.lose_power(loss, now)
     }
 
-    /// How often the power of a host has failed.
-    #[must_use]
-    pub fn power_losses(&self, host: HostId) -> u64 {
-        self.host(host).power_losses
-    }
-
     /// Replaces everything that the disk of a host does wrong.
     ///
     /// # Errors
@@ -261,15 +255,6 @@ impl Simulation {
     /// When `file` is not open.
     pub fn watch_writes(&mut self, host: HostId, file: impl AsFd) -> io::Result<()> {
         self.hosts[usize::from(host.0)].watched.insert(Inode::of(&rustix::fs::fstat(file)?));
-        Ok(())
-    }
-
-    /// The opposite of [`Self::watch_writes`].
-    ///
-    /// # Errors
-    /// When `file` is not open.
-    pub fn ignore_writes(&mut self, host: HostId, file: impl AsFd) -> io::Result<()> {
-        self.hosts[usize::from(host.0)].watched.remove(&Inode::of(&rustix::fs::fstat(file)?));
         Ok(())
     }
 

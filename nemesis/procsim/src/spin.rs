@@ -28,8 +28,9 @@ const STEPS_MAX: usize = 15_000;
 const STALL_MIN: Duration = Duration::from_millis(1);
 const DOUBLINGS_MAX: u32 = 6;
 
-/// A loop that no other thread has ended after so many stalls, which take half a minute, is not a wait.
-const STALLS_MAX: u32 = 500;
+/// A loop that no other thread has ended after so many stalls is not a wait. They take five seconds, which is less than any system has to
+/// recover, so that a stalled computation ends the simulation before it counts as an outage.
+const STALLS_MAX: u32 = 80;
 
 const INSTRUCTION_BYTES_MAX: usize = 15;
 
