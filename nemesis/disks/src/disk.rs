@@ -18,12 +18,13 @@ use rand_chacha::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
 
 use crate::attributes::{Attributes, Owner};
-use crate::contents::PAGE_BYTES;
 use crate::failure::Failure;
 use crate::file_event::{FileEvent, Filter};
 use crate::fuse::FuseAdapter;
 use crate::import_export::{load, save};
 use crate::mount::{Cache, bind, detach, serve};
+use crate::page::PAGE_BYTES;
+use crate::power_loss::PowerLoss;
 use crate::state::Shared;
 use crate::volume::{DirEntry, FileId, ROOT, Volume};
 
@@ -36,6 +37,9 @@ const UNSYNCED_FILE: &str = "unsynced";
 /// A hidden file that survives only if fsync works.
 const PROMISED_FILE: &str = "promised";
 
+/// Where [`Disk::export`] puts all directories but the first.
+const OUTSIDE: &str = ".outside";
+
 /// How long it may take until a sync reaches the disk.
 const TEST_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -45,8 +49,18 @@ const TEST_TIMEOUT: Duration = Duration::from_secs(1);
 pub enum Loss {
     /// Nothing.
     Whole,
-    /// Some sectors of each file, as if they were being written. The seed decides which.
+    /// Some of the unsynced pages, sectors and changes of names. The seed decides which: see [`Unsynced::draw`](crate::Unsynced::draw).
     Torn { seed: u64 },
+}
+
+impl Loss {
+    /// Makes a volume lose power in this way.
+    pub fn apply(self, volume: &mut Volume) -> PowerLoss {
+        match self {
+            Self::Whole => volume.lose_power(None),
+            Self::Torn { seed } => volume.lose_power(Some(&mut ChaCha8Rng::seed_from_u64(seed))),
+        }
+    }
 }
 
 /// Whether a test has shown what the disk should do.
@@ -54,6 +68,14 @@ pub enum Loss {
 pub enum Evidence {
     Seen,
     Missing,
+}
+
+/// The outcome of [`Disk::cut_power`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PowerCut {
+    /// Whether a hidden file that was never synced is gone.
+    pub evidence: Evidence,
+    pub loss: PowerLoss,
 }
 
 /// A disk that is mounted over directories of the machine. Dropping it unmounts it and copies its files back.
@@ -85,6 +107,7 @@ impl Disk {
         let mut volume = Volume::new(attributes, bytes_max);
         let cover = |(number, path): (usize, &PathBuf)| {
             let folder = load(&mut volume, DirEntry { folder: ROOT, name: &inner_name(number) }, path)?;
+            volume.show_as(folder, if number == 0 { PathBuf::new() } else { path.clone() });
             Ok(Covered { path: path.clone(), folder })
         };
         let folders = folders.iter().enumerate().map(cover).collect::<io::Result<_>>()?;
@@ -99,17 +122,21 @@ impl Disk {
     /// # Errors
     /// When the machine refuses to mount it again.
     pub fn lose_power(&mut self, loss: Loss) -> io::Result<Evidence> {
+        Ok(self.cut_power(loss)?.evidence)
+    }
+
+    /// As [`Disk::lose_power`], and describes the loss. Paths are relative to the first directory, or absolute in the others.
+    ///
+    /// # Errors
+    /// When the machine refuses to mount it again.
+    pub fn cut_power(&mut self, loss: Loss) -> io::Result<PowerCut> {
         let written = fs::write(self.test_file(UNSYNCED_FILE), "");
         self.detach();
-        let mut tear = match loss {
-            Loss::Whole => None,
-            Loss::Torn { seed } => Some(ChaCha8Rng::seed_from_u64(seed)),
-        };
-        self.shared.restart(|volume| volume.lose_power(tear.as_mut()));
+        let loss = self.shared.restart(|volume| loss.apply(volume));
         self.attach()?;
         // On a full or read-only disk there is nothing to lose.
         let is_gone = written.is_err() || !self.test_file(UNSYNCED_FILE).exists();
-        Ok(if is_gone { Evidence::Seen } else { Evidence::Missing })
+        Ok(PowerCut { evidence: if is_gone { Evidence::Seen } else { Evidence::Missing }, loss })
     }
 
     /// Replaces the set of active failures.
@@ -188,10 +215,36 @@ impl Disk {
         self.shared.release();
     }
 
+    /// The current state of the disk. The copy is cheap.
+    #[must_use]
+    pub fn volume(&self) -> Volume {
+        self.shared.lock().volume.clone()
+    }
+
+    /// Copies the first directory to `to`, and the others to `to/.outside/1` and so on.
+    ///
+    /// # Errors
+    /// When the files cannot be written.
+    pub fn export(&self, to: &Path) -> io::Result<()> {
+        let volume = self.volume();
+        for (number, covered) in self.folders.iter().enumerate() {
+            let outside = to.join(OUTSIDE);
+            if number == 1 {
+                // Fails if a program has made this name, which might be a symbolic link.
+                fs::create_dir(&outside)?;
+            }
+            volume.export(
+                covered.folder,
+                &if number == 0 { to.to_owned() } else { outside.join(inner_name(number)) },
+            )?;
+        }
+        Ok(())
+    }
+
     /// The state of the disk as it would be after a power loss now.
     #[must_use]
     pub fn remember(&self) -> Volume {
-        let mut volume = self.shared.lock().volume.clone();
+        let mut volume = self.volume();
         volume.lose_power(None);
         volume
     }

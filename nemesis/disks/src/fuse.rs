@@ -20,8 +20,8 @@ use fuser::{
 use nix::errno::Errno;
 
 use crate::attributes::{Attributes, Owner};
-use crate::contents::{PAGE_BYTES, SECTOR_BYTES};
 use crate::file_event::FileOp;
+use crate::page::{PAGE_BYTES, SECTOR_BYTES};
 use crate::state::{Rights, Shared, State, permissions};
 use crate::volume::{Body, DirEntry, FileId, NewFile, RenameMode, Sync, Volume};
 

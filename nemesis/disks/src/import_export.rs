@@ -54,6 +54,17 @@ fn attributes(metadata: &Metadata) -> Attributes {
     Attributes::new(permissions, owner, metadata.modified().unwrap_or(SystemTime::UNIX_EPOCH))
 }
 
+impl Volume {
+    /// Copies a directory to `path`, which is created if necessary. Anything that is there is replaced.
+    ///
+    /// # Errors
+    /// When the files cannot be written.
+    pub fn export(&self, folder: FileId, path: &Path) -> io::Result<()> {
+        fs::create_dir_all(path)?;
+        save(self, folder, path)
+    }
+}
+
 /// Replaces what is in the directory at `path` by what is in `folder`.
 pub(crate) fn save(volume: &Volume, folder: FileId, path: &Path) -> io::Result<()> {
     for entry in fs::read_dir(path)? {

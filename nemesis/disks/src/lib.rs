@@ -1,7 +1,7 @@
 //! A disk that tracks what has been synced, for unmodified programs.
 //!
-//! A [`Disk`] mounts a FUSE file system over directories. When it loses power, all unsynced data and directory entries are lost. It can
-//! also be slow, full or read-only, fail an fsync, or ignore one.
+//! A [`Disk`] mounts a FUSE file system over directories. When it loses power, any of its [`Unsynced`] operations may be lost, and a
+//! [`PowerLoss`] describes which. It can also be slow, full or read-only, fail an fsync, or ignore one.
 //!
 //! [`Volume`] is the pure part: files, directories, and what of them would survive. It knows neither FUSE nor a clock. All contents are in
 //! memory while the disk is mounted, so nothing waits for the real disk.
@@ -15,15 +15,25 @@ mod file_event;
 mod fuse;
 mod import_export;
 mod mount;
+mod operation;
+mod page;
+mod power_loss;
+mod ranges;
+mod shared_map;
 mod state;
 mod volume;
 
 pub use attributes::{Attributes, Owner, Times};
-pub use contents::{PAGE_BYTES, SECTOR_BYTES};
-pub use disk::{Disk, Evidence, Loss, can_mount};
+pub use disk::{Disk, Evidence, Loss, PowerCut, can_mount};
 pub use failure::Failure;
 pub use file_event::{FileEvent, FileOp, Filter};
-pub use volume::{DirEntry, FileId, NewFile, ROOT, RenameMode, Sync, Volume};
+pub use operation::{Fate, NameChange, Operation, OperationKind};
+pub use page::{PAGE_BYTES, SECTOR_BYTES};
+pub use power_loss::{Call, Ext4, FileLoss, NameLoss, PowerLoss, Truncation};
+pub use volume::{
+    Choice, Difference, DifferenceKind, DirEntry, FileId, NewFile, ROOT, RenameMode, Sync, SyncScope,
+    Unsynced, Volume,
+};
 
 #[doc(hidden)]
 pub use crate::compat::in_root::*;

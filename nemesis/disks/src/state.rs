@@ -78,14 +78,15 @@ impl Shared {
     }
 
     /// Ends all use of the disk so far, and lets `act` change it.
-    pub(crate) fn restart(&self, act: impl FnOnce(&mut Volume)) {
+    pub(crate) fn restart<T>(&self, act: impl FnOnce(&mut Volume) -> T) -> T {
         let mut state = self.lock();
         state.boot += 1;
         state.releases += 1;
         state.listings.clear();
-        act(&mut state.volume);
+        let result = act(&mut state.volume);
         drop(state);
         self.changed.notify_all();
+        result
     }
 
     /// Aborts all pending fsyncs.
@@ -255,7 +256,7 @@ impl State {
 
     /// Takes a snapshot of a directory's entries, and returns its handle.
     pub(crate) fn list(&mut self, folder: FileId) -> Result<u64, Errno> {
-        let above = self.volume.file(folder)?.parent().unwrap_or(folder);
+        let above = self.volume.file(folder)?.parent.unwrap_or(folder);
         let mut entries = vec![(".".into(), folder), ("..".into(), above)];
         entries.extend(self.volume.entries(folder)?);
         self.last_listing += 1;

@@ -1,29 +1,35 @@
 //! The files and directories of a disk, as programs see them and as they would be after a power loss.
 //!
-//! Every directory has two sets of entries: the current ones and the durable ones. A change of entries (create, rename, link, unlink and
-//! the like) waits in a list. It becomes durable atomically, so a renamed file is neither lost nor duplicated:
+//! Directories have their current entries. A change of entries (create, rename, link, unlink and the like) also waits in a list until a sync
+//! makes it durable, and a power loss may undo it. Files keep the durable versions of their changed pages.
 //!
-//! * when one of its directories is synced;
-//! * when a file is synced that it concerns. Ext4 and xfs write their journal then, so a new file keeps its name, and so do the new directories
-//!   above it. Databases rely on that;
-//! * when a later change needs it that reaches the disk.
-//!
-//! Ext4 and XFS would write more: all earlier changes, and everything after a few seconds. POSIX does not guarantee that, so this disk does
-//! not do it.
+//! A clone shares all files and pages with the original until one of the two changes them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
+use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::SystemTime;
 
 use nix::errno::Errno;
 use rand_chacha::ChaCha8Rng;
 
 use crate::attributes::{Attributes, Times};
-use crate::contents::{Contents, PAGE_BYTES};
+use crate::contents::Contents;
+use crate::operation::{Fate, NameChange, OperationKind};
+use crate::page::PAGE_BYTES;
+use crate::power_loss::PowerLoss;
+use crate::shared_map::SharedMap;
 
+mod compare;
 mod pending;
+mod sync;
+mod unsynced;
 
-use pending::{Cause, Change, slot};
+pub use compare::{Difference, DifferenceKind};
+use pending::Change;
+pub use sync::{Sync, SyncScope};
+pub use unsynced::{Choice, Unsynced};
 
 /// The inode number of a file or directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -38,9 +44,18 @@ const NAME_BYTES_MAX: usize = 255;
 /// The files and directories of a disk.
 #[derive(Debug, Clone)]
 pub struct Volume {
-    files: BTreeMap<FileId, File>,
+    files: SharedMap<Arc<File>>,
     /// The changes of entries that are not durable yet, oldest first.
-    pending: Vec<Change>,
+    pending: Vec<Arc<Change>>,
+    /// Includes all files whose contents or attributes are not durable.
+    unsynced_files: BTreeSet<FileId>,
+    /// How often each file is held open. All of these together are one of its references.
+    holds: BTreeMap<FileId, u64>,
+    /// The paths under which directories appear in descriptions.
+    shown_as: BTreeMap<FileId, PathBuf>,
+    op_count: u64,
+    /// Ext4 would have committed the metadata of all operations up to this number.
+    journal_committed: u64,
     last_id: u64,
     pages_max: u64,
     pages: u64,
@@ -52,13 +67,34 @@ pub(crate) struct File {
     pub(crate) body: Body,
     pub(crate) attributes: Attributes,
     /// The durable attributes, if they differ.
-    attributes_synced: Option<Attributes>,
+    attributes_synced: Option<SyncedAttributes>,
     /// Its number of hard links.
     pub(crate) names: u32,
-    /// The last name that it got.
+    /// One of its names, usually the newest; or the last one that it had.
     pub(crate) name: OsString,
-    /// Its reference count: entries, pending changes and open handles. The file is removed when this reaches zero.
-    holds: u64,
+    /// The directory of that name.
+    pub(crate) parent: Option<FileId>,
+    /// Its last rename, if its data was not synced then and has not been since.
+    renamed: Option<Renamed>,
+    /// Counts current and durable entries, pending changes, and being open. The file is removed when this reaches zero.
+    references: u64,
+}
+
+#[derive(Debug, Clone)]
+struct SyncedAttributes {
+    attributes: Attributes,
+    /// The newest change since.
+    op_number: u64,
+}
+
+#[derive(Debug, Clone)]
+struct Renamed {
+    from: String,
+    op_number: u64,
+    /// The length of the file at that time.
+    length: u64,
+    /// Whether it took the name of another file.
+    has_replaced: bool,
 }
 
 /// What a file is.
@@ -78,8 +114,6 @@ pub(crate) enum Body {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Directory {
     pub(crate) entries: BTreeMap<OsString, FileId>,
-    synced: BTreeMap<OsString, FileId>,
-    pub(crate) parent: Option<FileId>,
 }
 
 /// The kind of file to create.
@@ -114,35 +148,65 @@ pub enum RenameMode {
     Exchange,
 }
 
-/// What a sync has to write.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Sync {
-    /// As `fdatasync`: what is needed to read the file again.
-    Data,
-    /// As `fsync`.
-    Everything,
-}
-
 impl Volume {
     /// An empty disk with a capacity of `bytes_max`.
     #[must_use]
     pub fn new(root: Attributes, bytes_max: u64) -> Self {
-        let root = File {
-            body: Body::Folder(Directory::default()),
-            attributes: root,
-            attributes_synced: None,
-            names: 1,
-            name: OsString::new(),
-            holds: 1,
-        };
-        let pages_max = bytes_max / PAGE_BYTES as u64;
+        let root = File { names: 1, references: 1, ..File::new(Body::Folder(Directory::default()), root) };
+        let mut files = SharedMap::default();
+        files.set(ROOT.0, Some(Arc::new(root)));
         Self {
-            files: BTreeMap::from([(ROOT, root)]),
+            files,
             pending: Vec::new(),
+            unsynced_files: BTreeSet::new(),
+            holds: BTreeMap::new(),
+            shown_as: BTreeMap::new(),
+            op_count: 0,
+            journal_committed: 0,
             last_id: ROOT.0,
-            pages_max,
+            pages_max: bytes_max / PAGE_BYTES as u64,
             pages: 0,
         }
+    }
+
+    /// How many calls have changed the names, contents or attributes of files.
+    #[must_use]
+    pub fn op_count(&self) -> u64 {
+        self.op_count
+    }
+
+    /// Makes descriptions give `path` for this directory. From then on everything outside such directories is hidden: it is never
+    /// described, and a power loss keeps only what was synced of it.
+    pub fn show_as(&mut self, folder: FileId, path: PathBuf) {
+        self.shown_as.insert(folder, path);
+    }
+
+    /// A path of a file, or the last one that it had. `None` if it is hidden or never had one.
+    #[must_use]
+    pub fn path(&self, file: FileId) -> Option<String> {
+        let path = self.path_buf(file)?;
+        Some(if path.as_os_str().is_empty() { ".".to_owned() } else { path.to_string_lossy().into_owned() })
+    }
+
+    /// The path of an entry. `None` if it is hidden.
+    pub(crate) fn entry_path(&self, place: DirEntry<'_>) -> Option<String> {
+        Some(self.path_buf(place.folder)?.join(place.name).to_string_lossy().into_owned())
+    }
+
+    fn path_buf(&self, file: FileId) -> Option<PathBuf> {
+        let mut names = Vec::new();
+        for id in self.ancestors(file) {
+            let base = match self.shown_as.get(&id) {
+                Some(base) => base.clone(),
+                None if id == ROOT && self.shown_as.is_empty() => PathBuf::new(),
+                None => {
+                    names.push(&self.file(id).ok()?.name);
+                    continue;
+                }
+            };
+            return Some(names.into_iter().rev().fold(base, |path, name| path.join(name)));
+        }
+        None
     }
 
     /// The file that an entry names.
@@ -176,16 +240,16 @@ impl Volume {
         attributes: Attributes,
     ) -> Result<FileId, Errno> {
         self.check_free(place)?;
-        let id = self.add(new, attributes, place.folder);
-        let slots = vec![slot(place, Some(id))];
-        self.change(Change { cause: Cause::New, files: vec![id], slots });
-        self.release(id);
+        let id = self.add(new, attributes);
+        self.change(NameChange::Create, vec![id], vec![self.slot(place, Some(id))]);
         Ok(id)
     }
 
     /// Creates a file without a name, as `O_TMPFILE` does. The caller holds a reference.
     pub fn make_nameless(&mut self, attributes: Attributes) -> FileId {
-        self.add(NewFile::File, attributes, ROOT)
+        let id = self.add(NewFile::File, attributes);
+        self.hold(id);
+        id
     }
 
     /// Adds a hard link to a file.
@@ -198,8 +262,8 @@ impl Volume {
         }
         self.check_free(place)?;
         // A file that never had a name is new.
-        let cause = if self.file(file)?.names == 0 { Cause::New } else { Cause::Other };
-        self.change(Change { cause, files: vec![file], slots: vec![slot(place, Some(file))] });
+        let kind = if self.file(file)?.parent.is_none() { NameChange::Create } else { NameChange::Link };
+        self.change(kind, vec![file], vec![self.slot(place, Some(file))]);
         Ok(())
     }
 
@@ -255,12 +319,20 @@ impl Volume {
             (RenameMode::Exchange, Some(_)) | (RenameMode::Replace | RenameMode::Refuse, None) => {}
         }
         let exchanged = if taken == RenameMode::Exchange { other } else { None };
-        let slots = vec![slot(from, exchanged), slot(to, Some(file))];
-        self.change(Change {
-            cause: Cause::Other,
-            files: [file].into_iter().chain(exchanged).collect(),
-            slots,
-        });
+        let slots = vec![self.slot(from, exchanged), self.slot(to, Some(file))];
+        let from = self.entry_path(from).unwrap_or_default();
+        let kind = match exchanged {
+            Some(_) => NameChange::Exchange { with: from.clone() },
+            None => NameChange::Rename { from: from.clone() },
+        };
+        self.change(kind, [file].into_iter().chain(exchanged).collect(), slots);
+        if let Ok(contents) = self.contents(file)
+            && contents.is_unsynced()
+        {
+            let has_replaced = taken == RenameMode::Replace && other.is_some();
+            let renamed = Renamed { from, op_number: self.op_count, length: contents.length(), has_replaced };
+            self.file_mut(file)?.renamed = Some(renamed);
+        }
         Ok(())
     }
 
@@ -269,10 +341,11 @@ impl Volume {
     /// # Errors
     /// `ENOENT`.
     pub fn attributes_to_change(&mut self, file: FileId) -> Result<&mut Attributes, Errno> {
-        let file = self.files.get_mut(&file).ok_or(Errno::ENOENT)?;
-        if file.attributes_synced.is_none() {
-            file.attributes_synced = Some(file.attributes.clone());
-        }
+        let op_number = self.begin_change(file)?;
+        let file = self.file_mut(file)?;
+        let synced = file.attributes_synced.take();
+        let attributes = synced.map_or_else(|| file.attributes.clone(), |synced| synced.attributes);
+        file.attributes_synced = Some(SyncedAttributes { attributes, op_number });
         Ok(&mut file.attributes)
     }
 
@@ -289,7 +362,7 @@ impl Volume {
     /// # Errors
     /// `ENOENT`.
     pub fn times(&mut self, file: FileId) -> Result<&mut Times, Errno> {
-        self.files.get_mut(&file).map(|file| &mut file.attributes.times).ok_or(Errno::ENOENT)
+        self.file_mut(file).map(|file| &mut file.attributes.times)
     }
 
     /// The target of a symbolic link.
@@ -324,11 +397,12 @@ impl Volume {
     /// # Errors
     /// `ENOSPC`, and those of [`Volume::read`].
     pub fn write(&mut self, file: FileId, offset: u64, bytes: &[u8], now: SystemTime) -> Result<(), Errno> {
-        let needed = (bytes.len() / PAGE_BYTES) as u64;
-        if self.pages_max < self.pages + needed {
+        let length = bytes.len() as u64;
+        let needed = (length - self.allocated_bytes(file, offset, length)?) / PAGE_BYTES as u64;
+        if self.pages_max.saturating_sub(self.pages) < needed {
             return Err(Errno::ENOSPC);
         }
-        self.edit(file, now, |contents| contents.write(offset, bytes))
+        self.edit(file, now, |contents, op_number| contents.write(offset, bytes, op_number))
     }
 
     /// Truncates a file, or extends it with zeros.
@@ -336,7 +410,7 @@ impl Volume {
     /// # Errors
     /// Those of [`Volume::read`].
     pub fn set_length(&mut self, file: FileId, length: u64, now: SystemTime) -> Result<(), Errno> {
-        self.edit(file, now, |contents| contents.set_length(length))
+        self.edit(file, now, |contents, op_number| contents.set_length(length, op_number))
     }
 
     /// Overwrites a part of a file with zeros. Its length stays.
@@ -344,89 +418,43 @@ impl Volume {
     /// # Errors
     /// Those of [`Volume::read`].
     pub fn clear(&mut self, file: FileId, offset: u64, length: u64, now: SystemTime) -> Result<(), Errno> {
-        self.edit(file, now, |contents| {
-            contents.clear(offset, length.min(contents.length().saturating_sub(offset)))
-        })
+        let range = offset..offset.saturating_add(length);
+        self.edit(file, now, |contents, op_number| contents.clear(range, op_number))
     }
 
-    /// Makes a file, or the entries of a directory, durable.
-    ///
-    /// # Errors
-    /// `ENOENT`.
-    pub fn sync(&mut self, id: FileId, sync: Sync) -> Result<(), Errno> {
-        let file = self.files.get_mut(&id).ok_or(Errno::ENOENT)?;
-        file.attributes_synced = None;
-        let is_folder = match &mut file.body {
-            Body::File(contents) => {
-                contents.sync();
-                false
-            }
-            Body::Folder(_) => true,
-            Body::Link(_) | Body::Special { .. } => false,
-        };
-        let is_new = |change: &Change| change.cause == Cause::New && change.files.contains(&id);
-        if sync == Sync::Everything || is_folder || self.pending.iter().any(is_new) {
-            let concerns = |change: &Change| {
-                change.files.contains(&id) || (is_folder && change.slots.iter().any(|slot| slot.folder == id))
-            };
-            self.settle(concerns);
-        }
-        Ok(())
-    }
-
-    /// Makes a range of a file durable, as after a write with `O_DSYNC`.
+    /// Allocates a range of a file, as `fallocate` does. Its length stays.
     ///
     /// # Errors
     /// Those of [`Volume::read`].
-    pub fn sync_part(&mut self, file: FileId, offset: u64, length: u64) -> Result<(), Errno> {
-        self.contents_mut(file)?.sync_part(offset, length);
-        let is_new = |change: &Change| change.cause == Cause::New && change.files.contains(&file);
-        if self.pending.iter().any(is_new) {
-            self.settle(|change| change.files.contains(&file));
-        }
+    pub fn reserve(&mut self, file: FileId, offset: u64, length: u64) -> Result<(), Errno> {
+        self.contents_mut(file)?.reserve(offset..offset.saturating_add(length));
         Ok(())
     }
 
-    /// Fails an fsync. The pages of the file are marked clean although they were not written.
-    pub fn fail_sync(&mut self, file: FileId) {
-        if let Ok(contents) = self.contents_mut(file) {
-            contents.fail_sync();
-        }
+    /// How many of these bytes can be written before a page must be allocated. A full disk accepts that many.
+    ///
+    /// # Errors
+    /// Those of [`Volume::read`].
+    pub fn allocated_bytes(&self, file: FileId, offset: u64, length: u64) -> Result<u64, Errno> {
+        Ok(self.contents(file)?.allocated_bytes(offset..offset.saturating_add(length)))
     }
 
-    /// Makes everything durable, as `sync` does.
-    pub fn sync_all(&mut self) {
-        self.settle(|_| true);
-        for file in self.files.values_mut() {
-            file.attributes_synced = None;
-            if let Body::File(contents) = &mut file.body {
-                contents.sync();
-            }
-        }
-    }
-
-    /// Loses everything that is not durable. With a `tear`, some random sectors survive. All files are closed afterwards.
-    pub fn lose_power(&mut self, mut tear: Option<&mut ChaCha8Rng>) {
-        self.pending.clear();
-        for file in self.files.values_mut() {
-            if let Some(synced) = file.attributes_synced.take() {
-                file.attributes = synced;
-            }
-            match &mut file.body {
-                Body::File(contents) => contents.lose(tear.as_deref_mut()),
-                Body::Folder(folder) => folder.entries.clone_from(&folder.synced),
-                Body::Link(_) | Body::Special { .. } => {}
-            }
-        }
-        self.count_again();
+    /// Loses everything that is not durable. With a `tear`, a random part of it survives: see [`Unsynced::draw`]. All files are closed
+    /// afterwards.
+    pub fn lose_power(&mut self, tear: Option<&mut ChaCha8Rng>) -> PowerLoss {
+        let unsynced = self.unsynced();
+        let choice = tear.map_or_else(|| unsynced.all_lost(), |rng| unsynced.draw(rng));
+        *self = unsynced.state(&choice);
+        unsynced.describe(&choice)
     }
 
     /// Durably removes this many bytes from the end of the most recently written non-empty file below the root directory.
     pub fn truncate(&mut self, bytes: u64) {
         let topmost = self.entries(ROOT).unwrap_or_default();
-        let below = self.files.iter().filter(|(id, _)| topmost.iter().all(|(_, entry)| entry != *id));
+        let all = self.files.iter().map(|(id, file)| (FileId(id), file));
+        let below = all.filter(|(id, _)| topmost.iter().all(|(_, entry)| entry != id));
         let files =
-            below.filter_map(|(id, file)| Some((file.attributes.times.written, *id, self.length(*id).ok()?)));
+            below.filter_map(|(id, file)| Some((file.attributes.times.written, id, self.length(id).ok()?)));
         if let Some((written, file, length)) = files.filter(|(.., length)| 0 < *length).max() {
             let cut = self.set_length(file, length.saturating_sub(bytes), written);
             cut.and_then(|()| self.sync(file, Sync::Data)).expect("it is a file");
@@ -435,14 +463,21 @@ impl Volume {
 
     /// Takes a reference that keeps a file from being removed.
     pub fn hold(&mut self, file: FileId) {
-        if let Some(file) = self.files.get_mut(&file) {
-            file.holds += 1;
+        let holds = self.holds.entry(file).or_default();
+        *holds += 1;
+        if *holds == 1 {
+            self.add_reference(file);
         }
     }
 
     /// Drops `count` references to a file.
     pub fn release_many(&mut self, file: FileId, count: u64) {
-        (0..count).for_each(|_| self.release(file));
+        let Some(holds) = self.holds.get_mut(&file) else { return };
+        *holds = holds.saturating_sub(count);
+        if *holds == 0 {
+            self.holds.remove(&file);
+            self.drop_reference(file);
+        }
     }
 
     /// Free and total number of pages.
@@ -452,7 +487,11 @@ impl Volume {
     }
 
     pub(crate) fn file(&self, file: FileId) -> Result<&File, Errno> {
-        self.files.get(&file).ok_or(Errno::ENOENT)
+        self.files.get(file.0).map(Arc::as_ref).ok_or(Errno::ENOENT)
+    }
+
+    fn file_mut(&mut self, file: FileId) -> Result<&mut File, Errno> {
+        self.files.get_mut(file.0).map(Arc::make_mut).ok_or(Errno::ENOENT)
     }
 
     /// The pages of a file that are not holes, with their offsets.
@@ -472,8 +511,8 @@ impl Volume {
 
     /// All regular files.
     pub(crate) fn all_files(&self) -> Vec<FileId> {
-        let has_bytes = |(_, file): &(&FileId, &File)| matches!(file.body, Body::File(_));
-        self.files.iter().filter(has_bytes).map(|(id, _)| *id).collect()
+        let regular = self.files.iter().filter(|(_, file)| matches!(file.body, Body::File(_)));
+        regular.map(|(id, _)| FileId(id)).collect()
     }
 
     /// Whether the root directory has an entry with this name.
@@ -488,7 +527,7 @@ impl Volume {
         }
     }
 
-    fn contents(&self, file: FileId) -> Result<&Contents, Errno> {
+    pub(crate) fn contents(&self, file: FileId) -> Result<&Contents, Errno> {
         match &self.file(file)?.body {
             Body::File(contents) => Ok(contents),
             Body::Folder(_) => Err(Errno::EISDIR),
@@ -497,23 +536,59 @@ impl Volume {
     }
 
     fn contents_mut(&mut self, file: FileId) -> Result<&mut Contents, Errno> {
-        match &mut self.files.get_mut(&file).ok_or(Errno::ENOENT)?.body {
+        match &mut self.file_mut(file)?.body {
             Body::File(contents) => Ok(contents),
             Body::Folder(_) => Err(Errno::EISDIR),
             Body::Link(_) | Body::Special { .. } => Err(Errno::EINVAL),
         }
     }
 
-    /// Changes the bytes of a file, and counts its pages.
-    fn edit(&mut self, id: FileId, now: SystemTime, edit: impl FnOnce(&mut Contents)) -> Result<(), Errno> {
+    /// Notes that the contents or attributes of a file are about to change. Returns the number of the operation.
+    fn begin_change(&mut self, file: FileId) -> Result<u64, Errno> {
+        self.file(file)?;
+        self.unsynced_files.insert(file);
+        self.op_count += 1;
+        Ok(self.op_count)
+    }
+
+    /// Changes the bytes of a file. `edit` gets the number of the operation.
+    fn edit(
+        &mut self,
+        id: FileId,
+        now: SystemTime,
+        edit: impl FnOnce(&mut Contents, u64),
+    ) -> Result<(), Errno> {
+        let op_number = self.begin_change(id)?;
+        self.count_pages(id, |contents| edit(contents, op_number))?;
+        let times = self.times(id)?;
+        times.written = now;
+        times.changed = now;
+        Ok(())
+    }
+
+    /// Runs `edit`, and keeps the count of used pages right.
+    fn count_pages(&mut self, id: FileId, edit: impl FnOnce(&mut Contents)) -> Result<(), Errno> {
         let contents = self.contents_mut(id)?;
         let before = contents.page_count();
         edit(contents);
         let after = contents.page_count();
         self.pages = (self.pages + after).saturating_sub(before);
-        let file = self.files.get_mut(&id).ok_or(Errno::ENOENT)?;
-        (file.attributes.times.written, file.attributes.times.changed) = (now, now);
         Ok(())
+    }
+
+    /// Undoes the unsynced changes of a file's contents and attributes, except for those that have `arrived`.
+    fn revert_file(&mut self, id: FileId, arrived: &[(&OperationKind, Fate)]) {
+        let Ok(file) = self.file_mut(id) else { return };
+        file.renamed = None;
+        let keeps_attributes = arrived.iter().any(|(kind, _)| **kind == OperationKind::Attributes);
+        if let Some(synced) = file.attributes_synced.take()
+            && !keeps_attributes
+        {
+            file.attributes = Attributes { times: file.attributes.times, ..synced.attributes };
+        }
+        if matches!(file.body, Body::File(_)) {
+            self.count_pages(id, |contents| contents.lose_power(arrived)).expect("it is a regular file");
+        }
     }
 
     fn check_free(&self, place: DirEntry<'_>) -> Result<(), Errno> {
@@ -538,94 +613,76 @@ impl Volume {
 
     /// Whether `folder` is `file` or one of its descendants.
     fn is_above(&self, file: FileId, folder: FileId) -> bool {
-        let parent = |folder: &FileId| self.folder(*folder).ok()?.parent;
-        std::iter::successors(Some(folder), parent).any(|folder| folder == file)
+        self.ancestors(folder).any(|ancestor| ancestor == file)
     }
 
-    /// A new file, which the caller holds.
-    fn add(&mut self, new: NewFile, attributes: Attributes, parent: FileId) -> FileId {
+    /// A file, its directory, and so on.
+    fn ancestors(&self, file: FileId) -> impl Iterator<Item = FileId> {
+        std::iter::successors(Some(file), |file| self.file(*file).ok()?.parent)
+    }
+
+    /// A new file without references.
+    fn add(&mut self, new: NewFile, attributes: Attributes) -> FileId {
         self.last_id += 1;
-        let id = FileId(self.last_id);
         let body = match new {
             NewFile::File => Body::File(Contents::default()),
-            NewFile::Folder => Body::Folder(Directory { parent: Some(parent), ..Directory::default() }),
+            NewFile::Folder => Body::Folder(Directory::default()),
             NewFile::Link(target) => Body::Link(target),
             NewFile::Special { kind, device } => Body::Special { kind, device },
         };
-        self.files.insert(
-            id,
-            File { body, attributes, attributes_synced: None, names: 0, name: OsString::new(), holds: 1 },
-        );
-        id
+        self.files.set(self.last_id, Some(Arc::new(File::new(body, attributes))));
+        FileId(self.last_id)
     }
 
     fn remove(&mut self, place: DirEntry<'_>, file: FileId) {
         if !self.undo_making(place, file) {
-            self.change(Change { cause: Cause::Other, files: vec![file], slots: vec![slot(place, None)] });
+            self.change(NameChange::Unlink, vec![file], vec![self.slot(place, None)]);
         }
     }
 
     fn folder_mut(&mut self, folder: FileId) -> Result<&mut Directory, Errno> {
-        match &mut self.files.get_mut(&folder).ok_or(Errno::ENOENT)?.body {
+        match &mut self.file_mut(folder)?.body {
             Body::Folder(folder) => Ok(folder),
             Body::File(_) | Body::Link(_) | Body::Special { .. } => Err(Errno::ENOTDIR),
         }
     }
 
-    /// Drops a reference, and removes the file with the last one.
-    fn release(&mut self, id: FileId) {
-        let Some(file) = self.files.get_mut(&id) else { return };
-        file.holds = file.holds.saturating_sub(1);
-        if 0 < file.holds {
-            return;
-        }
-        match self.files.remove(&id).map(|file| file.body) {
-            Some(Body::File(contents)) => self.pages = self.pages.saturating_sub(contents.page_count()),
-            Some(Body::Folder(folder)) => {
-                folder
-                    .entries
-                    .into_values()
-                    .chain(folder.synced.into_values())
-                    .for_each(|file| self.release(file));
-            }
-            Some(Body::Link(_) | Body::Special { .. }) | None => {}
+    fn add_reference(&mut self, id: FileId) {
+        if let Ok(file) = self.file_mut(id) {
+            file.references += 1;
         }
     }
 
-    /// Removes unreachable files, and recounts links, references and pages. No change is pending, and no file is open.
-    fn count_again(&mut self) {
-        let mut names: BTreeMap<FileId, u32> = BTreeMap::new();
-        let mut open = vec![ROOT];
-        while let Some(id) = open.pop() {
-            let Ok(folder) = self.folder(id) else { continue };
-            let entries: Vec<FileId> = folder.entries.values().copied().collect();
-            for file in entries {
-                *names.entry(file).or_default() += 1;
-                if let Ok(folder) = self.folder_mut(file) {
-                    folder.parent = Some(id);
-                    open.push(file);
-                }
-            }
+    /// Removes the file with its last reference. A directory is empty by then, because its removal depends on that of its entries.
+    fn drop_reference(&mut self, id: FileId) {
+        let Ok(file) = self.file_mut(id) else { return };
+        file.references -= 1;
+        if 0 < file.references {
+            return;
         }
-        self.files.retain(|id, _| *id == ROOT || names.contains_key(id));
-        self.pages = 0;
-        for (id, file) in &mut self.files {
-            file.names = names.get(id).copied().unwrap_or(1);
-            // One for the current entry, and one for the durable one.
-            file.holds = 2 * u64::from(file.names);
-            if let Body::File(contents) = &file.body {
-                self.pages += contents.page_count();
-            }
+        self.pages = self.pages.saturating_sub(self.contents(id).map_or(0, Contents::page_count));
+        self.files.set(id.0, None);
+        self.unsynced_files.remove(&id);
+    }
+
+    fn close_all(&mut self) {
+        for file in std::mem::take(&mut self.holds).into_keys() {
+            self.drop_reference(file);
         }
     }
 }
 
 impl File {
-    /// The parent of a directory.
-    pub(crate) fn parent(&self) -> Option<FileId> {
-        match &self.body {
-            Body::Folder(folder) => folder.parent,
-            Body::File(_) | Body::Link(_) | Body::Special { .. } => None,
+    fn new(body: Body, attributes: Attributes) -> Self {
+        Self {
+            body,
+            attributes,
+            attributes_synced: None,
+            names: 0,
+            name: OsString::new(),
+            parent: None,
+            renamed: None,
+            references: 0,
         }
     }
 }

@@ -11,10 +11,8 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use disks::{Failure, Loss, Sync, Volume};
+use disks::{Failure, Loss, PowerLoss, Sync, Volume};
 use nix::errno::Errno;
-use rand::SeedableRng;
-use rand_chacha::ChaCha8Rng;
 
 use crate::descriptor::Inode;
 use crate::error::StepError;
@@ -138,15 +136,12 @@ impl Disk {
     }
 
     /// No program of the host may run.
-    pub(crate) fn lose_power(&mut self, loss: Loss, now: Time) -> io::Result<()> {
+    pub(crate) fn lose_power(&mut self, loss: Loss, now: Time) -> io::Result<PowerLoss> {
         self.mirror.read_events(now)?;
         self.mirror.compare_mapped_files(now)?;
-        let mut tear = match loss {
-            Loss::Whole => None,
-            Loss::Torn { seed } => Some(ChaCha8Rng::seed_from_u64(seed)),
-        };
-        self.mirror.volume.lose_power(tear.as_mut());
-        self.mirror.restore(&self.directories)
+        let loss = loss.apply(&mut self.mirror.volume);
+        self.mirror.restore(&self.directories)?;
+        Ok(loss)
     }
 
     /// Replaces all failures. If the disk stops forgetting, or a truncation ends, no program of the host may run.

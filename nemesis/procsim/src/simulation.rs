@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use clocks::Shift;
-use disks::{Failure, Filter, Loss};
+use disks::{Failure, Filter, Loss, PowerLoss};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
 use crate::cpu::Pin;
@@ -226,7 +226,7 @@ impl Simulation {
     ///
     /// # Errors
     /// When it has no disk, or its files cannot be written.
-    pub fn lose_power(&mut self, host: HostId, loss: Loss) -> io::Result<()> {
+    pub fn lose_power(&mut self, host: HostId, loss: Loss) -> io::Result<PowerLoss> {
         self.network.switch_off(host);
         self.kill(host)?;
         self.host_at_present(host).power_losses += 1;

@@ -1,161 +1,232 @@
 //! Changes of directory entries that are not durable yet.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
+use std::sync::Arc;
 
-use super::{Body, DirEntry, FileId, Volume};
+use super::{DirEntry, FileId, Volume};
+use crate::operation::{NameChange, Operation, OperationKind};
 
 /// The most pending changes. Beyond that the oldest becomes durable, like the periodic commit of a real file system.
 const PENDING_MAX: usize = 4096;
 
 /// A change of entries, which becomes durable atomically.
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 pub(super) struct Change {
-    pub(super) cause: Cause,
-    /// The files that get or lose a name.
+    pub(super) number: u64,
+    pub(super) kind: NameChange,
+    /// The path of the last slot, at the time of the change. `None` if it is hidden.
+    path: Option<Arc<str>>,
+    /// The files that are created, moved or removed. A file that a rename replaces is not among them.
     pub(super) files: Vec<FileId>,
     pub(super) slots: Vec<Slot>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Cause {
-    /// The file was made.
-    New,
-    Other,
-}
-
-/// An entry after a change.
+/// An entry, before and after a change.
 #[derive(Debug, Clone)]
 pub(super) struct Slot {
     pub(super) folder: FileId,
-    pub(super) name: OsString,
+    name: OsString,
+    pub(super) before: Option<FileId>,
     pub(super) file: Option<FileId>,
 }
 
+impl Change {
+    /// The files that get or lose a name.
+    pub(super) fn concerned(&self) -> impl Iterator<Item = FileId> {
+        self.slots.iter().flat_map(|slot| [slot.before, slot.file]).flatten()
+    }
+}
+
+impl Slot {
+    fn entry(&self) -> DirEntry<'_> {
+        DirEntry { folder: self.folder, name: &self.name }
+    }
+}
+
 impl Volume {
+    /// The entry at `place`, now and after it names `file`.
+    pub(super) fn slot(&self, place: DirEntry<'_>, file: Option<FileId>) -> Slot {
+        Slot { folder: place.folder, name: place.name.to_owned(), before: self.find(place).ok(), file }
+    }
+
+    /// Applies a change that is not durable yet.
+    pub(super) fn change(&mut self, kind: NameChange, files: Vec<FileId>, slots: Vec<Slot>) {
+        self.op_count += 1;
+        let path = slots.last().and_then(|slot| self.entry_path(slot.entry())).map(Arc::from);
+        let change = Change { number: self.op_count, kind, path, files, slots };
+        change.concerned().for_each(|file| self.add_reference(file));
+        change.slots.iter().for_each(|slot| self.enter(slot.entry(), slot.file));
+        self.pending.push(Arc::new(change));
+        if PENDING_MAX < self.pending.len() {
+            let oldest = self.pending.remove(0);
+            self.flush(&oldest);
+        }
+    }
+
     /// Drops a file that is deleted before its creation became durable. Otherwise a program with many short-lived files would exhaust the
     /// memory. Returns whether it was dropped.
     pub(super) fn undo_making(&mut self, place: DirEntry<'_>, file: FileId) -> bool {
-        let concerns = |change: &Change| {
-            let is_slot =
-                |slot: &Slot| slot.folder == file || (slot.folder == place.folder && slot.name == place.name);
-            change.files.contains(&file) || change.slots.iter().any(is_slot)
+        let concerns = |change: &Arc<Change>| {
+            change.concerned().any(|other| other == file)
+                || change.slots.iter().any(|slot| slot.folder == file)
         };
-        let mut last = self.pending.iter().enumerate().rev().filter(|(_, change)| concerns(change));
-        let Some((index, _)) = last.next().filter(|(_, change)| {
-            let [only] = change.slots.as_slice() else { return false };
-            change.cause == Cause::New && (only.folder, only.name.as_os_str()) == (place.folder, place.name)
-        }) else {
+        let Some(index) = self.pending.iter().rposition(concerns) else { return false };
+        let last = &self.pending[index];
+        if last.kind != NameChange::Create || last.slots[0].entry() != place {
             return false;
-        };
+        }
+        self.op_count += 1;
         let made = self.pending.remove(index);
-        self.enter(&slot(place, None));
+        self.enter(place, None);
         self.forget(&made);
         true
     }
 
-    /// Applies a change that is not durable yet.
-    pub(super) fn change(&mut self, change: Change) {
-        change.slots.iter().filter_map(|slot| slot.file).for_each(|file| self.hold(file));
-        change.slots.iter().for_each(|slot| self.enter(slot));
-        self.pending.push(change);
-        if PENDING_MAX < self.pending.len() {
-            self.settle_first();
+    /// Makes the changes that `concerns` selects durable, with all that they depend on.
+    pub(super) fn settle(&mut self, concerns: impl Fn(&Change) -> bool) {
+        let mut is_due: Vec<bool> = self.pending.iter().map(|change| concerns(change)).collect();
+        if !is_due.contains(&true) {
+            return;
         }
+        // From newest to oldest, because a change depends only on earlier ones.
+        for (index, required) in self.dependencies().into_iter().enumerate().rev() {
+            if is_due[index] {
+                required.into_iter().for_each(|required| is_due[required] = true);
+            }
+        }
+        for (change, is_due) in std::mem::take(&mut self.pending).into_iter().zip(is_due) {
+            if is_due {
+                self.flush(&change);
+            } else {
+                self.pending.push(change);
+            }
+        }
+    }
+
+    /// The pending changes that are not hidden, as operations.
+    pub(super) fn name_operations(&self) -> Vec<Operation> {
+        let mut operations = Vec::new();
+        let mut indices: Vec<Option<usize>> = Vec::new();
+        for (change, required) in self.pending.iter().zip(self.dependencies()) {
+            let Some(path) = &change.path else {
+                indices.push(None);
+                continue;
+            };
+            indices.push(Some(operations.len()));
+            operations.push(Operation {
+                file: change.files[0],
+                path: Arc::clone(path),
+                kind: OperationKind::Name(change.kind.clone()),
+                number: change.number,
+                requires: required.into_iter().filter_map(|required| indices[required]).collect(),
+                sectors: 0,
+            });
+        }
+        operations
+    }
+
+    /// Makes the changes with these numbers durable, and undoes all others.
+    pub(super) fn revert_names(&mut self, kept: &BTreeSet<u64>) {
+        let (kept, lost): (Vec<_>, Vec<_>) =
+            std::mem::take(&mut self.pending).into_iter().partition(|change| kept.contains(&change.number));
+        kept.iter().for_each(|change| self.flush(change));
+        for change in lost.iter().rev() {
+            change.slots.iter().rev().for_each(|slot| self.enter(slot.entry(), slot.before));
+            self.forget(change);
+        }
+    }
+
+    /// For each pending change, the indices of the earlier ones that must be durable before it. These are:
+    ///
+    /// * the last change of each of its entries;
+    /// * the last change of a name of each of its files and directories, so that a file never loses its old name before it has a new one;
+    /// * if it removes a directory, the changes that emptied it;
+    /// * if it moves a directory, the last move of any directory, so that none becomes its own ancestor.
+    fn dependencies(&self) -> Vec<BTreeSet<usize>> {
+        let mut last_of_entry: BTreeMap<FileId, BTreeMap<&OsStr, usize>> = BTreeMap::new();
+        let mut last_of_file: BTreeMap<FileId, usize> = BTreeMap::new();
+        let mut last_directory_move = None;
+        let mut dependencies = Vec::new();
+        for (index, change) in self.pending.iter().enumerate() {
+            let mut required = BTreeSet::new();
+            for slot in &change.slots {
+                required.extend(last_of_entry.entry(slot.folder).or_default().insert(&slot.name, index));
+                required.extend(last_of_file.get(&slot.folder));
+            }
+            for file in change.concerned() {
+                required.extend(last_of_file.insert(file, index));
+                let is_removed = change.slots.iter().all(|slot| slot.file != Some(file));
+                if is_removed && let Some(entries) = last_of_entry.get(&file) {
+                    required.extend(entries.values());
+                }
+            }
+            let is_move = matches!(change.kind, NameChange::Rename { .. } | NameChange::Exchange { .. });
+            if is_move && change.files.iter().any(|file| self.folder(*file).is_ok()) {
+                required.extend(last_directory_move.replace(index));
+            }
+            required.remove(&index);
+            dependencies.push(required);
+        }
+        dependencies
     }
 
     /// Changes a current entry.
-    pub(super) fn enter(&mut self, slot: &Slot) {
-        if let Some(file) = slot.file {
-            self.hold(file);
-            if let Some(file) = self.files.get_mut(&file) {
-                file.names += 1;
-                file.name.clone_from(&slot.name);
-                if let Body::Folder(moved) = &mut file.body {
-                    moved.parent = Some(slot.folder);
-                }
-            }
+    fn enter(&mut self, place: DirEntry<'_>, id: Option<FileId>) {
+        if let Some(id) = id
+            && let Ok(file) = self.file_mut(id)
+        {
+            file.references += 1;
+            file.names += 1;
+            place.name.clone_into(&mut file.name);
+            file.parent = Some(place.folder);
         }
-        let Ok(folder) = self.folder_mut(slot.folder) else { return };
-        let before = match slot.file {
-            Some(file) => folder.entries.insert(slot.name.clone(), file),
-            None => folder.entries.remove(&slot.name),
+        let Ok(folder) = self.folder_mut(place.folder) else { return };
+        let before = match id {
+            Some(id) => folder.entries.insert(place.name.to_owned(), id),
+            None => folder.entries.remove(place.name),
         };
         if let Some(before) = before {
-            if let Some(before) = self.files.get_mut(&before) {
-                before.names -= 1;
-            }
-            self.release(before);
+            self.drop_name(before, place);
         }
     }
 
-    pub(super) fn settle_first(&mut self) {
-        let first = self.pending.remove(0);
-        self.flush(&first);
+    fn drop_name(&mut self, id: FileId, place: DirEntry<'_>) {
+        let Ok(file) = self.file_mut(id) else { return };
+        file.names -= 1;
+        let needs_another_name =
+            0 < file.names && file.parent == Some(place.folder) && file.name == place.name;
+        if needs_another_name
+            && let Some((folder, name)) = self.any_entry_of(id)
+            && let Ok(file) = self.file_mut(id)
+        {
+            file.parent = Some(folder);
+            file.name = name;
+        }
+        self.drop_reference(id);
     }
 
-    /// Makes the changes that `concerns` selects durable, with all that they depend on.
-    pub(super) fn settle(&mut self, concerns: impl Fn(&Change) -> bool) {
-        let mut needed = Needed::default();
-        let mut due = BTreeSet::new();
-        // From newest to oldest, because a change depends only on earlier ones.
-        for (index, change) in self.pending.iter().enumerate().rev() {
-            if concerns(change) || needed.needs(change) {
-                needed.add(change);
-                due.insert(index);
-            }
-        }
-        if due.is_empty() {
-            return;
-        }
-        let pending = std::mem::take(&mut self.pending).into_iter().enumerate();
-        let (settled, left): (Vec<_>, Vec<_>) = pending.partition(|(index, _)| due.contains(index));
-        self.pending = left.into_iter().map(|(_, change)| change).collect();
-        settled.iter().for_each(|(_, change)| self.flush(change));
+    /// Searches all directories for a name of a file.
+    fn any_entry_of(&self, file: FileId) -> Option<(FileId, OsString)> {
+        self.files.iter().find_map(|(id, _)| {
+            let (name, _) =
+                self.folder(FileId(id)).ok()?.entries.iter().find(|(_, other)| **other == file)?;
+            Some((FileId(id), name.clone()))
+        })
     }
 
     /// Makes a change durable.
-    pub(super) fn flush(&mut self, change: &Change) {
-        for Slot { folder, name, file } in &change.slots {
-            let Ok(folder) = self.folder_mut(*folder) else { continue };
-            let before = match file {
-                Some(file) => folder.synced.insert(name.clone(), *file),
-                None => folder.synced.remove(name),
-            };
-            file.iter().for_each(|file| self.hold(*file));
-            before.into_iter().for_each(|file| self.release(file));
-        }
+    fn flush(&mut self, change: &Change) {
+        // Each durable entry counts as a reference.
+        change.slots.iter().filter_map(|slot| slot.file).for_each(|file| self.add_reference(file));
+        change.slots.iter().filter_map(|slot| slot.before).for_each(|file| self.drop_reference(file));
         self.forget(change);
-    }
-
-    pub(super) fn forget(&mut self, change: &Change) {
-        change.slots.iter().filter_map(|slot| slot.file).for_each(|file| self.release(file));
-    }
-}
-
-/// The dependencies of the changes that become durable.
-#[derive(Debug, Default)]
-struct Needed<'a> {
-    slots: BTreeSet<(FileId, &'a OsStr)>,
-    /// Files that get a name. An earlier change may have made them, or given them their last name.
-    files: BTreeSet<FileId>,
-}
-
-impl<'a> Needed<'a> {
-    fn add(&mut self, change: &'a Change) {
-        for Slot { folder, name, file } in &change.slots {
-            self.slots.insert((*folder, name));
-            self.files.extend([*folder].into_iter().chain(*file));
+        if change.path.is_some() {
+            self.journal_committed = self.journal_committed.max(change.number);
         }
     }
 
-    fn needs(&self, change: &Change) -> bool {
-        change.slots.iter().any(|slot| self.slots.contains(&(slot.folder, slot.name.as_os_str())))
-            || change.files.iter().any(|file| self.files.contains(file))
+    fn forget(&mut self, change: &Change) {
+        change.concerned().for_each(|file| self.drop_reference(file));
     }
-}
-
-/// The entry at `place`, after it names `file`.
-pub(super) fn slot(place: DirEntry<'_>, file: Option<FileId>) -> Slot {
-    Slot { folder: place.folder, name: place.name.to_owned(), file }
 }

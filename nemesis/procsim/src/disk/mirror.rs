@@ -68,7 +68,11 @@ impl Mirror {
             directories: BTreeMap::new(),
         };
         for (index, path) in directories.iter().enumerate() {
-            mirror.add(DirEntry { folder: ROOT, name: index.to_string().as_ref() }, path, Time(0))?;
+            let name = index.to_string();
+            let dir_entry = DirEntry { folder: ROOT, name: name.as_ref() };
+            mirror.add(dir_entry, path, Time(0))?;
+            let shown_as = if index == 0 { PathBuf::new() } else { path.clone() };
+            mirror.volume.show_as(mirror.volume.find(dir_entry)?, shown_as);
         }
         mirror.volume.sync_all();
         Ok(mirror)

@@ -1,0 +1,116 @@
+//! The unsynced operations on one file, and the file that results if some of them reach the disk.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use super::{Contents, Old, PageState, Resize, truncated};
+use crate::operation::{Fate, Operation, OperationKind};
+use crate::page::{PAGE, Page, bytes_of, sectors, within_page};
+use crate::volume::FileId;
+
+impl Contents {
+    /// Adds the unsynced operations on this file to a list. Their dependencies are indices in that list.
+    pub(crate) fn list_operations(&self, file: FileId, path: &Arc<str>, list: &mut Vec<Operation>) {
+        let mut push = |kind: OperationKind, number: u64, sectors: u8, requires: &[Option<usize>]| {
+            let requires = requires.iter().flatten().copied().collect();
+            list.push(Operation { file, path: Arc::clone(path), kind, number, requires, sectors });
+            Some(list.len() - 1)
+        };
+        let mut resize = None;
+        if let Some(Resize { length, op_number }) = self.truncation {
+            resize = push(OperationKind::Truncate { length }, op_number, 0, &[]);
+        }
+        if let Some(Resize { length, op_number }) = self.extension {
+            resize = push(OperationKind::Extend { length }, op_number, 0, &[resize]);
+        }
+        let mut last_append = 0;
+        for (number, old) in self.unsynced.iter().filter(|(_, old)| old.is_dirty()) {
+            let written = written_range(*number, old);
+            let overwritten = written.start..written.end.min(self.length_set());
+            let appended = written.start.max(self.length_set())..written.end;
+            let changed = self.changed_sectors(old, &overwritten);
+            let mut overwrite = None;
+            if changed != 0 {
+                let requires = if self.length_min() < overwritten.end { resize } else { None };
+                overwrite =
+                    push(OperationKind::Write { range: overwritten }, old.op_number, changed, &[requires]);
+            }
+            if !appended.is_empty() {
+                let changed = self.changed_sectors(old, &appended);
+                push(OperationKind::Append { range: appended }, old.op_number, changed, &[resize, overwrite]);
+                last_append = last_append.max(old.op_number);
+            }
+        }
+        if self.length_set() < self.length {
+            let newest = self.unsynced.last_key_value().map_or(0, |(_, old)| old.op_number);
+            push(OperationKind::Grow { length: self.length }, last_append.max(newest), 0, &[resize]);
+        }
+    }
+
+    /// The written ranges that no sync will write, because one has failed.
+    pub(crate) fn forgotten(&self) -> impl Iterator<Item = Range<u64>> {
+        let forgotten = self.unsynced.iter().filter(|(_, old)| old.state == PageState::Forgotten);
+        forgotten.map(|(number, old)| written_range(*number, old))
+    }
+
+    /// Loses everything that is not durable, except for these operations.
+    pub(crate) fn lose_power(&mut self, arrived: &[(&OperationKind, Fate)]) {
+        let written = self.pages.clone();
+        let unsynced = std::mem::take(&mut self.unsynced);
+        let truncation = self.truncation.take();
+        let is_truncated = arrived.iter().any(|(kind, _)| matches!(kind, OperationKind::Truncate { .. }));
+        self.length = match truncation {
+            Some(truncation) if is_truncated => truncation.length,
+            _ => self.length_synced,
+        };
+        for (number, old) in unsynced {
+            self.pages.set(number, truncated(old.page, number, self.length));
+        }
+        for (kind, fate) in arrived {
+            match kind {
+                OperationKind::Extend { length } | OperationKind::Grow { length } => {
+                    self.length = self.length.max(*length);
+                }
+                OperationKind::Write { range } | OperationKind::Append { range } => {
+                    self.copy_sectors(written.get(range.start / PAGE), range, *fate);
+                    self.length = self.length.max(range.end);
+                }
+                OperationKind::Name(_) | OperationKind::Truncate { .. } | OperationKind::Attributes => {}
+            }
+        }
+        self.extension = None;
+        self.length_synced = self.length;
+    }
+
+    fn copy_sectors(&mut self, from: Option<&Page>, range: &Range<u64>, fate: Fate) {
+        let number = range.start / PAGE;
+        if fate == Fate::Kept && range.end - range.start == PAGE {
+            self.pages.set(number, from.cloned());
+            return;
+        }
+        for (_, part) in sectors(range.clone()).filter(|(index, _)| fate.keeps_sector(*index)) {
+            let bytes = within_page(number, &part);
+            self.page_mut(number)[bytes.clone()].copy_from_slice(&bytes_of(from)[bytes]);
+        }
+    }
+
+    /// One bit for each sector in which a range of one page differs from what the disk would have without the write.
+    fn changed_sectors(&self, old: &Old, range: &Range<u64>) -> u8 {
+        let number = range.start / PAGE;
+        let before = truncated(old.page.clone(), number, self.length_min());
+        let before = bytes_of(before.as_ref());
+        let after = bytes_of(self.pages.get(number));
+        let mut changed = 0;
+        for (index, part) in sectors(range.clone()) {
+            let bytes = within_page(number, &part);
+            if before[bytes.clone()] != after[bytes] {
+                changed |= 1 << index;
+            }
+        }
+        changed
+    }
+}
+
+fn written_range(number: u64, old: &Old) -> Range<u64> {
+    number * PAGE + old.written.start as u64..number * PAGE + old.written.end as u64
+}

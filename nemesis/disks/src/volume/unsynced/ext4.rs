@@ -1,0 +1,100 @@
+//! Whether ext4 with its default options can produce a power loss.
+//!
+//! Ext4 is stricter than POSIX in three ways. It has one journal, so metadata reaches the disk in order, and a sync that commits the journal
+//! takes all earlier metadata along. A new page becomes visible only when it is written completely. And a rename that replaces a file first
+//! allocates the data of the new one (`auto_da_alloc`).
+//!
+//! Appends can leave zeros, even after such a rename: pages are allocated as unwritten extents, and converted after they are written.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Choice, Unsynced};
+use crate::operation::{Fate, Operation, OperationKind};
+use crate::page::PAGE;
+use crate::power_loss::Ext4;
+use crate::volume::{Body, FileId};
+
+impl Unsynced {
+    /// Whether ext4 with its default options can do this.
+    #[must_use]
+    pub fn ext4(&self, choice: &Choice) -> Ext4 {
+        let gone = self.files_without_a_name(choice);
+        let is_visible = |operation: &Operation| {
+            matches!(operation.kind, OperationKind::Name(_)) || !gone.contains(&operation.file)
+        };
+        let visible: Vec<(&Operation, Fate)> =
+            self.with_fates(choice).filter(|(operation, _)| is_visible(operation)).collect();
+        let reason = self
+            .journal_out_of_order(&visible)
+            .or_else(|| torn_new_page(&visible))
+            .or_else(|| self.replacement_too_short(choice, &visible));
+        reason.map_or(Ext4::Possible, |reason| Ext4::PosixOnly { reason })
+    }
+
+    /// The files that do not survive, among those that get or lose a name.
+    fn files_without_a_name(&self, choice: &Choice) -> BTreeSet<FileId> {
+        let mut names: BTreeMap<FileId, i64> = BTreeMap::new();
+        for change in &self.volume.pending {
+            let undone = i64::from(!self.keeps_name_change(choice, change.number));
+            for slot in &change.slots {
+                for (file, difference) in [(slot.before, undone), (slot.file, -undone)] {
+                    let Some(file) = file else { continue };
+                    let current = self.volume.file(file).map_or(0, |file| i64::from(file.names));
+                    *names.entry(file).or_insert(current) += difference;
+                }
+            }
+        }
+        names.into_iter().filter(|(_, names)| *names <= 0).map(|(file, _)| file).collect()
+    }
+
+    fn journal_out_of_order(&self, operations: &[(&Operation, Fate)]) -> Option<String> {
+        let (lost, _) =
+            operations.iter().find(|(operation, fate)| operation.is_metadata() && *fate == Fate::Lost)?;
+        if lost.number <= self.volume.journal_committed {
+            return Some(format!("a later sync would have committed its journal, including {lost}"));
+        }
+        let is_journaled = |operation: &Operation| !matches!(operation.kind, OperationKind::Write { .. });
+        let (kept, _) = operations.iter().find(|(operation, fate)| {
+            lost.number < operation.number && *fate != Fate::Lost && is_journaled(operation)
+        })?;
+        Some(format!("its journal has {lost} before {kept}"))
+    }
+
+    fn replacement_too_short(&self, choice: &Choice, operations: &[(&Operation, Fate)]) -> Option<String> {
+        let mut lengths: BTreeMap<FileId, u64> = BTreeMap::new();
+        for (operation, fate) in operations {
+            let end = match &operation.kind {
+                OperationKind::Append { range } => range.end,
+                OperationKind::Grow { length } => *length,
+                OperationKind::Name(_)
+                | OperationKind::Truncate { .. }
+                | OperationKind::Extend { .. }
+                | OperationKind::Write { .. }
+                | OperationKind::Attributes => continue,
+            };
+            let length = lengths.entry(operation.file).or_default();
+            if *fate != Fate::Lost {
+                *length = end.max(*length);
+            }
+        }
+        lengths.into_iter().find_map(|(id, appended_to)| {
+            let file = self.volume.file(id).ok()?;
+            let renamed = file.renamed.as_ref()?;
+            let Body::File(contents) = &file.body else { return None };
+            let is_too_short = appended_to.max(contents.length_set()) < renamed.length.min(contents.length());
+            if !(renamed.has_replaced && is_too_short && self.keeps_name_change(choice, renamed.op_number)) {
+                return None;
+            }
+            let from = &renamed.from;
+            Some(format!("it allocates the data of `{from}` before a rename replaces another file with it"))
+        })
+    }
+}
+
+fn torn_new_page(operations: &[(&Operation, Fate)]) -> Option<String> {
+    let is_new_page = |operation: &Operation| matches!(&operation.kind, OperationKind::Append { range } if range.start % PAGE == 0);
+    let (torn, _) = operations
+        .iter()
+        .find(|(operation, fate)| matches!(fate, Fate::Torn { .. }) && is_new_page(operation))?;
+    Some(format!("a new page becomes visible only when it is complete, so {torn} cannot be torn"))
+}
