@@ -13,8 +13,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use nemesis::lab::safe_open;
 use replication::NodeId;
 use replication::replica::Incarnation;
-use replication::server::EventLine;
-use rustix::time::{ClockId, clock_gettime};
+use replication::server::{EventLine, machine_time};
 use serde::{Deserialize, Serialize};
 
 use crate::antithesis::Evaluation;
@@ -150,6 +149,5 @@ impl EventLog {
 
 /// The monotonic clock, which all nodes on one machine share.
 pub(crate) fn machine_ns() -> u64 {
-    let now = clock_gettime(ClockId::Monotonic);
-    u64::try_from(now.tv_sec).unwrap_or(0) * 1_000_000_000 + u64::try_from(now.tv_nsec).unwrap_or(0)
+    machine_time().as_nanos()
 }

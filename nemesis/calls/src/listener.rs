@@ -24,6 +24,13 @@ pub struct Call {
 }
 
 impl Listener {
+    /// Asks the kernel to switch directly between a calling thread and the listener. Linux can since 6.6.
+    pub fn wake_on_same_cpu(&self) {
+        const SYNC_WAKE_UP: libc::c_ulong = 1;
+        // SAFETY: this request takes a number.
+        unsafe { libc::ioctl(self.0.as_raw_fd(), libc::SECCOMP_IOCTL_NOTIF_SET_FLAGS, SYNC_WAKE_UP) };
+    }
+
     /// The next call. `None` when its thread was interrupted or killed meanwhile.
     #[must_use]
     pub fn next(&self) -> Option<Call> {

@@ -1,7 +1,6 @@
-//! The wall clock of a node: a page of shared memory that its owner writes and the node's programs read.
+//! The clocks of a node: a page of shared memory that its owner writes and the node's programs read.
 //!
-//! A change is published by one 8-byte store to a counter, which also selects the current setting. So readers never wait for the writer,
-//! even if it is killed.
+//! The page is a seqlock. Both sides read the machine's clock inside it, so no program sees its monotonic clock go back when the rate changes.
 
 use std::fs::File;
 use std::io;
@@ -12,66 +11,57 @@ use std::os::unix::process::CommandExt;
 use std::process::Command;
 use std::ptr::NonNull;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
+use std::time::{Duration, SystemTime};
 
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use nix::sys::mman::{MapFlags, ProtFlags, mmap, munmap};
-use nix::time::{ClockId, clock_gettime};
 
+use crate::machine::{monotonic_nanos, origins};
+use crate::setting::{NodeClockId, Setting, WALL_CLOCKS};
 use crate::shift::Shift;
 
 /// The size of the shared memory.
 pub(crate) const PAGE_BYTES: usize = 4096;
 
-/// How many settings are kept. A reader notices when its setting was replaced while it read.
-const SETTINGS: usize = 32;
+const SETTING_WORDS: usize = size_of::<Setting>() / size_of::<i64>();
 
 /// The shared memory. The code in [`code`](crate::code) reads it too.
 #[repr(C)]
-pub(crate) struct Page {
-    /// How often the clock was set. The setting in effect is this number modulo [`SETTINGS`].
-    changes: AtomicU64,
+struct Page {
+    /// Incremented before and after the setting is written, so it is odd meanwhile.
+    sequence: AtomicU64,
     /// How many programs were started with this clock.
     started: AtomicU64,
     /// How many programs were started but read the real time.
     missed: AtomicU64,
-    unused: [u64; 5],
-    settings: [Setting; SETTINGS],
-}
-
-/// One setting: the offset of the clock, as a function of the time elapsed after `since`.
-#[repr(C)]
-struct Setting {
-    /// Nanoseconds.
-    ahead: AtomicI64,
-    /// The drift, in nanoseconds per 2^32 nanoseconds.
-    gained: AtomicI64,
-    /// Nanoseconds to add in every second half period.
-    swing: AtomicI64,
-    /// Nanoseconds; 0 for none.
-    half_period: AtomicI64,
-    /// The monotonic time of the change, in nanoseconds.
-    since: AtomicI64,
-    unused: [u64; 3],
+    /// A [`Setting`].
+    setting: [AtomicI64; SETTING_WORDS],
 }
 
 /// Offsets within the page, for the injected code.
 pub(crate) mod layout {
-    use super::{Page, SETTINGS, Setting, offset_of};
+    use super::{Page, Setting, offset_of};
 
-    pub(crate) const LAST_SETTING: usize = SETTINGS - 1;
-    /// The base-2 logarithm of a setting's size in bytes.
-    pub(crate) const SETTING_BITS: usize = size_of::<Setting>().ilog2() as usize;
-    pub(crate) const SETTINGS_AT: usize = offset_of!(Page, settings);
-    pub(crate) const AHEAD: usize = offset_of!(Setting, ahead);
-    pub(crate) const GAINED: usize = offset_of!(Setting, gained);
-    pub(crate) const SWING: usize = offset_of!(Setting, swing);
-    pub(crate) const HALF_PERIOD: usize = offset_of!(Setting, half_period);
-    pub(crate) const SINCE: usize = offset_of!(Setting, since);
-    const _: () = assert!(size_of::<Setting>().is_power_of_two() && SETTINGS.is_power_of_two());
+    const SETTING: usize = offset_of!(Page, setting);
+    pub(crate) const SINCE: usize = SETTING + offset_of!(Setting, since);
+    pub(crate) const GAINED: usize = SETTING + offset_of!(Setting, gained);
+    pub(crate) const MONOTONIC_AHEAD: usize = SETTING + offset_of!(Setting, monotonic_ahead);
+    pub(crate) const WALL_AHEAD: usize = SETTING + offset_of!(Setting, wall_ahead);
+    pub(crate) const SWING: usize = SETTING + offset_of!(Setting, swing);
+    pub(crate) const HALF_PERIOD: usize = SETTING + offset_of!(Setting, half_period);
+    pub(crate) const ORIGINS: usize = SETTING + offset_of!(Setting, origins);
     const _: () = assert!(size_of::<Page>() <= super::PAGE_BYTES);
 }
 
-/// The wall clock of a node. It shows the real time until it is [set](Clock::set).
+/// The clocks of a node at one moment.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Snapshot {
+    pub(crate) setting: Setting,
+    /// The machine's monotonic clock, in nanoseconds.
+    pub(crate) now: i64,
+}
+
+/// The clocks of a node. They show the real time until they are [set](Clock::set).
 #[derive(Debug)]
 pub struct Clock {
     file: File,
@@ -91,7 +81,9 @@ impl Clock {
     pub fn new() -> io::Result<Self> {
         let file = File::from(memfd_create(c"clock", MFdFlags::MFD_CLOEXEC)?);
         file.set_len(PAGE_BYTES as u64)?;
-        Self::open(file)
+        let clock = Self::open(file)?;
+        clock.page().store(Setting { origins: origins(), ..Setting::default() });
+        Ok(clock)
     }
 
     /// The clock that the parent of this process has passed with [`Clock::pass_to`]. Call it only once.
@@ -140,41 +132,42 @@ impl Clock {
     /// Sets the clock. Every program that uses it reads the new time from now on.
     pub fn set(&self, shift: Shift) {
         let page = self.page();
-        let change = page.changes.load(Ordering::Relaxed) + 1;
-        let (ahead, gained, swing, half_period) = match shift {
-            Shift::None => (0, 0, 0, 0),
-            Shift::Ahead(ahead) => (ahead.as_nanos(), 0, 0, 0),
-            Shift::Drift(drift) => (0, drift.gained(), 0, 0),
-            Shift::Strobe { swing, half_period } => {
-                (0, 0, swing.as_nanos(), i64::try_from(half_period.as_nanos()).unwrap_or(i64::MAX))
-            }
-        };
-        let setting = &page.settings[change as usize % SETTINGS];
-        setting.ahead.store(ahead, Ordering::Relaxed);
-        setting.gained.store(gained, Ordering::Relaxed);
-        setting.swing.store(swing, Ordering::Relaxed);
-        setting.half_period.store(half_period, Ordering::Relaxed);
-        setting.since.store(monotonic_nanos(), Ordering::Relaxed);
-        page.changes.store(change, Ordering::Release);
+        let origins = origins();
+        while page.sequence.fetch_or(1, Ordering::SeqCst) % 2 == 1 {
+            std::hint::spin_loop();
+        }
+        let mut setting = page.load().followed_by(shift, monotonic_nanos());
+        // The machine's own wall clock may have been set meanwhile.
+        for id in WALL_CLOCKS {
+            setting.origins[id as usize] = origins[id as usize];
+        }
+        page.store(setting);
+        page.sequence.fetch_add(1, Ordering::SeqCst);
     }
 
-    /// Its current offset in nanoseconds.
+    /// The time of day that it shows.
+    #[must_use]
+    pub fn time_of_day(&self) -> SystemTime {
+        let nanos = self.snapshot().read(NodeClockId::REALTIME);
+        SystemTime::UNIX_EPOCH + Duration::from_nanos(u64::try_from(nanos).unwrap_or(0))
+    }
+
+    /// The current offset of its wall clock in nanoseconds.
     #[must_use]
     pub fn nanos_ahead(&self) -> i64 {
         self.nanos_ahead_at(monotonic_nanos())
     }
 
-    /// Its offset in nanoseconds at this monotonic time. [`code`](crate::code) computes the same function.
+    /// The offset of its wall clock in nanoseconds, when the machine's monotonic clock shows this time.
     #[must_use]
     pub fn nanos_ahead_at(&self, monotonic_nanos: i64) -> i64 {
-        let page = self.page();
-        loop {
-            let change = page.changes.load(Ordering::Acquire);
-            let ahead = page.settings[change as usize % SETTINGS].nanos_ahead(monotonic_nanos);
-            if page.changes.load(Ordering::Acquire) == change {
-                return ahead;
-            }
-        }
+        self.snapshot().setting.ahead(NodeClockId::REALTIME, monotonic_nanos)
+    }
+
+    /// The same for its monotonic clock: what all drifts so far have added up to.
+    #[must_use]
+    pub fn monotonic_nanos_ahead_at(&self, monotonic_nanos: i64) -> i64 {
+        self.snapshot().setting.ahead(NodeClockId::MONOTONIC, monotonic_nanos)
     }
 
     /// How many programs were started with this clock.
@@ -189,9 +182,16 @@ impl Clock {
         self.page().missed.load(Ordering::Relaxed)
     }
 
-    /// How often it was set.
-    pub(crate) fn changes(&self) -> u64 {
-        self.page().changes.load(Ordering::Acquire)
+    pub(crate) fn snapshot(&self) -> Snapshot {
+        let page = self.page();
+        loop {
+            let sequence = page.sequence.load(Ordering::SeqCst);
+            let snapshot = Snapshot { setting: page.load(), now: monotonic_nanos() };
+            if sequence.is_multiple_of(2) && page.sequence.load(Ordering::SeqCst) == sequence {
+                return snapshot;
+            }
+            std::hint::spin_loop();
+        }
     }
 
     pub(crate) fn count_started(&self) {
@@ -208,16 +208,27 @@ impl Clock {
     }
 }
 
-impl Setting {
-    fn nanos_ahead(&self, now: i64) -> i64 {
-        let elapsed = (now - self.since.load(Ordering::Relaxed)).max(0);
-        let gained = (i128::from(elapsed) * i128::from(self.gained.load(Ordering::Relaxed))) >> 32;
-        let ahead = self.ahead.load(Ordering::Relaxed) + gained as i64;
-        match self.half_period.load(Ordering::Relaxed) {
-            0 => ahead,
-            half_period if elapsed / half_period % 2 == 0 => ahead,
-            _ => ahead + self.swing.load(Ordering::Relaxed),
+impl Page {
+    fn load(&self) -> Setting {
+        let [since, gained, monotonic_ahead, wall_ahead, swing, half_period, origins @ ..] =
+            self.setting.each_ref().map(|word| word.load(Ordering::Acquire));
+        Setting { since, gained, monotonic_ahead, wall_ahead, swing, half_period, origins }
+    }
+
+    fn store(&self, setting: Setting) {
+        let Setting { since, gained, monotonic_ahead, wall_ahead, swing, half_period, origins } = setting;
+        let values =
+            [since, gained, monotonic_ahead, wall_ahead, swing, half_period].into_iter().chain(origins);
+        for (word, value) in self.setting.iter().zip(values) {
+            word.store(value, Ordering::Release);
         }
+    }
+}
+
+impl Snapshot {
+    /// What `clock` shows, in nanoseconds.
+    pub(crate) fn read(&self, clock: NodeClockId) -> i64 {
+        self.setting.read(clock, self.now)
     }
 }
 
@@ -232,9 +243,4 @@ impl Drop for Clock {
         // SAFETY: nothing refers to the page any more.
         let _ = unsafe { munmap(self.page.cast(), PAGE_BYTES) };
     }
-}
-
-fn monotonic_nanos() -> i64 {
-    let now = clock_gettime(ClockId::CLOCK_MONOTONIC).expect("every Linux has this clock");
-    now.tv_sec() * 1_000_000_000 + now.tv_nsec()
 }

@@ -1,7 +1,8 @@
 //! The machine code that is injected into programs, and its addresses there.
 //!
 //! Programs read the time through the vDSO, which the kernel maps into every process. A program with a separate clock gets a copy of the
-//! vDSO whose time functions are those below. They call the original functions and add the offset of the [clock](crate::clock).
+//! vDSO whose time functions are those below. They read the machine's monotonic clock, and compute the node's time from that and
+//! from the [setting](crate::setting) of its clock.
 //!
 //! ```text
 //! CLOCK    the page of the clock, shared and read-only
@@ -15,6 +16,8 @@
 use std::arch::global_asm;
 
 use crate::clock::{PAGE_BYTES, layout};
+use crate::machine::MACHINE_CLOCK;
+use crate::setting::{MONOTONIC_CLOCKS, WALL_CLOCKS};
 
 /// The address of the clock's page.
 pub(crate) const CLOCK: usize = 0x2_0000;
@@ -43,12 +46,11 @@ pub(crate) const CLOCK_GETTIME: usize = 0;
 /// The index of the original `gettimeofday` in the table.
 pub(crate) const GETTIMEOFDAY: usize = 1;
 
-/// The wall clocks: `CLOCK_REALTIME`, `CLOCK_REALTIME_COARSE` and `CLOCK_TAI`.
-pub(crate) const TIMES_OF_DAY: [i32; 3] =
-    [libc::CLOCK_REALTIME, libc::CLOCK_REALTIME_COARSE, libc::CLOCK_TAI];
-
 /// An unused system call number. The loader calls it to request the descriptors that it maps.
 pub(crate) const ASK: u32 = 0x1c_10c5;
+
+/// Another one. The injected code calls it to have the remaining time of a translated call written.
+pub(crate) const REMAINING: u32 = ASK + 1;
 
 unsafe extern "C" {
     static clocks_code: u8;
@@ -74,7 +76,8 @@ pub(crate) struct Functions {
     pub(crate) others: usize,
     /// Reads a clock by a system call, without adding anything.
     pub(crate) system_call: usize,
-    /// Repeats a system call with an adjusted deadline. The stack holds the registers and addresses of [`Frame`](crate::wait::Frame).
+    /// Repeats a system call with a translated timeout. The stack holds the program's `rip`, `rsp`, `rdi`, `rdx`, `r10` and `r8`, and then
+    /// the address for the remaining time, the number of the call and its deadline.
     pub(crate) wait: usize,
 }
 
@@ -114,6 +117,14 @@ unsafe fn between(start: *const u8, end: *const u8) -> &'static [u8] {
     unsafe { std::slice::from_raw_parts(start, end.addr() - start.addr()) }
 }
 
+/// A bit for each of these clock ids.
+const fn mask(ids: &[i32]) -> u32 {
+    match ids {
+        [] => 0,
+        [first, others @ ..] => 1 << *first | mask(others),
+    }
+}
+
 global_asm!(
     ".pushsection .rodata.clocks, \"a\", @progbits",
     ".irp symbol, code, clock_gettime, gettimeofday, time, others, system_call, wait, code_end, loader, loader_end",
@@ -122,33 +133,73 @@ global_asm!(
     ".endr",
     ".balign 16",
     "clocks_code:",
-    // int clock_gettime(int clock, struct timespec *time)
+    // int clock_gettime(int clock, struct timespec *time). It computes `Setting::read`.
     "clocks_clock_gettime:",
     "    cmp edi, 31",
     "    ja 1f",
-    "    mov eax, {times_of_day}",
+    "    mov eax, {wall_clocks} | {monotonic_clocks}",
     "    bt eax, edi",
-    "    jc 2f",
-    "1:  jmp qword ptr [{true_clock_gettime}]",
-    "2:  push rbx",
-    "    sub rsp, 16",
+    "    jc 3f",
+    "1:  cmp edi, {machine_clock}",
+    "    jne 2f",
+    "    mov edi, {monotonic}",
+    "2:  jmp qword ptr [{true_clock_gettime}]",
+    "3:  push rbx",
+    "    push r12",
+    "    push r13",
     "    mov rbx, rsi",
+    "    mov r13d, edi",
+    "4:  mov r12, qword ptr [{clock}]",
+    "    mov edi, {monotonic}",
+    "    mov rsi, rbx",
     "    call qword ptr [{true_clock_gettime}]",
     "    test eax, eax",
-    "    jnz 4f",
-    "    call clocks_ahead",
-    "    add rax, qword ptr [rbx + 8]",
+    "    jnz 9f",
+    // rsi: the result. rcx: the time since the clock was set.
+    "    imul rsi, qword ptr [rbx], 1000000000",
+    "    add rsi, qword ptr [rbx + 8]",
+    "    mov rcx, rsi",
+    "    sub rcx, qword ptr [{clock} + {since}]",
+    "    jns 5f",
+    "    xor ecx, ecx",
+    "5:  mov rax, rcx",
+    "    imul qword ptr [{clock} + {gained}]",
+    "    shrd rax, rdx, 32",
+    "    add rsi, rax",
+    "    add rsi, qword ptr [{clock} + {origins} + 8 * r13]",
+    "    mov eax, {wall_clocks}",
+    "    bt eax, r13d",
+    "    jc 6f",
+    "    add rsi, qword ptr [{clock} + {monotonic_ahead}]",
+    "    jmp 7f",
+    "6:  add rsi, qword ptr [{clock} + {wall_ahead}]",
+    "    mov r8, qword ptr [{clock} + {half_period}]",
+    "    test r8, r8",
+    "    jz 7f",
+    "    mov rax, rcx",
+    "    xor edx, edx",
+    "    div r8",
+    "    test al, 1",
+    "    jz 7f",
+    "    add rsi, qword ptr [{clock} + {swing}]",
+    // Again if the setting was being written.
+    "7:  test r12b, 1",
+    "    jnz 4b",
+    "    cmp r12, qword ptr [{clock}]",
+    "    jne 4b",
+    "    mov rax, rsi",
     "    mov ecx, 1000000000",
     "    cqo",
     "    idiv rcx",
     "    test rdx, rdx",
-    "    jns 3f",
+    "    jns 8f",
     "    add rdx, rcx",
     "    dec rax",
-    "3:  add qword ptr [rbx], rax",
+    "8:  mov qword ptr [rbx], rax",
     "    mov qword ptr [rbx + 8], rdx",
     "    xor eax, eax",
-    "4:  add rsp, 16",
+    "9:  pop r13",
+    "    pop r12",
     "    pop rbx",
     "    ret",
     // int gettimeofday(struct timeval *time, struct timezone *zone)
@@ -193,50 +244,6 @@ global_asm!(
     "1:  add rsp, 16",
     "    pop rbx",
     "    ret",
-    // The offset of the clock in nanoseconds: `Clock::nanos_ahead`.
-    "    .balign 16",
-    "clocks_ahead:",
-    "    push r12",
-    "    push r13",
-    "    sub rsp, 24",
-    "1:  mov r12, qword ptr [{clock}]",
-    "    mov r13d, r12d",
-    "    and r13d, {last_setting}",
-    "    shl r13d, {setting_bits}",
-    "    add r13d, {clock} + {settings_at}",
-    "    mov rax, qword ptr [r13 + {gained}]",
-    "    or rax, qword ptr [r13 + {half_period}]",
-    "    mov rax, qword ptr [r13 + {ahead}]",
-    "    jz 3f",
-    "    mov edi, {monotonic}",
-    "    mov rsi, rsp",
-    "    call qword ptr [{true_clock_gettime}]",
-    "    imul rcx, qword ptr [rsp], 1000000000",
-    "    add rcx, qword ptr [rsp + 8]",
-    "    sub rcx, qword ptr [r13 + {since}]",
-    "    jns 2f",
-    "    xor ecx, ecx",
-    "2:  mov rax, rcx",
-    "    imul qword ptr [r13 + {gained}]",
-    "    shrd rax, rdx, 32",
-    "    add rax, qword ptr [r13 + {ahead}]",
-    "    mov r8, qword ptr [r13 + {half_period}]",
-    "    test r8, r8",
-    "    jz 3f",
-    "    mov r9, rax",
-    "    mov rax, rcx",
-    "    xor edx, edx",
-    "    div r8",
-    "    test al, 1",
-    "    mov rax, r9",
-    "    jz 3f",
-    "    add rax, qword ptr [r13 + {swing}]",
-    "3:  cmp r12, qword ptr [{clock}]",
-    "    jne 1b",
-    "    add rsp, 24",
-    "    pop r13",
-    "    pop r12",
-    "    ret",
     // All other functions of the vDSO.
     "    .balign 16",
     "clocks_others:",
@@ -253,14 +260,26 @@ global_asm!(
     "    mov eax, {clock_gettime}",
     "    syscall",
     "    ret",
-    // Makes the call with the adjusted deadline, then returns as if the program had made it.
+    // Makes the call with the translated timeout, then returns as if the program had made it.
     "    .balign 16",
     "clocks_wait:",
     "    syscall",
-    "    mov rcx, qword ptr [rsp]",
-    "    mov rdx, qword ptr [rsp + 16]",
-    "    mov r10, qword ptr [rsp + 24]",
-    "    mov r8, qword ptr [rsp + 32]",
+    "    mov rdi, qword ptr [rsp + 48]",
+    "    test rdi, rdi",
+    "    jz 2f",
+    "    mov rdx, qword ptr [rsp + 56]",
+    "    mov r10, qword ptr [rsp + 64]",
+    "    mov r8, rax",
+    "1:  mov eax, {remaining}",
+    "    syscall",
+    "    cmp eax, -{eintr}",
+    "    je 1b",
+    "    mov rax, r8",
+    "2:  mov rcx, qword ptr [rsp]",
+    "    mov rdi, qword ptr [rsp + 16]",
+    "    mov rdx, qword ptr [rsp + 24]",
+    "    mov r10, qword ptr [rsp + 32]",
+    "    mov r8, qword ptr [rsp + 40]",
     "    mov rsp, qword ptr [rsp + 8]",
     "    jmp rcx",
     "clocks_code_end:",
@@ -300,16 +319,17 @@ global_asm!(
     "    int3",
     "clocks_loader_end:",
     ".popsection",
-    times_of_day = const 1 << TIMES_OF_DAY[0] | 1 << TIMES_OF_DAY[1] | 1 << TIMES_OF_DAY[2],
+    wall_clocks = const mask(&WALL_CLOCKS),
+    monotonic_clocks = const mask(&MONOTONIC_CLOCKS),
+    machine_clock = const MACHINE_CLOCK,
     true_clock_gettime = const TABLE + 8 * CLOCK_GETTIME,
     true_gettimeofday = const TABLE + 8 * GETTIMEOFDAY,
     coarse = const libc::CLOCK_REALTIME_COARSE,
     monotonic = const libc::CLOCK_MONOTONIC,
     clock = const CLOCK,
-    settings_at = const layout::SETTINGS_AT,
-    last_setting = const layout::LAST_SETTING,
-    setting_bits = const layout::SETTING_BITS,
-    ahead = const layout::AHEAD,
+    origins = const layout::ORIGINS,
+    monotonic_ahead = const layout::MONOTONIC_AHEAD,
+    wall_ahead = const layout::WALL_AHEAD,
     gained = const layout::GAINED,
     swing = const layout::SWING,
     half_period = const layout::HALF_PERIOD,
@@ -317,6 +337,8 @@ global_asm!(
     table = const TABLE,
     table_length = const TABLE_LENGTH,
     ask = const ASK,
+    remaining = const REMAINING,
+    eintr = const libc::EINTR,
     page_bytes = const PAGE_BYTES,
     image = const IMAGE,
     image_bytes = const IMAGE_BYTES + CODE_BYTES,

@@ -5,7 +5,9 @@
 use calls::filter::{ARCH, ARGUMENTS, INSTRUCTION, NUMBER, and, argument, call, hold, load, only_if, pass};
 use libc::sock_filter;
 
-use crate::code::{ASK, CODE, CODE_BYTES, TIMES_OF_DAY};
+use crate::code::{ASK, CODE, CODE_BYTES, REMAINING};
+use crate::setting::{MONOTONIC_CLOCKS, WALL_CLOCKS};
+use crate::timeout::{FUTEX_PLACE, Format, Place, TIMED_CALLS, TIMED_FUTEX_OPERATIONS};
 
 /// The architectures of system calls, from `linux/audit.h`.
 const ARCH_64: u32 = 0xC000_003E;
@@ -15,10 +17,6 @@ const ARCH_32: u32 = 0x4000_0003;
 const EXECS_32: [u32; 2] = [11, 358];
 const EXECS_64: [u32; 2] = [libc::SYS_execve as u32, libc::SYS_execveat as u32];
 
-/// The flags of timers with an absolute deadline.
-const TIMERS_UNTIL: [u32; 2] =
-    [libc::TFD_TIMER_ABSTIME as u32, (libc::TFD_TIMER_ABSTIME | libc::TFD_TIMER_CANCEL_ON_SET) as u32];
-
 /// Selects the system calls that block until the tracer responds.
 pub(crate) fn filter() -> Vec<sock_filter> {
     let execs_32 = only_if(&EXECS_32, hold());
@@ -26,42 +24,44 @@ pub(crate) fn filter() -> Vec<sock_filter> {
     [vec![load(ARCH)], only_if(&[ARCH_64], of_64()), only_if(&[ARCH_32], of_32), pass()].concat()
 }
 
-/// The calls that execute a program, read the wall clock, or wait for a wall-clock deadline.
+/// The calls that execute a program, read a clock, or have a timeout.
 fn of_64() -> Vec<sock_filter> {
-    let of_day = |clock, then| argument(clock, &TIMES_OF_DAY.map(i32::cast_unsigned), then);
-    let until = argument(1, &[libc::TIMER_ABSTIME.cast_unsigned()], hold_unless_ours());
+    let clocks: Vec<u32> = WALL_CLOCKS.into_iter().chain(MONOTONIC_CLOCKS).map(i32::cast_unsigned).collect();
+    let realtime = [libc::CLOCK_REALTIME.cast_unsigned()];
+    let timed = TIMED_CALLS.iter().flat_map(|(number, place)| only_if(&call(*number), hold_if_timed(*place)));
     [
         vec![load(NUMBER)],
+        only_if(&call(libc::SYS_futex), timed_futex()),
+        timed.collect(),
         only_if(&EXECS_64, hold()),
-        only_if(&[ASK], hold()),
-        only_if(&call(libc::SYS_futex), until_time_of_day()),
-        only_if(&call(libc::SYS_clock_gettime), of_day(0, hold_unless_ours())),
+        only_if(&[ASK, REMAINING], hold()),
+        only_if(&call(libc::SYS_clock_gettime), argument(0, &clocks, hold_unless_ours())),
         only_if(&call(libc::SYS_gettimeofday), hold_unless_ours()),
         only_if(&call(libc::SYS_time), hold_unless_ours()),
-        only_if(&call(libc::SYS_clock_nanosleep), of_day(0, until)),
-        only_if(&call(libc::SYS_futex_waitv), of_day(4, hold_unless_ours())),
-        only_if(&call(libc::SYS_mq_timedsend), hold_unless_ours()),
-        only_if(&call(libc::SYS_mq_timedreceive), hold_unless_ours()),
-        only_if(&call(libc::SYS_timerfd_settime), argument(1, &TIMERS_UNTIL, hold_unless_ours())),
+        only_if(&call(libc::SYS_adjtimex), hold()),
+        only_if(&call(libc::SYS_clock_adjtime), argument(0, &realtime, hold())),
         pass(),
     ]
     .concat()
 }
 
-/// The futex(2) operations whose timeout, if any, is a wall-clock deadline.
-fn until_time_of_day() -> Vec<sock_filter> {
-    let operations = [
-        libc::FUTEX_WAIT_BITSET | libc::FUTEX_CLOCK_REALTIME,
-        libc::FUTEX_WAIT_REQUEUE_PI | libc::FUTEX_CLOCK_REALTIME,
-        libc::FUTEX_LOCK_PI2 | libc::FUTEX_CLOCK_REALTIME,
-        libc::FUTEX_LOCK_PI,
-    ]
-    .map(i32::cast_unsigned);
-    let limit = ARGUMENTS + 8 * 3;
-    let has_no_limit = only_if(&[0], [vec![load(limit + 4)], only_if(&[0], pass())].concat());
-    let limited = [vec![load(limit)], has_no_limit, hold_unless_ours()].concat();
-    let operation = [load(ARGUMENTS + 8), and(!libc::FUTEX_PRIVATE_FLAG.cast_unsigned())];
-    [operation.to_vec(), only_if(&operations, limited), pass()].concat()
+/// The futex(2) operations with a timeout.
+fn timed_futex() -> Vec<sock_filter> {
+    let operation = [load(ARGUMENTS + 8), and(libc::FUTEX_CMD_MASK.cast_unsigned())];
+    let operations = TIMED_FUTEX_OPERATIONS.map(i32::cast_unsigned);
+    [operation.to_vec(), only_if(&operations, hold_if_timed(FUTEX_PLACE)), pass()].concat()
+}
+
+/// Blocks a call of the program, unless its arguments show that it waits forever or not at all.
+fn hold_if_timed(Place { argument, format }: Place) -> Vec<sock_filter> {
+    let low = ARGUMENTS + 8 * argument as u32;
+    let pass_if_untimed = match format {
+        Format::Milliseconds => only_if(&[0, (-1_i32).cast_unsigned()], pass()),
+        Format::Timespec | Format::Timeval | Format::Itimerspec => {
+            only_if(&[0], [vec![load(low + 4)], only_if(&[0], pass())].concat())
+        }
+    };
+    [vec![load(low)], pass_if_untimed, hold_unless_ours()].concat()
 }
 
 /// Blocks the call unless the injected code makes it.

@@ -1,7 +1,8 @@
-//! A separate wall clock for any program on Linux, without root.
+//! Separate clocks for any program on Linux, without root.
 //!
-//! [`spawn`] starts a program with a [`Clock`]. That program and its descendants read the wall-clock time from it, whatever language they
-//! are written in, and the owner can change it while they run. Their monotonic clock is not affected.
+//! [`spawn`] starts a program with a [`Clock`]. That program and its descendants read the time from it, whatever language they are written
+//! in, and the owner can change it while they run. A drift changes the rate of all their clocks and timeouts; a step changes only the time
+//! of day.
 //!
 //! It works for 64-bit programs on x86-64. nemesis/README.md explains how, and docs/explanation/clocks.md lists the limits.
 #![cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "this architecture is not supported"))]
@@ -9,6 +10,8 @@
 mod clock;
 mod compat;
 mod exit;
+mod machine;
+mod setting;
 mod shift;
 
 #[cfg(target_arch = "x86_64")]
@@ -18,9 +21,13 @@ mod filter;
 #[cfg(target_arch = "x86_64")]
 mod injection;
 #[cfg(target_arch = "x86_64")]
+mod memory;
+#[cfg(target_arch = "x86_64")]
 mod program;
 #[cfg(target_arch = "x86_64")]
 mod reading;
+#[cfg(target_arch = "x86_64")]
+mod timeout;
 #[cfg(target_arch = "x86_64")]
 mod tracee;
 #[cfg(target_arch = "x86_64")]
@@ -54,6 +61,7 @@ mod program {
 
 pub use clock::Clock;
 pub use exit::exit_like;
+pub use machine::{MACHINE_CLOCK, machine_nanos};
 pub use program::spawn;
 pub use shift::{AHEAD_MAX, Ahead, Drift, Shift};
 

@@ -16,16 +16,14 @@ use nix::sys::signalfd::SignalFd;
 use rustix::process::{WaitOptions, wait};
 
 use crate::clock::Clock;
-use crate::code::ASK;
+use crate::code::{ASK, REMAINING};
 use crate::injection::Injection;
 use crate::reading;
+use crate::timeout::sets_timer;
 use crate::tracee::Tracee;
 use crate::vdso::Vdso;
-use crate::wait::Wait;
-use crate::waits::Waits;
-
-/// How often to check whether the clock was set, while a thread waits for a wall-clock deadline.
-const CHECK_INTERVAL_MS: u8 = 5;
+use crate::wait::{Occasion, Wait, write_remaining};
+use crate::waits::{CHECK_INTERVAL_MS, Waits};
 
 /// Injects the clock into a program and its descendants until the program exits.
 #[derive(Debug)]
@@ -48,14 +46,15 @@ enum Activity {
     /// It is in `execve`. If that fails, the tracer detaches at its next stop.
     Executes,
     Prepares(Injection),
-    /// It is about to wait for a wall-clock deadline.
-    Waits(Wait),
+    /// It is about to begin its last wait with a translated timeout.
+    Waits(Occasion),
 }
 
 impl<'a> Tracer<'a> {
     /// The tracer of a forked child that is about to execute the program.
     pub(crate) fn of(program: i32, clock: &'a Clock, vdso: Vdso, image: OwnedFd, listener: OwnedFd) -> Self {
         let listener = Listener(listener);
+        listener.wake_on_same_cpu();
         let threads = BTreeMap::new();
         let waits = Waits::default();
         Self { clock, vdso, image, listener, program, has_begun: false, threads, waits }
@@ -63,12 +62,15 @@ impl<'a> Tracer<'a> {
 
     /// Serves the program and its descendants until it exits, and returns its status. `children` receives SIGCHLD.
     pub(crate) fn watch(mut self, children: &SignalFd) -> io::Result<ExitStatus> {
+        let mut has_signal = true;
         loop {
-            while children.read_signal()?.is_some() {}
-            while let Some((child, status)) = next_change() {
-                match self.follow(Tracee(child), status) {
-                    Some(status) if child == self.program => return Ok(status),
-                    _ => {}
+            if has_signal {
+                while children.read_signal()?.is_some() {}
+                while let Some((child, status)) = next_change() {
+                    match self.follow(Tracee(child), status) {
+                        Some(status) if child == self.program => return Ok(status),
+                        _ => {}
+                    }
                 }
             }
             let mut sources = [
@@ -81,14 +83,15 @@ impl<'a> Tracer<'a> {
                 Ok(_) | Err(Errno::EINTR) => {}
                 Err(error) => return Err(error.into()),
             }
+            has_signal = sources[0].any() != Some(false);
             if sources[1].revents().is_some_and(|events| events.contains(PollFlags::POLLIN))
                 && let Some(call) = self.listener.next()
             {
                 self.answer(call);
             }
-            for (thread, wait) in self.waits.outdated(self.clock.changes()) {
+            for thread in self.waits.outdated(&self.clock.snapshot()) {
                 // If this fails, the thread was killed.
-                let _ = self.interrupt(wait, thread.0);
+                let _ = self.interrupt(thread.0, Occasion::Change);
             }
         }
     }
@@ -96,8 +99,16 @@ impl<'a> Tracer<'a> {
     fn answer(&mut self, call: Call) {
         match i64::from(call.number) {
             _ if call.number == ASK => self.hand_over(call),
+            _ if call.number == REMAINING => {
+                write_remaining(call, &self.clock.snapshot());
+                self.listener.return_value(call, 0);
+            }
             libc::SYS_execve | libc::SYS_execveat => self.let_execute(call),
-            libc::SYS_clock_gettime | libc::SYS_gettimeofday | libc::SYS_time => self.read(call),
+            libc::SYS_clock_gettime
+            | libc::SYS_gettimeofday
+            | libc::SYS_time
+            | libc::SYS_adjtimex
+            | libc::SYS_clock_adjtime => self.read(call),
             _ => self.let_wait(call),
         }
     }
@@ -128,26 +139,37 @@ impl<'a> Tracer<'a> {
             self.vdso.reads_by_system_call();
             return self.listener.pass(call);
         }
-        match reading::read(call, self.clock.nanos_ahead()) {
-            Ok(value) => self.listener.return_value(call, value),
-            Err(errno) => self.listener.refuse(call, errno as i32),
+        match reading::read(call, &self.clock.snapshot()) {
+            Some(Ok(value)) => self.listener.return_value(call, value),
+            Some(Err(errno)) => self.listener.refuse(call, errno as i32),
+            None => self.listener.pass(call),
         }
     }
 
-    /// Translates the deadline of a wait from this clock to the kernel's.
+    /// Translates the timeout of a call from this clock to the kernel's.
     fn let_wait(&mut self, call: Call) {
-        let Some(wait) = Wait::of(call) else { return self.listener.pass(call) };
-        self.waits.begin(Tracee(call.thread), wait, self.clock.changes());
-        if self.clock.nanos_ahead() == 0 || self.interrupt(wait, call.thread).is_err() {
+        let thread = Tracee(call.thread);
+        let clocks = self.clock.snapshot();
+        self.waits.end(thread);
+        if sets_timer(call) && clocks.setting.is_correct() {
             return self.listener.pass(call);
         }
-        self.listener.refuse(call, libc::EINTR);
+        let Some(wait) = Wait::of(call, &clocks) else { return self.listener.pass(call) };
+        self.waits.begin(thread, wait, &clocks);
+        if !wait.needs_translation(&clocks) {
+            return self.listener.pass(call);
+        }
+        match self.interrupt(call.thread, Occasion::Call) {
+            Ok(()) => self.listener.refuse(call, libc::EINTR),
+            // A debugger traces it, or it was killed.
+            Err(_) => self.listener.pass(call),
+        }
     }
 
-    /// Stops a thread, which then begins this wait.
-    fn interrupt(&mut self, wait: Wait, thread: i32) -> io::Result<()> {
+    /// Stops a thread, which then begins its last wait.
+    fn interrupt(&mut self, thread: i32, occasion: Occasion) -> io::Result<()> {
         let thread = self.trace(thread)?;
-        self.threads.insert(thread, Activity::Waits(wait));
+        self.threads.insert(thread, Activity::Waits(occasion));
         thread.interrupt()
     }
 
@@ -186,9 +208,11 @@ impl<'a> Tracer<'a> {
                 };
                 self.threads.insert(thread, preparing);
             }
-            Some(Activity::Waits(wait)) => {
-                // If this fails, the thread was killed.
-                let _ = wait.begin(thread, self.clock.nanos_ahead());
+            Some(Activity::Waits(occasion)) => {
+                if let Some(wait) = self.waits.get(thread) {
+                    // If this fails, the thread was killed.
+                    let _ = wait.begin(thread, occasion, &self.clock.snapshot());
+                }
                 thread.detach(if event == 0 { signal } else { 0 });
             }
             // Its `execve` has failed.

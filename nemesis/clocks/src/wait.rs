@@ -1,8 +1,7 @@
-//! A wait with a wall-clock deadline. The kernel uses the real clock, so the deadline has to be translated.
+//! A system call with a timeout. The kernel uses the machine's clocks, so the timeout has to be translated.
 //!
-//! The thread repeats the call from the injected code, with an adjusted copy of the deadline on its stack. It is traced only until the call
-//! begins. If the clock jumps during the wait, this is done again, so that the wait ends earlier or later, as on a machine whose clock was
-//! set.
+//! The thread repeats the call from the injected code, with a translated copy of the timeout on its stack. It is traced only until the call
+//! begins. If the clock is set during the wait, this is done again, so that the wait ends when the node's clock says so.
 
 use std::fs;
 use std::io;
@@ -10,81 +9,125 @@ use std::io;
 use calls::Call;
 use libc::user_regs_struct;
 
-use crate::code::{self, CODE, CODE_BYTES, TIMES_OF_DAY};
+use crate::clock::Snapshot;
+use crate::code;
+use crate::memory;
+use crate::setting::{NodeClockId, SECOND};
+use crate::timeout::{Format, Meaning, Timeout};
 use crate::tracee::{Tracee, WORD};
-
-const SECOND: i64 = 1_000_000_000;
 
 /// The red zone: the area below the stack pointer that functions may use.
 const RED_ZONE: u64 = 128;
 
-/// Where a call has its deadline, a `struct timespec`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct TimeArgument {
-    /// The argument that points to it.
-    argument: usize,
-    /// Its offset from that pointer, in words.
-    words_before: u64,
-}
+/// A timeout that is wrong by no more than this is not translated. The kernel's default timer slack is twice as much.
+const TOLERANCE_NANOS: i128 = 25_000;
 
-/// A system call that waits for a wall-clock deadline.
+/// The kernel's internal codes for restarting a call after a signal, from `linux/errno.h`.
+const RESTART_CODES: std::ops::RangeInclusive<i64> = -516..=ERESTARTSYS;
+const ERESTARTSYS: i64 = -512;
+
+/// A system call that waits, or sets a timer, until a clock of the node shows a deadline.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Wait {
     call: Call,
-    time: TimeArgument,
+    timeout: Timeout,
+    clock: NodeClockId,
+    /// Nanoseconds.
+    deadline: i128,
+}
+
+/// Why a thread was stopped for a wait.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Occasion {
+    /// It has just made the call.
+    Call,
+    /// The clock was set. The call may have returned meanwhile.
+    Change,
+}
+
+/// What a thread does that has begun a wait.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Progress {
+    Waits,
+    /// It is runnable, so the kernel does not say in which call it is.
+    Runs,
+    Finished,
 }
 
 impl Wait {
-    /// The wait of this call; `None` if it uses another clock, or has no deadline.
-    pub(crate) fn of(call: Call) -> Option<Self> {
-        let (argument, words_before) = match i64::from(call.number) {
-            libc::SYS_clock_nanosleep => (2, 0),
-            libc::SYS_futex | libc::SYS_futex_waitv => (3, 0),
-            libc::SYS_mq_timedsend | libc::SYS_mq_timedreceive => (4, 0),
-            // The interval of a periodic timer precedes the deadline.
-            libc::SYS_timerfd_settime if shows_time_of_day(call) => (2, 2),
-            _ => return None,
+    /// The wait of a call that is made now; `None` if the kernel can have it as it is.
+    pub(crate) fn of(call: Call, clocks: &Snapshot) -> Option<Self> {
+        let timeout = Timeout::of(call)?;
+        let (clock, start) = match timeout.meaning {
+            Meaning::Duration => (NodeClockId::MONOTONIC, clocks.read(NodeClockId::MONOTONIC)),
+            Meaning::Deadline(clock) => (clock, 0),
         };
-        let time = TimeArgument { argument, words_before };
-        (call.args[argument] != 0).then_some(Self { call, time })
+        Some(Self { call, timeout, clock, deadline: i128::from(start) + timeout.nanos })
     }
 
-    /// Whether the thread still waits in this call.
-    pub(crate) fn is_pending(&self) -> bool {
-        let call = fs::read_to_string(format!("/proc/{}/syscall", self.call.thread)).unwrap_or_default();
-        let words: Vec<&str> = call.split_whitespace().collect();
-        let address = |word: &&str| u64::from_str_radix(word.trim_start_matches("0x"), 16).ok();
-        let number = words.first().and_then(|word| word.parse().ok());
-        let instruction = words.last().and_then(address);
-        let is_it = [i64::from(self.call.number), libc::SYS_restart_syscall].map(Some).contains(&number);
-        is_it && (instruction == Some(self.call.instruction) || instruction.is_some_and(is_ours))
+    /// Whether a step of the clock changes when it ends.
+    pub(crate) fn follows_wall_clock(&self) -> bool {
+        self.clock.is_wall()
     }
 
-    /// Makes the stopped thread start or restart the call, with the deadline translated by the clock's offset in nanoseconds. Does nothing
-    /// if the call has just returned.
+    /// Whether it would end at the wrong time without a translation.
+    pub(crate) fn needs_translation(&self, clocks: &Snapshot) -> bool {
+        TOLERANCE_NANOS < (self.translated(clocks) - self.timeout.nanos).abs()
+    }
+
+    /// What its thread does now.
+    pub(crate) fn progress(&self) -> Progress {
+        let line = fs::read_to_string(format!("/proc/{}/syscall", self.call.thread)).unwrap_or_default();
+        let Some((number, words)) = line.split_once(' ') else {
+            return if line.starts_with("running") { Progress::Runs } else { Progress::Finished };
+        };
+        let hex = |word: &str| u64::from_str_radix(word.trim_start_matches("0x"), 16).ok();
+        let words: Vec<u64> = words.split_whitespace().filter_map(hex).collect();
+        let (Ok(number), [arguments @ .., _stack, instruction]) = (number.parse(), &words[..]) else {
+            return Progress::Finished;
+        };
+        let is_same = is_translated(*instruction) || self.was_made_with(*instruction, arguments);
+        if self.has_number(number) && is_same { Progress::Waits } else { Progress::Finished }
+    }
+
+    /// Makes the stopped thread start or restart the call with a translated timeout. Does nothing if it is no longer in this call.
     ///
     /// # Errors
     /// When the thread was killed.
-    pub(crate) fn begin(&self, thread: Tracee, ahead: i64) -> io::Result<()> {
-        let mut registers = thread.registers()?;
-        if !was_interrupted(&registers) {
-            return Ok(());
+    pub(crate) fn begin(&self, thread: Tracee, occasion: Occasion, clocks: &Snapshot) -> io::Result<()> {
+        let stopped = thread.registers()?;
+        let registers = if is_translated(stopped.rip) { before(thread, stopped)? } else { stopped };
+        let result = stopped.rax.cast_signed();
+        let was_interrupted = result == i64::from(-libc::EINTR) || RESTART_CODES.contains(&result);
+        // A later call with the same arguments, which the filter holds. It is restarted, and its duration begins anew.
+        let is_later = occasion == Occasion::Change
+            && result == ERESTARTSYS
+            && self.timeout.meaning == Meaning::Duration;
+        let arguments =
+            [registers.rdi, registers.rsi, registers.rdx, registers.r10, registers.r8, registers.r9];
+        // The C library makes different calls from one instruction, so the arguments must be compared too.
+        let is_same =
+            self.has_number(stopped.orig_rax.cast_signed()) && self.was_made_with(registers.rip, &arguments);
+        if was_interrupted && is_same && !is_later {
+            self.redirect(thread, registers, clocks)
+        } else {
+            Ok(())
         }
-        if is_ours(registers.rip) {
-            registers = before(thread, registers)?;
-        }
-        let given = self.call.args[self.time.argument];
-        let words = (0..self.time.words_before + 2).map(|place| thread.read(given + WORD * place));
-        let Ok(mut time) = words.collect::<io::Result<Vec<u64>>>() else {
-            let failed = i64::from(-libc::EFAULT).cast_unsigned();
-            return thread.set_registers(&user_regs_struct { rax: failed, orig_rax: u64::MAX, ..registers });
-        };
-        shift(&mut time[self.time.words_before as usize..], ahead);
-        let frame = [registers.rip, registers.rsp, registers.rdx, registers.r10, registers.r8];
-        let frame = frame.into_iter().chain(time);
-        let stack = (registers.rsp - RED_ZONE - 16 * WORD) & !15;
-        for (place, word) in (stack..).step_by(WORD as usize).zip(frame) {
-            thread.write(place, word)?;
+    }
+
+    /// Lets the thread continue in the injected code, which expects this frame on the stack.
+    fn redirect(&self, thread: Tracee, registers: user_regs_struct, clocks: &Snapshot) -> io::Result<()> {
+        let saved = [registers.rip, registers.rsp, registers.rdi, registers.rdx, registers.r10, registers.r8];
+        let deadline = i64::try_from(self.deadline).unwrap_or(i64::MAX);
+        let remaining = [self.remaining_address().cast_signed(), self.call.number.into(), deadline];
+        let time = self.timeout.encode(self.translated(clocks));
+        let frame = [&saved.map(u64::cast_signed)[..], &remaining, &time].concat();
+        let stack = (registers.rsp - RED_ZONE - WORD * frame.len() as u64) & !15;
+        if memory::write(thread.0, stack, &frame).is_err() {
+            // Only ptrace extends the stack.
+            for (place, word) in (stack..).step_by(WORD as usize).zip(&frame) {
+                thread.write(place, word.cast_unsigned())?;
+            }
         }
         let mut changed = user_regs_struct {
             rip: code::functions().wait as u64,
@@ -94,27 +137,72 @@ impl Wait {
             orig_rax: u64::MAX,
             ..registers
         };
-        let copy = stack + 5 * WORD;
-        match self.time.argument {
-            2 => changed.rdx = copy,
-            3 => changed.r10 = copy,
-            _ => changed.r8 = copy,
+        let argument = match self.timeout.place.format {
+            Format::Milliseconds => time[0].cast_unsigned(),
+            Format::Timespec | Format::Timeval | Format::Itimerspec => {
+                stack + WORD * (saved.len() + remaining.len()) as u64
+            }
+        };
+        match self.timeout.place.argument {
+            0 => changed.rdi = argument,
+            2 => changed.rdx = argument,
+            3 => changed.r10 = argument,
+            _ => changed.r8 = argument,
         }
         thread.set_registers(&changed)
     }
+
+    /// The time to give to the kernel, in nanoseconds.
+    fn translated(&self, Snapshot { setting, now }: &Snapshot) -> i128 {
+        let left = setting.time_until(self.clock, self.deadline, *now);
+        match self.timeout.meaning {
+            Meaning::Duration => left,
+            Meaning::Deadline(clock) => i128::from(now + setting.origin(clock)) + left,
+        }
+    }
+
+    /// Where the program expects the time that remains when the call returns; 0 if nowhere.
+    fn remaining_address(&self) -> u64 {
+        match (i64::from(self.call.number), self.timeout.meaning) {
+            (libc::SYS_nanosleep, _) => self.call.args[1],
+            (libc::SYS_clock_nanosleep, Meaning::Duration) => self.call.args[3],
+            (libc::SYS_select | libc::SYS_pselect6 | libc::SYS_ppoll, _) => {
+                self.call.args[self.timeout.place.argument]
+            }
+            _ => 0,
+        }
+    }
+
+    fn has_number(&self, number: i64) -> bool {
+        number == i64::from(self.call.number) || number == libc::SYS_restart_syscall
+    }
+
+    fn was_made_with(&self, instruction: u64, arguments: &[u64]) -> bool {
+        instruction == self.call.instruction && arguments == self.call.args
+    }
 }
 
-/// Whether the call was interrupted before it returned.
-fn was_interrupted(registers: &user_regs_struct) -> bool {
-    /// The kernel's internal codes for restarting a call after a signal: `ERESTARTSYS` and the like, from `linux/errno.h`.
-    const REPEATED: std::ops::RangeInclusive<i64> = -516..=-512;
-    let result = registers.rax.cast_signed();
-    result == i64::from(-libc::EINTR) || REPEATED.contains(&result)
+/// Tells a program how much of its timeout remains by its own clock. The injected code asks for this after a translated call.
+pub(crate) fn write_remaining(request: Call, clocks: &Snapshot) {
+    let [address, _, number, deadline, result, _] = request.args.map(u64::cast_signed);
+    let is_sleep = matches!(number, libc::SYS_nanosleep | libc::SYS_clock_nanosleep);
+    if is_sleep && result != i64::from(-libc::EINTR) {
+        return;
+    }
+    let format = if number == libc::SYS_select { Format::Timeval } else { Format::Timespec };
+    let left = deadline.saturating_sub(clocks.read(NodeClockId::MONOTONIC)).max(0);
+    // The kernel, too, ignores a timeout in read-only memory.
+    let _ = memory::write(
+        request.thread,
+        address.cast_unsigned(),
+        &[left / SECOND, left % SECOND / format.unit()],
+    );
 }
 
-/// Whether this address is in the injected code.
-fn is_ours(instruction: u64) -> bool {
-    (CODE as u64..(CODE + CODE_BYTES) as u64).contains(&instruction)
+/// Whether a call that returns to this address was made by the injected code, with a translated timeout.
+fn is_translated(instruction: u64) -> bool {
+    const SYSCALL_BYTES: u64 = 2;
+    instruction == code::functions().wait as u64 + SYSCALL_BYTES
 }
 
 /// The registers of a thread that waits in the injected code, as they were when the program made the call.
@@ -123,56 +211,10 @@ fn before(thread: Tracee, registers: user_regs_struct) -> io::Result<user_regs_s
     Ok(user_regs_struct {
         rip: word(0)?,
         rsp: word(1)?,
-        rdx: word(2)?,
-        r10: word(3)?,
-        r8: word(4)?,
+        rdi: word(2)?,
+        rdx: word(3)?,
+        r10: word(4)?,
+        r8: word(5)?,
         ..registers
     })
-}
-
-/// Translates a deadline to the kernel's clock. An invalid time is left unchanged, and so is 0, which disarms a timer.
-fn shift(time: &mut [u64], ahead: i64) {
-    let seconds = time[0].cast_signed();
-    let nanos = time[1].cast_signed();
-    if (seconds, nanos) == (0, 0) || !(0..SECOND).contains(&nanos) || seconds < 0 {
-        return;
-    }
-    // The first nanosecond of 1970 is also long past, but does not disarm the timer.
-    let real = (i128::from(seconds) * i128::from(SECOND) + i128::from(nanos) - i128::from(ahead)).max(1);
-    time[0] = u64::try_from(real / i128::from(SECOND)).unwrap_or(i64::MAX.cast_unsigned());
-    time[1] = (real % i128::from(SECOND)) as u64;
-}
-
-/// Whether the timer of this call uses the wall clock.
-fn shows_time_of_day(call: Call) -> bool {
-    let thread = call.thread;
-    let file = call.args[0];
-    let info = fs::read_to_string(format!("/proc/{thread}/fdinfo/{file}")).unwrap_or_default();
-    let clock = info.lines().find_map(|line| line.strip_prefix("clockid:")?.trim().parse().ok());
-    clock.is_some_and(|clock| TIMES_OF_DAY.contains(&clock) || clock == libc::CLOCK_REALTIME_ALARM)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{SECOND, shift};
-
-    fn check(time: [u64; 2], ahead: i64, expected: [u64; 2]) {
-        let mut shifted = time;
-        shift(&mut shifted, ahead);
-        assert_eq!(shifted, expected);
-    }
-
-    #[test]
-    fn a_clock_that_is_ahead_waits_until_an_earlier_time() {
-        check([100, 5], SECOND + 10, [98, 999_999_995]);
-        check([100, 5], -SECOND, [101, 5]);
-        check([100, 5], 200 * SECOND, [0, 1]);
-    }
-
-    #[test]
-    fn invalid_times_and_stopped_timers_stay() {
-        check([0, 0], SECOND, [0, 0]);
-        check([1, 1_000_000_000], SECOND, [1, 1_000_000_000]);
-        check([u64::MAX, 0], SECOND, [u64::MAX, 0]);
-    }
 }

@@ -20,6 +20,8 @@ pub(crate) enum ClockKind {
     TimeOfDay,
     Monotonic,
     CpuTime,
+    /// The monotonic clock of a host that never drifts. Event logs are ordered by it.
+    Machine,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -38,6 +40,7 @@ impl ClockKind {
             | libc::CLOCK_REALTIME_ALARM
             | libc::CLOCK_TAI => Self::TimeOfDay,
             ..0 | libc::CLOCK_PROCESS_CPUTIME_ID | libc::CLOCK_THREAD_CPUTIME_ID => Self::CpuTime,
+            clocks::MACHINE_CLOCK => Self::Machine,
             _ => Self::Monotonic,
         }
     }

@@ -1,4 +1,4 @@
-//! Clock faults: a node's wall clock differs from those of the others. Its monotonic clock is not affected, as on any machine.
+//! Clock faults: a node's clocks differ from those of the others. As on any machine, a drift affects its monotonic clock too, and a step does not.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

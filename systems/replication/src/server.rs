@@ -42,6 +42,7 @@ use tokio::task::{JoinSet, LocalSet};
 use tracing::debug;
 
 pub use client::Client;
+pub use clock::{MACHINE_CLOCK, machine_time};
 pub use engine::EventFormat;
 pub use events::EventLine;
 pub use log::LogError;

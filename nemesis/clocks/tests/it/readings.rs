@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use clocks::{Ahead, Clock, Drift, Shift};
+use clocks::{Ahead, Clock, Drift, Shift, machine_nanos};
 
 use crate::language::Language;
 use crate::user::{User, shared_folder};
@@ -31,7 +31,7 @@ impl Reader {
         Self { process, input, output: BufReader::new(output), elapsed: 0 }
     }
 
-    /// By how many nanoseconds the program's clock is ahead. Its monotonic clock must not have moved.
+    /// By how many nanoseconds the program's clock is ahead. Its monotonic clock must not have jumped.
     pub(crate) fn nanos_ahead(&mut self) -> i64 {
         self.input.write_all(b"\n").unwrap();
         let mut line = String::new();
@@ -85,6 +85,22 @@ fn check_jumps(user: User, program: &Command) {
     // The first half period is longer than this test.
     expect(Shift::Strobe { swing: Ahead::by(DAY), half_period: DAY }, 0);
     expect(Shift::None, 0);
+    check_drift(&clock, &mut reader);
     reader.end();
     assert_eq!(clock.missed(), 0);
+}
+
+/// While the clock almost stands still, so does the program's monotonic clock.
+fn check_drift(clock: &Clock, reader: &mut Reader) {
+    clock.set(Shift::Drift(Drift::millionths(-900_000)));
+    let begin = machine_nanos();
+    reader.nanos_ahead();
+    let before = reader.elapsed;
+    while machine_nanos() < begin + 20_000_000 {
+        reader.nanos_ahead();
+    }
+    let measured = reader.elapsed - before;
+    assert!(measured <= (machine_nanos() - begin) / 9, "the monotonic clock advanced by {measured} ns");
+    clock.set(Shift::None);
+    reader.nanos_ahead();
 }

@@ -1,40 +1,85 @@
-//! Waits until a wall-clock time end when the program's own clock shows that time.
+//! Waits end when the program's own clock says so.
 
 use std::io::{BufRead, BufReader};
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use clocks::{Ahead, Clock, Shift};
+use clocks::{Ahead, Clock, Drift, Shift};
 
 use crate::Test;
 use crate::language::{compile, sources};
 use crate::user::{User, shared_folder};
 
-pub(crate) const TESTS: [Test; 2] = [
+pub(crate) const TESTS: [Test; 3] = [
     Test { name: "a_wait_ends_when_the_clock_jumps_past_its_time", run: a_jump_ends_a_wait },
-    Test { name: "waits_until_a_time_of_day_follow_the_clock", run: waits_follow_the_clock },
+    Test { name: "waits_follow_the_clock", run: waits_follow_the_clock },
+    Test { name: "monotonic_waits_follow_a_drift_and_ignore_a_step", run: waits_follow_changes },
 ];
 
-/// No wait may end before its time, or take as long as the clock is wrong.
-const MILLIS: std::ops::Range<u64> = 99..60_000;
+/// How many ways to wait `waits.c` has.
+const WAYS: usize = 18;
+
+/// No wait may take as long as the clock is wrong.
+const MILLIS_MAX: u64 = 60_000;
+
+const HOUR: Duration = Duration::from_secs(3600);
 
 fn waits_follow_the_clock(user: User) {
     let folder = shared_folder();
-    let program = folder.path().join("waits");
-    compile(Command::new("cc").arg("-o").arg(&program).arg(sources().join("waits.c")).args(["-pthread"]));
-    let hour = Duration::from_secs(3600);
-    for shift in [Shift::None, Shift::Ahead(Ahead::by(hour)), Shift::Ahead(Ahead::behind(hour))] {
-        let clock = Clock::new().unwrap();
+    let program = compile_waits(folder.path());
+    // One clock, so that the later steps find monotonic clocks that have drifted.
+    let clock = Clock::new().unwrap();
+    let drift = |millionths| Shift::Drift(Drift::millionths(millionths));
+    for shift in [
+        Shift::None,
+        drift(1_000_000),
+        Shift::Ahead(Ahead::by(HOUR)),
+        drift(-800_000),
+        Shift::Ahead(Ahead::behind(HOUR)),
+    ] {
         clock.set(shift);
         let output = user.with_clock(&clock, &Command::new(&program), Command::output).unwrap();
-        let output = String::from_utf8(output.stdout).unwrap();
-        let waits: Vec<(&str, u64)> = output
-            .lines()
-            .map(|line| line.split_once(' ').map(|(name, millis)| (name, millis.parse().unwrap())).unwrap())
-            .collect();
-        assert_eq!(waits.len(), 6, "{output}");
-        assert!(waits.iter().all(|(_, millis)| MILLIS.contains(millis)), "{shift:?}: {waits:?}");
+        for (way, millis) in waits(&output.stdout) {
+            assert!((99..MILLIS_MAX).contains(&millis), "{shift:?}: {way} took {millis} ms");
+        }
     }
+}
+
+/// The clock is set while the threads wait.
+fn waits_follow_changes(user: User) {
+    let folder = shared_folder();
+    let program = compile_waits(folder.path());
+    for shift in [Shift::Ahead(Ahead::by(HOUR)), Shift::Drift(Drift::millionths(-500_000))] {
+        let clock = Clock::new().unwrap();
+        let start = |command: &mut Command| command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
+        let mut tracer = user.with_clock(&clock, Command::new(&program).arg("800"), start).unwrap();
+        let mut lines = BufReader::new(tracer.stderr.take().unwrap()).lines();
+        assert_eq!(lines.next().unwrap().unwrap(), "waiting");
+        clock.set(shift);
+        for (way, millis) in waits(&tracer.wait_with_output().unwrap().stdout) {
+            // A timer that is armed already keeps its time.
+            if way.ends_with("MONOTONIC") && !way.contains("timer") {
+                assert!((790..MILLIS_MAX).contains(&millis), "{shift:?}: {way} took {millis} ms");
+            }
+        }
+    }
+}
+
+fn compile_waits(folder: &Path) -> PathBuf {
+    let program = folder.join("waits");
+    compile(Command::new("cc").arg("-o").arg(&program).arg(sources().join("waits.c")).args(["-pthread"]));
+    program
+}
+
+/// The name of each way to wait, and how many milliseconds it took.
+fn waits(output: &[u8]) -> Vec<(String, u64)> {
+    let output = str::from_utf8(output).unwrap();
+    let parse =
+        |line: &str| line.split_once(' ').map(|(way, millis)| (way.to_owned(), millis.parse().unwrap()));
+    let waits: Vec<_> = output.lines().filter_map(parse).collect();
+    assert_eq!(waits.len(), WAYS, "{output}");
+    waits
 }
 
 /// Waits for an hour, which passes at once.

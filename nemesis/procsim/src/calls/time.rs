@@ -6,7 +6,7 @@ use nix::errno::Errno;
 use syscalls::Sysno;
 
 use super::{Handled, SUCCESS};
-use crate::clock::ClockKind;
+use crate::clock::{Clock, ClockKind};
 use crate::error::StepError;
 use crate::host::{Outcome, Step, Wait};
 use crate::time::Time;
@@ -98,6 +98,7 @@ impl Step<'_> {
             ClockKind::TimeOfDay => self.own_clock().time_of_day(self.host.now),
             ClockKind::Monotonic => self.own_clock().monotonic(self.host.now),
             ClockKind::CpuTime => self.host.cpu_time,
+            ClockKind::Machine => Clock::CORRECT.monotonic(self.host.now),
         }
     }
 

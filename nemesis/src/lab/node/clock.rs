@@ -4,7 +4,7 @@ use std::io;
 use std::process::Stdio;
 use std::time::Duration;
 
-use clocks::{Ahead, Clock, Shift};
+use clocks::{Ahead, Clock, Shift, machine_nanos};
 use nix::sys::time::TimeSpec;
 use nix::sys::wait::waitpid;
 use nix::time::{ClockId, clock_gettime};
@@ -14,7 +14,9 @@ use crate::lab::doctor::feature::Feature;
 use crate::lab::doctor::missing::MissingFeature;
 use crate::lab::sandbox::role::Role;
 
-/// How far the time that a program reads may be from the one it should read. It reads two clocks, and may wait for a CPU in between.
+const _: () = assert!(clocks::MACHINE_CLOCK == replication::server::MACHINE_CLOCK);
+
+/// How far the time that a program reads may be from the one it should read. It reads several clocks, and may wait for a CPU in between.
 const TOLERANCE: Duration = Duration::from_millis(10);
 
 /// How often to try. A clock may jump while it is read.
@@ -32,9 +34,11 @@ pub(crate) fn check(clock: &Clock) -> Result<(), String> {
     }
     let mut last = 0;
     for _ in 0..LOOKS_MAX {
-        let Reading { ahead, at } =
+        let Reading { ahead, monotonic_ahead, at } =
             read(clock).map_err(|error| format!("its clock cannot be read: {error}"))?;
-        last = ahead - clock.nanos_ahead_at(at);
+        let wall_error = ahead - clock.nanos_ahead_at(at);
+        let monotonic_error = monotonic_ahead - clock.monotonic_nanos_ahead_at(at);
+        last = std::cmp::max_by_key(wall_error, monotonic_error, |error| error.unsigned_abs());
         if last.unsigned_abs() < TOLERANCE.as_nanos() as u64 {
             return Ok(());
         }
@@ -54,9 +58,10 @@ pub(crate) fn check_machine() -> Result<(), MissingFeature> {
 
 /// What a program has read, in nanoseconds.
 struct Reading {
-    /// By how much its clock was ahead.
+    /// By how much its wall clock was ahead.
     ahead: i64,
-    /// When that was, by the monotonic clock.
+    monotonic_ahead: i64,
+    /// When that was, by the machine's monotonic clock.
     at: i64,
 }
 
@@ -66,11 +71,11 @@ fn read(clock: &Clock) -> io::Result<Reading> {
     let number = clock.pass_to(&mut probe)?;
     let output = probe.args([Attempt::Clock.name(), &number.to_string()]).stdin(Stdio::null()).output()?;
     let message = String::from_utf8_lossy(&output.stdout);
-    let reading = message
-        .trim()
-        .split_once(' ')
-        .and_then(|(ahead, at)| Some(Reading { ahead: ahead.parse().ok()?, at: at.parse().ok()? }));
-    reading.ok_or_else(|| io::Error::other(String::from_utf8_lossy(&output.stderr).trim().to_owned()))
+    let numbers: Vec<i64> = message.split_whitespace().map_while(|word| word.parse().ok()).collect();
+    match numbers[..] {
+        [ahead, monotonic_ahead, at] => Ok(Reading { ahead, monotonic_ahead, at }),
+        _ => Err(io::Error::other(String::from_utf8_lossy(&output.stderr).trim().to_owned())),
+    }
 }
 
 /// Runs in the child: starts a program with this clock, which prints its offset.
@@ -82,11 +87,12 @@ pub(crate) fn start_reader(clock: &Clock) -> io::Result<()> {
     Ok(())
 }
 
-/// Runs in the reader: prints the offset of its clock, and the time of the reading. Its parent knows the wall-clock time at which the
+/// Runs in the reader: prints the offsets of its clocks, and the time of the reading. Its parent knows the wall-clock time at which the
 /// monotonic clock was 0.
 pub(crate) fn say_ahead(start: i64) -> io::Result<()> {
-    let [day, since] = read_clocks()?;
-    println!("{} {since}", day - since - start);
+    let [day, monotonic] = read_clocks()?;
+    let at = machine_nanos();
+    println!("{} {} {at}", day - at - start, monotonic - at);
     Ok(())
 }
 

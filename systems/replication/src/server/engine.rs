@@ -219,7 +219,7 @@ impl<R: Replica> Engine<R> {
             }
             Effect::Compact(records) => self.log.replace(&records).map_err(ServerError::Log)?,
             Effect::Observe(event) => match self.event_format {
-                EventFormat::Json => self.events.stage(clock::now(), clock::wall_ns(), &event),
+                EventFormat::Json => self.events.stage(clock::machine_time(), clock::wall_ns(), &event),
                 EventFormat::Own(words) => self.events.stage_text(&words(&event, clock::wall_ns())),
             },
         }
