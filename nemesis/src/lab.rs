@@ -46,6 +46,8 @@ use std::time::{Duration, Instant};
 
 use ::disks::{Failure, Loss};
 use clocks::Clock;
+use rand::SeedableRng;
+use rand_chacha::ChaCha8Rng;
 use replication::NodeId;
 
 mod doctor;
@@ -72,6 +74,7 @@ pub use network::links::{Counters, Impairment, Sent};
 pub use network::name_hosts;
 pub use network::probe::ProbeResult;
 pub use network::switch::QUEUE_DELAY_MAX;
+pub use node::boot_id::{draw_boot_id, set_boot_id};
 pub use node::cpu_waits::CpuWaits;
 pub use node::disk::{FileTriggers, NodeFileEvent};
 pub use node::mounts::{Access, Files, Folder, can_isolate};
@@ -87,7 +90,7 @@ pub use clocks::{Ahead, Drift, Shift};
 use self::node::clock;
 use network::Network;
 use network::address::HostIndex;
-use network::links::{LinkState, Links};
+use network::links::{LinkState, Links, Power};
 use network::tun::Offload;
 use node::disk::NodeDisk;
 use node::logs::Logs;
@@ -125,6 +128,10 @@ pub struct Lab {
     hosts: Vec<NodeId>,
     /// The clocks of nodes that have their own.
     clocks: BTreeMap<NodeId, Arc<Clock>>,
+    /// The boot ids of the nodes that can lose power.
+    boot_ids: BTreeMap<NodeId, String>,
+    /// Draws them.
+    rng: ChaCha8Rng,
     /// The resource limits of the nodes.
     limits: BTreeMap<NodeId, Limits>,
     logs: Logs,
@@ -151,6 +158,8 @@ impl Lab {
             links,
             hosts,
             clocks: BTreeMap::new(),
+            boot_ids: BTreeMap::new(),
+            rng: ChaCha8Rng::seed_from_u64(config.seed),
             limits: BTreeMap::new(),
             logs: Logs::default(),
             probes_sent: 0,
@@ -186,6 +195,7 @@ impl Lab {
     pub fn add_disk(&mut self, node: NodeId, folders: &[PathBuf]) -> Result<(), LabError> {
         let disk = NodeDisk::mount(folders).map_err(|error| MissingFeature::of(Feature::Disks, &error))?;
         self.disks.insert(node, disk);
+        self.boot_ids.insert(node, draw_boot_id(&mut self.rng));
         Ok(())
     }
 
@@ -200,6 +210,7 @@ impl Lab {
     /// # Errors
     /// When a node is not gone within 5 s, has no disk, or its disk cannot be mounted again.
     pub fn lose_power(&mut self, nodes: &BTreeSet<NodeId>, loss: Loss) -> Result<BTreeSet<NodeId>, LabError> {
+        self.power_off(nodes)?;
         let running = self.nodes.iter().filter(|(name, node)| nodes.contains(name) && !node.is_gone());
         running.for_each(|(_, node)| node.send_kill());
         let limit = Instant::now() + KILL_TIMEOUT;
@@ -213,6 +224,17 @@ impl Lab {
             }
         }
         Ok(kept)
+    }
+
+    /// From now until their next start, these nodes are silent. Then they have new boot ids.
+    fn power_off(&mut self, nodes: &BTreeSet<NodeId>) -> Result<(), LabError> {
+        for node in nodes {
+            self.links.set_power(self.index(*node)?, Power::Off);
+            self.boot_ids.insert(*node, draw_boot_id(&mut self.rng));
+        }
+        self.network.note_change();
+        nodes.iter().filter_map(|node| self.running(*node).ok()).for_each(Node::power_off);
+        Ok(())
     }
 
     /// Replaces the active failures of the disk of `node`. The node must be down when a rollback ends.
@@ -265,7 +287,10 @@ impl Lab {
         let refused = |error: std::io::Error| LabError::Start(node, error.to_string());
         let logs = self.logs.of(command).map_err(refused)?;
         let clock = self.clocks.get(&node).cloned();
-        let around = NodeResources { network, exits: self.exits.0.clone(), logs, clock };
+        let boot_id = self.boot_ids.get(&node).cloned();
+        let around = NodeResources { network, exits: self.exits.0.clone(), logs, clock, boot_id };
+        self.links.set_power(self.index(node)?, Power::On);
+        self.network.note_change();
         let mut started = Node::start(node, command, around)?;
         if let Some(processor_percent) = self.limits.get(&node).and_then(|limits| limits.processor_percent) {
             let limits = Limits { processor_percent: Some(processor_percent), ..Limits::default() };

@@ -1,6 +1,8 @@
 //! A node, as the engine sees it: starts its supervisor, sends it requests and waits for it.
 
+pub(super) mod boot_id;
 pub(super) mod clock;
+mod connections;
 mod cpu_throttle;
 pub(super) mod cpu_waits;
 pub(super) mod disk;
@@ -109,6 +111,8 @@ pub(super) struct NodeResources {
     pub(super) logs: [File; 2],
     /// Its own clock, if it has one.
     pub(super) clock: Option<Arc<Clock>>,
+    /// Its own boot id, if it can lose power.
+    pub(super) boot_id: Option<String>,
 }
 
 impl Node {
@@ -251,6 +255,12 @@ impl Node {
         }
     }
 
+    /// Stops its processes for good, so that they leave no connection behind when they are killed.
+    pub(super) fn power_off(&self) {
+        // If this fails, the node has ended, or is killed all the same.
+        let _ = self.ask(Request::PowerOff);
+    }
+
     /// Sends SIGTERM to all processes, and does not wait. Their exit is not reported.
     pub(super) fn send_terminate(&self) {
         self.end_sent.store(true, Ordering::Release);
@@ -359,6 +369,7 @@ fn supervisor_command(
     supervisor
         .arg(name.as_str())
         .arg(clock.map_or_else(|| SHARED_CLOCK.to_owned(), |number| number.to_string()))
+        .arg(around.boot_id.as_deref().unwrap_or_default())
         .args(command.files.to_arguments())
         .arg(&command.program)
         .args(&command.args)

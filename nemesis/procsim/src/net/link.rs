@@ -165,8 +165,13 @@ impl Network {
         self.has_power[usize::from(host.0)] = false;
     }
 
+    /// A host that had no power retransmits nothing, so its peers notice only when they send something.
     pub(crate) fn switch_on(&mut self, now: Time, host: HostId) {
-        self.has_power[usize::from(host.0)] = true;
+        let had_power = std::mem::replace(&mut self.has_power[usize::from(host.0)], true);
+        if !had_power {
+            self.links[usize::from(host.0)].iter_mut().for_each(|link| link.held.clear());
+            self.inboxes.iter_mut().for_each(|inbox| inbox.retain(|arrival, _| arrival.from != host));
+        }
         for other in (0..).map(HostId).take(self.links.len()) {
             self.release(now, host, other);
             self.release(now, other, host);

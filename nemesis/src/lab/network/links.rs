@@ -82,11 +82,20 @@ pub struct Sent {
 
 const HOLDS: [Option<Release>; 3] = [None, Some(Release::InOrder), Some(Release::Reversed)];
 
+/// Whether a host has power.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Power {
+    On,
+    Off,
+}
+
 /// The state of one link, in cache lines of its own.
 #[derive(Debug, Default)]
 #[repr(align(64))]
 pub(crate) struct LinkState {
     cut: AtomicBool,
+    is_sender_off: AtomicBool,
+    is_receiver_off: AtomicBool,
     impaired: AtomicBool,
     loss_ppm: AtomicU32,
     delay_ns: AtomicU64,
@@ -114,8 +123,16 @@ impl LinkState {
         self.cut.store(false, Ordering::Release);
     }
 
+    /// Whether it drops all packets: it was cut, or one of its hosts has no power.
     pub(crate) fn is_cut(&self) -> bool {
         self.cut.load(Ordering::Acquire)
+            || self.is_sender_off()
+            || self.is_receiver_off.load(Ordering::Acquire)
+    }
+
+    /// Whether its sender has no power, and so retransmits nothing.
+    pub(crate) fn is_sender_off(&self) -> bool {
+        self.is_sender_off.load(Ordering::Acquire)
     }
 
     /// Applies to the packets that come from now on.
@@ -204,6 +221,15 @@ pub(crate) struct Links {
 }
 
 impl Links {
+    /// A host without power neither sends nor receives.
+    pub(crate) fn set_power(&self, host: HostIndex, power: Power) {
+        let is_off = power == Power::Off;
+        for (other, leaving) in self.leaving(host).iter().enumerate() {
+            leaving.is_sender_off.store(is_off, Ordering::Release);
+            self.link(self.number(HostIndex(other), host)).is_receiver_off.store(is_off, Ordering::Release);
+        }
+    }
+
     /// The links between this many hosts.
     pub(crate) fn between(hosts: usize) -> Self {
         Self { hosts, links: (0..hosts * hosts).map(|_| LinkState::default()).collect() }

@@ -241,7 +241,7 @@ impl Fabric {
                     link.count_dropped();
                 }
             }
-            Fate::Drop if link.is_cut() => {
+            Fate::Drop if link.is_cut() && !link.is_sender_off() => {
                 link.count_dropped();
                 self.held_packets.keep_last_segment(number, to, frame);
             }
@@ -265,7 +265,9 @@ impl Fabric {
         while let Some(held) = self.delay_queue.release(now) {
             self.queues[held.link].held -= 1;
             let link = self.links.link(held.link);
-            if link.is_cut() {
+            if link.is_sender_off() {
+                link.count_dropped();
+            } else if link.is_cut() {
                 link.count_dropped();
                 self.held_packets.keep_last_segment(held.link, held.to, &held.frame);
             } else if link.impairment().is_some_and(|impairment| impairment.is_down(now)) {

@@ -14,6 +14,8 @@ pub(crate) enum Request {
     Continue,
     /// Kill them all, and exit.
     Kill,
+    /// Stop them, and make their connections vanish when they are killed.
+    PowerOff,
     /// Send SIGTERM to all of them.
     Terminate,
     /// Let them run for this share of the time, in percent.
@@ -56,6 +58,7 @@ impl Request {
             Self::Run(percent) => (4, percent),
             Self::Memory(more) => (5, more),
             Self::Descriptors(more) => (6, more),
+            Self::PowerOff => (7, 0),
         }
     }
 
@@ -68,6 +71,7 @@ impl Request {
             4 => Self::Run(number),
             5 => Self::Memory(number),
             6 => Self::Descriptors(number),
+            7 => Self::PowerOff,
             _ => return None,
         };
         Some(request)

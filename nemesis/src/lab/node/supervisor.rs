@@ -22,6 +22,8 @@ use nix::sys::signal::Signal;
 use nix::sys::socket::{AddressFamily, SockaddrLike, UnixAddr, getsockname};
 use nix::unistd::{Pid, dup2_stdin, sethostname, setsid};
 
+use super::boot_id::set_boot_id;
+use super::connections;
 use super::cpu_throttle::CpuThrottle;
 use super::messages::{Report, Request, UNLIMITED};
 use super::mounts::Files;
@@ -38,13 +40,14 @@ use crate::lab::sandbox::signals::{Signals, expect_children};
 pub(crate) fn run(args: &[OsString]) -> Option<u8> {
     let (name, args) = args.split_first()?;
     let (clock, args) = args.split_first()?;
+    let (boot_id, args) = args.split_first()?;
     let (files, args) = Files::of_arguments(args)?;
     let (program, args) = args.split_first()?;
     let engine = take_engine()?;
     let mut server = Command::new(program);
     server.args(args).stdin(Stdio::null());
     let clock = clock.to_str()?.parse().ok().map(Clock::inherited);
-    let last = match start(name, &files, clock, &mut server) {
+    let last = match start(name, boot_id.to_str()?, &files, clock, &mut server) {
         Ok(mut supervisor) => {
             let last = supervisor.supervise(&engine);
             // The kernel kills what is left in a namespace of its own.
@@ -94,9 +97,11 @@ enum ProcessScope {
     SameProgram,
 }
 
-/// Makes the node's own namespaces, if it has any, and starts its server, with this clock if it has one of its own.
+/// Makes the node's own namespaces, if it has any, and starts its server, with this clock if it has one of its own. An empty `boot_id`
+/// stands for the machine's.
 fn start(
     name: &OsString,
+    boot_id: &str,
     files: &Files,
     clock: Option<io::Result<Clock>>,
     server: &mut Command,
@@ -107,6 +112,9 @@ fn start(
         unshare(CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWUTS | CloneFlags::CLONE_NEWIPC)?;
         make_mounts()?;
         sethostname(name)?;
+        if !boot_id.is_empty() {
+            set_boot_id(boot_id)?;
+        }
         files.apply(server)?;
         capabilities::give_up()?;
     } else {
@@ -168,6 +176,10 @@ impl Supervisor {
                 self.is_paused = false;
                 self.throttle = self.throttle.map(|throttle| throttle.again(Instant::now()));
                 processes::send(Signal::SIGCONT);
+            }
+            Request::PowerOff => {
+                self.execute(Request::Stop);
+                connections::abort_on_close();
             }
             Request::Terminate => processes::send(Signal::SIGTERM),
             Request::Kill => processes::send(Signal::SIGKILL),
