@@ -1,6 +1,6 @@
 //! The files of a run, parsed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::Path;
 
@@ -179,8 +179,29 @@ fn title(results: &Results) -> String {
     if results.system.is_empty() {
         return String::new();
     }
-    let nemesis =
-        if results.nemesis.is_empty() { "no faults".to_owned() } else { results.nemesis.join(" + ") };
+    // A run with a schedule names no nemesis.
+    let scheduled: BTreeSet<&str> = results.injected().map(|fault| fault.family.as_str()).collect();
+    let nemesis = match (&results.nemesis[..], Vec::from_iter(scheduled)) {
+        ([], scheduled) if scheduled.is_empty() => "no faults".to_owned(),
+        ([], scheduled) => scheduled.join(" + "),
+        (named, _) => named.join(" + "),
+    };
     let flaw = results.flaw.as_ref().map_or_else(String::new, |flaw| format!(", flaw {flaw}"));
     format!("{} under {nemesis}, workload {}, seed {}{flaw}", results.system, results.workload, results.seed)
+}
+
+#[cfg(test)]
+mod tests {
+    use record::fault::FaultRecord;
+
+    use super::*;
+
+    #[test]
+    fn the_title_of_a_run_with_a_schedule_names_the_families_of_its_faults() {
+        let fault = |family: &str| FaultRecord { family: family.to_owned(), ..FaultRecord::default() };
+        let results = Results { system: "kv".to_owned(), workload: "set".to_owned(), ..Results::default() };
+        assert_eq!(title(&results), "kv under no faults, workload set, seed 0");
+        let results = Results { faults: ["power", "disk", "power"].map(fault).into(), ..results };
+        assert_eq!(title(&results), "kv under disk + power, workload set, seed 0");
+    }
 }
