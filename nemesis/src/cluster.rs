@@ -51,6 +51,21 @@ pub trait Cluster {
         Vec::new()
     }
 
+    /// Whether `action` is a failure of disks that can pass while a program goes on using one of them.
+    fn can_repair(&self, action: &Action) -> bool {
+        let _ = action;
+        false
+    }
+
+    /// Makes those disks work again. Their nodes still lose power when the fault is healed.
+    ///
+    /// # Errors
+    /// When it fails, which is a failure of the harness and not of the system.
+    fn repair(&mut self, id: FaultId, action: &Action) -> io::Result<()> {
+        let _ = (id, action);
+        Ok(())
+    }
+
     /// Undoes fault `id`.
     ///
     /// # Errors

@@ -1,7 +1,7 @@
 //! The nemesis of real runs: it draws each fault during the run, in reaction to what the system does.
 //!
 //! A run is a series of *scenarios*, each a few faults that begin and end at events of the system. The next scenario begins when clients
-//! succeed again. [`scheduler`] chooses them; [`single`], [`elections`] and [`restarts`] define them.
+//! succeed again. [`scheduler`] chooses them; [`single`], [`elections`], [`restarts`] and [`files`] define them.
 //!
 //! Scenarios are `async` functions, so that they read from top to bottom. There is no runtime: [`Reactive::step`] polls them, and time is a
 //! parameter. So this module is as pure as the rest of the policy.
@@ -24,6 +24,7 @@ use crate::trigger::{Occurrence, Trigger};
 
 mod elections;
 mod failover;
+mod files;
 mod observed;
 mod recording;
 mod restarts;

@@ -1,6 +1,6 @@
 //! A fault as it was applied, and its description.
 
-use nemesis::{Action, Effect, Impact};
+use nemesis::{Action, DiskFault, Effect, Family, Fault, Impact};
 use replication::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -30,6 +30,9 @@ pub struct FaultRecord {
     pub begin_ns: u64,
     /// Nanoseconds since the start of the load.
     pub end_ns: u64,
+    /// When the disks of a disk fault worked again, if their nodes ran on until its end.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub repaired_ns: Option<u64>,
     /// Whether a check showed that the fault was active.
     pub verified: bool,
     /// How the target was resolved, in words.
@@ -83,6 +86,12 @@ impl FaultRecord {
         ["kill", "power"].contains(&self.family.as_str())
     }
 
+    /// Whether it is a disk fault at whose end the nodes lose power.
+    #[must_use]
+    pub fn ends_with_power_loss(&self) -> bool {
+        self.family == Family::Disk.name() && self.fault != Fault::Disk(DiskFault::SlowSync).name()
+    }
+
     /// Whether it is the kill at the end of every run.
     #[must_use]
     pub fn is_final(&self) -> bool {
@@ -124,9 +133,7 @@ impl FaultRecord {
                 format!("{nodes} {were} killed at {begin}, as at the end of every run")
             }
             "kill" => format!("{nodes} {were} killed at {begin} and started again at {end}"),
-            "power" => format!(
-                "{nodes} lost power and all unsynced data at {begin}, and {were} started again at {end}"
-            ),
+            "power" => format!("{nodes} lost power at {begin}, and {were} started again at {end}"),
             "pause" if self.names() == [CLIENTS] => {
                 format!("every second client was paused from {begin} to {end}")
             }
@@ -138,6 +145,14 @@ impl FaultRecord {
                 }
                 _ => format!("the clock of {nodes} was wrong from {begin} to {end} ({})", self.resolved),
             },
+            "disk" if self.ends_with_power_loss() => {
+                let until = self.repaired_ns.map_or(end, Moment::after_begin);
+                let then = if self.repaired_ns.is_some() { format!("at {end}") } else { "then".to_owned() };
+                format!(
+                    "{} of {nodes} from {begin} to {until}; {then} {nodes} lost power and {were} started again",
+                    self.fault
+                )
+            }
             _ => format!("{} of {nodes} from {begin} to {end}", self.fault),
         }
     }

@@ -21,6 +21,8 @@ pub(crate) enum LinkState {
 #[derive(Debug, Default)]
 pub(crate) struct ActiveFaults {
     actions: BTreeMap<FaultId, Action>,
+    /// The disk faults among them whose disks work again.
+    repaired: BTreeSet<FaultId>,
     /// When the last fault that affected a node ended.
     healed: BTreeMap<NodeId, Duration>,
 }
@@ -31,9 +33,15 @@ impl ActiveFaults {
         self.actions.insert(id, action.clone());
     }
 
+    /// The disks of fault `id` work again, although it has not ended.
+    pub(crate) fn repair(&mut self, id: FaultId) {
+        self.repaired.insert(id);
+    }
+
     /// Fault `id` ends at `now`.
     pub(crate) fn remove(&mut self, now: Duration, id: FaultId) {
         let Some(action) = self.actions.remove(&id) else { return };
+        self.repaired.remove(&id);
         let ends = links_of(&action).flat_map(|link| [link.from, link.to]);
         let affected = nodes_of(&action).cloned().unwrap_or_else(|| ends.collect());
         self.healed.extend(affected.into_iter().map(|node| (node, now)));
@@ -46,16 +54,26 @@ impl ActiveFaults {
         let mut links = self.actions.values().flat_map(links_of).filter(between_nodes);
         let recently = self.healed.get(&node).is_some_and(|healed| now < *healed + SOUND_AFTER);
         let is_affected = links.any(|link| link.from == node || link.to == node);
-        let is_failing = !self.disk_failures(node).is_empty();
+        let is_failing = self.on(node).any(|action| matches!(action, Action::FailDisk { .. }));
         let is_right = self.clock(node) == Shift::None && self.limits(node) == Limits::default();
         !recently && !is_affected && !is_failing && is_right && self.node_state(node) == NodeState::Running
     }
 
     /// The active failures of the disk of `node`.
     pub(crate) fn disk_failures(&self, node: NodeId) -> Vec<Failure> {
-        let failure =
-            |action| if let &Action::FailDisk { failure, .. } = action { Some(failure) } else { None };
-        self.on(node).filter_map(failure).collect()
+        let failure = |(id, action): (&FaultId, &Action)| match action {
+            Action::FailDisk { nodes, failure } if nodes.contains(&node) && !self.repaired.contains(id) => {
+                Some(*failure)
+            }
+            _ => None,
+        };
+        self.actions.iter().filter_map(failure).collect()
+    }
+
+    /// Whether the program of `node` may end because of its disk. It may notice an error only after the disk works again.
+    pub(crate) fn may_lack_disk(&self, node: NodeId) -> bool {
+        self.on(node)
+            .any(|action| matches!(action, Action::FailDisk { failure, .. } if failure.ends_programs()))
     }
 
     /// How the clock of `node` is set: by the last of the faults.

@@ -114,6 +114,20 @@ pub(crate) fn inject(machine: &mut impl Machine, id: FaultId, action: &Action) -
     apply(machine, action)
 }
 
+/// Whether `action` is a failure of disks that can pass, and one of their nodes has outlived it.
+pub(crate) fn can_repair(machine: &impl Machine, action: &Action) -> bool {
+    let Action::FailDisk { nodes, failure } = action else { return false };
+    let can_pass = matches!(failure, Failure::FailedSync | Failure::Full | Failure::ReadOnly);
+    can_pass && !nodes.is_disjoint(&machine.running())
+}
+
+/// Makes the disks of fault `id` work again. A node that has ended stays down until the fault is healed.
+pub(crate) fn repair<M: Machine>(machine: &mut M, id: FaultId, action: &Action) -> io::Result<()> {
+    let Action::FailDisk { nodes, .. } = action else { return Ok(()) };
+    machine.demands().faults.repair(id);
+    set(machine, nodes, ActiveFaults::disk_failures, M::set_disk_failures)
+}
+
 /// Ends fault `id`.
 pub(crate) fn heal(machine: &mut impl Machine, id: FaultId, action: &Action) -> io::Result<()> {
     let now = machine.time();

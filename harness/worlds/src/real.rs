@@ -181,6 +181,7 @@ impl World for RealWorld {
     }
 
     fn wait(&mut self, until: Duration) -> Vec<Completion> {
+        self.cluster.pass_reported_files();
         self.processors.look(self.start.elapsed(), &self.cluster);
         self.cluster.limit_logs();
         loop {

@@ -1,7 +1,7 @@
 //! Disk faults: the disk of a node is slow, full or broken.
 //!
-//! Programs usually end when their disk fails, and that is right. So all but slow disks are replaced at the end of the fault: the node loses
-//! its power, and starts again with what the disk has.
+//! Programs usually end when their disk fails, and that is right. So at the end of every fault but a slow disk, the node loses power and
+//! starts again with what the disk has. A program that has outlived the errors first runs for a while on a disk that works.
 
 use std::ops::RangeInclusive;
 

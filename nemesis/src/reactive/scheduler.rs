@@ -10,7 +10,7 @@ use rand::seq::SliceRandom;
 
 use super::script::Script;
 use super::single::{Attacks, Length};
-use super::{LastCopy, elections, restarts};
+use super::{LastCopy, elections, files, restarts};
 use crate::episode::Episode;
 use crate::fault::Family;
 use crate::schedule::DrawError;
@@ -23,6 +23,10 @@ const CRASHING: &[Family] = &[Family::Kill, Family::Power];
 /// The weight of the single faults of all names together.
 const BRIEF_WEIGHT: f64 = 8.0;
 const NOTICED_WEIGHT: f64 = 18.0;
+
+/// The weight of power losses at changes of files. A single node has few other scenarios, and no peer that hides a damaged file.
+const FILES_WEIGHT: f64 = 20.0;
+const FILES_WEIGHT_OF_ONE_NODE: f64 = 120.0;
 
 /// The other scenarios, with their weights.
 const COMBINED: [(Scenario, f64); 9] = [
@@ -59,6 +63,7 @@ enum Scenario {
     HeldLink,
     TotalCrash,
     CatchUp,
+    InterruptedChanges,
     LastCopy,
 }
 
@@ -92,6 +97,10 @@ impl Scheduler {
         });
         let share = |(scenario, weight)| Share { scenario, weight, used: Duration::ZERO };
         let mut shares: Vec<Share> = singles.chain(COMBINED).map(share).collect();
+        if script.allows(Family::Power) {
+            let weight = if script.replicas().len() == 1 { FILES_WEIGHT_OF_ONE_NODE } else { FILES_WEIGHT };
+            shares.push(share((Scenario::InterruptedChanges, weight)));
+        }
         shares.shuffle(&mut *script.rng());
         Ok(Self { script, attacks, shares, usual_success_rate: 0.0 })
     }
@@ -100,7 +109,7 @@ impl Scheduler {
     pub(super) async fn run(mut self) {
         let script = self.script.clone();
         let Range { start: begin, end } = script.window();
-        script.sleep(begin.saturating_sub(script.now())).await;
+        script.noting_files(script.sleep(begin.saturating_sub(script.now()))).await;
         self.usual_success_rate = script.observed().success_rate();
         for scenario in self.first_round() {
             self.play(scenario).await;
@@ -160,6 +169,7 @@ impl Scheduler {
                 let can_stop = script.allows_any(&[Family::Pause, Family::Kill, Family::Power]);
                 script.can_fail_over() && can_stop && script.allows(Family::Packet)
             }
+            Scenario::InterruptedChanges => is_durable,
             Scenario::TotalCrash => is_durable && script.allows_any(CRASHING),
             Scenario::CatchUp => 0 < script.config().roster.spares && script.allows_any(REMOVING),
         }
@@ -177,7 +187,8 @@ impl Scheduler {
         self.await_recovery().await;
         let rate_min = SUCCESS_RATE_MIN * self.usual_success_rate;
         script.until(2 * took, |observed| rate_min <= observed.success_rate()).await;
-        script.sleep(self.next_begin(begin).saturating_sub(script.now()).max(GAP_MIN)).await;
+        let gap = self.next_begin(begin).saturating_sub(script.now()).max(GAP_MIN);
+        script.noting_files(script.sleep(gap)).await;
         if let Some(share) = self.shares.iter_mut().find(|share| share.scenario == scenario) {
             share.used += script.now() - begin;
         }
@@ -203,6 +214,7 @@ impl Scheduler {
             Scenario::HeldLink => elections::held_link(script).await,
             Scenario::TotalCrash => restarts::total_crash(script).await,
             Scenario::CatchUp => restarts::catch_up(script).await,
+            Scenario::InterruptedChanges => files::interrupted_changes(script).await,
             Scenario::LastCopy => restarts::last_copy(script).await,
         }
     }

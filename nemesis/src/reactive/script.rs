@@ -13,12 +13,13 @@ use rand_chacha::ChaCha8Rng;
 use replication::NodeId;
 
 use super::failover::FailoverTime;
+use super::files::FileMoments;
 use super::observed::Observed;
 use super::recording::{Mark, Recording, StartCondition};
 use super::{Command, ReactiveConfig, Snapshot};
 use crate::action::{Action, Plan};
 use crate::episode::FaultId;
-use crate::fault::Fault;
+use crate::fault::{Family, Fault};
 use crate::profile::quiet_period;
 use crate::resolution::resolve;
 use crate::schedule::Schedule;
@@ -38,6 +39,7 @@ struct Shared {
     rng: RefCell<ChaCha8Rng>,
     observed: RefCell<Observed>,
     failover: RefCell<FailoverTime>,
+    file_moments: RefCell<FileMoments>,
     control: RefCell<Control>,
 }
 
@@ -51,6 +53,8 @@ struct Control {
     command: Option<Command>,
     wakes_at: Duration,
     wait: Wait,
+    /// Whether the syncs and renames of the nodes are reported.
+    notes_files: bool,
 }
 
 #[derive(Debug, Default)]
@@ -89,6 +93,10 @@ impl Script {
 
     pub(super) fn failover_time(&self) -> RefMut<'_, FailoverTime> {
         self.0.failover.borrow_mut()
+    }
+
+    pub(super) fn file_moments(&self) -> RefMut<'_, FileMoments> {
+        self.0.file_moments.borrow_mut()
     }
 
     pub(super) fn now(&self) -> Duration {
@@ -185,6 +193,14 @@ impl Script {
         cue
     }
 
+    /// Notes the syncs and renames of nodes that can lose power during `wait`. That delays each of them a little, so it is not done always.
+    pub(super) async fn noting_files<T>(&self, wait: impl Future<Output = T>) -> T {
+        self.0.control.borrow_mut().notes_files = self.allows(Family::Power);
+        let result = wait.await;
+        self.0.control.borrow_mut().notes_files = false;
+        result
+    }
+
     /// Stops waiting for restarted nodes to become ready.
     pub(super) fn forget_starting_nodes(&self) {
         self.0.observed.borrow_mut().starting.clear();
@@ -237,6 +253,7 @@ impl Script {
             rng: RefCell::new(ChaCha8Rng::seed_from_u64(config.seed)),
             observed: RefCell::default(),
             failover: RefCell::new(FailoverTime::new(config.detector, end - begin)),
+            file_moments: RefCell::default(),
             control: RefCell::default(),
             config,
         }))
@@ -247,11 +264,15 @@ impl Script {
         if let Wait::For { trigger, .. } = &self.0.control.borrow().wait {
             triggers.push(trigger.clone());
         }
+        if self.0.control.borrow().notes_files && !self.is_over() {
+            triggers.extend(FileMoments::EVENTS.map(Trigger::next));
+        }
         triggers
     }
 
     pub(super) fn note(&self, occurrence: &Occurrence) {
         self.0.observed.borrow_mut().note(occurrence);
+        self.file_moments().note(occurrence);
         let control = &mut *self.0.control.borrow_mut();
         if let Wait::For { trigger, left, since } = &mut control.wait
             && trigger.concerns(occurrence.event, &occurrence.detail)

@@ -3,6 +3,7 @@
 
 mod injection;
 mod reactive;
+mod repair;
 mod triggers;
 
 use std::collections::BTreeMap;
@@ -53,6 +54,8 @@ pub struct Faults {
     /// The triggers that the world was given last.
     watched: Vec<Trigger>,
     active: BTreeMap<FaultId, Active>,
+    /// The active disk faults whose disks work again, and when each is healed.
+    repaired: BTreeMap<FaultId, Duration>,
     records: Vec<FaultRecord>,
     last_id: FaultId,
     /// Faults that wait for an event to begin or to end.
@@ -105,6 +108,7 @@ impl Faults {
             execution: test.execution(),
             watched: Vec::new(),
             active: BTreeMap::new(),
+            repaired: BTreeMap::new(),
             records: Vec::new(),
             last_id,
             waiting: Vec::new(),
@@ -115,7 +119,11 @@ impl Faults {
 
     /// When the next fault begins or ends.
     pub(crate) fn next_due(&self) -> Option<Duration> {
-        self.reactive.as_ref().map_or_else(|| self.agenda.next_due(), Reactive::next_due)
+        let healing = self.repaired.values().min().copied();
+        match &self.reactive {
+            Some(reactive) => healing.or_else(|| reactive.next_due()),
+            None => healing.into_iter().chain(self.agenda.next_due()).min(),
+        }
     }
 
     /// Number of active faults.
@@ -149,6 +157,7 @@ impl Faults {
         if self.primary.is_some() && self.watched.is_empty() {
             self.watch(context);
         }
+        self.heal_repaired(context)?;
         while let Some(edge) = self.agenda.take_due(context.world.now()) {
             match edge.phase {
                 Phase::Begin => match edge.episode.triggers.on.clone() {
@@ -198,7 +207,7 @@ impl Faults {
         self.primary = None;
         self.watch(context);
         for id in self.active.keys().copied().collect::<Vec<_>>() {
-            self.end(id, context)?;
+            self.heal(id, context)?;
         }
         Ok(())
     }

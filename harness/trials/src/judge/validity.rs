@@ -18,8 +18,8 @@ use crate::judge::run_log::SystemFacts;
 
 /// Counts what succeeded while faults were active, and says whether that shows anything.
 ///
-/// While all replicas are down or paused, nothing can succeed. What such a fault has done shows afterwards, so for the verdict it counts
-/// until the end of the load.
+/// While all replicas are down, paused or without a working disk, nothing can succeed. What such a fault has done shows afterwards, so
+/// for the verdict it counts until the end of the load.
 pub(super) fn progress(Facts { test, history, observations }: Facts<'_>, results: &mut Results) -> Check {
     let Progress { under_any, mut verdict, .. } =
         Progress::of(history, &[windows(observations, |fault| fault.end_ns)]);
@@ -43,7 +43,7 @@ fn windows(observations: &Observations, end_ns: impl Fn(&FaultRecord) -> u64) ->
 }
 
 fn stops_all(fault: &FaultRecord, replicas: &[NodeId]) -> bool {
-    let stops = fault.is_kill() || fault.family == Family::Pause.name();
+    let stops = fault.is_kill() || fault.ends_with_power_loss() || fault.family == Family::Pause.name();
     stops && replicas.iter().all(|replica| fault.nodes.contains(replica))
 }
 

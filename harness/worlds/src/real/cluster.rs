@@ -297,6 +297,13 @@ impl RealCluster {
         }
     }
 
+    /// Unblocks the file operations that were reported to the nemesis. The faults that waited for them have begun.
+    pub(super) fn pass_reported_files(&mut self) {
+        for notice in self.reported.drain(..) {
+            self.lab.pass_file(&notice);
+        }
+    }
+
     /// Whether an event has happened for which a fault waits.
     pub(super) fn has_seen_event(&mut self) -> bool {
         self.read_logs();
@@ -440,7 +447,7 @@ impl Machine for RealCluster {
     }
 
     fn set_disk_failures(&mut self, node: NodeId, failures: Vec<Failure>) -> io::Result<()> {
-        if failures.iter().any(|failure| failure.ends_programs()) {
+        if self.demands.faults.may_lack_disk(node) {
             self.without_disk.begin(node, machine_time());
         } else {
             self.without_disk.end(node, machine_time());
@@ -553,10 +560,17 @@ impl Cluster for RealCluster {
     }
 
     fn occurrences(&mut self) -> Vec<Occurrence> {
-        // The faults that waited for the previously reported events have begun.
-        self.reported.iter().for_each(|notice| self.lab.pass_file(notice));
+        self.pass_reported_files();
         self.reported = std::mem::take(&mut self.held);
         self.demands.watch.take()
+    }
+
+    fn can_repair(&self, action: &Action) -> bool {
+        cluster::can_repair(self, action)
+    }
+
+    fn repair(&mut self, id: FaultId, action: &Action) -> io::Result<()> {
+        cluster::repair(self, id, action)
     }
 
     fn heal(&mut self, id: FaultId, action: &Action) -> io::Result<()> {

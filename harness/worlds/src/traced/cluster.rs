@@ -311,7 +311,7 @@ impl Machine for TracedCluster {
     }
 
     fn set_disk_failures(&mut self, node: NodeId, failures: Vec<Failure>) -> io::Result<()> {
-        if failures.iter().any(|failure| failure.ends_programs()) {
+        if self.desired.faults.may_lack_disk(node) {
             self.without_disk.begin(node, self.time());
         } else {
             self.without_disk.end(node, self.time());
@@ -407,6 +407,14 @@ impl Cluster for TracedCluster {
 
     fn occurrences(&mut self) -> Vec<Occurrence> {
         self.desired.watch.take()
+    }
+
+    fn can_repair(&self, action: &Action) -> bool {
+        cluster::can_repair(self, action)
+    }
+
+    fn repair(&mut self, id: FaultId, action: &Action) -> io::Result<()> {
+        cluster::repair(self, id, action)
     }
 
     fn heal(&mut self, id: FaultId, action: &Action) -> io::Result<()> {

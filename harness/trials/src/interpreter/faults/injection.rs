@@ -96,14 +96,30 @@ impl Faults {
         Ok(())
     }
 
-    pub(super) fn end(&mut self, id: FaultId, context: &mut FaultContext<'_>) -> io::Result<()> {
-        let Some(Active { action, executor, family, record }) = self.active.remove(&id) else {
-            return Ok(());
-        };
+    pub(super) fn heal(&mut self, id: FaultId, context: &mut FaultContext<'_>) -> io::Result<()> {
+        let Some(active) = self.active.remove(&id) else { return Ok(()) };
         self.primary.iter_mut().for_each(|primary| primary.note_end(id));
+        self.repaired.remove(&id);
         let pause = self.pause();
-        let record = &mut self.records[record];
-        match executor.verify(id, &action, context) {
+        let record = &mut self.records[active.record];
+        if record.repaired_ns.is_none() {
+            active.verify_again(id, record, context);
+        }
+        let Active { action, executor, family, .. } = active;
+        match executor {
+            Executor::World => context.world.cluster().heal(id, &action)?,
+            Executor::Clients => context.world.pause_clients(pause),
+        }
+        record.end_ns = nanos(context.world.now());
+        let value = json!({"fault": record.fault, "action": action});
+        context.recorder.fault(record.end_ns, &edge(id, family, Phase::End, value, Some(record.verified)))
+    }
+}
+
+impl Active {
+    /// Checks that the fault is still in effect at its end.
+    pub(super) fn verify_again(&self, id: FaultId, record: &mut FaultRecord, context: &mut FaultContext<'_>) {
+        match self.executor.verify(id, &self.action, context) {
             // The check at its beginning may have been too early to say.
             Verification::Holds => record.verified = record.seen_instead.is_none(),
             Verification::DoesNot(seen) => {
@@ -112,13 +128,6 @@ impl Faults {
             }
             Verification::NotYet(reason) => record.skipped = Some(reason),
         }
-        match executor {
-            Executor::World => context.world.cluster().heal(id, &action)?,
-            Executor::Clients => context.world.pause_clients(pause),
-        }
-        record.end_ns = nanos(context.world.now());
-        let value = json!({"fault": record.fault, "action": action});
-        context.recorder.fault(record.end_ns, &edge(id, family, Phase::End, value, Some(record.verified)))
     }
 }
 

@@ -20,12 +20,15 @@ impl Faults {
         if self.reactive.as_ref().and_then(Reactive::next_due).is_none_or(|due| context.world.now() < due) {
             return Ok(());
         }
-        loop {
+        // The nemesis takes a repaired fault for ended, so it must not go on before that is true.
+        while self.repaired.is_empty() {
             let snapshot = self.snapshot(context);
             let state = snapshot.standing.clone();
             match self.reactive.as_mut().and_then(|reactive| reactive.step(snapshot)) {
                 Some(Command::Begin { episode, that_node }) => {
                     self.last_id = episode.id;
+                    // Otherwise the test of a disk could be blocked for an event that nobody waits for any more.
+                    self.watch(context);
                     self.begin_in(&episode, &state, that_node, context)?;
                 }
                 Some(Command::End(id)) => self.end(id, context)?,
