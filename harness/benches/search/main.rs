@@ -5,7 +5,7 @@
 //! Nodes have no oracles, alarms or invariants here, so only what clients see counts. The table has the median time from the start of the
 //! load to the anomaly, and the pace of the nemesis.
 
-#![expect(clippy::disallowed_methods, reason = "it makes real runs in several threads")]
+#![expect(clippy::disallowed_methods, reason = "it makes real runs in several threads, and times them")]
 
 mod built_in;
 mod outcome;
@@ -17,6 +17,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 use std::sync::Mutex;
 use std::thread;
+use std::time::Instant;
 
 use clap::Parser;
 
@@ -77,6 +78,7 @@ fn measure(options: &Options) -> Result<(), Box<dyn Error>> {
     let jobs = Mutex::new(seeds.flat_map(|seed| subjects.iter().map(move |subject| (*subject, seed))));
     let next_job = || jobs.lock().expect("no thread panics").next();
     let outcomes = Mutex::new(Vec::new());
+    let began = Instant::now();
     thread::scope(|scope| {
         for _ in 0..options.parallel {
             scope.spawn(|| {
@@ -89,6 +91,7 @@ fn measure(options: &Options) -> Result<(), Box<dyn Error>> {
         }
     });
     outcome::print_table(&subjects, &outcomes.into_inner()?);
+    println!("\n{} s of wall time", began.elapsed().as_secs());
     Ok(())
 }
 

@@ -205,7 +205,18 @@ impl Interpreter<'_> {
         let begin = self.now();
         while !reads.are_answered() && self.should_retry(begin) {
             self.issue_reads(&mut reads)?;
-            self.wait(begin + self.test.recovery, |read, end| reads.learn(read, end))?;
+            let mut refused = Vec::new();
+            self.wait(begin + self.test.recovery, |read, end| {
+                reads.learn(read, end);
+                if matches!(end.outcome, Outcome::Fail { .. }) {
+                    refused.push(end.process);
+                }
+            })?;
+            // A node without a leader may refuse at once, thousands of times a second. Built-in clients pause by themselves.
+            if self.test.system.manifest().is_some() {
+                let until = self.now() + TICK;
+                refused.into_iter().for_each(|process| self.processes.rest(process, until));
+            }
         }
         let took = self.since(begin);
         while self.awaits_clients() {

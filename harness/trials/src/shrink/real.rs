@@ -24,6 +24,10 @@ const RATE_MIN: f64 = 20.0;
 /// A case that keeps all faults is worth little if it fails less reliably. It gets a second attempt because its first may be cancelled.
 const SIMPLER_REPETITIONS_MAX: u64 = 2;
 
+/// In each round, a traced case with only the suspected faults is tried with so many more seeds. It is the shortest case and the most
+/// valuable one, and a failure that needs a race shows in only a few of its runs.
+const SUSPECT_SEEDS: u64 = 16;
+
 /// Proposes smaller cases, and remembers what it has proposed.
 #[derive(Debug)]
 pub(super) struct Proposals {
@@ -36,6 +40,8 @@ pub(super) struct Proposals {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Step {
     OnlyFaults(BTreeSet<FaultId>),
+    /// The same as early as possible, and with the seed of this number.
+    Reseeded(BTreeSet<FaultId>, u64),
     OnlyNode(FaultId, NodeId),
     PausesOf(Duration),
     FaultOf(FaultId, Duration),
@@ -56,10 +62,8 @@ impl Proposals {
         case: &'a Case,
         evidence: Evidence<'_>,
     ) -> impl Iterator<Item = Case> + use<'a> {
-        let fewer_faults =
-            subsets::of(case.schedule.episodes(), evidence).into_iter().map(Step::OnlyFaults).collect();
         let groups: [(Vec<Step>, u64); 2] = [
-            (fewer_faults, self.repetitions),
+            (fewer_faults(case, evidence), self.repetitions),
             (simpler(case, evidence), self.repetitions.min(SIMPLER_REPETITIONS_MAX)),
         ];
         let rounds = groups.into_iter().flat_map(|(steps, repetitions)| {
@@ -75,6 +79,18 @@ impl Proposals {
             Some(with_test(&smaller, |test| test.seed = step.seed(test, round)))
         })
     }
+}
+
+/// The steps that remove faults.
+fn fewer_faults(case: &Case, evidence: Evidence<'_>) -> Vec<Step> {
+    let mut subsets = subsets::of(case.schedule.episodes(), evidence).into_iter();
+    let Some(suspects) = subsets.next() else { return Vec::new() };
+    let mut steps = vec![Step::OnlyFaults(suspects.clone())];
+    if case.test.execution() == Execution::Traced && !suspects.is_empty() {
+        steps.extend((1..=SUSPECT_SEEDS).map(|number| Step::Reseeded(suspects.clone(), number)));
+    }
+    steps.extend(subsets.map(Step::OnlyFaults));
+    steps
 }
 
 /// The steps that keep all faults.
@@ -107,6 +123,8 @@ impl Step {
     fn seed(&self, test: &Test, round: u64) -> u64 {
         match (test.execution(), self) {
             (Execution::Traced, Self::OnlyFaults(_)) => test.seed.wrapping_add(round / 2),
+            // Far from the seeds of the other steps.
+            (Execution::Traced, Self::Reseeded(_, number)) => test.seed.wrapping_add(1_000 * number + round),
             (Execution::Traced, _) => test.seed.wrapping_add(round),
             (Execution::Lab | Execution::InProcess, _) => test.seed,
         }
@@ -116,11 +134,11 @@ impl Step {
     fn apply(&self, case: &Case, round: u64) -> Option<Case> {
         match self {
             Self::OnlyFaults(ids) => {
-                let kept = case.schedule.episodes().iter().filter(|episode| ids.contains(&episode.id));
-                let smaller = with_faults(case, kept.cloned().collect())?;
+                let smaller = with_only(case, ids)?;
                 // Some failures need time to pass, for example until a log is compacted. So every second attempt keeps the times.
                 if round.is_multiple_of(2) { pauses::close_gaps(case, &smaller) } else { Some(smaller) }
             }
+            Self::Reseeded(ids, _) => pauses::begin_early(&pauses::close_gaps(case, &with_only(case, ids)?)?),
             Self::OnlyNode(id, node) => {
                 with_fault(case, *id, |fault| fault.target = Target::Named(vec![*node]))
             }
@@ -136,6 +154,11 @@ impl Step {
             }
         }
     }
+}
+
+fn with_only(case: &Case, ids: &BTreeSet<FaultId>) -> Option<Case> {
+    let kept = case.schedule.episodes().iter().filter(|episode| ids.contains(&episode.id));
+    with_faults(case, kept.cloned().collect())
 }
 
 fn with_fault(case: &Case, id: FaultId, change: impl FnOnce(&mut Episode)) -> Option<Case> {

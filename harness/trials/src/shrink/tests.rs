@@ -182,3 +182,26 @@ fn faults_that_are_far_apart_are_found_and_moved_together() {
         tried.len()
     );
 }
+
+/// Fails like its [`Needs`], but with only a tenth of all seeds.
+struct Rarely(Needs);
+
+impl Reproducer for Rarely {
+    fn reproduce(&mut self, case: &Case, failure: &Failure) -> io::Result<Option<(Case, Results)>> {
+        let is_lucky = case.test.seed / 1_000 % 10 == 9;
+        Ok(self.0.reproduce(case, failure)?.filter(|_| is_lucky))
+    }
+}
+
+#[test]
+fn a_traced_failure_that_few_seeds_show_is_reduced_to_its_last_fault() {
+    let test = Test { world: WorldKind::Sim, time_limit: LOAD, ..fixtures::test("register") };
+    let kill = |id: u64| episode(id, Fault::Kill, [id * 2_000, id * 2_000 + 500]);
+    let case = Case { schedule: Schedule::new((1..=3).map(kill).collect(), &test.roster()).unwrap(), test };
+    let mut system = Rarely(Needs { needed: [3].into(), tried: Vec::new() });
+    let results = system.0.run(&case).unwrap();
+    let failure = Failure { cause: Cause::Violation, kinds: [AnomalyKind::Alarm].into() };
+    let shrunk = Shrinker::new(&mut system, failure, 10).shrink_failing(case, results, |_, _| {}).unwrap();
+    assert_eq!(ids(&shrunk.case), [3]);
+    assert_eq!(shrunk.case.schedule.episodes()[0].from, Duration::from_millis(500));
+}

@@ -37,6 +37,12 @@ pub(super) fn close_gaps(case: &Case, smaller: &Case) -> Option<Case> {
     shortened(smaller, pause_max, recovery.max(tail(case)))
 }
 
+/// `case` with the shortest pause before its first fault.
+pub(super) fn begin_early(case: &Case) -> Option<Case> {
+    let first = case.schedule.episodes().first()?.id;
+    shortened(case, |episode| if episode.id == first { PAUSE_MIN } else { Duration::MAX }, Duration::MAX)
+}
+
 /// `case` with no pause longer than `pause_max`.
 pub(super) fn limit(case: &Case, pause_max: Duration) -> Option<Case> {
     shortened(case, |_| pause_max, pause_max)
