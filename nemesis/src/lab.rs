@@ -217,6 +217,8 @@ impl Lab {
         let mut kept = BTreeSet::new();
         for name in nodes {
             let disk = self.disks.get_mut(name).ok_or(LabError::NoDisk(*name))?;
+            // Otherwise a program could see the error of an aborted call.
+            self.nodes.get(name).into_iter().for_each(|node| node.await_kill_sent(limit));
             disk.release();
             self.nodes.get_mut(name).map_or(Ok(()), |node| node.await_end(limit))?;
             if disk.lose_power(loss).map_err(LabError::os("mount a disk again"))? == Evidence::Missing {
@@ -288,7 +290,8 @@ impl Lab {
         let logs = self.logs.of(command).map_err(refused)?;
         let clock = self.clocks.get(&node).cloned();
         let boot_id = self.boot_ids.get(&node).cloned();
-        let around = NodeResources { network, exits: self.exits.0.clone(), logs, clock, boot_id };
+        let disk = self.disks.get(&node).and_then(NodeDisk::directory);
+        let around = NodeResources { network, exits: self.exits.0.clone(), logs, disk, clock, boot_id };
         self.links.set_power(self.index(node)?, Power::On);
         self.network.note_change();
         let mut started = Node::start(node, command, around)?;

@@ -2,6 +2,8 @@
 //! `seccomp_unotify(2)`).
 
 pub mod filter;
+mod interceptor;
 mod listener;
 
+pub use interceptor::Interceptor;
 pub use listener::{Call, Listener};

@@ -62,7 +62,7 @@ mod program {
 pub use clock::Clock;
 pub use exit::exit_like;
 pub use machine::{MACHINE_CLOCK, machine_nanos};
-pub use program::spawn;
+pub use program::{spawn, spawn_with};
 pub use shift::{AHEAD_MAX, Ahead, Drift, Shift};
 
 #[doc(hidden)]

@@ -6,6 +6,7 @@ use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, ExitStatus};
 
+use calls::Interceptor;
 use nix::cmsg_space;
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use nix::sys::prctl;
@@ -33,6 +34,14 @@ const NOT_EXECUTED: u8 = 127;
 /// # Errors
 /// When the program cannot be executed, or the machine does not support separate clocks.
 pub fn spawn(clock: &Clock, program: &mut Command) -> io::Result<Pid> {
+    spawn_with(clock, program, None)
+}
+
+/// As [`spawn`]. The tracer also passes the calls of `other` to it, because a program can have only one seccomp listener.
+///
+/// # Errors
+/// Those of [`spawn`].
+pub fn spawn_with(clock: &Clock, program: &mut Command, other: Option<&dyn Interceptor>) -> io::Result<Pid> {
     let (ours, theirs) = UnixStream::pair()?;
     // SAFETY: there is only one thread, so the child may do anything.
     match unsafe { fork() }? {
@@ -46,14 +55,19 @@ pub fn spawn(clock: &Clock, program: &mut Command) -> io::Result<Pid> {
         }
         ForkResult::Child => {
             drop(ours);
-            let ended = run(clock, program, theirs);
+            let ended = run(clock, program, other, theirs);
             leave(ended.map_or(NOT_EXECUTED, exit_like))
         }
     }
 }
 
 /// Runs in the tracer: starts the program, and returns how it ended.
-fn run(clock: &Clock, program: &mut Command, parent: UnixStream) -> io::Result<ExitStatus> {
+fn run(
+    clock: &Clock,
+    program: &mut Command,
+    other: Option<&dyn Interceptor>,
+    parent: UnixStream,
+) -> io::Result<ExitStatus> {
     let start = || {
         let vdso = Vdso::copy()?;
         let image = memfd_create(c"vdso", MFdFlags::MFD_CLOEXEC)?;
@@ -70,23 +84,29 @@ fn run(clock: &Clock, program: &mut Command, parent: UnixStream) -> io::Result<E
     let child = match unsafe { fork() }.inspect_err(|error| send_failure(&parent, &(*error).into()))? {
         ForkResult::Parent { child } => child.as_raw(),
         ForkResult::Child => {
-            send_failure(&parent, &become_program(program, &mask, &theirs));
+            send_failure(&parent, &become_program(program, other, &mask, &theirs));
             leave(NOT_EXECUTED)
         }
     };
     // The parent waits until this end is closed everywhere. The program closes it on `execve`.
     drop((parent, theirs));
-    Tracer::of(child, clock, vdso, image, receive_listener(&ours)?).watch(&children)
+    Tracer::of(child, clock, vdso, image, receive_listener(&ours)?).watch(&children, other)
 }
 
 /// Runs in the child: installs the filter and executes the program. Returns only if that fails.
-fn become_program(program: &mut Command, mask: &SigSet, tracer: &UnixStream) -> io::Error {
+fn become_program(
+    program: &mut Command,
+    other: Option<&dyn Interceptor>,
+    mask: &SigSet,
+    tracer: &UnixStream,
+) -> io::Error {
     let install = || {
         mask.thread_set_mask()?;
         prctl::set_pdeathsig(Signal::SIGKILL)?;
         // A process that has dropped privileges is not dumpable, and so could not be traced.
         prctl::set_dumpable(true)?;
-        send_listener(tracer, calls::filter::install(filter::filter())?)?;
+        let filter = [other.map(Interceptor::filter).unwrap_or_default(), filter::filter()].concat();
+        send_listener(tracer, calls::filter::install(filter)?)?;
         // The tracer is notified of this only if the vDSO makes a system call.
         clock_gettime(ClockId::CLOCK_REALTIME)?;
         Ok(())

@@ -9,7 +9,7 @@ use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 
-use calls::{Call, Listener};
+use calls::{Call, Interceptor, Listener};
 use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::signalfd::SignalFd;
@@ -61,7 +61,11 @@ impl<'a> Tracer<'a> {
     }
 
     /// Serves the program and its descendants until it exits, and returns its status. `children` receives SIGCHLD.
-    pub(crate) fn watch(mut self, children: &SignalFd) -> io::Result<ExitStatus> {
+    pub(crate) fn watch(
+        mut self,
+        children: &SignalFd,
+        other: Option<&dyn Interceptor>,
+    ) -> io::Result<ExitStatus> {
         let mut has_signal = true;
         loop {
             if has_signal {
@@ -87,7 +91,10 @@ impl<'a> Tracer<'a> {
             if sources[1].revents().is_some_and(|events| events.contains(PollFlags::POLLIN))
                 && let Some(call) = self.listener.next()
             {
-                self.answer(call);
+                let is_answered = other.is_some_and(|other| other.intercept(&self.listener, call));
+                if !is_answered {
+                    self.answer(call);
+                }
             }
             for thread in self.waits.outdated(&self.clock.snapshot()) {
                 // If this fails, the thread was killed.

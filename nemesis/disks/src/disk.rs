@@ -22,11 +22,11 @@ use crate::failure::Failure;
 use crate::file_event::{FileEvent, Filter};
 use crate::fuse::FuseAdapter;
 use crate::import_export::{load, save};
-use crate::mount::{Cache, bind, detach, serve};
+use crate::mount::{bind, detach, serve};
 use crate::page::PAGE_BYTES;
 use crate::power_loss::PowerLoss;
-use crate::state::Shared;
-use crate::volume::{DirEntry, FileId, ROOT, Volume};
+use crate::state::{FileClock, Shared};
+use crate::volume::{DirEntry, FileId, NewFile, ROOT, Volume};
 
 /// A hidden file that is used to verify faults.
 const TEST_FILE: &str = "test";
@@ -37,8 +37,8 @@ const UNSYNCED_FILE: &str = "unsynced";
 /// A hidden file that survives only if fsync works.
 const PROMISED_FILE: &str = "promised";
 
-/// Where [`Disk::export`] puts all directories but the first.
-const OUTSIDE: &str = ".outside";
+/// A hidden file that a rollback removes.
+const LATER_FILE: &str = "later";
 
 /// How long it may take until a sync reaches the disk.
 const TEST_TIMEOUT: Duration = Duration::from_secs(1);
@@ -70,6 +70,12 @@ pub enum Evidence {
     Missing,
 }
 
+impl From<bool> for Evidence {
+    fn from(is_seen: bool) -> Self {
+        if is_seen { Self::Seen } else { Self::Missing }
+    }
+}
+
 /// The outcome of [`Disk::cut_power`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PowerCut {
@@ -87,7 +93,6 @@ pub struct Disk {
     folders: Vec<Covered>,
     /// The root directory, which is hidden by a mount.
     root: Option<File>,
-    cache: Option<Cache>,
 }
 
 #[derive(Debug)]
@@ -112,7 +117,7 @@ impl Disk {
         };
         let folders = folders.iter().enumerate().map(cover).collect::<io::Result<_>>()?;
         volume.sync_all();
-        let mut disk = Self { shared: Shared::new(volume), folders, root: None, cache: None };
+        let mut disk = Self { shared: Shared::new(volume), folders, root: None };
         disk.attach()?;
         Ok(disk)
     }
@@ -130,13 +135,23 @@ impl Disk {
     /// # Errors
     /// When the machine refuses to mount it again.
     pub fn cut_power(&mut self, loss: Loss) -> io::Result<PowerCut> {
-        let written = fs::write(self.test_file(UNSYNCED_FILE), "");
+        self.create_hidden(UNSYNCED_FILE)?;
         self.detach();
+        let in_flight = self.shared.take_calls_in_flight();
         let loss = self.shared.restart(|volume| loss.apply(volume));
         self.attach()?;
-        // On a full or read-only disk there is nothing to lose.
-        let is_gone = written.is_err() || !self.test_file(UNSYNCED_FILE).exists();
-        Ok(PowerCut { evidence: if is_gone { Evidence::Seen } else { Evidence::Missing }, loss })
+        let is_gone = !self.test_file(UNSYNCED_FILE).exists();
+        Ok(PowerCut { evidence: is_gone.into(), loss: PowerLoss { in_flight, ..loss } })
+    }
+
+    /// The directories that it covers.
+    pub fn directories(&self) -> impl Iterator<Item = &Path> {
+        self.folders.iter().map(|covered| covered.path.as_path())
+    }
+
+    /// Takes the times of files from `now` instead of the machine's clock.
+    pub fn set_clock(&self, now: Box<dyn Fn() -> SystemTime + Send>) {
+        self.shared.lock().clock = FileClock(now);
     }
 
     /// Replaces the set of active failures.
@@ -147,7 +162,7 @@ impl Disk {
         let mut state = self.shared.lock();
         let reads_differ = flips(&state.failures) != flips(&failures);
         state.failures = failures;
-        if reads_differ && let Some(cache) = &self.cache {
+        if reads_differ && let Some(cache) = state.cache.clone() {
             let files = state.volume.all_files();
             // The kernel may flush its page cache to the disk before it drops it.
             drop(state);
@@ -172,14 +187,15 @@ impl Disk {
     }
 
     /// Uses a hidden file to verify that the disk fails in this way. A failure to write or sync masks the other failures, and counts as
-    /// evidence for them.
+    /// evidence for them. A rollback and a truncation happen at the end of the failure, so this only verifies that they are pending:
+    /// [`Disk::roll_back`] and [`Disk::truncate_last`] verify their effect.
     pub fn test(&self, failure: Failure) -> Evidence {
         let all = self.shared.lock().failures.clone();
         let hides = |other: &Failure| {
             matches!(other, Failure::ReadOnly | Failure::Full | Failure::FailedSync) && self.shows(*other)
         };
         let is_hidden = all.contains(&failure) && all.iter().any(hides);
-        if is_hidden || self.shows(failure) { Evidence::Seen } else { Evidence::Missing }
+        (is_hidden || self.shows(failure)).into()
     }
 
     fn shows(&self, failure: Failure) -> bool {
@@ -200,8 +216,7 @@ impl Disk {
             Failure::Full => write() == Some(libc::ENOSPC),
             Failure::ReadOnly => write() == Some(libc::EROFS),
             Failure::FlippedBits { .. } => flips_bits(&path),
-            // These show only at their end.
-            Failure::OldState | Failure::Truncation { .. } => true,
+            Failure::OldState | Failure::Truncation { .. } => self.shared.lock().failures.contains(&failure),
         }
     }
 
@@ -210,7 +225,8 @@ impl Disk {
         self.shared.lock().volume.sync_all();
     }
 
-    /// Fails all pending fsyncs. Otherwise a program that waits for one could not be killed.
+    /// Fails all pending fsyncs. Otherwise a program that waits for one could not be killed. Send SIGKILL first, so that it does not see
+    /// the error. The next power loss describes these calls as in flight.
     pub fn release(&self) {
         self.shared.release();
     }
@@ -226,19 +242,7 @@ impl Disk {
     /// # Errors
     /// When the files cannot be written.
     pub fn export(&self, to: &Path) -> io::Result<()> {
-        let volume = self.volume();
-        for (number, covered) in self.folders.iter().enumerate() {
-            let outside = to.join(OUTSIDE);
-            if number == 1 {
-                // Fails if a program has made this name, which might be a symbolic link.
-                fs::create_dir(&outside)?;
-            }
-            volume.export(
-                covered.folder,
-                &if number == 0 { to.to_owned() } else { outside.join(inner_name(number)) },
-            )?;
-        }
-        Ok(())
+        self.volume().export_shown(to)
     }
 
     /// The state of the disk as it would be after a power loss now.
@@ -264,9 +268,42 @@ impl Disk {
     /// # Errors
     /// When the machine refuses to mount it again.
     pub fn truncate(&mut self, bytes: u64) -> io::Result<()> {
+        self.truncate_last(bytes).map(drop)
+    }
+
+    /// As [`Disk::restore`], and verifies that a hidden file that was synced later is gone.
+    ///
+    /// # Errors
+    /// When the machine refuses to mount it again.
+    pub fn roll_back(&mut self, earlier: Volume) -> io::Result<Evidence> {
+        let later = self.create_hidden(LATER_FILE)?;
+        self.shared.lock().volume.sync(later, crate::Sync::Everything)?;
+        self.restore(earlier)?;
+        Ok((!self.test_file(LATER_FILE).exists()).into())
+    }
+
+    /// As [`Disk::truncate`], and verifies that the file has become shorter. There is no evidence if no file has any bytes.
+    ///
+    /// # Errors
+    /// When the machine refuses to mount it again.
+    pub fn truncate_last(&mut self, bytes: u64) -> io::Result<Evidence> {
         let mut volume = self.remember();
+        let Some(file) = volume.last_written() else {
+            return self.restore(volume).map(|()| Evidence::Missing);
+        };
+        let path = volume.path_from_root(file);
+        let length = volume.length(file)?;
         volume.truncate(bytes);
-        self.restore(volume)
+        self.restore(volume)?;
+        Ok(fs::metadata(self.test_file("").join(path)).is_ok_and(|file| file.len() < length).into())
+    }
+
+    /// Creates a hidden file, whatever the failures of the disk are.
+    fn create_hidden(&self, name: &str) -> io::Result<FileId> {
+        let attributes = Attributes::new(0o644, Owner::of_this_process(), SystemTime::UNIX_EPOCH);
+        let place = DirEntry { folder: ROOT, name: name.as_ref() };
+        let volume = &mut self.shared.lock().volume;
+        Ok(volume.find(place).or_else(|_| volume.make(place, NewFile::File, attributes))?)
     }
 
     /// A path to a file for tests of the disk.
@@ -279,7 +316,8 @@ impl Disk {
     /// others.
     fn attach(&mut self) -> io::Result<()> {
         let Some(first) = self.folders.first().map(|covered| covered.path.clone()) else { return Ok(()) };
-        self.cache = Some(serve(FuseAdapter::new(&self.shared), &first)?);
+        let cache = serve(FuseAdapter::new(&self.shared), &first)?;
+        self.shared.lock().cache = Some(cache);
         self.root = Some(File::open(&first)?);
         for (number, covered) in self.folders.iter().enumerate().rev() {
             bind(&first.join(inner_name(number)), &covered.path)?;
@@ -288,7 +326,8 @@ impl Disk {
     }
 
     fn detach(&mut self) {
-        (self.root, self.cache) = (None, None);
+        self.root = None;
+        self.shared.lock().cache = None;
         self.folders.iter().for_each(|covered| detach(&covered.path));
         self.folders.first().into_iter().for_each(|first| detach(&first.path));
     }

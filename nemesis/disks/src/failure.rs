@@ -11,11 +11,12 @@ use serde::{Deserialize, Serialize};
 pub enum Failure {
     /// Each sync takes this much longer.
     SlowSync { ms: u64 },
-    /// Each fsync fails with `EIO`. As on Linux, the pages are then marked clean, although they are lost.
+    /// Each fsync that has something to write fails with `EIO`. As on Linux, the pages are then marked clean although they were not
+    /// written, so repeating the fsync succeeds.
     FailedSync,
     /// Syncs succeed without writing anything.
     LyingSync,
-    /// The disk is full (`ENOSPC`).
+    /// The disk is full (`ENOSPC`). Allocated pages can still be written, and a write that fits only in part is short.
     Full,
     /// Nothing can be changed (`EROFS`).
     ReadOnly,

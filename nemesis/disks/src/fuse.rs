@@ -6,6 +6,7 @@
 
 use std::ffi::OsStr;
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 use std::thread;
@@ -13,17 +14,19 @@ use std::time::{Duration, SystemTime};
 
 use fuser::{
     BsdFileFlags, Errno as Refusal, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation,
-    INodeNo, InitFlags, KernelConfig, LockOwner, OpenFlags, RenameFlags, ReplyAttr, ReplyCreate, ReplyData,
-    ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyOpen, ReplyStatfs, ReplyWrite, ReplyXattr, Request,
-    TimeOrNow, WriteFlags,
+    INodeNo, InitFlags, IoctlFlags, KernelConfig, LockOwner, OpenFlags, RenameFlags, ReplyAttr, ReplyCreate,
+    ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyIoctl, ReplyOpen, ReplyStatfs, ReplyWrite,
+    ReplyXattr, Request, TimeOrNow, WriteFlags,
 };
 use nix::errno::Errno;
 
 use crate::attributes::{Attributes, Owner};
 use crate::file_event::FileOp;
+use crate::forwarder::{COLLAPSE_RANGE, SYNC_DISK};
+use crate::fsync_cause::FsyncCause;
 use crate::page::{PAGE_BYTES, SECTOR_BYTES};
-use crate::state::{Rights, Shared, State, permissions};
-use crate::volume::{Body, DirEntry, FileId, NewFile, RenameMode, Sync, Volume};
+use crate::state::{CallId, Rights, Shared, State, permissions};
+use crate::volume::{Body, DirEntry, FileId, NewFile, RenameMode, Sync, SyncScope, Volume};
 
 /// How long the kernel may cache replies: indefinitely, because all changes go through it.
 const KEPT: Duration = Duration::from_secs(365 * 24 * 60 * 60);
@@ -48,6 +51,15 @@ struct Write {
     offset: u64,
     rights: Rights,
     is_synced: bool,
+    /// Whether the kernel writes back a shared mapping.
+    is_mapped: bool,
+}
+
+/// A call that waits until the owner has handled its event.
+#[derive(Debug, Clone, Copy)]
+struct Held {
+    event: u64,
+    call: CallId,
 }
 
 impl FuseAdapter {
@@ -90,60 +102,140 @@ impl FuseAdapter {
         answer(reply, self.on(act));
     }
 
+    /// Reports an operation on a file, if the owner watches for it.
+    fn hold(&self, op: FileOp, file: FileId, range: Option<Range<u64>>) -> Option<Held> {
+        let mut state = self.shared.lock();
+        let event = state.notice(op, file)?;
+        let path = state.volume.path(file);
+        Some(Held { event, call: state.begin_call(op, path, range) })
+    }
+
+    fn hold_rename(&self, to: DirEntry<'_>) -> Option<Held> {
+        let mut state = self.shared.lock();
+        let event = state.notices.add(FileOp::Rename, &to.name.to_string_lossy())?;
+        let path = state.volume.entry_path(to);
+        Some(Held { event, call: state.begin_call(FileOp::Rename, path, None) })
+    }
+
     /// Runs an operation now, or once the owner has handled its event.
-    fn after(&self, event: Option<u64>, act: impl FnOnce(&Self) + Send + 'static) {
-        let Some(number) = event else { return act(self) };
-        let disk = self.clone();
-        thread::spawn(move || {
-            let passed = disk.shared.await_pass(number);
-            // After a power loss, every request fails.
-            act(&passed.map_or(Self { boot: u64::MAX, ..disk.clone() }, |()| disk));
+    fn after(&self, held: Option<Held>, act: impl FnOnce(&Self) + Send + 'static) {
+        let Some(Held { event, call }) = held else { return act(self) };
+        self.in_thread(move |disk| {
+            if disk.shared.await_pass(event).is_err() {
+                // After a power loss, every request fails.
+                return act(&Self { boot: u64::MAX, ..disk.clone() });
+            }
+            disk.shared.lock().end_call(call);
+            act(disk);
         });
     }
 
-    fn write_and_answer(
-        &self,
-        Write { file, offset, rights, is_synced }: Write,
-        data: &[u8],
-        reply: ReplyWrite,
-    ) {
-        let length = data.len();
-        let written = self.on(|state| state.write(file, offset, data, rights));
-        let answer = move |done: Result<(), Refusal>| match done {
-            Ok(()) => reply.written(u32::try_from(length).expect("a request is short")),
+    /// Runs something that may block, while the disk serves other requests.
+    fn in_thread(&self, act: impl FnOnce(&Self) + Send + 'static) {
+        let disk = self.clone();
+        thread::spawn(move || act(&disk));
+    }
+
+    fn write_and_answer(&self, write: Write, data: &[u8], reply: ReplyWrite) {
+        let Write { file, offset, rights, is_synced, is_mapped } = write;
+        let written = self.on(|state| {
+            let length = state.room_for(file, offset, data.len() as u64)? as usize;
+            // The kernel does not expect a short write when it writes pages back.
+            if length < data.len() && (length == 0 || is_mapped) {
+                return Err(Errno::ENOSPC);
+            }
+            state.write(file, offset, &data[..length], rights)?;
+            if is_mapped {
+                state.mapped_files.insert(file);
+            }
+            if is_synced {
+                state.dsync_files.insert(file);
+            }
+            Ok(u32::try_from(length).expect("a request is short"))
+        });
+        match written {
+            Ok(length) if is_synced => {
+                self.sync(
+                    SyncScope::Range(file, offset..offset + u64::from(length)),
+                    move |done| match done {
+                        Ok(()) => reply.written(length),
+                        Err(refusal) => reply.error(refusal),
+                    },
+                );
+            }
+            Ok(length) => reply.written(length),
             Err(refusal) => reply.error(refusal),
-        };
-        if written.is_err() || !is_synced {
-            return answer(written);
         }
-        self.sync(file, move |volume| volume.sync_part(file, offset, length as u64), answer);
     }
 
-    /// Runs `flush` as an fsync, and replies when it is done.
-    fn sync(
-        &self,
-        file: FileId,
-        flush: impl FnOnce(&mut Volume) -> Result<(), Errno> + Send + 'static,
-        answer: impl FnOnce(Result<(), Refusal>) + Send + 'static,
-    ) {
-        let delay = self.shared.lock().sync_delay();
-        if delay.is_zero() {
-            return answer(self.on(|state| state.sync(file, flush)));
+    /// Answers an fsync request of `thread`, which may stand for a part of the file only.
+    fn sync_file(&self, thread: u32, file: FileId, sync: Sync, reply: ReplyEmpty) {
+        let whole = SyncScope::File(file, sync);
+        if !self.shared.lock().may_sync_a_range(file) {
+            return self.sync(whole, |done| answer(reply, done));
         }
-        let disk = self.clone();
-        thread::spawn(move || {
-            let waited = disk.shared.wait(delay).map_err(|errno| Refusal::from_i32(errno as i32));
-            answer(waited.and_then(|()| disk.on(|state| state.sync(file, flush))));
+        self.in_thread(move |disk| match FsyncCause::of(thread, file) {
+            FsyncCause::WholeFile => disk.sync(whole, |done| answer(reply, done)),
+            FsyncCause::Msync(range) => disk.sync(SyncScope::Range(file, range), |done| answer(reply, done)),
+            FsyncCause::Write => disk.finish(reply, |_| Ok(())),
         });
+    }
+
+    /// Syncs, and replies when that is done.
+    fn sync(&self, scope: SyncScope, answer: impl FnOnce(Result<(), Refusal>) + Send + 'static) {
+        let mut state = self.shared.lock();
+        let delay = state.sync_delay();
+        if delay.is_zero() {
+            drop(state);
+            return answer(self.on(|state| state.sync(&scope)));
+        }
+        let path = match &scope {
+            SyncScope::File(file, _) | SyncScope::Range(file, _) => state.volume.path(*file),
+            SyncScope::Disk => Some(".".to_owned()),
+        };
+        let call = state.begin_call(FileOp::Sync, path, None);
+        drop(state);
+        self.in_thread(move |disk| {
+            if disk.shared.wait(delay).is_err() {
+                return answer(Err(Refusal::EIO));
+            }
+            answer(disk.on(|state| {
+                state.end_call(call);
+                state.sync(&scope)
+            }));
+        });
+    }
+
+    /// Makes the kernel write back and drop its pages of these files. Must not run in the thread that serves the disk.
+    fn invalidate(&self, files: Vec<FileId>) {
+        let cache = self.shared.lock().cache.clone();
+        if let Some(cache) = cache {
+            cache.invalidate(files);
+        }
+    }
+
+    fn collapse(&self, file: FileId, argument: &[u8]) -> Result<(), Refusal> {
+        let ([offset, length], []) = argument.as_chunks() else { return Err(Refusal::EINVAL) };
+        self.invalidate(vec![file]);
+        let collapsed = self.on(|state| {
+            state.sync(&SyncScope::File(file, Sync::Data))?;
+            let now = state.now();
+            state.writable()?.collapse(file, u64::from_ne_bytes(*offset), u64::from_ne_bytes(*length), now)
+        });
+        self.invalidate(vec![file]);
+        collapsed
     }
 }
 
 impl Filesystem for FuseAdapter {
     fn init(&mut self, _: &Request, config: &mut KernelConfig) -> io::Result<()> {
         // Without the first, the kernel would ask for the capabilities of a file before each write. An older kernel does just that.
-        for wish in
-            [InitFlags::FUSE_HANDLE_KILLPRIV_V2, InitFlags::FUSE_PARALLEL_DIROPS, InitFlags::FUSE_ASYNC_DIO]
-        {
+        for wish in [
+            InitFlags::FUSE_HANDLE_KILLPRIV_V2,
+            InitFlags::FUSE_PARALLEL_DIROPS,
+            InitFlags::FUSE_ASYNC_DIO,
+            InitFlags::FUSE_HAS_IOCTL_DIR,
+        ] {
             let _ = config.add_capabilities(wish);
         }
         Ok(())
@@ -203,10 +295,11 @@ impl Filesystem for FuseAdapter {
                 attributes.owner.user = uid.unwrap_or(attributes.owner.user);
                 attributes.owner.group = gid.unwrap_or(attributes.owner.group);
             }
+            let now = state.now();
             let times = state.volume.times(file)?;
-            times.changed = SystemTime::now();
-            times.read = atime.map_or(times.read, time);
-            times.written = mtime.map_or(times.written, time);
+            times.changed = now;
+            times.read = atime.map_or(times.read, |atime| time(atime, now));
+            times.written = mtime.map_or(times.written, |mtime| time(mtime, now));
             Ok(file)
         });
         match found {
@@ -298,7 +391,7 @@ impl Filesystem for FuseAdapter {
     ) {
         self.create_with(reply, |state| {
             state.check_room()?;
-            let attributes = Attributes::new(permissions(mode & !umask), owner.into(), SystemTime::now());
+            let attributes = Attributes::new(permissions(mode & !umask), owner.into(), state.now());
             Ok(state.volume.make_nameless(attributes))
         });
     }
@@ -330,10 +423,10 @@ impl Filesystem for FuseAdapter {
             flags if flags.is_empty() => RenameMode::Replace,
             _ => return reply.error(Refusal::EINVAL),
         };
-        let event = self.shared.lock().notices.add(FileOp::Rename, &newname.to_string_lossy());
+        let held = self.hold_rename(place(newparent, newname));
         let name = name.to_owned();
         let newname = newname.to_owned();
-        self.after(event, move |disk| {
+        self.after(held, move |disk| {
             let from = place(parent, &name);
             let to = place(newparent, &newname);
             disk.finish(reply, |state| {
@@ -389,13 +482,21 @@ impl Filesystem for FuseAdapter {
         let file = FileId(ino.0);
         let takes_rights = write_flags.contains(WriteFlags::FUSE_WRITE_KILL_SUIDGID);
         let rights = if takes_rights { Rights::Taken } else { Rights::Kept };
-        let write = Write { file, offset, rights, is_synced: flags.0 & libc::O_DSYNC != 0 };
-        let event = self.shared.lock().notice(FileOp::Write, file);
-        if event.is_none() {
+        let is_mapped = write_flags.contains(WriteFlags::FUSE_WRITE_CACHE);
+        let length = data.len() as u64;
+        if flags.0 & libc::O_DIRECT != 0
+            && !is_mapped
+            && !(offset | length).is_multiple_of(SECTOR_BYTES as u64)
+        {
+            return reply.error(Refusal::EINVAL);
+        }
+        let write = Write { file, offset, rights, is_synced: flags.0 & libc::O_DSYNC != 0, is_mapped };
+        let held = self.hold(FileOp::Write, file, Some(offset..offset + length));
+        if held.is_none() {
             return self.write_and_answer(write, data, reply);
         }
         let data = data.to_vec();
-        self.after(event, move |disk| disk.write_and_answer(write, &data, reply));
+        self.after(held, move |disk| disk.write_and_answer(write, &data, reply));
     }
 
     fn flush(&self, _: &Request, _: INodeNo, _: FileHandle, _: LockOwner, reply: ReplyEmpty) {
@@ -403,25 +504,49 @@ impl Filesystem for FuseAdapter {
         reply.ok();
     }
 
-    fn fsync(&self, _: &Request, ino: INodeNo, _: FileHandle, datasync: bool, reply: ReplyEmpty) {
+    fn fsync(&self, request: &Request, ino: INodeNo, _: FileHandle, datasync: bool, reply: ReplyEmpty) {
         let file = FileId(ino.0);
         let sync = if datasync { Sync::Data } else { Sync::Everything };
-        let event = self.shared.lock().notice(FileOp::Sync, file);
-        self.after(event, move |disk| {
-            disk.sync(file, move |volume| volume.sync(file, sync), |done| answer(reply, done));
-        });
+        let thread = request.pid();
+        let held = self.hold(FileOp::Sync, file, None);
+        self.after(held, move |disk| disk.sync_file(thread, file, sync, reply));
     }
 
     fn fsyncdir(&self, request: &Request, ino: INodeNo, fh: FileHandle, datasync: bool, reply: ReplyEmpty) {
         self.fsync(request, ino, fh, datasync, reply);
     }
 
-    fn syncfs(&self, _: &Request, ino: INodeNo, reply: ReplyEmpty) {
-        let all = |volume: &mut Volume| {
-            volume.sync_all();
-            Ok(())
+    fn syncfs(&self, _: &Request, _: INodeNo, reply: ReplyEmpty) {
+        self.sync(SyncScope::Disk, |done| answer(reply, done));
+    }
+
+    /// The requests of a [`CallForwarder`](crate::CallForwarder).
+    fn ioctl(
+        &self,
+        _: &Request,
+        ino: INodeNo,
+        _: FileHandle,
+        _: IoctlFlags,
+        command: u32,
+        argument: &[u8],
+        _: u32,
+        reply: ReplyIoctl,
+    ) {
+        let answer = |done| match done {
+            Ok(()) => reply.ioctl(0, &[]),
+            Err(refusal) => reply.error(refusal),
         };
-        self.sync(FileId(ino.0), all, |done| answer(reply, done));
+        let argument = argument.to_vec();
+        match command {
+            SYNC_DISK => self.in_thread(move |disk| {
+                // Some kernels start the writeback of mappings, but do not wait for it.
+                let mapped = disk.shared.lock().mapped_files.iter().copied().collect();
+                disk.invalidate(mapped);
+                disk.sync(SyncScope::Disk, answer);
+            }),
+            COLLAPSE_RANGE => self.in_thread(move |disk| answer(disk.collapse(FileId(ino.0), &argument))),
+            _ => answer(Err(Refusal::ENOTTY)),
+        }
     }
 
     fn opendir(&self, _: &Request, ino: INodeNo, _: OpenFlags, reply: ReplyOpen) {
@@ -520,23 +645,7 @@ impl Filesystem for FuseAdapter {
         mode: i32,
         reply: ReplyEmpty,
     ) {
-        let file = FileId(ino.0);
-        let end = offset + length;
-        self.finish(reply, |state| {
-            state.check_room()?;
-            let keeps_length = mode & libc::FALLOC_FL_KEEP_SIZE != 0;
-            match mode & !libc::FALLOC_FL_KEEP_SIZE {
-                0 => {}
-                libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_ZERO_RANGE => {
-                    state.volume.clear(file, offset, length, SystemTime::now())?;
-                }
-                _ => return Err(Errno::EOPNOTSUPP),
-            }
-            if keeps_length || end <= state.volume.length(file)? {
-                return Ok(());
-            }
-            state.set_length(file, end, Rights::Kept)
-        });
+        self.finish(reply, |state| state.allocate(FileId(ino.0), offset, length, mode));
     }
 }
 
@@ -550,10 +659,10 @@ fn place(folder: INodeNo, name: &OsStr) -> DirEntry<'_> {
     DirEntry { folder: FileId(folder.0), name }
 }
 
-fn time(time: TimeOrNow) -> SystemTime {
+fn time(time: TimeOrNow, now: SystemTime) -> SystemTime {
     match time {
         TimeOrNow::SpecificTime(time) => time,
-        TimeOrNow::Now => SystemTime::now(),
+        TimeOrNow::Now => now,
     }
 }
 

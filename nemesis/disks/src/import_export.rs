@@ -1,14 +1,18 @@
 //! Copies directories of the machine to a disk, and back when the disk is unmounted.
 
+use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::fs::{self, File, Metadata, Permissions};
 use std::io;
 use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt, chown, symlink};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use crate::attributes::{Attributes, Owner};
-use crate::volume::{Body, DirEntry, FileId, NewFile, Volume};
+use crate::volume::{Body, DirEntry, FileId, NewFile, ROOT, Volume};
+
+/// Where [`Volume::export_shown`] puts all directories but the first.
+const OUTSIDE: &str = ".outside";
 
 /// How many bytes are copied at once.
 const PART_BYTES: usize = 1 << 20;
@@ -63,6 +67,24 @@ impl Volume {
         fs::create_dir_all(path)?;
         save(self, folder, path)
     }
+
+    /// Copies the first directory that is [shown](Volume::show_as) to `to`, and the others to `to/.outside/1` and so on.
+    ///
+    /// # Errors
+    /// When the files cannot be written.
+    pub fn export_shown(&self, to: &Path) -> io::Result<()> {
+        let mut shown = self.shown_as.keys().copied();
+        self.export(shown.next().unwrap_or(ROOT), to)?;
+        let outside = to.join(OUTSIDE);
+        for (number, folder) in (1..).zip(shown) {
+            if number == 1 {
+                // Fails if a program has made this name, which might be a symbolic link.
+                fs::create_dir(&outside)?;
+            }
+            self.export(folder, &outside.join(number.to_string()))?;
+        }
+        Ok(())
+    }
 }
 
 /// Replaces what is in the directory at `path` by what is in `folder`.
@@ -75,22 +97,44 @@ pub(crate) fn save(volume: &Volume, folder: FileId, path: &Path) -> io::Result<(
             fs::remove_file(entry.path())?
         }
     }
-    volume.entries(folder)?.into_iter().try_for_each(|(name, file)| save_file(volume, file, path, &name))?;
+    save_entries(volume, folder, path, &mut BTreeMap::new())
+}
+
+/// `saved` has the first path of each regular file, for its hard links.
+fn save_entries(
+    volume: &Volume,
+    folder: FileId,
+    path: &Path,
+    saved: &mut BTreeMap<FileId, PathBuf>,
+) -> io::Result<()> {
+    for (name, file) in volume.entries(folder)? {
+        save_file(volume, file, path, &name, saved)?;
+    }
     adopt(volume.attributes(folder)?, path)
 }
 
-fn save_file(volume: &Volume, file: FileId, folder: &Path, name: &OsStr) -> io::Result<()> {
+fn save_file(
+    volume: &Volume,
+    file: FileId,
+    folder: &Path,
+    name: &OsStr,
+    saved: &mut BTreeMap<FileId, PathBuf>,
+) -> io::Result<()> {
     let path = folder.join(name);
+    if let Some(first) = saved.get(&file) {
+        return fs::hard_link(first, path);
+    }
     match &volume.file(file)?.body {
         Body::Folder(_) => {
             fs::create_dir(&path)?;
-            return save(volume, file, &path);
+            return save_entries(volume, file, &path, saved);
         }
         Body::Link(target) => return symlink(target, &path),
         // A FIFO or a socket means nothing without the program that made it.
         Body::Special { .. } => return Ok(()),
         Body::File(_) => save_bytes(volume, file, &File::create(&path)?)?,
     }
+    saved.insert(file, path.clone());
     adopt(volume.attributes(file)?, &path)
 }
 

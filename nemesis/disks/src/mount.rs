@@ -21,7 +21,7 @@ use crate::volume::FileId;
 const DEVICE: &str = "/dev/fuse";
 
 /// The kernel's page cache of a mounted file system.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Cache(Sender<Invalidation>);
 
 /// A request to the thread that has the device.

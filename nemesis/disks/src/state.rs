@@ -1,8 +1,10 @@
 //! What all mounts of a disk share with its owner: the volume, and how the disk fails.
 #![expect(clippy::disallowed_methods, reason = "the times of files are those of the machine")]
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
+use std::fmt;
+use std::ops::Range;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
@@ -11,7 +13,9 @@ use nix::errno::Errno;
 use crate::attributes::{Attributes, Owner};
 use crate::failure::Failure;
 use crate::file_event::{FileEvents, FileOp};
-use crate::volume::{DirEntry, FileId, NewFile, Volume};
+use crate::mount::Cache;
+use crate::power_loss::Call;
+use crate::volume::{DirEntry, FileId, NewFile, SyncScope, Volume};
 
 /// The setuid and setgid bits.
 const IDENTITY_BITS: u16 = 0o6000;
@@ -48,6 +52,29 @@ pub(crate) struct State {
     /// The entries of the directories that programs are reading.
     listings: BTreeMap<u64, Vec<(OsString, FileId)>>,
     last_listing: u64,
+    pub(crate) clock: FileClock,
+    /// The kernel's page cache, while the disk is mounted.
+    pub(crate) cache: Option<Cache>,
+    /// The files that were written through a shared mapping.
+    pub(crate) mapped_files: BTreeSet<FileId>,
+    /// The files that were written with `O_DSYNC`.
+    pub(crate) dsync_files: BTreeSet<FileId>,
+    /// The calls that wait for the owner or for a slow sync, or were aborted while they did.
+    in_flight: BTreeMap<CallId, Call>,
+    last_call: CallId,
+}
+
+/// Identifies a call in flight.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct CallId(u64);
+
+/// The source of the times of files.
+pub(crate) struct FileClock(pub(crate) Box<dyn Fn() -> SystemTime + Send>);
+
+impl fmt::Debug for FileClock {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("FileClock")
+    }
 }
 
 /// Whether a write clears the setuid and setgid bits and the capabilities of a file, as it does for unprivileged users.
@@ -68,6 +95,12 @@ impl Shared {
             notices: FileEvents::default(),
             listings: BTreeMap::new(),
             last_listing: 0,
+            clock: FileClock(Box::new(SystemTime::now)),
+            cache: None,
+            mapped_files: BTreeSet::new(),
+            dsync_files: BTreeSet::new(),
+            in_flight: BTreeMap::new(),
+            last_call: CallId(0),
         };
         Arc::new(Self { state: Mutex::new(state), changed: Condvar::new() })
     }
@@ -83,10 +116,17 @@ impl Shared {
         state.boot += 1;
         state.releases += 1;
         state.listings.clear();
+        state.mapped_files.clear();
+        state.dsync_files.clear();
+        state.in_flight.clear();
         let result = act(&mut state.volume);
         drop(state);
         self.changed.notify_all();
         result
+    }
+
+    pub(crate) fn take_calls_in_flight(&self) -> Vec<Call> {
+        std::mem::take(&mut self.lock().in_flight).into_values().collect()
     }
 
     /// Aborts all pending fsyncs.
@@ -135,10 +175,38 @@ impl Shared {
 }
 
 impl State {
+    pub(crate) fn now(&self) -> SystemTime {
+        (self.clock.0)()
+    }
+
     /// Reports this operation if the owner watches for it, and returns the number of the event.
     pub(crate) fn notice(&mut self, op: FileOp, file: FileId) -> Option<u64> {
         let name = &self.volume.file(file).ok()?.name;
         self.notices.add(op, &name.to_string_lossy())
+    }
+
+    /// Notes that a call has to wait. Calls on hidden files, which have no path, are not described.
+    pub(crate) fn begin_call(
+        &mut self,
+        op: FileOp,
+        path: Option<String>,
+        range: Option<Range<u64>>,
+    ) -> CallId {
+        self.last_call.0 += 1;
+        if let Some(path) = path {
+            self.in_flight.insert(self.last_call, Call { op, path, range });
+        }
+        self.last_call
+    }
+
+    pub(crate) fn end_call(&mut self, call: CallId) {
+        self.in_flight.remove(&call);
+    }
+
+    /// Whether an fsync request for this file might stand for less than all of its dirty pages.
+    pub(crate) fn may_sync_a_range(&self, file: FileId) -> bool {
+        (self.mapped_files.contains(&file) || self.dsync_files.contains(&file))
+            && self.volume.contents(file).is_ok_and(|contents| contents.has_dirty_pages(&(0..u64::MAX)))
     }
 
     /// How much longer a sync takes now.
@@ -146,17 +214,9 @@ impl State {
         self.failures.iter().map(|failure| failure.delay()).max().unwrap_or_default()
     }
 
-    /// Runs `flush`, unless a failure of the disk prevents it.
-    pub(crate) fn sync(
-        &mut self,
-        file: FileId,
-        flush: impl FnOnce(&mut Volume) -> Result<(), Errno>,
-    ) -> Result<(), Errno> {
-        if self.failures.contains(&Failure::FailedSync) {
-            self.volume.fail_sync(file);
-            return Err(Errno::EIO);
-        }
-        if self.failures.contains(&Failure::LyingSync) { Ok(()) } else { flush(&mut self.volume) }
+    /// A program's sync.
+    pub(crate) fn sync(&mut self, scope: &SyncScope) -> Result<(), Errno> {
+        self.volume.try_sync(scope, &self.failures)
     }
 
     pub(crate) fn find(&mut self, place: DirEntry<'_>) -> Result<FileId, Errno> {
@@ -174,8 +234,7 @@ impl State {
         self.check_room()?;
         let folder = self.volume.attributes(place.folder)?;
         let inherited = if new == NewFile::Folder { folder.permissions & GROUP_BIT } else { 0 };
-        let attributes =
-            Attributes::new(permissions(mode) | inherited, owner.in_folder(folder), SystemTime::now());
+        let attributes = Attributes::new(permissions(mode) | inherited, owner.in_folder(folder), self.now());
         let file = self.volume.make(place, new, attributes)?;
         self.volume.hold(file);
         self.note_change(&[place.folder], &[])?;
@@ -195,7 +254,7 @@ impl State {
 
     /// Notes that the entries of `folders` have changed, and the names of `files`.
     pub(crate) fn note_change(&mut self, folders: &[FileId], files: &[FileId]) -> Result<(), Errno> {
-        let now = SystemTime::now();
+        let now = self.now();
         for folder in folders {
             let times = self.volume.times(*folder)?;
             (times.written, times.changed) = (now, now);
@@ -219,6 +278,16 @@ impl State {
         if self.failures.contains(&Failure::Full) { Err(Errno::ENOSPC) } else { Ok(()) }
     }
 
+    /// How many of these bytes fit on the disk.
+    pub(crate) fn room_for(&mut self, file: FileId, offset: u64, length: u64) -> Result<u64, Errno> {
+        self.writable()?;
+        if self.failures.contains(&Failure::Full) {
+            self.volume.allocated_bytes(file, offset, length)
+        } else {
+            Ok(length)
+        }
+    }
+
     pub(crate) fn write(
         &mut self,
         file: FileId,
@@ -226,14 +295,45 @@ impl State {
         bytes: &[u8],
         rights: Rights,
     ) -> Result<(), Errno> {
-        self.check_room()?;
-        self.volume.write(file, offset, bytes, SystemTime::now())?;
+        let now = self.now();
+        self.writable()?.write(file, offset, bytes, now)?;
         self.take(file, rights)
     }
 
     pub(crate) fn set_length(&mut self, file: FileId, length: u64, rights: Rights) -> Result<(), Errno> {
-        self.writable()?.set_length(file, length, SystemTime::now())?;
+        let now = self.now();
+        self.writable()?.set_length(file, length, now)?;
         self.take(file, rights)
+    }
+
+    /// `fallocate`.
+    pub(crate) fn allocate(
+        &mut self,
+        file: FileId,
+        offset: u64,
+        length: u64,
+        mode: i32,
+    ) -> Result<(), Errno> {
+        let now = self.now();
+        let action = mode & !libc::FALLOC_FL_KEEP_SIZE;
+        if action == libc::FALLOC_FL_PUNCH_HOLE {
+            return self.writable()?.clear(file, offset, length, now);
+        }
+        if action != 0 && action != libc::FALLOC_FL_ZERO_RANGE {
+            return Err(Errno::EOPNOTSUPP);
+        }
+        if self.room_for(file, offset, length)? < length {
+            return Err(Errno::ENOSPC);
+        }
+        if action == libc::FALLOC_FL_ZERO_RANGE {
+            self.volume.clear(file, offset, length, now)?;
+        }
+        self.volume.reserve(file, offset, length)?;
+        let end = offset + length;
+        if mode & libc::FALLOC_FL_KEEP_SIZE != 0 || end <= self.volume.length(file)? {
+            return Ok(());
+        }
+        self.set_length(file, end, Rights::Kept)
     }
 
     /// Clears the setuid and setgid bits and the capabilities of a file.

@@ -52,7 +52,7 @@ pub struct Volume {
     /// How often each file is held open. All of these together are one of its references.
     holds: BTreeMap<FileId, u64>,
     /// The paths under which directories appear in descriptions.
-    shown_as: BTreeMap<FileId, PathBuf>,
+    pub(crate) shown_as: BTreeMap<FileId, PathBuf>,
     op_count: u64,
     /// Ext4 would have committed the metadata of all operations up to this number.
     journal_committed: u64,
@@ -191,6 +191,13 @@ impl Volume {
     /// The path of an entry. `None` if it is hidden.
     pub(crate) fn entry_path(&self, place: DirEntry<'_>) -> Option<String> {
         Some(self.path_buf(place.folder)?.join(place.name).to_string_lossy().into_owned())
+    }
+
+    /// The names that lead from the root directory to a file.
+    pub(crate) fn path_from_root(&self, file: FileId) -> PathBuf {
+        let names: Vec<&OsString> =
+            self.ancestors(file).filter_map(|id| Some(&self.file(id).ok()?.name)).collect();
+        names.into_iter().rev().collect()
     }
 
     fn path_buf(&self, file: FileId) -> Option<PathBuf> {
@@ -439,6 +446,26 @@ impl Volume {
         Ok(self.contents(file)?.allocated_bytes(offset..offset.saturating_add(length)))
     }
 
+    /// Removes a range from the middle of a file, as `FALLOC_FL_COLLAPSE_RANGE` does. The file is durable afterwards.
+    ///
+    /// # Errors
+    /// `EINVAL` unless the range consists of whole pages and ends before the file does, and those of [`Volume::read`].
+    pub fn collapse(&mut self, file: FileId, offset: u64, length: u64, now: SystemTime) -> Result<(), Errno> {
+        let before = self.contents(file)?.clone();
+        let end = offset.saturating_add(length);
+        if length == 0 || !(offset | length).is_multiple_of(PAGE_BYTES as u64) || before.length() <= end {
+            return Err(Errno::EINVAL);
+        }
+        self.edit(file, now, |contents, op_number| {
+            contents.set_length(offset, op_number);
+            for (start, page) in before.pages().filter(|(start, _)| end <= *start) {
+                contents.write(start - length, page, op_number);
+            }
+            contents.set_length(before.length() - length, op_number);
+        })?;
+        self.sync(file, Sync::Data)
+    }
+
     /// Loses everything that is not durable. With a `tear`, a random part of it survives: see [`Unsynced::draw`]. All files are closed
     /// afterwards.
     pub fn lose_power(&mut self, tear: Option<&mut ChaCha8Rng>) -> PowerLoss {
@@ -450,15 +477,20 @@ impl Volume {
 
     /// Durably removes this many bytes from the end of the most recently written non-empty file below the root directory.
     pub fn truncate(&mut self, bytes: u64) {
-        let topmost = self.entries(ROOT).unwrap_or_default();
-        let all = self.files.iter().map(|(id, file)| (FileId(id), file));
-        let below = all.filter(|(id, _)| topmost.iter().all(|(_, entry)| entry != id));
-        let files =
-            below.filter_map(|(id, file)| Some((file.attributes.times.written, id, self.length(id).ok()?)));
-        if let Some((written, file, length)) = files.filter(|(.., length)| 0 < *length).max() {
+        if let Some(file) = self.last_written() {
+            let written = self.file(file).expect("it was found").attributes.times.written;
+            let length = self.length(file).expect("it is a regular file");
             let cut = self.set_length(file, length.saturating_sub(bytes), written);
-            cut.and_then(|()| self.sync(file, Sync::Data)).expect("it is a file");
+            cut.and_then(|()| self.sync(file, Sync::Data)).expect("it is a regular file");
         }
+    }
+
+    /// The file that [`Volume::truncate`] would shorten.
+    #[must_use]
+    pub fn last_written(&self) -> Option<FileId> {
+        let below = self.files.iter().filter(|(_, file)| file.parent != Some(ROOT));
+        let filled = below.filter(|(id, _)| self.length(FileId(*id)).is_ok_and(|length| 0 < length));
+        filled.max_by_key(|(id, file)| (file.attributes.times.written, *id)).map(|(id, _)| FileId(id))
     }
 
     /// Takes a reference that keeps a file from being removed.
@@ -478,6 +510,12 @@ impl Volume {
             self.holds.remove(&file);
             self.drop_reference(file);
         }
+    }
+
+    /// How many bytes the pages of all files take.
+    #[must_use]
+    pub fn used_bytes(&self) -> u64 {
+        self.pages * PAGE_BYTES as u64
     }
 
     /// Free and total number of pages.

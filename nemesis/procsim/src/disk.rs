@@ -5,13 +5,14 @@
 
 mod mirror;
 mod restore;
+mod verify;
 
 use std::io;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use disks::{Failure, Loss, PowerLoss, Sync, Volume};
+use disks::{Evidence, Failure, FileId, Loss, PowerCut, PowerLoss, Sync, SyncScope, Volume};
 use nix::errno::Errno;
 
 use crate::descriptor::Inode;
@@ -53,6 +54,16 @@ impl Disk {
         self.mirror.name_of(inode)
     }
 
+    /// The path of a file, as descriptions give it.
+    pub(crate) fn path_of(&self, inode: Inode) -> Option<String> {
+        self.mirror.volume.path(self.mirror.id_of(inode)?)
+    }
+
+    /// A cheap copy of its state, without the unsynced changes of shared mappings.
+    pub(crate) fn volume(&self) -> Volume {
+        self.mirror.volume.clone()
+    }
+
     pub(crate) fn failures(&self) -> &[Failure] {
         &self.failures
     }
@@ -72,6 +83,25 @@ impl Disk {
     /// Whether a program may make a change, which it then does in this step.
     pub(crate) fn allow(&mut self, change: Change) -> Result<(), Errno> {
         self.has_activity = true;
+        self.check(change)
+    }
+
+    /// How many bytes at the start of a range of a file fit on the disk.
+    pub(crate) fn room_for(&self, inode: Inode, range: Range<u64>) -> Result<u64, Errno> {
+        let length = range.end - range.start;
+        match self.mirror.id_of(inode) {
+            Some(file) if self.is_full() => self.mirror.volume.allocated_bytes(file, range.start, length),
+            _ => Ok(length),
+        }
+    }
+
+    /// Allocates a range, so that it can be written when the disk is full.
+    pub(crate) fn reserve(&mut self, inode: Inode, range: Range<u64>) -> Result<(), Errno> {
+        let Some(file) = self.mirror.id_of(inode) else { return Ok(()) };
+        self.mirror.volume.reserve(file, range.start, range.end - range.start)
+    }
+
+    fn check(&self, change: Change) -> Result<(), Errno> {
         if self.failures.contains(&Failure::ReadOnly) {
             Err(Errno::EROFS)
         } else if change == Change::Growing && self.is_full() {
@@ -105,28 +135,43 @@ impl Disk {
 
     /// Changes what was read from `offset` of a file.
     pub(crate) fn corrupt(&self, inode: Inode, offset: u64, bytes: &mut [u8]) {
-        let Some(file) = self.mirror.id_of(inode) else { return };
+        if let Some(file) = self.mirror.id_of(inode) {
+            self.corrupt_file(file, offset, bytes);
+        }
+    }
+
+    fn corrupt_file(&self, file: FileId, offset: u64, bytes: &mut [u8]) {
         for failure in &self.failures {
             failure.spoil(file.0, offset, bytes);
         }
     }
 
     pub(crate) fn sync(&mut self, inode: Inode, extent: Sync, now: Time) -> Result<(), StepError> {
+        let Some(file) = self.mirror.id_of(inode) else { return Ok(()) };
         self.mirror.compare_if_mapped(inode, now)?;
-        Ok(self.sync_unless_failing(inode, |volume, file| volume.sync(file, extent))?)
+        Ok(self.mirror.volume.try_sync(&SyncScope::File(file, extent), &self.failures)?)
+    }
+
+    /// `msync`.
+    pub(crate) fn sync_mapped_range(
+        &mut self,
+        inode: Inode,
+        range: Range<u64>,
+        now: Time,
+    ) -> Result<(), StepError> {
+        self.mirror.compare_if_mapped(inode, now)?;
+        Ok(self.sync_range(inode, range)?)
     }
 
     pub(crate) fn sync_range(&mut self, inode: Inode, range: Range<u64>) -> Result<(), Errno> {
-        self.sync_unless_failing(inode, |volume, file| {
-            volume.sync_part(file, range.start, range.end - range.start)
-        })
+        let Some(file) = self.mirror.id_of(inode) else { return Ok(()) };
+        self.mirror.volume.try_sync(&SyncScope::Range(file, range), &self.failures)
     }
 
     /// A program's `sync` or `syncfs`.
-    pub(crate) fn sync_as_program(&mut self, now: Time) -> io::Result<()> {
-        let is_failing =
-            self.failures.iter().any(|failure| matches!(failure, Failure::FailedSync | Failure::LyingSync));
-        if is_failing { Ok(()) } else { self.sync_all(now) }
+    pub(crate) fn sync_as_program(&mut self, now: Time) -> Result<(), StepError> {
+        self.mirror.compare_mapped_files(now)?;
+        Ok(self.mirror.volume.try_sync(&SyncScope::Disk, &self.failures)?)
     }
 
     pub(crate) fn sync_all(&mut self, now: Time) -> io::Result<()> {
@@ -136,24 +181,32 @@ impl Disk {
     }
 
     /// No program of the host may run.
-    pub(crate) fn lose_power(&mut self, loss: Loss, now: Time) -> io::Result<PowerLoss> {
+    pub(crate) fn lose_power(
+        &mut self,
+        loss: Loss,
+        in_flight: Vec<disks::Call>,
+        now: Time,
+    ) -> io::Result<PowerCut> {
         self.mirror.read_events(now)?;
         self.mirror.compare_mapped_files(now)?;
         let loss = loss.apply(&mut self.mirror.volume);
         self.mirror.restore(&self.directories)?;
-        Ok(loss)
+        Ok(PowerCut { evidence: self.shows_volume().into(), loss: PowerLoss { in_flight, ..loss } })
     }
 
-    /// Replaces all failures. If the disk stops forgetting, or a truncation ends, no program of the host may run.
-    pub(crate) fn set_failures(&mut self, failures: Vec<Failure>, now: Time) -> io::Result<()> {
+    /// Replaces all failures. If the disk stops forgetting, or a truncation ends, no program of the host may run, and the evidence tells
+    /// whether that has taken effect.
+    pub(crate) fn set_failures(&mut self, failures: Vec<Failure>, now: Time) -> io::Result<Evidence> {
         let before = std::mem::replace(&mut self.failures, failures);
+        let mut is_seen = true;
         if !self.failures.contains(&Failure::OldState) {
             if let Some(old_state) = self.old_state.take() {
                 self.mirror.volume = old_state;
                 self.mirror.restore(&self.directories)?;
+                is_seen &= self.shows_volume();
             }
         } else if self.old_state.is_none() {
-            let mut durable = self.mirror.volume.clone();
+            let mut durable = self.volume();
             durable.lose_power(None);
             self.old_state = Some(durable);
         }
@@ -161,24 +214,14 @@ impl Disk {
             if let Failure::Truncation { bytes } = failure
                 && !self.failures.contains(&failure)
             {
+                is_seen &= self.mirror.volume.last_written().is_some();
                 self.mirror.volume.truncate(bytes);
                 self.mirror.volume.lose_power(None);
                 self.mirror.restore(&self.directories)?;
+                is_seen &= self.shows_volume();
             }
         }
-        self.catch_up(now)
-    }
-
-    fn sync_unless_failing(
-        &mut self,
-        inode: Inode,
-        sync: impl FnOnce(&mut Volume, disks::FileId) -> Result<(), Errno>,
-    ) -> Result<(), Errno> {
-        let Some(file) = self.mirror.id_of(inode) else { return Ok(()) };
-        if self.failures.contains(&Failure::FailedSync) {
-            self.mirror.volume.fail_sync(file);
-            return Err(Errno::EIO);
-        }
-        if self.failures.contains(&Failure::LyingSync) { Ok(()) } else { sync(&mut self.mirror.volume, file) }
+        self.catch_up(now)?;
+        Ok(is_seen.into())
     }
 }

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use clocks::Shift;
-use disks::{Failure, Filter, Loss, PowerLoss};
+use disks::{Evidence, Failure, Filter, Loss, PowerCut, Volume};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
 use crate::cpu::Pin;
@@ -226,21 +226,35 @@ impl Simulation {
     ///
     /// # Errors
     /// When it has no disk, or its files cannot be written.
-    pub fn lose_power(&mut self, host: HostId, loss: Loss) -> io::Result<PowerLoss> {
+    pub fn lose_power(&mut self, host: HostId, loss: Loss) -> io::Result<PowerCut> {
+        let in_flight =
+            self.host(host).threads.values().filter_map(|thread| thread.progress.on_disk.clone()).collect();
         self.network.switch_off(host);
         self.kill(host)?;
         self.host_at_present(host).power_losses += 1;
         let now = self.now;
-        self.disk(host)?.lose_power(loss, now)
+        self.disk(host)?.lose_power(loss, in_flight, now)
     }
 
-    /// Replaces everything that the disk of a host does wrong.
+    /// Replaces everything that the disk of a host does wrong. The evidence is missing if a rollback or a truncation ends without effect.
     ///
     /// # Errors
     /// When it has no disk, or its files cannot be written.
-    pub fn set_disk_failures(&mut self, host: HostId, failures: Vec<Failure>) -> io::Result<()> {
+    pub fn set_disk_failures(&mut self, host: HostId, failures: Vec<Failure>) -> io::Result<Evidence> {
         let now = self.now;
         self.disk(host)?.set_failures(failures, now)
+    }
+
+    /// Tests whether the disk of a host fails like this.
+    #[must_use]
+    pub fn test_disk(&self, host: HostId, failure: Failure) -> Evidence {
+        self.host(host).disk.as_ref().map_or(Evidence::Missing, |disk| disk.test(failure))
+    }
+
+    /// A cheap copy of the state of a host's disk.
+    #[must_use]
+    pub fn disk_volume(&self, host: HostId) -> Option<Volume> {
+        self.host(host).disk.as_ref().map(Disk::volume)
     }
 
     /// What the disk of a host does wrong.

@@ -111,6 +111,8 @@ pub(super) struct NodeResources {
     pub(super) logs: [File; 2],
     /// Its own clock, if it has one.
     pub(super) clock: Option<Arc<Clock>>,
+    /// A directory on its own disk, if it has one.
+    pub(super) disk: Option<PathBuf>,
     /// Its own boot id, if it can lose power.
     pub(super) boot_id: Option<String>,
 }
@@ -275,6 +277,15 @@ impl Node {
         let _ = Request::Kill.send(&self.requests);
     }
 
+    /// Waits until SIGKILL is pending for every process, but not beyond `limit`. None of them executes another instruction then.
+    pub(super) fn await_kill_sent(&self, limit: Instant) {
+        while let Ok(report) = self.reports.recv_timeout(limit.saturating_duration_since(Instant::now())) {
+            if report == Report::Done {
+                return;
+            }
+        }
+    }
+
     /// Waits until all processes are gone, but not beyond `limit`.
     pub(super) fn await_end(&mut self, limit: Instant) -> Result<(), LabError> {
         loop {
@@ -370,6 +381,7 @@ fn supervisor_command(
         .arg(name.as_str())
         .arg(clock.map_or_else(|| SHARED_CLOCK.to_owned(), |number| number.to_string()))
         .arg(around.boot_id.as_deref().unwrap_or_default())
+        .arg(around.disk.clone().unwrap_or_default())
         .args(command.files.to_arguments())
         .arg(&command.program)
         .args(&command.args)

@@ -316,7 +316,7 @@ impl Machine for TracedCluster {
         } else {
             self.without_disk.end(node, self.time());
         }
-        self.simulation.set_disk_failures(self.hosts.id(node), failures)
+        self.simulation.set_disk_failures(self.hosts.id(node), failures).map(drop)
     }
 
     fn set_clock(&mut self, node: NodeId, shift: Shift) -> io::Result<()> {

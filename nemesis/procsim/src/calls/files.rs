@@ -2,12 +2,13 @@
 //! slow or fail.
 
 use std::fs::File;
+use std::ops::Range;
 use std::os::fd::AsRawFd;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::FileExt;
 use std::time::Duration;
 
-use disks::{FileOp, Sync};
+use disks::{FileOp, SECTOR_BYTES, Sync};
 use nix::errno::Errno;
 use rustix::fs::{OFlags, fstat, tell};
 use syscalls::Sysno;
@@ -29,6 +30,15 @@ const ANNOUNCEMENT_TIME: Duration = Duration::from_micros(500);
 
 /// Paths that are not on a host's disk.
 const NOT_ON_DISK: [&[u8]; 4] = [b"/dev/", b"/proc/", b"/tmp/", b"/var/tmp/"];
+
+/// What a program syncs.
+#[derive(Debug)]
+enum SyncTarget {
+    File(Inode, Sync),
+    /// A range of a file, through a shared mapping.
+    Mapped(Inode, Range<u64>),
+    Disk,
+}
 
 impl Step<'_> {
     pub(super) fn open(&mut self, call: Call) -> Handled {
@@ -94,22 +104,31 @@ impl Step<'_> {
         if matches!(call.kind(), Some(rename | renameat | renameat2)) {
             let name = String::from_utf8_lossy(path.rsplit(|byte| *byte == b'/').next().unwrap_or_default());
             if let Some(wait) = self.announce(FileOp::Rename, &name) {
+                self.thread.progress.on_disk =
+                    Some(disks::Call { op: FileOp::Rename, path: name.into_owned(), range: None });
                 return Ok(wait);
             }
+            self.thread.progress.on_disk = None;
         }
         Ok(Outcome::Pass)
     }
 
     pub(super) fn change_file(&mut self, call: Call) -> Handled {
         let descriptor = self.descriptor(call.int(0))?;
-        let is_fallocate = call.kind() == Some(Sysno::fallocate);
         if let Some(disk) = self.disk_with(descriptor.inode) {
-            disk.allow(if is_fallocate { Change::Growing } else { Change::InPlace })?;
+            disk.allow(Change::InPlace)?;
         }
-        if !is_fallocate {
+        if call.kind() != Some(Sysno::fallocate) {
             return Ok(Outcome::Pass);
         }
         let end = call.args[2].saturating_add(call.args[3]);
+        let allocates = call.int(1) & libc::FALLOC_FL_PUNCH_HOLE == 0;
+        if allocates && let Some(disk) = self.disk_with(descriptor.inode) {
+            if disk.room_for(descriptor.inode, call.args[2]..end)? < end - call.args[2] {
+                return Err(Errno::ENOSPC.into());
+            }
+            disk.reserve(descriptor.inode, call.args[2]..end)?;
+        }
         match call.int(1) {
             // A tmpfs would take memory for the whole range, which is often a log of 64 MiB that stays nearly empty.
             0 if (fstat(&descriptor.file)?.st_size as u64) < end => {
@@ -151,18 +170,29 @@ impl Step<'_> {
     pub(super) fn write_file(&mut self, call: Call, descriptor: &Descriptor) -> Handled {
         let inode = descriptor.inode;
         let Some(disk) = self.disk_with(inode) else { return Ok(Outcome::Pass) };
-        disk.allow(Change::Growing)?;
+        disk.allow(Change::InPlace)?;
+        let is_full = disk.is_full();
         let name = disk.name_of(inode);
         if let Some(wait) = self.announce(FileOp::Write, &name) {
+            let range = self.range_of_write(call, descriptor)?;
+            self.note_in_flight(FileOp::Write, inode, Some(range));
             return Ok(wait);
         }
         let flags = descriptor.flags(self.host.flags_version)?;
         let call_flags = if call.kind() == Some(Sysno::pwritev2) { call.int(5) } else { 0 };
+        let call = if is_full || flags.contains(OFlags::DIRECT) {
+            self.limit_write(call, descriptor)?
+        } else {
+            call
+        };
         let is_synchronous =
             flags.bits() as i32 & libc::O_DSYNC != 0 || call_flags & (libc::RWF_DSYNC | libc::RWF_SYNC) != 0;
         if is_synchronous && let Some(wait) = self.wait_for_sync()? {
+            let range = self.range_of_write(call, descriptor)?;
+            self.note_in_flight(FileOp::Write, inode, Some(range));
             return Ok(wait);
         }
+        self.thread.progress.on_disk = None;
         let result = self.execute(call)?;
         let length = result.max(0) as u64;
         let end = if flags.contains(OFlags::APPEND) {
@@ -179,32 +209,83 @@ impl Step<'_> {
         Ok(Outcome::Return(result))
     }
 
+    /// The bytes of the file that a write is about to change.
+    fn range_of_write(&self, call: Call, descriptor: &Descriptor) -> Result<Range<u64>, StepError> {
+        let start = if descriptor.flags(self.host.flags_version)?.contains(OFlags::APPEND) {
+            fstat(&descriptor.file)?.st_size as u64
+        } else {
+            end_of_transfer(call, descriptor, 0)?
+        };
+        let end =
+            self.buffers(call)?.iter().map(|buffer| buffer.length as u64).fold(start, u64::saturating_add);
+        Ok(start..end)
+    }
+
+    /// Refuses a direct write that is not aligned, and shortens one that does not fit on the disk.
+    fn limit_write(&mut self, call: Call, descriptor: &Descriptor) -> Result<Call, StepError> {
+        let range = self.range_of_write(call, descriptor)?;
+        let is_direct = descriptor.flags(self.host.flags_version)?.contains(OFlags::DIRECT);
+        if is_direct && !(range.start | range.end).is_multiple_of(SECTOR_BYTES as u64) {
+            return Err(Errno::EINVAL.into());
+        }
+        let Some(disk) = self.disk_with(descriptor.inode) else { return Ok(call) };
+        let room = disk.room_for(descriptor.inode, range.clone())?;
+        if room == range.end - range.start {
+            return Ok(call);
+        }
+        if room == 0 {
+            return Err(Errno::ENOSPC.into());
+        }
+        let first = self.buffers(call)?.into_iter().find(|buffer| 0 < buffer.length).ok_or(Errno::EFAULT)?;
+        let length = room.min(first.length as u64);
+        Ok(match explicit_offset(call) {
+            Some(offset) => Call::new(Sysno::pwrite64, &[call.args[0], first.address, length, offset]),
+            None => Call::new(Sysno::write, &[call.args[0], first.address, length]),
+        })
+    }
+
     pub(super) fn sync(&mut self, call: Call) -> Handled {
-        let (inode, extent) = match call.kind() {
-            Some(Sysno::fsync) => (Some(self.descriptor(call.int(0))?.inode), Sync::Everything),
-            Some(Sysno::fdatasync) => (Some(self.descriptor(call.int(0))?.inode), Sync::Data),
+        let target = match call.kind() {
+            Some(Sysno::fsync) => SyncTarget::File(self.descriptor(call.int(0))?.inode, Sync::Everything),
+            Some(Sysno::fdatasync) => SyncTarget::File(self.descriptor(call.int(0))?.inode, Sync::Data),
             Some(Sysno::msync) if call.int(2) & libc::MS_SYNC == 0 => return Ok(Outcome::Pass),
             Some(Sysno::msync) => match self.shared_file_at(call.args[0])? {
-                Some((inode, _)) => (Some(inode), Sync::Data),
+                Some((inode, offset)) => {
+                    SyncTarget::Mapped(inode, offset..offset.saturating_add(call.args[1]))
+                }
                 None => return Ok(Outcome::Pass),
             },
-            _ => (None, Sync::Everything),
+            _ => SyncTarget::Disk,
         };
-        if let Some(inode) = inode
+        if let SyncTarget::File(inode, _) | SyncTarget::Mapped(inode, _) = target
             && let Some(name) = self.disk_with(inode).map(|disk| disk.name_of(inode))
-            && let Some(wait) = self.announce(FileOp::Sync, &name)
         {
-            return Ok(wait);
+            self.note_in_flight(FileOp::Sync, inode, None);
+            if let Some(wait) = self.announce(FileOp::Sync, &name) {
+                return Ok(wait);
+            }
         }
         if let Some(wait) = self.wait_for_sync()? {
             return Ok(wait);
         }
-        match (&mut self.host.disk, inode) {
-            (Some(disk), Some(inode)) if disk.has(inode) => disk.sync(inode, extent, self.host.now)?,
-            (Some(disk), None) => disk.sync_as_program(self.host.now)?,
-            _ => {}
+        self.thread.progress.on_disk = None;
+        let now = self.host.now;
+        let Some(disk) = &mut self.host.disk else { return SUCCESS };
+        match target {
+            SyncTarget::File(inode, extent) => disk.sync(inode, extent, now)?,
+            SyncTarget::Mapped(inode, range) => disk.sync_mapped_range(inode, range, now)?,
+            SyncTarget::Disk => match disk.sync_as_program(now) {
+                // `sync` reports no errors.
+                Err(StepError::Errno(_)) if call.kind() == Some(Sysno::sync) => {}
+                result => result?,
+            },
         }
         SUCCESS
+    }
+
+    fn note_in_flight(&mut self, op: FileOp, inode: Inode, range: Option<Range<u64>>) {
+        let path = self.disk_with(inode).and_then(|disk| disk.path_of(inode));
+        self.thread.progress.on_disk = path.map(|path| disks::Call { op, path, range });
     }
 
     /// The filter traps only mappings of files that are shared or executable.
@@ -279,11 +360,15 @@ impl Step<'_> {
 
 /// The offset in the file after a read or a write of `length` bytes.
 fn end_of_transfer(call: Call, descriptor: &Descriptor, length: u64) -> Result<u64, StepError> {
-    use Sysno::{pread64, preadv, preadv2, pwrite64, pwritev, pwritev2};
-    match call.kind() {
-        Some(pread64 | preadv | preadv2 | pwrite64 | pwritev | pwritev2) if call.args[3] != u64::MAX => {
-            Ok(call.args[3] + length)
-        }
-        _ => Ok(tell(&descriptor.file)?),
+    match explicit_offset(call) {
+        Some(offset) => Ok(offset + length),
+        None => Ok(tell(&descriptor.file)?),
     }
+}
+
+/// The offset of a read or a write that does not use the position of its descriptor.
+fn explicit_offset(call: Call) -> Option<u64> {
+    use Sysno::{pread64, preadv, preadv2, pwrite64, pwritev, pwritev2};
+    let has_offset = matches!(call.kind(), Some(pread64 | preadv | preadv2 | pwrite64 | pwritev | pwritev2));
+    (has_offset && call.args[3] != u64::MAX).then_some(call.args[3])
 }

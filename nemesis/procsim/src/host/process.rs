@@ -68,13 +68,15 @@ pub(crate) struct Thread {
 }
 
 /// What the handler of a call remembers while the call waits. The handler runs again each time the thread wakes up.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Progress {
     pub(crate) has_waited: bool,
     pub(crate) deadline: Option<Time>,
     pub(crate) bytes_written: usize,
     /// Whether [`Event::AboutTo`](crate::Event::AboutTo) has been raised.
     pub(crate) is_announced: bool,
+    /// The call, if it waits for the disk. A power loss describes it as in flight.
+    pub(crate) on_disk: Option<disks::Call>,
 }
 
 impl ProcessId {

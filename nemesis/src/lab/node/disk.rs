@@ -67,6 +67,11 @@ impl NodeDisk {
         Ok(Self { disk: Disk::mount(folders, BYTES_MAX)?, failures: Vec::new(), earlier: None })
     }
 
+    /// One of the directories that it covers.
+    pub(crate) fn directory(&self) -> Option<PathBuf> {
+        self.disk.directories().next().map(PathBuf::from)
+    }
+
     /// Aborts the pending fsyncs. Their programs could not be killed otherwise.
     pub(crate) fn release(&self) {
         self.disk.release();

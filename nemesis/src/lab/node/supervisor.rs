@@ -10,10 +10,12 @@ use std::io;
 use std::os::fd::AsFd;
 use std::os::unix::net::UnixStream;
 use std::path::Path;
-use std::process::{Command, ExitStatus, Stdio};
+use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Instant;
 
+use calls::Interceptor;
 use clocks::Clock;
+use disks::CallForwarder;
 use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sched::{CloneFlags, unshare};
@@ -41,13 +43,15 @@ pub(crate) fn run(args: &[OsString]) -> Option<u8> {
     let (name, args) = args.split_first()?;
     let (clock, args) = args.split_first()?;
     let (boot_id, args) = args.split_first()?;
+    let (disk, args) = args.split_first()?;
     let (files, args) = Files::of_arguments(args)?;
     let (program, args) = args.split_first()?;
     let engine = take_engine()?;
     let mut server = Command::new(program);
     server.args(args).stdin(Stdio::null());
     let clock = clock.to_str()?.parse().ok().map(Clock::inherited);
-    let last = match start(name, boot_id.to_str()?, &files, clock, &mut server) {
+    let disk = (!disk.is_empty()).then(|| CallForwarder::open(Path::new(disk)));
+    let last = match start(name, boot_id.to_str()?, &files, clock, disk, &mut server) {
         Ok(mut supervisor) => {
             let last = supervisor.supervise(&engine);
             // The kernel kills what is left in a namespace of its own.
@@ -104,6 +108,7 @@ fn start(
     boot_id: &str,
     files: &Files,
     clock: Option<io::Result<Clock>>,
+    disk: Option<io::Result<CallForwarder>>,
     server: &mut Command,
 ) -> io::Result<Supervisor> {
     expect_children()?;
@@ -126,15 +131,32 @@ fn start(
         Some(_) => ProcessScope::Tracer,
         None => ProcessScope::None,
     };
+    let disk = disk.transpose()?;
     let started = match clock {
         // The supervisor's child is the tracer of the clock then. It ends as the server does.
-        Some(clock) => clocks::spawn(&clock?, server),
-        None => server.spawn().map(|server| Pid::from_raw(server.id().cast_signed())),
+        Some(clock) => {
+            clocks::spawn_with(&clock?, server, disk.as_ref().map(|disk| disk as &dyn Interceptor))
+        }
+        None => spawn(server, disk).map(|server| Pid::from_raw(server.id().cast_signed())),
     };
     let server = started.map_err(named(Path::new(server.get_program())))?;
     let signals = Signals::take(&[Signal::SIGCHLD])?;
     let rlimits = Rlimits::default();
     Ok(Supervisor { signals, server, ours, is_paused: false, throttle: None, rlimits })
+}
+
+/// Starts a server that uses the machine's clock.
+fn spawn(server: &mut Command, disk: Option<CallForwarder>) -> io::Result<Child> {
+    let Some(disk) = disk else { return server.spawn() };
+    match disk.spawn(server) {
+        Err(error) if error.kind() == io::ErrorKind::ResourceBusy => {
+            eprintln!(
+                "tribunal: sync and syncfs do not reach this node's disk, because another seccomp listener is installed"
+            );
+            server.spawn()
+        }
+        started => started,
+    }
 }
 
 impl Supervisor {
@@ -158,10 +180,10 @@ impl Supervisor {
             if sources[1].any() == Some(true) {
                 let request = Request::receive(engine).ok()?;
                 self.execute(request);
+                Report::Done.send(engine).ok()?;
                 if request == Request::Kill {
                     return self.servers_status(reap_all()).map(Report::Exited);
                 }
-                Report::Done.send(engine).ok()?;
             }
         }
     }
