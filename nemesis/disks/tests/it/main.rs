@@ -1,5 +1,7 @@
 //! Tests of the pure part.
 #![expect(clippy::unwrap_used, reason = "a test that cannot continue has failed")]
 
+mod invariants;
+mod losses;
 mod model;
 mod specification;

@@ -85,6 +85,8 @@ struct Change {
     cause: Cause,
     /// The file that is made, moved or removed.
     file: usize,
+    /// The file whose name it takes.
+    replaced: Option<usize>,
     entries: Vec<(Entry, Option<usize>)>,
     reached: bool,
 }
@@ -96,6 +98,10 @@ struct File {
     synced: Content,
     /// It was shorter than what the disk has.
     was_cut: bool,
+    /// It was marked after its last sync.
+    was_marked: bool,
+    /// The name whose directories a sync takes along: the newest, or else the first that is left.
+    name: Option<Entry>,
 }
 
 /// A disk, as the list of changes and the files.
@@ -121,7 +127,7 @@ impl Specification {
     /// A disk with an empty directory.
     pub(crate) fn new() -> Self {
         let entries = vec![(FOLDERS[0], Some(FOLDER))];
-        let change = Change { cause: Cause::Made, file: FOLDER, entries, reached: true };
+        let change = Change { cause: Cause::Made, file: FOLDER, replaced: None, entries, reached: true };
         Self { changes: vec![change], files: vec![File::default()] }
     }
 
@@ -181,7 +187,7 @@ impl Specification {
                 file.now.blocks.push(block);
                 if way == Way::Synced {
                     file.sync_last_block();
-                    self.sync_names(number, Sync::Data);
+                    self.sync_path(number);
                 }
             }
             Step::Cut(_) => {
@@ -189,11 +195,24 @@ impl Specification {
                 file.now.blocks.clear();
             }
             Step::Clear(_) => file.now.blocks.fill(0),
-            Step::Mark(_) => file.now.is_marked = true,
+            Step::Mark(_) => {
+                file.now.is_marked = true;
+                file.was_marked = true;
+            }
             Step::Sync(_) | Step::SyncData(_) => {
-                (file.synced, file.was_cut) = (file.now.clone(), false);
                 let sync = if matches!(step, Step::Sync(_)) { Sync::Everything } else { Sync::Data };
-                self.sync_names(number, sync);
+                let commits = file.has_changed_inode(sync);
+                *file = File {
+                    now: file.now.clone(),
+                    synced: file.now.clone(),
+                    name: file.name,
+                    ..File::default()
+                };
+                if commits || self.is_new(number) {
+                    self.sync_path(number);
+                } else if sync == Sync::Everything {
+                    self.reach(|change| change.file == number);
+                }
             }
             Step::Create(_)
             | Step::Link(..)
@@ -224,21 +243,30 @@ impl Specification {
     }
 
     fn change(&mut self, cause: Cause, file: usize, entries: Vec<(Entry, Option<usize>)>) -> bool {
-        self.changes.push(Change { cause, file, entries, reached: false });
+        let (last, _) = entries[entries.len() - 1];
+        let replaced = self.names(|_| true).get(&last).copied();
+        self.changes.push(Change { cause, file, replaced, entries, reached: false });
+        let names = self.names(|_| true);
+        for (number, file) in self.files.iter_mut().enumerate() {
+            let is_its = |entry: &Entry| names.get(entry) == Some(&number);
+            file.name = [last].into_iter().chain(file.name).chain(names.keys().copied()).find(is_its);
+        }
         true
     }
 
-    fn sync_names(&mut self, file: usize, sync: Sync) {
-        let is_new = self
-            .changes
+    fn is_new(&self, file: usize) -> bool {
+        self.changes
             .iter()
-            .any(|change| change.cause == Cause::Made && change.file == file && !change.reached);
-        if is_new || sync == Sync::Everything {
-            self.reach(|change| change.file == file);
-        }
+            .any(|change| change.cause == Cause::Made && change.file == file && !change.reached)
     }
 
-    /// Some changes reach the disk, and every earlier one that has an entry or a named file in common with one that does, or concerns the
+    /// The names of a file and of its directory reach the disk.
+    fn sync_path(&mut self, file: usize) {
+        let is_in_folder = self.files[file].name.is_some_and(|name| name.folder == 1);
+        self.reach(|change| change.file == file || (is_in_folder && change.file == FOLDER));
+    }
+
+    /// Some changes reach the disk, and every earlier one that has an entry or a file in common with one that does, or concerns the
     /// directory of such an entry.
     fn reach(&mut self, which: impl Fn(&Change) -> bool) {
         let mut due: BTreeSet<usize> =
@@ -246,10 +274,11 @@ impl Specification {
         loop {
             let needs = |later: &Change, earlier: &Change| {
                 let touches = |entry: &Entry| later.entries.iter().any(|(it, _)| it == entry);
-                let names = |file: usize| later.entries.iter().any(|(_, it)| *it == Some(file));
+                let names = |file: usize| later.file == file || later.replaced == Some(file);
                 let is_in_folder = later.entries.iter().any(|(it, _)| it.folder == 1);
                 earlier.entries.iter().any(|(entry, _)| touches(entry))
                     || names(earlier.file)
+                    || earlier.replaced.is_some_and(names)
                     || (earlier.file == FOLDER && is_in_folder)
             };
             let is_needed =
@@ -265,10 +294,17 @@ impl Specification {
 }
 
 impl File {
-    /// The last block reaches the disk. If the file was cut off, the file system writes its journal, and everything reaches it.
+    /// Whether a sync has to write the inode, and so commits the journal.
+    fn has_changed_inode(&self, sync: Sync) -> bool {
+        let holes = |content: &Content| content.blocks.iter().map(|block| *block == 0).collect::<Vec<_>>();
+        let has_new_times = self.now != self.synced || self.was_marked;
+        self.was_cut || holes(&self.now) != holes(&self.synced) || (sync == Sync::Everything && has_new_times)
+    }
+
+    /// The last block reaches the disk, and so does a truncation before it.
     fn sync_last_block(&mut self) {
         if self.was_cut {
-            self.synced.blocks.clone_from(&self.now.blocks);
+            self.synced.blocks.clear();
             self.was_cut = false;
         }
         let length = self.now.blocks.len();

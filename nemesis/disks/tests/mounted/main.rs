@@ -27,12 +27,13 @@ mod namespace;
 #[path = "../it/specification.rs"]
 mod specification;
 mod steps;
+mod syncs;
 
 /// The user of the second round.
 const NOBODY: u32 = 65534;
 
 fn main() -> ExitCode {
-    if let Some(written) = mapping::run() {
+    if let Some(written) = mapping::run().or_else(syncs::run) {
         return written;
     }
     if let Err(error) = namespace::enter().and_then(|()| disks::can_mount()) {
@@ -52,7 +53,19 @@ fn main() -> ExitCode {
             a_shared_mapping_survives_as_far_as_it_was_synced,
         ),
         ("sync_file_range_promises_nothing", sync_file_range_promises_nothing),
-        ("the_whole_disk_can_be_synced", the_whole_disk_can_be_synced),
+        ("o_dsync_syncs_its_range_only", syncs::o_dsync_syncs_its_range_only),
+        ("msync_syncs_its_range_only", syncs::msync_syncs_its_range_only),
+        ("sync_and_syncfs_sync_the_whole_disk", syncs::sync_and_syncfs_sync_the_whole_disk),
+        ("a_range_can_be_collapsed", syncs::a_range_can_be_collapsed),
+        (
+            "a_full_disk_accepts_what_is_allocated_and_has_room_again",
+            a_full_disk_accepts_what_is_allocated_and_has_room_again,
+        ),
+        ("a_direct_write_must_be_aligned", a_direct_write_must_be_aligned),
+        (
+            "files_get_their_times_from_the_clock_of_the_disk",
+            files_get_their_times_from_the_clock_of_the_disk,
+        ),
         ("a_disk_behaves_like_other_file_systems", a_disk_behaves_like_other_file_systems),
         (
             "a_file_has_the_same_bytes_as_on_the_machine_and_loses_what_was_not_synced",
@@ -262,17 +275,36 @@ fn sync_file_range_promises_nothing() {
     assert_eq!(fs::read(machine.path("file")).unwrap(), b"old");
 }
 
-fn the_whole_disk_can_be_synced() {
-    use std::os::fd::AsRawFd;
-    let mut machine = Machine::new();
-    fs::write(machine.path("file"), "synced").unwrap();
-    let folder = fs::File::open(&machine.folder).unwrap();
-    // SAFETY: the directory is open.
-    assert_eq!(unsafe { libc::syncfs(folder.as_raw_fd()) }, 0);
-    drop(folder);
-    machine.lose_power();
-    let tells = machine.path("file").exists();
-    println!("this kernel {} the disk of syncfs", if tells { "tells" } else { "does not tell" });
+fn a_full_disk_accepts_what_is_allocated_and_has_room_again() {
+    let machine = Machine::new();
+    let file = fs::File::create(machine.path("file")).unwrap();
+    let write = |offset: u64| file.write_at(&[1; 1000], offset).map_err(|error| error.raw_os_error());
+    write(0).unwrap();
+    nix::fcntl::posix_fallocate(&file, 8192, 4096).unwrap();
+    machine.disk.set_failures(vec![Failure::Full]);
+    assert_eq!(write(0), Ok(1000), "an overwrite");
+    assert_eq!(write(4000), Ok(96), "the rest of a page");
+    assert_eq!(write(4096), Err(Some(libc::ENOSPC)), "a hole");
+    assert_eq!(write(8192), Ok(1000), "a preallocated page");
+    assert_eq!(write(12_288), Err(Some(libc::ENOSPC)), "a new page");
+    machine.disk.set_failures(Vec::new());
+    assert_eq!(write(12_288), Ok(1000));
+}
+
+fn a_direct_write_must_be_aligned() {
+    let machine = Machine::new();
+    let mut options = fs::File::options();
+    let file =
+        options.create_new(true).write(true).custom_flags(libc::O_DIRECT).open(machine.path("file")).unwrap();
+    assert_eq!(file.write_at(b"odd", 5).unwrap_err().raw_os_error(), Some(libc::EINVAL));
+}
+
+fn files_get_their_times_from_the_clock_of_the_disk() {
+    let machine = Machine::new();
+    let time = std::time::UNIX_EPOCH + Duration::from_secs(1_000_000);
+    machine.disk.set_clock(Box::new(move || time));
+    fs::write(machine.path("file"), "text").unwrap();
+    assert_eq!(fs::metadata(machine.path("file")).unwrap().modified().unwrap(), time);
 }
 
 fn a_disk_behaves_like_other_file_systems() {
@@ -331,7 +363,8 @@ fn the_file_that_was_written_last_is_truncated() {
         fs::write(machine.path(name), text).unwrap();
     }
     machine.disk.sync();
-    machine.disk.truncate(4).unwrap();
+    assert_eq!(machine.disk.truncate_last(4).unwrap(), Evidence::Seen);
+    assert_eq!(Machine::new().disk.truncate_last(4).unwrap(), Evidence::Missing, "there is no file");
     machine.lose_power();
     assert_eq!(
         ["first", "log"].map(|name| fs::read_to_string(machine.path(name)).unwrap()),
@@ -348,6 +381,8 @@ fn each_failure_is_seen_when_it_is_there() {
         Failure::Full,
         Failure::ReadOnly,
         Failure::FlippedBits { seed: 1 },
+        Failure::OldState,
+        Failure::Truncation { bytes: 1 },
     ];
     for failure in failures {
         machine.disk.set_failures(vec![failure]);
@@ -412,7 +447,8 @@ fn a_program_is_held_at_the_moment_for_which_its_owner_waits() {
     });
     let event = std::iter::repeat_with(|| machine.disk.notices().pop()).flatten().next().unwrap();
     assert_eq!((event.number, event.deed, event.name.as_str()), (1, FileOp::Sync, "b.wal"));
-    machine.lose_power();
+    let sentences = machine.disk.cut_power(Loss::Whole).unwrap().loss.sentences();
+    assert_eq!(sentences[0], "The power failed during an fsync of `b.wal`.");
     assert!(program.join().unwrap().is_err(), "the power failed before the sync");
     assert_eq!(fs::read(machine.path("b.wal")).unwrap(), b"old");
 }
@@ -424,7 +460,7 @@ fn an_earlier_state_comes_back() {
     let earlier = machine.disk.remember();
     fs::write(machine.path("file"), "later").unwrap();
     sync(&machine.path("file"));
-    machine.disk.restore(earlier).unwrap();
+    assert_eq!(machine.disk.roll_back(earlier).unwrap(), Evidence::Seen);
     assert_eq!(fs::read(machine.path("file")).unwrap(), b"earlier");
 }
 

@@ -112,16 +112,9 @@ pub(crate) fn programs_keep_and_lose_what_the_specification_says() {
         machine.disk.sync();
         for number in 1..=length {
             let step = steps[rng.usize(..steps.len())];
-            // After such a write, some kernels ask for a sync of the whole file.
-            let sync = match step {
-                Step::Append(entry, Way::Synced) => Some(Step::SyncData(entry)),
-                _ => None,
-            };
-            for step in [step].into_iter().chain(sync) {
-                if specification.step(step, number) {
-                    machine.step(step, number);
-                    played.push(step);
-                }
+            if specification.step(step, number) {
+                machine.step(step, number);
+                played.push(step);
             }
         }
         machine.lose_power();

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use disks::{Failure, Loss};
+use disks::{Evidence, Failure, Loss};
 use procsim::Preemption;
 
 use crate::cluster::{A, Cluster, config};
@@ -41,16 +41,42 @@ fn a_power_loss_takes_what_was_not_synced_and_a_kill_does_not() {
 fn a_program_sees_the_failures_of_its_disk() {
     let Some(mut cluster) = with_disk() else { return };
     cluster.probe(A, "failing_disk");
-    let failures = [Failure::Full, Failure::ReadOnly, Failure::LyingSync, Failure::FailedSync];
+    let failures = [Failure::ReadOnly, Failure::LyingSync, Failure::FailedSync];
     for (second, failure) in (0..).zip(failures) {
         cluster.run_until(f64::from(second) + 0.5);
+        assert_eq!(cluster.simulation.test_disk(A, failure), Evidence::Missing, "{failure}");
         cluster.simulation.set_disk_failures(A, vec![failure]).expect("it has a disk");
+        assert_eq!(cluster.simulation.test_disk(A, failure), Evidence::Seen, "{failure}");
     }
-    cluster.run_until(4.5);
-    assert_eq!(
-        cluster.output(A),
-        "ok\nNo space left on device\nRead-only file system\nok\nInput/output error\n"
-    );
+    cluster.run_until(3.5);
+    assert_eq!(cluster.output(A), "ok\nRead-only file system\nok\nInput/output error\n");
     cluster.simulation.lose_power(A, Loss::Whole).expect("it has a disk");
     assert_eq!(files(&cluster), ["log: x"]);
+}
+
+#[test]
+fn a_full_disk_accepts_overwrites_and_shortens_a_write_until_it_has_room_again() {
+    let Some(mut cluster) = with_disk() else { return };
+    cluster.probe(A, "full_disk");
+    for (time, failures) in [(0.5, vec![Failure::Full]), (1.5, Vec::new())] {
+        cluster.run_until(time);
+        cluster.simulation.set_disk_failures(A, failures).expect("it has a disk");
+    }
+    cluster.run_until(2.5);
+    assert_eq!(cluster.output(A), "overwrite 100\nshort 96\nNo space left on device\nlater 4096\n");
+}
+
+#[test]
+fn o_dsync_and_msync_sync_their_range_only_and_the_loss_names_the_call_in_flight() {
+    let Some(mut cluster) = with_disk() else { return };
+    cluster.probe(A, "range_syncs");
+    cluster.run_until(0.5);
+    cluster.simulation.set_disk_failures(A, vec![Failure::SlowSync { ms: 5000 }]).expect("it has a disk");
+    cluster.run_until(2.0);
+    let cut = cluster.simulation.lose_power(A, Loss::Whole).expect("it has a disk");
+    assert_eq!(cut.evidence, Evidence::Seen);
+    assert_eq!(
+        cut.loss.sentences()[..2],
+        ["The power failed during an fsync of `db`.", "`db` lost bytes 8192-8195."]
+    );
 }

@@ -184,6 +184,28 @@ static void failing_disk(void) {
         say("%s\n", write(file, "x", 1) == 1 && fsync(file) == 0 ? "ok" : strerror(errno));
 }
 
+/* The disk is full from 0.5 s to 1.5 s. */
+static void full_disk(void) {
+    static char page[4096];
+    int file = creat("data/log", 0644);
+    write(file, page, 4000), sleep(1);
+    say("overwrite %zd\n", pwrite(file, page, 100, 0));
+    say("short %zd\n", write(file, page, sizeof page));
+    say("%s\n", write(file, page, 1) == 1 ? "ok" : strerror(errno));
+    sleep(1);
+    say("later %zd\n", write(file, page, sizeof page));
+}
+
+static void range_syncs(void) {
+    int file = open("data/db", O_RDWR | O_CREAT, 0644);
+    ftruncate(file, 3 * 4096), fsync(file);
+    char *bytes = mmap(NULL, 3 * 4096, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+    pwrite(file, "lost", 4, 2 * 4096);
+    pwrite(open("data/db", O_WRONLY | O_DSYNC), "kept", 4, 0);
+    memcpy(bytes + 4096, "kept", 4), msync(bytes + 4096, 4096, MS_SYNC);
+    sleep(1), fsync(file);
+}
+
 /* The window of this race has no system call. */
 static volatile long counter;
 
@@ -237,6 +259,6 @@ int main(int count, char **arguments) {
 #define PROBE(name) if (count > 1 && !strcmp(arguments[1], #name)) return name(), 0;
     PROBE(random_sources) PROBE(machine) PROBE(timers) PROBE(signals) PROBE(locks) PROBE(bulk_receiver) PROBE(bulk_sender)
     PROBE(udp_receiver) PROBE(udp_sender) PROBE(connections) PROBE(clocks) PROBE(files) PROBE(failing_disk) PROBE(race)
-    PROBE(spin) PROBE(spin_and_count) PROBE(spin_on_flag) PROBE(unsupported) PROBE(fifo)
+    PROBE(spin) PROBE(spin_and_count) PROBE(spin_on_flag) PROBE(full_disk) PROBE(range_syncs) PROBE(unsupported) PROBE(fifo)
     return 2;
 }

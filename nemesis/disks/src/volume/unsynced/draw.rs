@@ -20,6 +20,9 @@ enum Pattern {
     All,
     /// The oldest ones.
     Prefix,
+    /// Only the newest, like a commit record without its data.
+    Newest,
+    AllButOne,
     /// Each with a probability of one half.
     Subset,
     /// Each overwritten sector, and each appended page, with a probability of one half.
@@ -29,13 +32,16 @@ enum Pattern {
 /// A journal is usually ahead of the data, and is written in order.
 const METADATA: [Pattern; 8] = {
     use Pattern::{All, Nothing, Prefix, Subset};
-    [All, All, All, All, All, Prefix, Subset, Nothing]
+    [All, All, All, All, Prefix, Prefix, Subset, Nothing]
 };
 
-const DATA: [Pattern; 8] = {
-    use Pattern::{All, Nothing, Prefix, Sectors, Subset};
-    [Nothing, Nothing, Nothing, All, Prefix, Subset, Sectors, Sectors]
+const DATA: [Pattern; 12] = {
+    use Pattern::{All, AllButOne, Newest, Nothing, Prefix, Sectors, Subset};
+    [Nothing, Nothing, All, Prefix, Newest, AllButOne, Subset, Subset, Sectors, Sectors, Sectors, Sectors]
 };
+
+/// One loss in N keeps all unsynced metadata, if there is any, and no data. That is the usual outcome on ext4 and XFS.
+const METADATA_ONLY_ONE_IN: u32 = 3;
 
 /// One file in N gets the length of its appends, whatever happens to their data.
 const GROWN_ONE_IN: u32 = 4;
@@ -43,13 +49,17 @@ const GROWN_ONE_IN: u32 = 4;
 impl Unsynced {
     /// A random choice. It depends only on the operations and on `rng`.
     pub fn draw(&self, rng: &mut ChaCha8Rng) -> Choice {
-        let mut metadata = Vec::new();
-        let mut data: BTreeMap<FileId, Vec<usize>> = BTreeMap::new();
         let mut choice = self.all_lost();
-        for (index, operation) in self.operations.iter().enumerate() {
-            if operation.is_metadata() {
-                metadata.push(index);
-            } else if !matches!(operation.kind, OperationKind::Grow { .. }) {
+        let (metadata, others): (Vec<usize>, Vec<usize>) =
+            (0..self.operations.len()).partition(|index| self.operations[*index].is_metadata());
+        if !metadata.is_empty() && rng.random_range(0..METADATA_ONLY_ONE_IN) == 0 {
+            self.draw_group(&mut choice, &metadata, &[Pattern::All], rng);
+            return choice;
+        }
+        let mut data: BTreeMap<FileId, Vec<usize>> = BTreeMap::new();
+        for index in others {
+            let operation = &self.operations[index];
+            if !matches!(operation.kind, OperationKind::Grow { .. }) {
                 data.entry(operation.file).or_default().push(index);
             } else if rng.random_range(0..GROWN_ONE_IN) == 0 {
                 self.set(&mut choice, index, Fate::Kept);
@@ -64,15 +74,22 @@ impl Unsynced {
 
     fn draw_group(&self, choice: &mut Choice, group: &[usize], patterns: &[Pattern], rng: &mut ChaCha8Rng) {
         let pattern = *patterns.choose(rng).expect("there are patterns");
-        let prefix = rng.random_range(0..=group.len());
+        let chosen = rng.random_range(0..group.len().max(1));
         for (position, index) in group.iter().copied().enumerate() {
             let is_overwrite = matches!(self.operations[index].kind, OperationKind::Write { .. });
             let fate = match pattern {
                 Pattern::All => Fate::Kept,
-                Pattern::Prefix if position < prefix => Fate::Kept,
+                Pattern::Prefix if position <= chosen => Fate::Kept,
+                Pattern::Newest if position + 1 == group.len() => Fate::Kept,
+                Pattern::AllButOne if position != chosen => Fate::Kept,
                 Pattern::Sectors if is_overwrite => Fate::Torn { sectors: rng.random() },
                 Pattern::Subset | Pattern::Sectors if rng.random() => Fate::Kept,
-                Pattern::Nothing | Pattern::Prefix | Pattern::Subset | Pattern::Sectors => continue,
+                Pattern::Nothing
+                | Pattern::Prefix
+                | Pattern::Newest
+                | Pattern::AllButOne
+                | Pattern::Subset
+                | Pattern::Sectors => continue,
             };
             self.set(choice, index, fate);
         }
