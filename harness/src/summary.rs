@@ -58,6 +58,7 @@ fn what_was_done(test: &Test, results: &Results) -> String {
         text += &format!("  {}: {gaps}\n", coloured(VerdictKind::Unknown, "not exercised"));
     }
     text += &row("nemesis", faults(results));
+    text.extend(report::power_losses::summary(results).map(|summary| row("disks", summary)));
     let counts: Vec<String> = results.applied.iter().map(|(node, count)| format!("{node} {count}")).collect();
     text.extend(
         (!counts.is_empty()).then(|| row("applied", format!("log positions: {}", counts.join(", ")))),

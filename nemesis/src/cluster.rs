@@ -4,6 +4,7 @@ use std::io;
 
 use crate::action::Action;
 use crate::cluster_state::ClusterState;
+use crate::damage::Damage;
 use crate::episode::FaultId;
 use crate::roster::Roster;
 use crate::trigger::{Occurrence, Trigger};
@@ -49,6 +50,11 @@ pub trait Cluster {
     /// The watched events that have happened since the last call.
     fn occurrences(&mut self) -> Vec<Occurrence> {
         Vec::new()
+    }
+
+    /// What has happened to the files of nodes since the last call. A world whose disks hold no files reports nothing.
+    fn take_damage(&mut self) -> Damage {
+        Damage::default()
     }
 
     /// Whether `action` is a failure of disks that can pass while a program goes on using one of them.

@@ -44,7 +44,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::{Duration, Instant};
 
-use ::disks::{Failure, Loss};
+use ::disks::{Failure, Loss, PowerCut, Volume};
 use clocks::Clock;
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
@@ -210,25 +210,46 @@ impl Lab {
     /// # Errors
     /// When a node is not gone within 5 s, has no disk, or its disk cannot be mounted again.
     pub fn lose_power(&mut self, nodes: &BTreeSet<NodeId>, loss: Loss) -> Result<BTreeSet<NodeId>, LabError> {
+        let cuts = self.cut_power(nodes, loss)?;
+        Ok(cuts
+            .into_iter()
+            .filter(|(_, cut)| cut.evidence == Evidence::Missing)
+            .map(|(node, _)| node)
+            .collect())
+    }
+
+    /// As [`Lab::lose_power`], and describes what each disk has lost. The nodes are silent until their next start, and then have new boot ids.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn cut_power(
+        &mut self,
+        nodes: &BTreeSet<NodeId>,
+        loss: Loss,
+    ) -> Result<BTreeMap<NodeId, PowerCut>, LabError> {
         self.power_off(nodes)?;
         let running = self.nodes.iter().filter(|(name, node)| nodes.contains(name) && !node.is_gone());
         running.for_each(|(_, node)| node.send_kill());
         let limit = Instant::now() + KILL_TIMEOUT;
-        let mut kept = BTreeSet::new();
+        let mut cuts = BTreeMap::new();
         for name in nodes {
             let disk = self.disks.get_mut(name).ok_or(LabError::NoDisk(*name))?;
             // Otherwise a program could see the error of an aborted call.
             self.nodes.get(name).into_iter().for_each(|node| node.await_kill_sent(limit));
             disk.release();
             self.nodes.get_mut(name).map_or(Ok(()), |node| node.await_end(limit))?;
-            if disk.lose_power(loss).map_err(LabError::os("mount a disk again"))? == Evidence::Missing {
-                kept.insert(*name);
-            }
+            cuts.insert(*name, disk.cut_power(loss).map_err(LabError::os("mount a disk again"))?);
         }
-        Ok(kept)
+        Ok(cuts)
     }
 
-    /// From now until their next start, these nodes are silent. Then they have new boot ids.
+    /// A cheap copy of the state of the disk of `node`, if it has one.
+    #[must_use]
+    pub fn volume(&self, node: NodeId) -> Option<Volume> {
+        self.disks.get(&node).map(NodeDisk::volume)
+    }
+
+    /// Takes these nodes off the network, and stops their processes.
     fn power_off(&mut self, nodes: &BTreeSet<NodeId>) -> Result<(), LabError> {
         for node in nodes {
             self.links.set_power(self.index(*node)?, Power::Off);
@@ -244,6 +265,18 @@ impl Lab {
     /// # Errors
     /// When it has no disk, or its disk cannot be mounted again.
     pub fn set_disk_failures(&mut self, node: NodeId, failures: Vec<Failure>) -> Result<(), LabError> {
+        self.replace_disk_failures(node, failures).map(drop)
+    }
+
+    /// As [`Lab::set_disk_failures`]. The evidence is missing if a rollback or a truncation ends without effect.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn replace_disk_failures(
+        &mut self,
+        node: NodeId,
+        failures: Vec<Failure>,
+    ) -> Result<Evidence, LabError> {
         let disk = self.disks.get_mut(&node).ok_or(LabError::NoDisk(node))?;
         disk.set_failures(failures).map_err(LabError::os("mount a disk again"))
     }
@@ -289,6 +322,9 @@ impl Lab {
         let refused = |error: std::io::Error| LabError::Start(node, error.to_string());
         let logs = self.logs.of(command).map_err(refused)?;
         let clock = self.clocks.get(&node).cloned();
+        if let (Some(disk), Some(clock)) = (self.disks.get(&node), &clock) {
+            disk.set_clock(clock);
+        }
         let boot_id = self.boot_ids.get(&node).cloned();
         let disk = self.disks.get(&node).and_then(NodeDisk::directory);
         let around = NodeResources { network, exits: self.exits.0.clone(), logs, disk, clock, boot_id };

@@ -1,6 +1,6 @@
 //! A fault as it was applied, and its description.
 
-use nemesis::{Action, DiskFault, Effect, Family, Fault, Impact};
+use nemesis::{Action, DiskFault, Effect, Family, Fault, Impact, NodeLoss};
 use replication::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -40,6 +40,9 @@ pub struct FaultRecord {
     /// The same as data, for partitions and clocks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub impact: Option<Impact>,
+    /// What its power loss did to the files of each node.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub losses: Vec<NodeLoss>,
     /// Why it was not injected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub skipped: Option<String>,

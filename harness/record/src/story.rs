@@ -2,6 +2,8 @@
 
 mod text;
 
+use std::path::PathBuf;
+
 use histories::AnomalyKind;
 use histories::journal::Index;
 use histories::report::Scene;
@@ -42,6 +44,9 @@ pub struct Story {
     pub fault_ids: Vec<u64>,
     /// Number of the other faults.
     pub other_faults: usize,
+    /// What the power losses among [`Self::faults`] did to disks.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub losses: Vec<LossStory>,
     /// Who was primary while the operations took place that prove the first finding of clients.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub primaries: Option<String>,
@@ -86,6 +91,19 @@ pub enum EvidenceSource {
     ByClients,
     /// Clients got no answer.
     Silence,
+}
+
+/// What a power loss did to the disk of one node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LossStory {
+    pub node: String,
+    #[serde(rename = "at_ns")]
+    pub at: Moment,
+    /// The calls in flight, the files, the names, and whether ext4 can do this. Paths are in backticks.
+    pub sentences: Vec<String>,
+    /// A copy of the node's data as it found it at its next start, relative to the directory of the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub before_recovery: Option<PathBuf>,
 }
 
 /// A node at a moment.

@@ -14,6 +14,7 @@ pub mod index;
 mod legacy_clock;
 pub mod node_log;
 pub mod page;
+pub mod power_losses;
 pub mod progress_bar;
 pub mod run;
 pub mod story;

@@ -3,6 +3,7 @@
 
 mod cycles;
 mod data;
+mod losses;
 mod numbers;
 mod properties;
 mod story;
@@ -73,6 +74,7 @@ pub fn page(run: &Run, story: &Story, again: &str) -> String {
     let story = story::html(story, &cycles::html(&results.cycles));
     let facts = facts(results, again);
     let latencies = latencies(results);
+    let losses = losses::html(results);
     let scripts = SCRIPTS.concat();
     let properties = properties::html(&results.properties);
     format!(
@@ -80,10 +82,23 @@ pub fn page(run: &Run, story: &Story, again: &str) -> String {
          <meta name=\"viewport\" content=\"width=device-width\">\n<meta name=\"color-scheme\" content=\"light dark\">\n\
          <title>{verdict}: {title}</title>\n<style>\n{STYLE}</style>\n</head>\n<body>\n<header>\n\
          <span class=\"verdict {verdict}\">{verdict}</span> <span class=\"title\">{title}</span>\n</header>\n\
-         <main>\n{story}<dl class=\"facts\">\n{facts}</dl>\n{latencies}{properties}{SECTIONS}</main>\n\
+         <main>\n{story}<dl class=\"facts\">\n{facts}</dl>\n{losses}{latencies}{properties}{SECTIONS}</main>\n\
          <script type=\"application/json\" id=\"run\">{data}</script>\n<script>{CHARTS}</script>\n\
          <script>\n\"use strict\";\n(() => {{\n{scripts}}})();\n</script>\n</body>\n</html>\n"
     )
+}
+
+/// A sentence as HTML, with what it has between backticks as code.
+#[must_use]
+pub fn with_code(sentence: &str) -> String {
+    // A name may contain a backtick itself.
+    if sentence.matches('`').count() % 2 == 1 {
+        return escaped(sentence);
+    }
+    let part = |(index, text): (usize, &str)| {
+        if index % 2 == 0 { escaped(text) } else { format!("<code>{}</code>", escaped(text)) }
+    };
+    sentence.split('`').enumerate().map(part).collect()
 }
 
 fn facts(results: &Results, again: &str) -> String {

@@ -24,6 +24,7 @@ use record::story::Story;
 use self::findings::Found;
 use self::incidents::Incident;
 use self::loss::is_permanent;
+use crate::power_losses;
 use crate::run::Run;
 
 pub(crate) use nodes::states;
@@ -96,6 +97,7 @@ fn story_of(run: &Run, incident: &Incident<'_>) -> Story {
         faults: faults.iter().map(|fault| fault.sentence()).collect(),
         fault_ids: scheduled.clone().map(|fault| fault.id).collect(),
         other_faults: run.results.injected().count() - scheduled.count(),
+        losses: faults.iter().flat_map(|fault| power_losses::stories(fault)).collect(),
         primaries: incident.all().find_map(|found| leader_terms::describe(run, found)),
         drawing: scene.as_ref().map(draw).unwrap_or_default(),
         scene,

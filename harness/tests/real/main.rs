@@ -19,6 +19,7 @@ mod foreign;
 mod foreign_logs;
 mod invariants;
 mod library;
+mod machines;
 mod maelstrom;
 mod maelstrom_protocol;
 mod marks;

@@ -26,6 +26,9 @@ const LONG: &[&str] = &[
     "a_simulated_failure_shrinks_to_a_case_that_replays_exactly",
     "a_series_and_a_campaign_simulate_a_system_with_a_manifest",
     "a_simulated_power_loss_takes_only_what_was_not_synced",
+    "a_simulated_power_loss_is_silent_changes_the_boot_id_and_is_described",
+    "a_full_disk_has_room_again_while_the_server_runs",
+    "all_simulated_clocks_and_file_times_of_a_node_agree",
     "a_program_for_maelstrom_can_be_simulated",
     "a_campaign_reduces_a_failing_run_of_real_processes",
     "a_sole_primary_that_serves_after_its_restart_is_found",
@@ -81,7 +84,7 @@ pub(crate) fn run() -> ExitCode {
         .into_iter()
         .chain(of_users)
         .chain(of_failures)
-        .chain([traced::TESTS])
+        .chain([traced::TESTS, crate::machines::TESTS])
         .flatten()
         .map(|(name, test)| beside_others(name, test));
     let everywhere = deaths::TESTS.iter().map(alone).chain(confined).chain(whole);

@@ -2,6 +2,7 @@
 
 pub(crate) mod anomaly_watch;
 pub(crate) mod artifacts;
+mod before_recovery;
 mod engine;
 pub mod entry;
 pub mod interrupt;

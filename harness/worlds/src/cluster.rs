@@ -52,7 +52,7 @@ pub(crate) trait Machine: Cluster {
     fn ask_for_members(&mut self, members: &BTreeSet<NodeId>);
 
     /// These nodes lose power at once, and with it their unsynced data.
-    fn lose_power(&mut self, nodes: &BTreeSet<NodeId>, loss: Loss) -> io::Result<()>;
+    fn lose_power(&mut self, id: FaultId, nodes: &BTreeSet<NodeId>, loss: Loss) -> io::Result<()>;
     /// Replaces the active failures of a node's disk.
     fn set_disk_failures(&mut self, node: NodeId, failures: Vec<Failure>) -> io::Result<()>;
 
@@ -67,7 +67,7 @@ pub(crate) trait Machine: Cluster {
     /// Tests with a message whether `link` is cut.
     fn check_cut(&mut self, link: Link) -> Result<(), String>;
     fn check_disturbed(&mut self, id: FaultId, disturbance: &Disturbance) -> Result<(), String>;
-    /// Tests whether the last power loss of a node took what was not synced.
+    /// Checks that a node has no power.
     fn check_lost(&mut self, node: NodeId) -> Result<(), String>;
     /// Tests whether the disk of a node fails like this.
     fn check_disk(&mut self, node: NodeId, failure: Failure) -> Result<(), String>;
@@ -101,7 +101,7 @@ pub(crate) fn inject(machine: &mut impl Machine, id: FaultId, action: &Action) -
     match action {
         Action::Stop(nodes) => return nodes.iter().try_for_each(|&node| machine.stop(node)),
         Action::Disturb(disturbance) => machine.disturb(id, disturbance)?,
-        Action::LosePower { nodes, loss } => machine.lose_power(nodes, *loss)?,
+        Action::LosePower { nodes, loss } => machine.lose_power(id, nodes, *loss)?,
         Action::Cut(_)
         | Action::Pause(_)
         | Action::Freeze { .. }
@@ -142,7 +142,7 @@ pub(crate) fn heal(machine: &mut impl Machine, id: FaultId, action: &Action) -> 
         }
         Action::Disturb(disturbance) => machine.end_disturbance(id, disturbance)?,
         Action::FailDisk { nodes, failure } if failure.ends_programs() => {
-            machine.lose_power(nodes, Loss::Whole)?
+            machine.lose_power(id, nodes, Loss::Whole)?
         }
         Action::Cut(_)
         | Action::Pause(_)

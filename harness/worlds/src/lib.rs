@@ -8,12 +8,15 @@ mod active_faults;
 pub mod builtin;
 mod cluster;
 mod compat;
+mod disk_states;
 mod member_changes;
 pub mod node_args;
 pub mod real;
 pub mod sim;
 pub mod traced;
 mod trigger_watch;
+
+pub use disk_states::DiskState;
 
 #[doc(hidden)]
 pub use crate::compat::in_root::*;

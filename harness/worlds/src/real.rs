@@ -35,6 +35,7 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use self::clients::ClientThread;
 use self::cluster::RealCluster;
 use self::starvation::StarvationMonitor;
+use crate::DiskState;
 use crate::cluster::Machine;
 
 pub use contract::event_log;
@@ -136,7 +137,7 @@ impl RealWorld {
         cluster.start_administrator(system)?;
         let processors = StarvationMonitor::start(&cluster);
         let start = Instant::now();
-        let notes = cluster.replaced().into_iter().collect();
+        let notes = cluster.replaced().into_iter().chain(std::mem::take(&mut cluster.notes)).collect();
         Ok(Self { start, clients, cluster, processors, notes, interrupted })
     }
 
@@ -153,6 +154,12 @@ impl RealWorld {
     #[must_use]
     pub fn shortages(&self) -> Vec<Shortage> {
         self.cluster.shortages()
+    }
+
+    /// The disks as nodes found them after power losses, as far as memory allows.
+    #[must_use]
+    pub fn disk_states(&self) -> Vec<DiskState> {
+        self.cluster.disk_states.all()
     }
 
     /// Ends the clients, the nodes and the network. Returns what went over the network.

@@ -28,6 +28,7 @@ use replication::NodeId;
 use self::clients::ClientChannel;
 use self::cluster::TracedCluster;
 use self::protocol::{Reply, Request};
+use crate::DiskState;
 use crate::cluster::Machine;
 use crate::real::Disks;
 
@@ -162,6 +163,12 @@ impl TracedWorld {
     /// When a file cannot be copied.
     pub fn export_data(&self, run: &Path) -> io::Result<()> {
         export::data(&self.cluster.simulation, &self.cluster.hosts, run)
+    }
+
+    /// The disks as nodes found them after power losses, as far as memory allows.
+    #[must_use]
+    pub fn disk_states(&self) -> Vec<DiskState> {
+        self.cluster.disk_states.all()
     }
 
     /// Runs the simulation until something happens, at the latest until the virtual time `until`.

@@ -45,7 +45,7 @@ pub(crate) struct Tracer<'a> {
 enum Activity {
     /// It is in `execve`. If that fails, the tracer detaches at its next stop.
     Executes,
-    Prepares(Injection),
+    Prepares(Box<Injection>),
     /// It is about to begin its last wait with a translated timeout.
     Waits(Occasion),
 }
@@ -230,7 +230,7 @@ impl<'a> Tracer<'a> {
 
     fn prepare(&mut self, thread: Tracee) {
         match Injection::begin(thread) {
-            Ok(injection) => drop(self.threads.insert(thread, Activity::Prepares(injection))),
+            Ok(injection) => drop(self.threads.insert(thread, Activity::Prepares(Box::new(injection)))),
             Err(_) => {
                 self.clock.count_missed();
                 thread.detach(0);

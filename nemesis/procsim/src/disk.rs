@@ -10,11 +10,12 @@ mod verify;
 use std::io;
 use std::ops::Range;
 use std::path::PathBuf;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use disks::{Evidence, Failure, FileId, Loss, PowerCut, PowerLoss, Sync, SyncScope, Volume};
 use nix::errno::Errno;
 
+use crate::clock::Clock;
 use crate::descriptor::Inode;
 use crate::error::StepError;
 use crate::time::Time;
@@ -47,6 +48,17 @@ impl Disk {
 
     pub(crate) fn has(&self, inode: Inode) -> bool {
         self.mirror.id_of(inode).is_some()
+    }
+
+    /// Stamps files with the time of this clock.
+    pub(crate) const fn set_clock(&mut self, clock: Clock) {
+        self.mirror.clock = clock;
+    }
+
+    /// When the file was last written, since 1970.
+    pub(crate) fn modified(&self, inode: Inode) -> Option<Duration> {
+        let attributes = self.mirror.volume.attributes(self.mirror.id_of(inode)?).ok()?;
+        attributes.times.written.duration_since(SystemTime::UNIX_EPOCH).ok()
     }
 
     /// The last name that the file got.

@@ -161,6 +161,9 @@ impl Simulation {
     pub fn set_clock(&mut self, host: HostId, shift: Shift) {
         let host = self.host_at_present(host);
         host.clock.set(host.now, shift);
+        if let Some(disk) = &mut host.disk {
+            disk.set_clock(host.clock);
+        }
     }
 
     /// How the clock of a host was set last.
@@ -177,6 +180,12 @@ impl Simulation {
     /// Ends a cut. TCP continues at once.
     pub fn heal(&mut self, from: HostId, to: HostId) {
         self.network.heal(self.now, from, to);
+    }
+
+    /// Whether a host has power. Without it, it neither sends nor receives.
+    #[must_use]
+    pub fn has_power(&self, host: HostId) -> bool {
+        self.network.has_power(host)
     }
 
     /// Whether one direction of a link is cut.

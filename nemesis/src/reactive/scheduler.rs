@@ -135,6 +135,20 @@ impl Scheduler {
         let length = if names == 1 || (has_time && names <= 3) { Length::Noticed } else { Length::Brief };
         let mut round: Vec<Scenario> =
             (0..self.attacks.len()).map(|index| Scenario::Single(index, length)).collect();
+        if self.script.replicas().len() == 1
+            && self.script.allows(Family::Power)
+            && self.is_possible(Scenario::InterruptedChanges)
+        {
+            // No peer can notice that the node is gone, so a long power loss would only waste time.
+            let power = self
+                .script
+                .config()
+                .nemeses
+                .nemeses()
+                .iter()
+                .position(|nemesis| nemesis.family == Family::Power);
+            round[power.expect("the nemesis is allowed")] = Scenario::InterruptedChanges;
+        }
         round.shuffle(&mut *self.script.rng());
         round
     }

@@ -54,8 +54,11 @@ const NODE_FILES: [&str; 11] = [
     "message-counts.json",
 ];
 
-/// The directories in that of a node into which its programs write.
-const NODE_TREES: [&str; 4] = ["data", "private", "assertions", "values"];
+/// The directory in that of a node with copies of its data after power losses, each named after the id of its fault.
+pub const BEFORE_RECOVERY: &str = "before-recovery";
+
+/// The directories in that of a node whose contents its programs have written.
+const NODE_TREES: [&str; 5] = ["data", "private", "assertions", "values", BEFORE_RECOVERY];
 
 /// More than the `hosts` file of the largest cluster has.
 const HOSTS_BYTES_MAX: u64 = 16 << 10;

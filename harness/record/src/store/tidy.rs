@@ -13,7 +13,7 @@ use crate::results::{Results, VerdictKind};
 use crate::store::dedup::large_files;
 use crate::store::file_list::bytes_of;
 use crate::store::files::optional;
-use crate::store::layout::{Role, named_nodes, written};
+use crate::store::layout::{BEFORE_RECOVERY, Role, named_nodes, written};
 use crate::store::{RunFolder, Store};
 
 /// The most that the data directories of databases and the large files in the systems of valid runs take up in a store, in bytes. Those of
@@ -170,7 +170,10 @@ fn data_of(run: &RunFolder) -> Vec<PathBuf> {
     let names = folders.iter().filter_map(|folder| folder.file_name()).map(Path::new);
     let named = named_nodes(run.path());
     let nodes = names.filter(|name| Role::with_nodes(name, &named) == Some(Role::Node));
-    nodes.map(|node| node.join("data")).filter(|data| is_folder(&run.path().join(data))).collect()
+    nodes
+        .flat_map(|node| [node.join("data"), node.join(BEFORE_RECOVERY)])
+        .filter(|data| is_folder(&run.path().join(data)))
+        .collect()
 }
 
 /// The large files in its copy of the system, if it is valid. A run that failed needs them to be replayed.

@@ -2,7 +2,10 @@
 
 use std::fmt;
 
-use super::{EvidenceSource, FINDINGS_PER_KIND_MAX, Finding, Story};
+use super::{EvidenceSource, FINDINGS_PER_KIND_MAX, Finding, LossStory, Story};
+
+/// Of a loss with more sentences, the first ones and the last are shown.
+const LOSS_SENTENCES_MAX: usize = 8;
 
 impl fmt::Display for Story {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -106,11 +109,28 @@ impl fmt::Display for AboveDrawing<'_> {
             list(f, heading, findings)?;
         }
         story.faults(f)?;
+        story.losses.iter().try_for_each(|loss| write!(f, "\n{loss}"))?;
         if let Some(primaries) = &story.primaries {
             writeln!(f, "\n{primaries}")?;
         }
         story.nodes(f)?;
         if story.drawing.is_empty() { Ok(()) } else { writeln!(f, "\nThe operations that prove it") }
+    }
+}
+
+impl fmt::Display for LossStory {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "What the power loss at {} did to the disk of {}", self.at, self.node)?;
+        let mut sentences = self.sentences.clone();
+        if LOSS_SENTENCES_MAX < sentences.len() {
+            let hidden = LOSS_SENTENCES_MAX - 2..sentences.len() - 1;
+            let note = format!("({} more: see the report)", hidden.len());
+            sentences.splice(hidden, [note]);
+        }
+        sentences.iter().try_for_each(|sentence| writeln!(f, "  {sentence}"))?;
+        self.before_recovery.iter().try_for_each(|path| {
+            writeln!(f, "  The data before recovery is in `{}` of the record.", path.display())
+        })
     }
 }
 

@@ -6,7 +6,7 @@ use histories::report::Scene;
 use histories::report::scene::{Part, Row, Span};
 use record::story::{Finding, NodeState, Story};
 
-use super::{definitions, escaped};
+use super::{definitions, escaped, losses};
 
 /// A section for each anomaly. `cycles` is HTML that explains the first finding that operations prove.
 pub(super) fn html(story: &Story, mut cycles: &str) -> String {
@@ -36,6 +36,9 @@ fn section(story: &Story, proof: &str) -> String {
     html += proof;
     html.extend(story.further_findings().map(|(heading, findings)| list(heading, findings.map(finding))));
     html += &list(&story.faults_heading(), story.faults.iter().map(|fault| escaped(fault)));
+    if !story.losses.is_empty() {
+        html += &format!("<h2>What was lost with the power</h2>\n{}", losses::table(&story.losses));
+    }
     html.extend(story.primaries.iter().map(|primaries| format!("<p>{}</p>\n", escaped(primaries))));
     html += &nodes(story);
     html.extend(story.scene.as_ref().map(drawing));

@@ -28,7 +28,10 @@ fn missing_write(run: &Run, finding: &Finding, suspects: &[&FaultRecord]) -> Opt
     if !(is_permanent(finding.kind) || is_stale && is_single_node(run)) {
         return None;
     }
-    Some(if suspects.iter().any(|fault| fault.family == "power") {
+    let losses = || suspects.iter().flat_map(|fault| &fault.losses).map(|of_node| &of_node.loss);
+    Some(if losses().flat_map(|loss| &loss.files).any(|file| !file.after_failed_sync.is_empty()) {
+        "Check what happens after a failed fsync. Linux marks the pages clean, so a second fsync succeeds without writing them."
+    } else if suspects.iter().any(|fault| fault.family == "power") || losses().any(|loss| !loss.is_empty()) {
         "Check that a write is synced to disk before it is acknowledged: the file, and its directory after a rename."
     } else if may_have_failed_over(run, finding) {
         return None;

@@ -9,6 +9,7 @@ use contract::observations::Observations;
 use contract::{BrokenProgram, Message};
 use histories::History;
 use histories::format::{certificate, edn};
+use record::fault::FaultRecord;
 use record::results::latency::Latency;
 use record::results::{Cause, Results, VerdictKind};
 use record::store::RunFolder;
@@ -134,6 +135,15 @@ impl AnalyzedRun {
             run.messages = messages(&times);
         }
         self.run = Some(run);
+    }
+
+    /// Replaces the records of the faults by ones that say more, and tells the story anew.
+    pub(crate) fn replace_faults(&mut self, faults: Vec<FaultRecord>) {
+        if let Some(run) = &mut self.run {
+            run.results.faults.clone_from(&faults);
+            self.results.story = Some(run.story());
+        }
+        self.results.faults = faults;
     }
 
     /// Records how the run compares with another one of its case.

@@ -77,11 +77,12 @@ impl Engine {
         test.system.flush_logs(&test.roster(), folder.path())?;
         let totals = test.system.message_totals(&test.roster(), folder.path());
         let shortages = world.shortages();
+        let disk_states = world.disk_states();
         drop(load);
         let ended = machine_time();
         let network = world.close();
         let teardown = since(ended);
-        let ended = Ended { began_ns, network: Some(&network), shortages, totals };
+        let ended = Ended { began_ns, network: Some(&network), shortages, disk_states, totals };
         let mut analyzed = processes::judge(case, folder, &observations, ended, &interrupted)?;
         let durations = &mut analyzed.results.durations_ms;
         (durations.setup, durations.teardown) = (setup, teardown);

@@ -16,13 +16,14 @@ use record::results::stable_latency::StableLatencies;
 use record::results::{Property, Results};
 use record::store::{RunFolder, files};
 use record::{Message, NodeOutput};
+use worlds::DiskState;
 use worlds::real::NetworkLog;
 
 use crate::config::case::Case;
 use crate::config::test::Test;
 use crate::judge::analyzed_run::{AnalyzedRun, RunRecord};
 use crate::runner::artifacts::{NodeArtifacts, log_checker_of};
-use crate::runner::finish;
+use crate::runner::{before_recovery, finish};
 
 /// What a world knows beside the files, after its processes have ended.
 pub(super) struct Ended<'a> {
@@ -30,6 +31,7 @@ pub(super) struct Ended<'a> {
     /// `None` if the packets were not captured.
     pub(super) network: Option<&'a NetworkLog>,
     pub(super) shortages: Vec<Shortage>,
+    pub(super) disk_states: Vec<DiskState>,
     pub(super) totals: Option<MessageTotals>,
 }
 
@@ -64,7 +66,9 @@ pub(super) fn judge(
         faults: &observations.faults,
         log_checker: OnceCell::new(),
     };
-    Ok(finish(&case, observations.clone(), record, &mut artifacts, interrupted))
+    let mut analyzed = finish(&case, observations.clone(), record, &mut artifacts, interrupted);
+    before_recovery::keep(&mut analyzed, &artifacts.ended.disk_states, folder);
+    Ok(analyzed)
 }
 
 /// The run in `folder`, which `error` has ended.

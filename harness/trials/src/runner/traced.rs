@@ -139,6 +139,7 @@ fn attempt(
         began_ns: nanos(world.began()),
         network: None,
         shortages: world.shortages(),
+        disk_states: world.disk_states(),
         totals: test.system.message_totals(&test.roster(), folder.path()),
     };
     let mut analyzed = processes::judge(case, folder, &observations, ended, &*interrupted()?)?;
@@ -176,7 +177,12 @@ fn new_world(Case { test, schedule }: &Case) -> io::Result<TracedWorld> {
     let config = TracedConfig {
         setting: test.setting(),
         seed: test.seed,
-        disks: if schedule.needs_disks() { Disks::ThatFail } else { Disks::OfTheMachine },
+        // Only a disk stamps files with the time of their node.
+        disks: if schedule.needs_disks() || schedule.needs_clocks() {
+            Disks::ThatFail
+        } else {
+            Disks::OfTheMachine
+        },
         write_client_files: &|directory| test_file::write(&for_clients, &RunFolder::open(directory)),
         interrupted: interrupted()?,
     };

@@ -21,7 +21,7 @@ use nemesis::lab::{
     NodeFileEvent, NodeState, ProbeResult, safe_open,
 };
 use nemesis::{
-    Action, Cluster, ClusterState, Disturbance, Event, Failure, FaultId, Limit, Limits, Link, Loss,
+    Action, Cluster, ClusterState, Damage, Disturbance, Event, Failure, FaultId, Limit, Limits, Link, Loss,
     Occurrence, Roster, Shift, Trigger, Verification,
 };
 use rand::Rng;
@@ -35,6 +35,7 @@ use super::shortages::Shortages;
 use super::{Clocks, Disks, POLL_INTERVAL, RealConfig, continue_unless, machine_time};
 use crate::active_faults::LinkState;
 use crate::cluster::{self, DesiredState, Machine};
+use crate::disk_states::DiskStates;
 
 /// Every node listens on this port, at an address of its own.
 const PORT: u16 = 7000;
@@ -57,6 +58,8 @@ pub(super) struct RealCluster {
     // Dropped before the lab, because it is connected through the lab's network.
     admin: Option<AdminThread>,
     pub(super) lab: Lab,
+    /// What this machine could not set up.
+    pub(super) notes: Vec<String>,
     roster: Roster,
     pub(super) addresses: Addresses,
     commands: BTreeMap<NodeId, NodeCommand>,
@@ -70,8 +73,7 @@ pub(super) struct RealCluster {
     held: Vec<NodeFileEvent>,
     /// Those that were last reported to the nemesis.
     reported: Vec<NodeFileEvent>,
-    /// Nodes whose disks kept something at their last power loss that was not synced.
-    kept: BTreeSet<NodeId>,
+    pub(super) disk_states: DiskStates,
     /// When disks failed. Their nodes may exit on their own meanwhile.
     without_disk: Shortages,
     /// When nodes had too little memory or too few file descriptors.
@@ -105,13 +107,22 @@ impl RealCluster {
         if config.clocks == Clocks::Separate {
             lab.separate_clocks().map_err(io::Error::other)?;
         }
+        let mut notes = Vec::new();
+        if config.clocks == Clocks::Separate && config.disks == Disks::OfTheMachine && system.is_external() {
+            // Only a disk of the lab can stamp files with the time of their node.
+            let added = nodes.iter().try_for_each(|node| add_disk(&mut lab, *node, &commands[node]));
+            notes.extend(
+                added.err().map(|error| format!("file times do not follow the clocks of the nodes: {error}")),
+            );
+        }
         let log = |node: &NodeId| (*node, EventLog::new(config.folder.join(node.as_str()).join(EVENT_LOG)));
         Ok(Self {
             admin: None,
+            notes,
             commands,
             held: Vec::new(),
             reported: Vec::new(),
-            kept: BTreeSet::new(),
+            disk_states: DiskStates::default(),
             without_disk: Shortages::default(),
             without_resources: Shortages::default(),
             log_limit: RefCell::new(LogLimit::new(system.client_logs())),
@@ -257,6 +268,7 @@ impl RealCluster {
     }
 
     fn start(&mut self, node: NodeId) -> io::Result<()> {
+        self.disk_states.note_start(node, || self.lab.volume(node));
         self.starts.note_start(node, &self.lab);
         self.lab.start(node, &self.commands[&node]).map_err(io::Error::other)
     }
@@ -438,8 +450,10 @@ impl Machine for RealCluster {
         }
     }
 
-    fn lose_power(&mut self, nodes: &BTreeSet<NodeId>, loss: Loss) -> io::Result<()> {
-        self.kept = self.lab.lose_power(nodes, loss).map_err(io::Error::other)?;
+    fn lose_power(&mut self, id: FaultId, nodes: &BTreeSet<NodeId>, loss: Loss) -> io::Result<()> {
+        for (node, cut) in self.lab.cut_power(nodes, loss).map_err(io::Error::other)? {
+            self.disk_states.note_loss(id, node, cut);
+        }
         self.collect_exits();
         self.read_logs();
         nodes.iter().for_each(|node| self.observer.note_death(*node));
@@ -452,7 +466,9 @@ impl Machine for RealCluster {
         } else {
             self.without_disk.end(node, machine_time());
         }
-        self.lab.set_disk_failures(node, failures).map_err(io::Error::other)
+        let evidence = self.lab.replace_disk_failures(node, failures).map_err(io::Error::other)?;
+        self.disk_states.note_rollback(node, evidence);
+        Ok(())
     }
 
     fn set_clock(&mut self, node: NodeId, shift: Shift) -> io::Result<()> {
@@ -487,8 +503,7 @@ impl Machine for RealCluster {
     }
 
     fn check_lost(&mut self, node: NodeId) -> Result<(), String> {
-        let has_kept = self.kept.contains(&node);
-        if has_kept { Err(format!("the disk of {node} kept a file that was not synced")) } else { Ok(()) }
+        self.check_cut(Link { from: node, to: self.roster.clients })
     }
 
     fn check_disk(&mut self, node: NodeId, failure: Failure) -> Result<(), String> {
@@ -563,6 +578,10 @@ impl Cluster for RealCluster {
         self.pass_reported_files();
         self.reported = std::mem::take(&mut self.held);
         self.demands.watch.take()
+    }
+
+    fn take_damage(&mut self) -> Damage {
+        self.disk_states.take_damage()
     }
 
     fn can_repair(&self, action: &Action) -> bool {

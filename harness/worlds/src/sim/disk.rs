@@ -57,6 +57,11 @@ impl<R: Clone> Disk<R> {
         }
     }
 
+    /// Whether it has writes that are not durable yet.
+    pub(super) const fn is_writing(&self) -> bool {
+        !self.tail.is_empty()
+    }
+
     /// Starts a rollback fault: what is written from now on will be lost.
     pub(super) fn begin_to_forget(&mut self) {
         self.kept = Some(self.durable.clone());

@@ -74,7 +74,7 @@ impl<P: BuiltinSystem> Machine for SimWorld<P> {
         self.set_node(node, NodeState::Down)
     }
 
-    fn lose_power(&mut self, nodes: &BTreeSet<NodeId>, _: Loss) -> io::Result<()> {
+    fn lose_power(&mut self, _: FaultId, nodes: &BTreeSet<NodeId>, _: Loss) -> io::Result<()> {
         for host_id in nodes.iter().filter_map(|node| self.host_id(*node)).collect::<Vec<_>>() {
             // What was being written is lost from any record on, as after each crash.
             self.crash(host_id);
@@ -127,8 +127,8 @@ impl<P: BuiltinSystem> Machine for SimWorld<P> {
         if self.network.is_cut(link) { Ok(()) } else { Err(format!("{link} was not cut")) }
     }
 
-    fn check_lost(&mut self, _: NodeId) -> Result<(), String> {
-        Ok(())
+    fn check_lost(&mut self, node: NodeId) -> Result<(), String> {
+        self.check_host(node, "it loses what it was writing", |host| !host.disk.is_writing())
     }
 
     fn check_disk(&mut self, node: NodeId, failure: Failure) -> Result<(), String> {

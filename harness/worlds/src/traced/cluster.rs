@@ -11,9 +11,9 @@ use contract::log_checker::Shortage;
 use contract::observations::{ExitReason, UnexpectedExit};
 use contract::system::EVENT_LOG;
 use contract::{BrokenProgram, ClusterObserver, LogObserver, System};
-use nemesis::lab::{FileTriggers, Impairment, NodeState};
+use nemesis::lab::{Evidence, FileTriggers, Impairment, NodeState};
 use nemesis::{
-    Action, Cluster, ClusterState, Disturbance, Event, Failure, FaultId, Limit, Limits, Link, Loss,
+    Action, Cluster, ClusterState, Damage, Disturbance, Event, Failure, FaultId, Limit, Limits, Link, Loss,
     Occurrence, Release, Roster, Shift, Trigger, Verification,
 };
 use procsim::{Hold, HostId, LinkConditions, MONOTONIC_AT_START, Simulation};
@@ -23,6 +23,7 @@ use super::TracedConfig;
 use super::hosts::{self, DATA, Hosts, OUTPUTS, append_to};
 use crate::active_faults::LinkState;
 use crate::cluster::{self, DesiredState, Machine};
+use crate::disk_states::DiskStates;
 use crate::real::Disks;
 use crate::real::cluster::last_line;
 use crate::real::packets::impairment;
@@ -46,8 +47,7 @@ pub(super) struct TracedCluster {
     silent: BTreeMap<NodeId, u64>,
     /// The nodes that were asked to end.
     stopping: BTreeSet<NodeId>,
-    /// The nodes that have not been started since their power failed.
-    without_power: BTreeSet<NodeId>,
+    pub(super) disk_states: DiskStates,
     /// When disks failed. Their nodes may exit on their own meanwhile.
     without_disk: Shortages,
     /// Nodes that have exited on their own, until they are reported.
@@ -88,7 +88,7 @@ impl TracedCluster {
             outputs: Vec::new(),
             silent: BTreeMap::new(),
             stopping: BTreeSet::new(),
-            without_power: BTreeSet::new(),
+            disk_states: DiskStates::default(),
             without_disk: Shortages::default(),
             exits: Vec::new(),
             has_new_exit: false,
@@ -161,7 +161,7 @@ impl TracedCluster {
 
     fn start(&mut self, node: NodeId) -> io::Result<()> {
         self.stopping.remove(&node);
-        self.without_power.remove(&node);
+        self.disk_states.note_start(node, || self.simulation.disk_volume(self.hosts.id(node)));
         self.silent.insert(node, self.packets_to_nodes(node));
         self.hosts.start_node(&mut self.simulation, self.hosts.id(node))
     }
@@ -301,10 +301,10 @@ impl Machine for TracedCluster {
     /// The members of an external system do not change.
     fn ask_for_members(&mut self, _: &BTreeSet<NodeId>) {}
 
-    fn lose_power(&mut self, nodes: &BTreeSet<NodeId>, loss: Loss) -> io::Result<()> {
+    fn lose_power(&mut self, id: FaultId, nodes: &BTreeSet<NodeId>, loss: Loss) -> io::Result<()> {
         for node in nodes {
-            self.simulation.lose_power(self.hosts.id(*node), loss)?;
-            self.without_power.insert(*node);
+            let cut = self.simulation.lose_power(self.hosts.id(*node), loss)?;
+            self.disk_states.note_loss(id, *node, cut);
             self.observer.note_death(*node);
         }
         Ok(())
@@ -316,7 +316,9 @@ impl Machine for TracedCluster {
         } else {
             self.without_disk.end(node, self.time());
         }
-        self.simulation.set_disk_failures(self.hosts.id(node), failures).map(drop)
+        let evidence = self.simulation.set_disk_failures(self.hosts.id(node), failures)?;
+        self.disk_states.note_rollback(node, evidence);
+        Ok(())
     }
 
     fn set_clock(&mut self, node: NodeId, shift: Shift) -> io::Result<()> {
@@ -348,11 +350,11 @@ impl Machine for TracedCluster {
     }
 
     fn check_lost(&mut self, node: NodeId) -> Result<(), String> {
-        if self.without_power.contains(&node) { Ok(()) } else { Err(format!("{node} has power")) }
+        if self.simulation.has_power(self.hosts.id(node)) { Err(format!("{node} has power")) } else { Ok(()) }
     }
 
     fn check_disk(&mut self, node: NodeId, failure: Failure) -> Result<(), String> {
-        let holds = self.simulation.disk_failures(self.hosts.id(node)).contains(&failure);
+        let holds = self.simulation.test_disk(self.hosts.id(node), failure) == Evidence::Seen;
         if holds { Ok(()) } else { Err(format!("it is not true of the disk of {node} that {failure}")) }
     }
 
@@ -407,6 +409,10 @@ impl Cluster for TracedCluster {
 
     fn occurrences(&mut self) -> Vec<Occurrence> {
         self.desired.watch.take()
+    }
+
+    fn take_damage(&mut self) -> Damage {
+        self.disk_states.take_damage()
     }
 
     fn can_repair(&self, action: &Action) -> bool {

@@ -11,6 +11,7 @@ use syscalls::Sysno;
 
 use super::Handled;
 use crate::clock::UNIX_TIME_AT_START;
+use crate::descriptor::Inode;
 use crate::host::{Outcome, Step};
 use crate::procfs;
 use crate::tracee::Call;
@@ -92,6 +93,9 @@ impl Step<'_> {
         } else {
             word(0)
         };
+        let inode = Inode { device, number: word(layout.inode) };
+        let modified =
+            self.host.disk.as_ref().and_then(|disk| disk.modified(inode)).unwrap_or(UNIX_TIME_AT_START);
         let mut put = |offset: usize, word: u64| bytes[offset..][..8].copy_from_slice(&word.to_ne_bytes());
         if is_statx {
             put(STATX_MOUNT, 0);
@@ -105,8 +109,8 @@ impl Step<'_> {
             if inodes == Inodes::Differ {
                 put(layout.inode, 1);
             }
-            put(layout.modified, UNIX_TIME_AT_START.as_secs());
-            put(layout.modified + 8, 0);
+            put(layout.modified, modified.as_secs());
+            put(layout.modified + 8, modified.subsec_nanos().into());
         }
         for offset in layout.other_times {
             bytes.copy_within(layout.modified..layout.modified + TIME_BYTES, *offset);

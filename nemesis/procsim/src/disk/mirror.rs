@@ -17,6 +17,7 @@ use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
 use rustix::fs::{FileType, Mode, OFlags, SeekFrom, fstat, lstat, open, seek};
 use rustix::io::Errno;
 
+use crate::clock::Clock;
 use crate::descriptor::Inode;
 use crate::namespaces::STORAGE_BYTES;
 use crate::time::Time;
@@ -28,6 +29,8 @@ const CHUNK_BYTES: u64 = 256 << 10;
 pub(super) struct Mirror {
     /// Its root has one entry for each directory, named by its index.
     pub(super) volume: Volume,
+    /// A copy of the host's clock.
+    pub(super) clock: Clock,
     inotify: OwnedFd,
     /// The regular files and directories.
     files: BTreeMap<FileId, Mirrored>,
@@ -61,7 +64,8 @@ impl Notification {
 impl Mirror {
     pub(super) fn of(directories: &[PathBuf]) -> io::Result<Self> {
         let mut mirror = Self {
-            volume: Volume::new(attributes(0o755), 2 * STORAGE_BYTES),
+            volume: Volume::new(attributes(0o755, SystemTime::UNIX_EPOCH), 2 * STORAGE_BYTES),
+            clock: Clock::CORRECT,
             inotify: inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK)?,
             files: BTreeMap::new(),
             ids: BTreeMap::new(),
@@ -82,6 +86,11 @@ impl Mirror {
         self.ids.get(&inode).copied()
     }
 
+    /// The time of a file that is changed at `now`.
+    fn file_time(&self, now: Time) -> SystemTime {
+        SystemTime::UNIX_EPOCH + self.clock.time_of_day(now)
+    }
+
     pub(super) fn name_of(&self, inode: Inode) -> String {
         self.id_of(inode).map(|id| self.files[&id].name.to_string_lossy().into_owned()).unwrap_or_default()
     }
@@ -98,14 +107,14 @@ impl Mirror {
         for (offset, length) in chunks(range) {
             let mut bytes = vec![0; length];
             self.files[&id].handle.read_exact_at(&mut bytes, offset)?;
-            self.volume.write(id, offset, &bytes, system_time(now))?;
+            self.volume.write(id, offset, &bytes, self.file_time(now))?;
         }
         Ok(())
     }
 
     pub(super) fn clear(&mut self, inode: Inode, range: Range<u64>, now: Time) -> io::Result<()> {
         let Some(id) = self.id_of(inode) else { return Ok(()) };
-        Ok(self.volume.clear(id, range.start, range.end - range.start, system_time(now))?)
+        Ok(self.volume.clear(id, range.start, range.end - range.start, self.file_time(now))?)
     }
 
     pub(super) fn compare_if_mapped(&mut self, inode: Inode, now: Time) -> io::Result<()> {
@@ -194,7 +203,7 @@ impl Mirror {
             FileType::Symlink => NewFile::Link(fs::read_link(path)?.into()),
             _ => NewFile::Special { kind: kind.as_raw_mode(), device: 0 },
         };
-        let id = self.volume.make(dir_entry, new, attributes(stat.st_mode))?;
+        let id = self.volume.make(dir_entry, new, attributes(stat.st_mode, self.file_time(now)))?;
         match kind {
             FileType::RegularFile => {
                 self.attach(id, path)?;
@@ -249,9 +258,9 @@ impl Mirror {
         let Some(file) = self.files.get(&id) else { return Ok(()) };
         let stat = fstat(&file.handle)?;
         if self.volume.length(id).is_ok_and(|length| length != stat.st_size as u64) {
-            self.volume.set_length(id, stat.st_size as u64, system_time(now))?;
+            self.volume.set_length(id, stat.st_size as u64, self.file_time(now))?;
         }
-        let permissions = attributes(stat.st_mode).permissions;
+        let permissions = attributes(stat.st_mode, self.file_time(now)).permissions;
         if self.volume.attributes(id)?.permissions != permissions {
             self.volume.attributes_to_change(id)?.permissions = permissions;
         }
@@ -275,7 +284,7 @@ impl Mirror {
                 let pages = actual.chunks(PAGE_BYTES).zip(known.chunks(PAGE_BYTES));
                 for (page_offset, (actual, known)) in (offset..).step_by(PAGE_BYTES).zip(pages) {
                     if actual != known {
-                        self.volume.write(id, page_offset, actual, system_time(now))?;
+                        self.volume.write(id, page_offset, actual, self.file_time(now))?;
                     }
                 }
             }
@@ -299,13 +308,8 @@ impl Mirror {
     }
 }
 
-fn attributes(mode: u32) -> Attributes {
-    Attributes::new((mode & 0o777) as u16, Owner::of_this_process(), SystemTime::UNIX_EPOCH)
-}
-
-/// The volume uses times only to find the file that was written last.
-fn system_time(now: Time) -> SystemTime {
-    SystemTime::UNIX_EPOCH + now.since_start()
+fn attributes(mode: u32, created: SystemTime) -> Attributes {
+    Attributes::new((mode & 0o777) as u16, Owner::of_this_process(), created)
 }
 
 fn path_of(handle: &File) -> PathBuf {

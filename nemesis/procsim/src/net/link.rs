@@ -178,6 +178,10 @@ impl Network {
         }
     }
 
+    pub(crate) fn has_power(&self, host: HostId) -> bool {
+        self.has_power[usize::from(host.0)]
+    }
+
     pub(crate) fn is_cut(&self, from: HostId, to: HostId) -> bool {
         self.link(from, to).is_cut
     }

@@ -2,8 +2,10 @@
 
 use std::io;
 use std::path::PathBuf;
+use std::sync::Arc;
 
-use disks::{Disk, Evidence, Failure, FileEvent, FileOp, Filter, Loss, Volume};
+use clocks::Clock;
+use disks::{Disk, Evidence, Failure, FileEvent, FileOp, Filter, Loss, PowerCut, Volume};
 use replication::NodeId;
 
 use crate::trigger::{Event, Trigger};
@@ -82,25 +84,36 @@ impl NodeDisk {
     }
 
     /// The node must be down.
-    pub(crate) fn lose_power(&mut self, loss: Loss) -> io::Result<Evidence> {
-        self.disk.lose_power(loss)
+    pub(crate) fn cut_power(&mut self, loss: Loss) -> io::Result<PowerCut> {
+        self.disk.cut_power(loss)
     }
 
-    /// Replaces all failures. When a rollback or a truncation ends, the node must be down.
-    pub(crate) fn set_failures(&mut self, failures: Vec<Failure>) -> io::Result<()> {
-        if !failures.contains(&Failure::OldState) {
-            self.earlier.take().map_or(Ok(()), |earlier| self.disk.restore(earlier))?;
-        } else if self.earlier.is_none() {
-            self.earlier = Some(self.disk.remember());
+    pub(crate) fn volume(&self) -> Volume {
+        self.disk.volume()
+    }
+
+    /// Stamps files with the time of this clock.
+    pub(crate) fn set_clock(&self, clock: &Arc<Clock>) {
+        let clock = Arc::clone(clock);
+        self.disk.set_clock(Box::new(move || clock.time_of_day()));
+    }
+
+    /// Replaces all failures. When a rollback or a truncation ends, the node must be down; the evidence is missing if that has no effect.
+    pub(crate) fn set_failures(&mut self, failures: Vec<Failure>) -> io::Result<Evidence> {
+        let mut evidence = Vec::new();
+        if failures.contains(&Failure::OldState) {
+            self.earlier.get_or_insert_with(|| self.disk.remember());
+        } else if let Some(earlier) = self.earlier.take() {
+            evidence.push(self.disk.roll_back(earlier)?);
         }
         for ended in self.failures.iter().filter(|failure| !failures.contains(failure)) {
             if let Failure::Truncation { bytes } = ended {
-                self.disk.truncate(*bytes)?;
+                evidence.push(self.disk.truncate_last(*bytes)?);
             }
         }
         self.failures.clone_from(&failures);
         self.disk.set_failures(failures);
-        Ok(())
+        Ok((!evidence.contains(&Evidence::Missing)).into())
     }
 
     /// Reports the file events for which `triggers` wait.

@@ -5,7 +5,8 @@ use std::io;
 use contract::Pause;
 use histories::journal::{self, FaultEdge};
 use nemesis::{
-    Action, ClusterState, Episode, Event, Family, FaultId, Impact, Phase, Plan, Target, Trigger, Verification,
+    Action, ClusterState, Damage, Episode, Event, Family, FaultId, Impact, Phase, Plan, Target, Trigger,
+    Verification,
 };
 use record::fault::FaultRecord;
 use record::text::duration::nanos;
@@ -91,6 +92,7 @@ impl Faults {
             Verification::DoesNot(seen) => record.seen_instead = Some(seen),
             Verification::NotYet(_) => {}
         }
+        note_damage(&mut record, context);
         self.records.push(record);
         self.active.insert(id, Active { action, executor, family, record: self.records.len() - 1 });
         Ok(())
@@ -110,6 +112,7 @@ impl Faults {
             Executor::World => context.world.cluster().heal(id, &action)?,
             Executor::Clients => context.world.pause_clients(pause),
         }
+        note_damage(record, context);
         record.end_ns = nanos(context.world.now());
         let value = json!({"fault": record.fault, "action": action});
         context.recorder.fault(record.end_ns, &edge(id, family, Phase::End, value, Some(record.verified)))
@@ -137,6 +140,16 @@ impl Executor {
             Self::World => context.world.cluster().verify(id, action),
             Self::Clients => context.world.verify_pause(),
         }
+    }
+}
+
+/// Records what the beginning or the end of a fault has just done to disks.
+fn note_damage(record: &mut FaultRecord, context: &mut FaultContext<'_>) {
+    let Damage { losses, seen_instead } = context.world.cluster().take_damage();
+    record.losses.extend(losses);
+    if seen_instead.is_some() {
+        record.verified = false;
+        record.seen_instead = seen_instead;
     }
 }
 
