@@ -161,6 +161,19 @@ fn the_last_page_of_a_long_append_can_arrive_alone() {
 }
 
 #[test]
+fn a_short_append_leaves_zeros_only_if_that_is_chosen() {
+    let mut machine = Machine::new();
+    machine.rename("log", "short");
+    machine.volume.sync_all();
+    machine.volume.write(machine.log, 1, b"LL", NOW).unwrap();
+    assert_eq!(machine.outcomes().all, set(&["f=ooo short=L"]));
+    assert_eq!(
+        machine.sentences(&[("the growth of `short` to length 3", Fate::Kept)]),
+        ["`short` lost bytes 1-2; it now has zeros in bytes 1-2.", ON_EXT4]
+    );
+}
+
+#[test]
 fn overwritten_pages_arrive_whole_or_torn_or_not_at_all() {
     let mut machine = Machine::new();
     machine.write_pages(0, 2);

@@ -11,6 +11,7 @@ use rand_chacha::ChaCha8Rng;
 
 use super::{Choice, Unsynced};
 use crate::operation::{Fate, OperationKind};
+use crate::page::PAGE;
 use crate::volume::FileId;
 
 /// Which operations of a group reach the disk.
@@ -57,19 +58,37 @@ impl Unsynced {
             return choice;
         }
         let mut data: BTreeMap<FileId, Vec<usize>> = BTreeMap::new();
+        let mut growths = Vec::new();
         for index in others {
             let operation = &self.operations[index];
-            if !matches!(operation.kind, OperationKind::Grow { .. }) {
+            if matches!(operation.kind, OperationKind::Grow { .. }) {
+                growths.push(index);
+            } else {
                 data.entry(operation.file).or_default().push(index);
-            } else if rng.random_range(0..GROWN_ONE_IN) == 0 {
-                self.set(&mut choice, index, Fate::Kept);
             }
         }
         self.draw_group(&mut choice, &metadata, &METADATA, rng);
         for group in data.values() {
             self.draw_group(&mut choice, group, &DATA, rng);
         }
+        for growth in growths {
+            if rng.random_range(0..GROWN_ONE_IN) == 0 {
+                let group = data.get(&self.operations[growth].file);
+                self.grow(&mut choice, growth, group.map_or(&[], Vec::as_slice));
+            }
+        }
         choice
+    }
+
+    /// Keeps the length of a file's appends. Zeros appear in new pages only, as file systems rarely leave them in one that is allocated.
+    fn grow(&self, choice: &mut Choice, growth: usize, data: &[usize]) {
+        self.set(choice, growth, Fate::Kept);
+        for index in data {
+            if matches!(&self.operations[*index].kind, OperationKind::Append { range } if range.start % PAGE != 0)
+            {
+                self.set(choice, *index, Fate::Kept);
+            }
+        }
     }
 
     fn draw_group(&self, choice: &mut Choice, group: &[usize], patterns: &[Pattern], rng: &mut ChaCha8Rng) {
