@@ -114,7 +114,9 @@ impl Package {
         let places: Vec<PathBuf> = [folder].into_iter().chain(program_folders()).collect();
         let commands = [&self.manifest.run, &self.manifest.client];
         let words = commands.into_iter().flat_map(|command| command.split(SEPARATORS));
-        words.filter(|word| !word.is_empty()).filter_map(move |word| {
+        // Its own files are identified by their contents, so that a copy has the same digest.
+        let is_own = |word: &str| inside(Path::new(word)).is_some_and(|path| self.files.contains_key(&path));
+        words.filter(move |word| !word.is_empty() && !is_own(word)).filter_map(move |word| {
             places.iter().map(|place| place.join(word)).find_map(|path| {
                 let file = fs::metadata(&path).ok().filter(fs::Metadata::is_file)?;
                 Some((path, file.len(), file.modified().ok()))
@@ -238,6 +240,7 @@ mod tests {
                 Vec::from_iter(again.files()),
                 ["bin/server", "client.py", "kv.conf", "lib/a/b.py"].map(Path::new)
             );
+            assert_eq!(again.digest(), package.digest());
             assert_eq!([package.name, again.name], [name, name]);
         }
     }

@@ -172,6 +172,7 @@ impl Host {
         let prepared = Step { host: self, thread: &mut thread, shared }.prepare_first_program();
         let prepared = prepared.map_err(|error| self.explain(error, &thread));
         self.add_thread(thread);
+        self.scheduler.delay_start(ThreadId::FIRST, self.now);
         prepared
     }
 

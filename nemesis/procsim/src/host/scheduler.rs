@@ -26,6 +26,9 @@ const STALL_US_MAX: u64 = 500;
 const LONG_STALL_ONE_IN: u32 = 50;
 const LONG_STALL_FACTOR: u64 = 40;
 
+/// A host starts its first program up to this much later.
+const START_DELAY_NS_MAX: u64 = 900_000;
+
 /// A preempted thread runs up to so many instructions after its call.
 const PREEMPT_INSTRUCTIONS_MAX: u32 = 300;
 
@@ -126,6 +129,13 @@ impl Scheduler {
         let factor = if self.rng.random_ratio(1, LONG_STALL_ONE_IN) { LONG_STALL_FACTOR } else { 1 };
         let stall = Duration::from_micros(self.rng.random_range(1..=STALL_US_MAX * factor));
         self.park(thread, Wait::until(now + stall));
+    }
+
+    /// Without this, hosts that start together would read the same times. Programs that seed their election timeouts with the time would
+    /// then split every vote.
+    pub(super) fn delay_start(&mut self, thread: ThreadId, now: Time) {
+        let delay = Duration::from_nanos(self.rng.random_range(1..=START_DELAY_NS_MAX));
+        self.park(thread, Wait::until(now + delay));
     }
 
     pub(super) fn add(&mut self, thread: ThreadId) {

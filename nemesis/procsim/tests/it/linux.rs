@@ -1,12 +1,13 @@
 //! Time, randomness, signals and locks behave as on Linux, and repeat.
 
 use std::num::NonZeroU32;
+use std::path::Path;
 use std::time::Duration;
 
 use clocks::{Ahead, Drift, Shift};
 use procsim::Preemption;
 
-use crate::cluster::{A, Cluster, config, probe};
+use crate::cluster::{A, B, Cluster, config, probe};
 
 fn check(name: &str, expected: &str) {
     for seed in 1..=3 {
@@ -31,6 +32,16 @@ fn addresses_counters_and_proc_repeat() {
     let Some(first) = probe("machine", 1) else { return };
     assert!(first.contains("MemTotal: 4194304 kB\n") && first.ends_with("2030\n"), "{first}");
     assert_eq!(probe("machine", 1), Some(first));
+}
+
+#[test]
+fn hosts_that_start_together_read_different_times() {
+    let Some(mut cluster) = Cluster::new(&config(1, Preemption::Never)) else { return };
+    for host in [A, B] {
+        cluster.start(host, Path::new("/bin/date"), &["+%N"]);
+    }
+    cluster.run_until(1.0);
+    assert_ne!(cluster.output(A), cluster.output(B));
 }
 
 #[test]
