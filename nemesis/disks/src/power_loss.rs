@@ -97,12 +97,13 @@ pub enum Ext4 {
 }
 
 impl PowerLoss {
-    /// Whether everything that programs had done reached the disk.
+    /// Whether nothing was lost: everything that programs had done reached the disk, and no unsynced truncation took old data away before
+    /// new data was written.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.omitted == 0
             && self.names.iter().all(|name| name.is_kept)
-            && self.files.iter().all(FileLoss::is_intact)
+            && self.files.iter().all(|file| file.is_intact() && !file.ends_at_truncation())
     }
 
     /// The description as plain text, with paths in backticks.
@@ -131,6 +132,10 @@ impl FileLoss {
             && self.length_before == self.length_after
             && !self.lost_attributes
             && self.truncation.is_none_or(|truncation| truncation.is_kept)
+    }
+
+    fn ends_at_truncation(&self) -> bool {
+        self.truncation.is_some_and(|truncation| truncation.length == self.length_after)
     }
 
     /// What follows the path in its sentence.

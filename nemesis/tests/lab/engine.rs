@@ -46,6 +46,7 @@ pub(crate) const SCENARIOS: &[(&str, fn())] = &[
     ("a_node_can_be_started_as_soon_as_it_is_seen_down", nodes::start_while_ending),
     ("a_node_that_exits_by_itself_is_reported", nodes::leaving),
     ("a_node_loses_with_its_power_what_it_had_not_synced", nodes::power_loss),
+    ("syncfs_reaches_the_disk_and_a_node_sees_no_error_when_it_loses_power", nodes::power_loss_during_a_sync),
     ("a_node_has_its_own_name_processes_and_environment", nodes::own_environment),
     ("a_clock_of_its_own_is_set_while_a_node_runs", clocks::set_while_running),
     ("a_node_with_its_own_clock_is_paused_and_killed_as_ever", clocks::pause_and_kill),

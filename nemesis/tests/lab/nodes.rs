@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use nemesis::Loss;
 use nemesis::lab::{Access, Files, Folder, Lab, LabError, Link, NodeCommand, NodeState};
+use nemesis::trigger::{Event, Trigger};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, geteuid};
 use replication::NodeId;
@@ -142,6 +143,36 @@ pub(crate) fn power_loss() {
         "synced\n",
         "the folder has what the disk had"
     );
+}
+
+/// Syncs the whole disk, writes another file, and waits.
+const SYNCFS: &str = "echo synced >slow/file && sync -f slow/file && echo lost >slow/other && exec sleep 600";
+
+pub(crate) fn power_loss_during_a_sync() {
+    let mut lab = lab_of(1);
+    let disk = scratch().join("slow");
+    fs::create_dir_all(&disk).unwrap();
+    match lab.add_disk(n1(), std::slice::from_ref(&disk)) {
+        Err(LabError::Missing(missing)) => return skipped::because("fuse", missing),
+        added => added.unwrap(),
+    }
+    let run = |script: &str| NodeCommand {
+        program: "/bin/sh".into(),
+        args: vec!["-c".into(), script.into()],
+        ..server("")
+    };
+    lab.start(n1(), &run(SYNCFS)).unwrap();
+    assert!(await_that(LIMIT, || disk.join("other").exists()));
+    lab.lose_power(&BTreeSet::from([n1()]), Loss::Whole).unwrap();
+    assert_eq!(fs::read_to_string(disk.join("file")).unwrap(), "synced\n");
+    lab.watch_files(&[Trigger::next(Event::FileSync)]);
+    for _ in 0..10 {
+        lab.start(n1(), &run("while :; do sync slow/file 2>>sync-errors; done")).unwrap();
+        assert!(await_that(LIMIT, || !lab.file_notices().is_empty()));
+        lab.lose_power(&BTreeSet::from([n1()]), Loss::Whole).unwrap();
+        drop(lab.file_notices());
+    }
+    assert_eq!(fs::read_to_string(scratch().join("sync-errors")).unwrap(), "");
 }
 
 pub(crate) fn leaving() {

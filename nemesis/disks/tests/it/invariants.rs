@@ -233,7 +233,12 @@ impl Machine {
         let all_kept = unsynced.all_kept();
         assert_eq!(self.volume.differences(&unsynced.state(&all_kept)), []);
         assert_eq!(unsynced.state(&all_kept).content_hash(), hash);
-        assert!(unsynced.describe(&all_kept).is_empty());
+        let described = unsynced.describe(&all_kept);
+        assert!(described.names.iter().all(|name| name.is_kept), "{described:?}");
+        assert!(
+            described.files.iter().all(|file| file.lost.is_empty() && file.truncation.is_some()),
+            "{described:?}"
+        );
         assert_eq!(unsynced.ext4(&all_kept), Ext4::Possible);
         self.check(&unsynced, &unsynced.all_lost());
         for _ in 0..CHOICES {

@@ -154,6 +154,19 @@ fn a_truncation_can_arrive_without_the_new_data_but_not_the_data_without_it() {
 }
 
 #[test]
+fn a_truncation_that_arrives_counts_as_a_loss_until_new_data_arrives_too() {
+    let is_harmless = |volume: &Volume| {
+        let unsynced = volume.unsynced();
+        unsynced.describe(&unsynced.all_kept()).is_empty()
+    };
+    let mut machine = Machine::new();
+    machine.volume.set_length(machine.f, 0, NOW).unwrap();
+    assert!(!is_harmless(&machine.volume));
+    machine.write_pages(0, 1);
+    assert!(is_harmless(&machine.volume));
+}
+
+#[test]
 fn the_last_page_of_a_long_append_can_arrive_alone() {
     let mut machine = Machine::new();
     machine.write_pages(3, 20);

@@ -32,6 +32,50 @@ mod syncs;
 /// The user of the second round.
 const NOBODY: u32 = 65534;
 
+const TESTS: &[(&str, fn())] = &[
+    ("only_synced_bytes_and_names_survive", only_synced_bytes_and_names_survive),
+    ("a_new_file_keeps_its_name_if_it_is_synced", a_new_file_keeps_its_name_if_it_is_synced),
+    ("a_rename_survives_when_its_folder_is_synced", a_rename_survives_when_its_folder_is_synced),
+    ("writes_with_o_dsync_and_direct_writes_with_a_sync_survive", synchronous_writes_survive),
+    ("a_shared_mapping_survives_as_far_as_it_was_synced", a_shared_mapping_survives_as_far_as_it_was_synced),
+    ("sync_file_range_promises_nothing", sync_file_range_promises_nothing),
+    ("o_dsync_syncs_its_range_only", syncs::o_dsync_syncs_its_range_only),
+    ("msync_syncs_its_range_only", syncs::msync_syncs_its_range_only),
+    ("sync_and_syncfs_sync_the_whole_disk", syncs::sync_and_syncfs_sync_the_whole_disk),
+    ("a_range_can_be_collapsed", syncs::a_range_can_be_collapsed),
+    (
+        "a_full_disk_accepts_what_is_allocated_and_has_room_again",
+        a_full_disk_accepts_what_is_allocated_and_has_room_again,
+    ),
+    ("a_direct_write_must_be_aligned", a_direct_write_must_be_aligned),
+    ("files_get_their_times_from_the_clock_of_the_disk", files_get_their_times_from_the_clock_of_the_disk),
+    ("a_disk_behaves_like_other_file_systems", a_disk_behaves_like_other_file_systems),
+    (
+        "a_file_has_the_same_bytes_as_on_the_machine_and_loses_what_was_not_synced",
+        files::a_file_has_the_same_bytes_as_on_the_machine_and_loses_what_was_not_synced,
+    ),
+    ("names_behave_as_on_the_machine", names::names_behave_as_on_the_machine),
+    (
+        "programs_keep_and_lose_what_the_specification_says",
+        steps::programs_keep_and_lose_what_the_specification_says,
+    ),
+    ("a_disk_fails_as_it_is_told", a_disk_fails_as_it_is_told),
+    ("the_file_that_was_written_last_is_truncated", the_file_that_was_written_last_is_truncated),
+    ("each_failure_is_seen_when_it_is_there", each_failure_is_seen_when_it_is_there),
+    ("a_slow_sync_can_be_given_up", a_slow_sync_can_be_given_up),
+    (
+        "a_program_is_held_at_the_moment_for_which_its_owner_waits",
+        a_program_is_held_at_the_moment_for_which_its_owner_waits,
+    ),
+    (
+        "only_the_threads_that_serve_a_disk_have_its_device",
+        only_the_threads_that_serve_a_disk_have_its_device,
+    ),
+    ("an_earlier_state_comes_back", an_earlier_state_comes_back),
+    ("what_the_disk_has_is_in_the_folder_afterwards", what_the_disk_has_is_in_the_folder_afterwards),
+    ("sqlite_keeps_what_its_mode_promises", databases::sqlite_keeps_what_its_mode_promises),
+];
+
 fn main() -> ExitCode {
     if let Some(written) = mapping::run().or_else(syncs::run) {
         return written;
@@ -43,55 +87,6 @@ fn main() -> ExitCode {
         );
         return ExitCode::SUCCESS;
     }
-    let tests: &[(&str, fn())] = &[
-        ("only_synced_bytes_and_names_survive", only_synced_bytes_and_names_survive),
-        ("a_new_file_keeps_its_name_if_it_is_synced", a_new_file_keeps_its_name_if_it_is_synced),
-        ("a_rename_survives_when_its_folder_is_synced", a_rename_survives_when_its_folder_is_synced),
-        ("writes_with_o_dsync_and_direct_writes_with_a_sync_survive", synchronous_writes_survive),
-        (
-            "a_shared_mapping_survives_as_far_as_it_was_synced",
-            a_shared_mapping_survives_as_far_as_it_was_synced,
-        ),
-        ("sync_file_range_promises_nothing", sync_file_range_promises_nothing),
-        ("o_dsync_syncs_its_range_only", syncs::o_dsync_syncs_its_range_only),
-        ("msync_syncs_its_range_only", syncs::msync_syncs_its_range_only),
-        ("sync_and_syncfs_sync_the_whole_disk", syncs::sync_and_syncfs_sync_the_whole_disk),
-        ("a_range_can_be_collapsed", syncs::a_range_can_be_collapsed),
-        (
-            "a_full_disk_accepts_what_is_allocated_and_has_room_again",
-            a_full_disk_accepts_what_is_allocated_and_has_room_again,
-        ),
-        ("a_direct_write_must_be_aligned", a_direct_write_must_be_aligned),
-        (
-            "files_get_their_times_from_the_clock_of_the_disk",
-            files_get_their_times_from_the_clock_of_the_disk,
-        ),
-        ("a_disk_behaves_like_other_file_systems", a_disk_behaves_like_other_file_systems),
-        (
-            "a_file_has_the_same_bytes_as_on_the_machine_and_loses_what_was_not_synced",
-            files::a_file_has_the_same_bytes_as_on_the_machine_and_loses_what_was_not_synced,
-        ),
-        ("names_behave_as_on_the_machine", names::names_behave_as_on_the_machine),
-        (
-            "programs_keep_and_lose_what_the_specification_says",
-            steps::programs_keep_and_lose_what_the_specification_says,
-        ),
-        ("a_disk_fails_as_it_is_told", a_disk_fails_as_it_is_told),
-        ("the_file_that_was_written_last_is_truncated", the_file_that_was_written_last_is_truncated),
-        ("each_failure_is_seen_when_it_is_there", each_failure_is_seen_when_it_is_there),
-        ("a_slow_sync_can_be_given_up", a_slow_sync_can_be_given_up),
-        (
-            "a_program_is_held_at_the_moment_for_which_its_owner_waits",
-            a_program_is_held_at_the_moment_for_which_its_owner_waits,
-        ),
-        (
-            "only_the_threads_that_serve_a_disk_have_its_device",
-            only_the_threads_that_serve_a_disk_have_its_device,
-        ),
-        ("an_earlier_state_comes_back", an_earlier_state_comes_back),
-        ("what_the_disk_has_is_in_the_folder_afterwards", what_the_disk_has_is_in_the_folder_afterwards),
-        ("sqlite_keeps_what_its_mode_promises", databases::sqlite_keeps_what_its_mode_promises),
-    ];
     let trial = |(name, test): &(&str, fn())| {
         let test = *test;
         Trial::test(*name, move || {
@@ -103,7 +98,7 @@ fn main() -> ExitCode {
     // Tests that this machine cannot run stay ignored in the full suite.
     arguments.include_ignored = false;
     arguments.test_threads.get_or_insert(1);
-    let conclusion = libtest_mimic::run(&arguments, tests.iter().map(trial).collect());
+    let conclusion = libtest_mimic::run(&arguments, TESTS.iter().map(trial).collect());
     let others = if arguments.list { Ok(true) } else { as_nobody() };
     if conclusion.has_failed() || !others.expect("this program can start itself") {
         return ExitCode::FAILURE;
