@@ -64,6 +64,11 @@ impl Contents {
         self.pages.len()
     }
 
+    /// The number of entries that a change copies if a snapshot shares the file.
+    pub(crate) fn weight(&self) -> u64 {
+        self.unsynced.len() as u64 + self.pages.chunk_count()
+    }
+
     /// All pages that are not holes, with their offsets.
     pub(crate) fn pages(&self) -> impl Iterator<Item = (u64, &[u8; PAGE_BYTES])> {
         self.pages.iter().map(|(number, page)| (number * PAGE, page.bytes()))

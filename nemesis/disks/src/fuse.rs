@@ -25,6 +25,7 @@ use crate::file_event::FileOp;
 use crate::forwarder::{COLLAPSE_RANGE, SYNC_DISK};
 use crate::fsync_cause::FsyncCause;
 use crate::page::{PAGE_BYTES, SECTOR_BYTES};
+use crate::recording::{CallKind, Subject};
 use crate::state::{CallId, Rights, Shared, State, permissions};
 use crate::volume::{Body, DirEntry, FileId, NewFile, RenameMode, Sync, SyncScope, Volume};
 
@@ -220,7 +221,13 @@ impl FuseAdapter {
         let collapsed = self.on(|state| {
             state.sync(&SyncScope::File(file, Sync::Data))?;
             let now = state.now();
-            state.writable()?.collapse(file, u64::from_ne_bytes(*offset), u64::from_ne_bytes(*length), now)
+            let offset = u64::from_ne_bytes(*offset);
+            let length = u64::from_ne_bytes(*length);
+            state.record(
+                Subject::File(file),
+                CallKind::Allocate { range: offset..offset.saturating_add(length) },
+            );
+            state.writable()?.collapse(file, offset, length, now)
         });
         self.invalidate(vec![file]);
         collapsed
@@ -282,6 +289,7 @@ impl Filesystem for FuseAdapter {
         let rights = if kill_suid_gid { Rights::Taken } else { Rights::Kept };
         let found = self.found(|state| {
             if let Some(size) = size {
+                state.record(Subject::File(file), CallKind::Truncate { length: size });
                 state.set_length(file, size, rights)?;
             }
             let is_chown = uid.is_some() || gid.is_some();
@@ -290,6 +298,7 @@ impl Filesystem for FuseAdapter {
             }
             state.writable()?;
             if mode.is_some() || is_chown {
+                state.record(Subject::File(file), CallKind::SetAttributes);
                 let attributes = state.volume.attributes_to_change(file)?;
                 attributes.permissions = mode.map_or(attributes.permissions, permissions);
                 attributes.owner.user = uid.unwrap_or(attributes.owner.user);
@@ -398,12 +407,18 @@ impl Filesystem for FuseAdapter {
 
     fn unlink(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
         let place = place(parent, name);
-        self.finish(reply, |state| state.change_entries(&[place], |volume| volume.unlink(place)));
+        self.finish(reply, |state| {
+            state.record(Subject::Entry(place), CallKind::Unlink);
+            state.change_entries(&[place], |volume| volume.unlink(place))
+        });
     }
 
     fn rmdir(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
         let place = place(parent, name);
-        self.finish(reply, |state| state.change_entries(&[place], |volume| volume.remove_folder(place)));
+        self.finish(reply, |state| {
+            state.record(Subject::Entry(place), CallKind::Unlink);
+            state.change_entries(&[place], |volume| volume.remove_folder(place))
+        });
     }
 
     fn rename(
@@ -430,6 +445,7 @@ impl Filesystem for FuseAdapter {
             let from = place(parent, &name);
             let to = place(newparent, &newname);
             disk.finish(reply, |state| {
+                state.record_rename(from, to);
                 state.change_entries(&[from, to], |volume| volume.rename(from, to, taken))
             });
         });
@@ -439,6 +455,7 @@ impl Filesystem for FuseAdapter {
         self.enter(reply, |state| {
             let file = FileId(ino.0);
             let place = place(newparent, newname);
+            state.record(Subject::Entry(place), CallKind::Create);
             state.writable()?.link(file, place)?;
             state.note_change(&[place.folder], &[file])?;
             state.volume.hold(file);
@@ -606,6 +623,7 @@ impl Filesystem for FuseAdapter {
                 libc::XATTR_REPLACE if !has => return Err(Errno::ENODATA),
                 _ => {}
             }
+            state.record(Subject::File(FileId(ino.0)), CallKind::SetAttributes);
             let attributes = state.volume.attributes_to_change(FileId(ino.0))?;
             attributes.extended.insert(name.to_owned(), value.to_owned());
             Ok(())
@@ -630,6 +648,7 @@ impl Filesystem for FuseAdapter {
 
     fn removexattr(&self, _: &Request, ino: INodeNo, name: &OsStr, reply: ReplyEmpty) {
         self.finish(reply, |state| {
+            state.record(Subject::File(FileId(ino.0)), CallKind::SetAttributes);
             let attributes = state.writable()?.attributes_to_change(FileId(ino.0))?;
             attributes.extended.remove(name).map(drop).ok_or(Errno::ENODATA)
         });

@@ -59,6 +59,27 @@ fn attributes(metadata: &Metadata) -> Attributes {
 }
 
 impl Volume {
+    /// A disk with a capacity of `bytes_max`, and with a durable copy of the contents of `directory`. As with `cp -a`, the files keep their
+    /// owners only if root copies them.
+    ///
+    /// # Errors
+    /// When the files cannot be read, or do not fit.
+    pub fn import(directory: Option<&Path>, bytes_max: u64) -> io::Result<Self> {
+        let owner = Owner::of_this_process();
+        let mut volume = Self::new(Attributes::new(0o755, owner, SystemTime::UNIX_EPOCH), bytes_max);
+        for entry in directory.map(fs::read_dir).transpose()?.into_iter().flatten() {
+            let entry = entry?;
+            load(&mut volume, DirEntry { folder: ROOT, name: &entry.file_name() }, &entry.path())?;
+        }
+        let mut open = if owner.user == 0 { Vec::new() } else { vec![ROOT] };
+        while let Some(file) = open.pop() {
+            volume.attributes_to_change(file)?.owner = owner;
+            open.extend(volume.entries(file).unwrap_or_default().into_iter().map(|(_, file)| file));
+        }
+        volume.sync_all();
+        Ok(volume)
+    }
+
     /// Copies a directory to `path`, which is created if necessary. Anything that is there is replaced.
     ///
     /// # Errors

@@ -17,10 +17,12 @@ mod fsync_cause;
 mod fuse;
 mod import_export;
 mod mount;
+mod mounted;
 mod operation;
 mod page;
 mod power_loss;
 mod ranges;
+mod recording;
 mod shared_map;
 mod state;
 mod volume;
@@ -30,9 +32,13 @@ pub use disk::{Disk, Evidence, Loss, PowerCut, can_mount};
 pub use failure::Failure;
 pub use file_event::{FileEvent, FileOp, Filter};
 pub use forwarder::CallForwarder;
+pub use mounted::Mounted;
 pub use operation::{Fate, NameChange, Operation, OperationKind};
 pub use page::{PAGE_BYTES, SECTOR_BYTES};
 pub use power_loss::{Call, Ext4, FileLoss, NameLoss, PowerLoss, Truncation};
+pub use recording::{
+    CallKind, Output, RECORDED_BYTES_MAX, RECORDED_CALLS_MAX, RecordedCall, Recording, Snapshot,
+};
 pub use volume::{
     Choice, Difference, DifferenceKind, DirEntry, FileId, NewFile, ROOT, RenameMode, Sync, SyncScope,
     Unsynced, Volume,

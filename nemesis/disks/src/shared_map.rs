@@ -38,6 +38,10 @@ impl<V: Clone> SharedMap<V> {
         self.len
     }
 
+    pub(crate) fn chunk_count(&self) -> u64 {
+        self.chunks.len() as u64
+    }
+
     pub(crate) fn get(&self, key: u64) -> Option<&V> {
         self.chunks.get(&(key / CHUNK_KEYS))?.values.get(&key)
     }

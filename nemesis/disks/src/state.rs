@@ -15,6 +15,7 @@ use crate::failure::Failure;
 use crate::file_event::{FileEvents, FileOp};
 use crate::mount::Cache;
 use crate::power_loss::Call;
+use crate::recording::{CallKind, Recorder, Subject};
 use crate::volume::{DirEntry, FileId, NewFile, SyncScope, Volume};
 
 /// The setuid and setgid bits.
@@ -62,6 +63,9 @@ pub(crate) struct State {
     /// The calls that wait for the owner or for a slow sync, or were aborted while they did.
     in_flight: BTreeMap<CallId, Call>,
     last_call: CallId,
+    pub(crate) recorder: Option<Recorder>,
+    /// Whether a program has looked up a name or listed a directory.
+    pub(crate) was_used: bool,
 }
 
 /// Identifies a call in flight.
@@ -101,6 +105,8 @@ impl Shared {
             dsync_files: BTreeSet::new(),
             in_flight: BTreeMap::new(),
             last_call: CallId(0),
+            recorder: None,
+            was_used: false,
         };
         Arc::new(Self { state: Mutex::new(state), changed: Condvar::new() })
     }
@@ -216,10 +222,12 @@ impl State {
 
     /// A program's sync.
     pub(crate) fn sync(&mut self, scope: &SyncScope) -> Result<(), Errno> {
+        self.record_sync(scope);
         self.volume.try_sync(scope, &self.failures)
     }
 
     pub(crate) fn find(&mut self, place: DirEntry<'_>) -> Result<FileId, Errno> {
+        self.was_used = true;
         self.volume.find(place).inspect(|file| self.volume.hold(*file))
     }
 
@@ -235,6 +243,7 @@ impl State {
         let folder = self.volume.attributes(place.folder)?;
         let inherited = if new == NewFile::Folder { folder.permissions & GROUP_BIT } else { 0 };
         let attributes = Attributes::new(permissions(mode) | inherited, owner.in_folder(folder), self.now());
+        self.record(Subject::Entry(place), CallKind::Create);
         let file = self.volume.make(place, new, attributes)?;
         self.volume.hold(file);
         self.note_change(&[place.folder], &[])?;
@@ -296,6 +305,10 @@ impl State {
         rights: Rights,
     ) -> Result<(), Errno> {
         let now = self.now();
+        self.record(
+            Subject::File(file),
+            CallKind::Write { file, range: offset..offset + bytes.len() as u64 },
+        );
         self.writable()?.write(file, offset, bytes, now)?;
         self.take(file, rights)
     }
@@ -315,6 +328,7 @@ impl State {
         mode: i32,
     ) -> Result<(), Errno> {
         let now = self.now();
+        self.record(Subject::File(file), CallKind::Allocate { range: offset..offset + length });
         let action = mode & !libc::FALLOC_FL_KEEP_SIZE;
         if action == libc::FALLOC_FL_PUNCH_HOLE {
             return self.writable()?.clear(file, offset, length, now);
@@ -356,6 +370,7 @@ impl State {
 
     /// Takes a snapshot of a directory's entries, and returns its handle.
     pub(crate) fn list(&mut self, folder: FileId) -> Result<u64, Errno> {
+        self.was_used = true;
         let above = self.volume.file(folder)?.parent.unwrap_or(folder);
         let mut entries = vec![(".".into(), folder), ("..".into(), above)];
         entries.extend(self.volume.entries(folder)?);

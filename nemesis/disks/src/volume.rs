@@ -524,6 +524,13 @@ impl Volume {
         (self.pages_max.saturating_sub(self.pages), self.pages_max)
     }
 
+    /// Roughly the number of entries that a clone does not share with the original, once that has changed.
+    pub(crate) fn weight(&self) -> u64 {
+        let unsynced =
+            self.unsynced_files.iter().map(|file| self.contents(*file).map_or(1, Contents::weight));
+        (self.pending.len() + self.holds.len()) as u64 + self.files.chunk_count() + unsynced.sum::<u64>()
+    }
+
     pub(crate) fn file(&self, file: FileId) -> Result<&File, Errno> {
         self.files.get(file.0).map(Arc::as_ref).ok_or(Errno::ENOENT)
     }
