@@ -1,6 +1,7 @@
 //! The command line.
 
 pub mod campaign;
+pub mod crash;
 pub mod detect;
 pub mod error;
 pub mod history;
@@ -40,6 +41,8 @@ enum Command {
     Run(Box<run::RunArgs>),
     /// Executes thousands of runs within a time budget, groups the failures, and reports to CI
     Campaign(Box<campaign::CampaignArgs>),
+    /// Tests a storage engine at every point at which the power can fail, without a server or a manifest
+    Crash(Box<crash::CrashArgs>),
     /// Replays a recorded run
     Replay(stored::replay::ReplayArgs),
     /// Finds the smallest case that fails in the same way as a recorded run
@@ -111,6 +114,7 @@ impl Cli {
         let done = match self.command {
             Command::Run(args) => args.execute(registry),
             Command::Campaign(args) => args.execute(registry),
+            Command::Crash(args) => args.execute(),
             Command::Replay(args) => args.execute(registry),
             Command::Shrink(args) => args.execute(registry),
             Command::Inspect(args) => args.execute(),

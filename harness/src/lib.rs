@@ -33,7 +33,7 @@ pub fn registry() -> Registry {
 /// The whole program with the systems of `registry`. Call it before there is a second thread.
 #[must_use]
 pub fn main_with(registry: &Registry) -> ExitCode {
-    if let Some(code) = trials::entry_with(registry) {
+    if let Some(code) = crash_test::entry().or_else(|| trials::entry_with(registry)) {
         return code;
     }
     match Cli::try_parse() {

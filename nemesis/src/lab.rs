@@ -69,7 +69,7 @@ pub use doctor::{
 pub use error::LabError;
 pub use network::address::HOSTS_MAX;
 pub use network::capture::{Capture, Packet};
-pub use network::host::PROBE_PORT;
+pub use network::host::{PROBE_PORT, bring_up_loopback};
 pub use network::links::{Counters, Impairment, Sent};
 pub use network::name_hosts;
 pub use network::probe::ProbeResult;

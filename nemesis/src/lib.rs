@@ -38,7 +38,7 @@ pub use clocks::Shift;
 pub use cluster::{Cluster, Verification};
 pub use cluster_state::ClusterState;
 pub use damage::{Damage, NodeLoss};
-pub use disks::{Failure, Loss, PowerCut, PowerLoss, Volume};
+pub use disks::{Ext4, Failure, Loss, PowerCut, PowerLoss, Volume};
 pub use disturbance::{Disturbance, Fate, Release};
 pub use effect::{Effect, Impact};
 pub use episode::{Episode, FaultId, Triggers};

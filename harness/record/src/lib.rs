@@ -6,6 +6,7 @@
 pub mod aggregate;
 mod compat;
 pub mod crash;
+pub mod crash_test;
 pub mod exit_code;
 pub mod fault;
 pub mod message;

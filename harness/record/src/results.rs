@@ -26,6 +26,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Story;
 use crate::counted;
+use crate::crash_test::CrashTest;
 use crate::fault::FaultRecord;
 use crate::results::cycle::Cycle;
 use crate::results::latency::Latency;
@@ -153,6 +154,9 @@ pub struct Results {
     /// How a simulated run of an external system compares with another run of its case, if one was made.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub repetition: Option<Repetition>,
+    /// What `tribunal crash` has found. Such a run has no cluster, so the fields about operations and faults are empty.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub crash_test: Option<CrashTest>,
     /// What else people should know.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,

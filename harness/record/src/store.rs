@@ -16,6 +16,7 @@ use histories::format::archive_of;
 use jiff::Timestamp;
 use replication::NodeId;
 
+use crate::results::Results;
 use crate::store::files::point;
 
 /// In the directory of a run that was shrunk: a link to the run of the smallest case.
@@ -77,6 +78,16 @@ impl Store {
         point(&path.with_file_name("latest"), Path::new(name.file_name().unwrap_or_default()))?;
         point(&self.root.join("latest"), name)?;
         Ok(RunFolder { path })
+    }
+
+    /// Finds a run of `tribunal crash` like [`Store::find`], and reads its results.
+    #[must_use]
+    pub fn find_crash_test(&self, name: &str) -> Option<(RunFolder, Results)> {
+        let folders = [PathBuf::from(name), self.root.join(name)].map(RunFolder::open);
+        let folder =
+            folders.into_iter().find(|folder| folder.results().is_file() && !folder.test().exists())?;
+        let results = Results::read(&folder.results()).ok()?;
+        results.crash_test.is_some().then_some((folder, results))
     }
 
     /// Finds a run by its directory, its name within the store, or `latest`.

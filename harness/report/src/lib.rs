@@ -7,6 +7,7 @@
 
 mod campaign;
 mod compat;
+pub mod crash_test;
 mod event;
 mod explanation;
 mod folder;

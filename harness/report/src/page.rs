@@ -1,6 +1,7 @@
 //! `report.html`: one file that opens from disk and loads nothing. It contains the story as text; the rest is drawn by the scripts in
 //! `harness/report/page` from [`data::Data`].
 
+mod crash_test;
 mod cycles;
 mod data;
 mod losses;
@@ -11,6 +12,7 @@ mod story;
 use std::collections::BTreeMap;
 use std::path::Path;
 
+pub use crash_test::crash_test_page;
 use data::Data;
 use record::fault::FaultRecord;
 use record::results::latency::Speed;
@@ -67,7 +69,7 @@ pub fn page_in(folder: &Path, run: &Run, story: &Story, again: &str) -> String {
 pub fn page(run: &Run, story: &Story, again: &str) -> String {
     let results = &run.results;
     let verdict = if run.goes_on { "running" } else { results.verdict.name() };
-    let title = escaped(&run.title);
+    let head = head(verdict, &run.title);
     let data = serde_json::to_string(&Data::of(run, story)).expect("numbers and strings have a form in JSON");
     // Within a script only `</script` and `<!--` could end it.
     let data = data.replace('<', "\\u003c");
@@ -78,13 +80,20 @@ pub fn page(run: &Run, story: &Story, again: &str) -> String {
     let scripts = SCRIPTS.concat();
     let properties = properties::html(&results.properties);
     format!(
+        "{head}<main>\n{story}<dl class=\"facts\">\n{facts}</dl>\n{losses}{latencies}{properties}{SECTIONS}</main>\n\
+         <script type=\"application/json\" id=\"run\">{data}</script>\n<script>{CHARTS}</script>\n\
+         <script>\n\"use strict\";\n(() => {{\n{scripts}}})();\n</script>\n</body>\n</html>\n"
+    )
+}
+
+/// The beginning of a page, up to its main part.
+fn head(verdict: &str, title: &str) -> String {
+    let title = escaped(title);
+    format!(
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
          <meta name=\"viewport\" content=\"width=device-width\">\n<meta name=\"color-scheme\" content=\"light dark\">\n\
          <title>{verdict}: {title}</title>\n<style>\n{STYLE}</style>\n</head>\n<body>\n<header>\n\
-         <span class=\"verdict {verdict}\">{verdict}</span> <span class=\"title\">{title}</span>\n</header>\n\
-         <main>\n{story}<dl class=\"facts\">\n{facts}</dl>\n{losses}{latencies}{properties}{SECTIONS}</main>\n\
-         <script type=\"application/json\" id=\"run\">{data}</script>\n<script>{CHARTS}</script>\n\
-         <script>\n\"use strict\";\n(() => {{\n{scripts}}})();\n</script>\n</body>\n</html>\n"
+         <span class=\"verdict {verdict}\">{verdict}</span> <span class=\"title\">{title}</span>\n</header>\n"
     )
 }
 

@@ -71,13 +71,18 @@ pub fn story(verdict: VerdictKind, story: &Story) -> String {
 }
 
 fn one_story(verdict: VerdictKind, story: &Story) -> String {
-    let text = story.above_drawing().to_string();
-    let text = text.lines().map(|line| {
+    let text = with_bold_headings(&story.above_drawing().to_string());
+    format!("{}  {text}{}", banner(verdict), story.drawing.iter().map(drawn).collect::<String>())
+}
+
+/// `text` with the lines that are not indented in bold.
+pub(crate) fn with_bold_headings(text: &str) -> String {
+    let lines = text.lines().map(|line| {
         let is_heading = !line.is_empty() && !line.starts_with(' ');
         let style = if is_heading { Style::new().bold() } else { Style::new() };
         format!("{style}{line}{style:#}\n")
     });
-    format!("{}  {}", banner(verdict), text.chain(story.drawing.iter().map(drawn)).collect::<String>())
+    lines.collect()
 }
 
 /// Describes an anomaly, and draws its `scene`.

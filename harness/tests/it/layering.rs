@@ -30,11 +30,12 @@ const CRATES: &[(&str, &str, &str)] = &[
         "harness/trials",
         "histories isolation replication procsim nemesis record contract worlds foreign adapters report",
     ),
+    ("crash-test", "harness/crash-test", "calls disks nemesis record report"),
     ("campaign", "harness/campaign", "histories record contract worlds report trials"),
     (
         "tribunal",
         "harness",
-        "histories isolation replication systems nemesis record contract worlds foreign report trials campaign",
+        "histories isolation replication systems nemesis record contract worlds foreign report trials campaign crash-test",
     ),
     (
         "tribunal-test",

@@ -22,7 +22,7 @@ pub(crate) const TESTS: &[Test] = &[
 ];
 
 /// The indented lines of a page after the line that begins with `before`.
-fn block(page: &str, before: &str) -> String {
+pub(crate) fn block(page: &str, before: &str) -> String {
     let lines =
         page.lines().skip_while(|line| !line.starts_with(before)).skip(1).skip_while(|line| line.is_empty());
     let block = lines.take_while(|line| line.is_empty() || line.starts_with("    "));

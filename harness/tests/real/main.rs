@@ -8,6 +8,7 @@ mod cases;
 mod clients;
 mod cluster;
 mod coverage;
+mod crash;
 mod crashes;
 mod deaths;
 mod fail_fast;

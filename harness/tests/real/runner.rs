@@ -84,7 +84,7 @@ pub(crate) fn run() -> ExitCode {
         .into_iter()
         .chain(of_users)
         .chain(of_failures)
-        .chain([traced::TESTS, crate::machines::TESTS])
+        .chain([traced::TESTS, crate::machines::TESTS, crate::crash::TESTS])
         .flatten()
         .map(|(name, test)| beside_others(name, test));
     let everywhere = deaths::TESTS.iter().map(alone).chain(confined).chain(whole);

@@ -3,7 +3,7 @@
 use anstyle::{AnsiColor, Style};
 use clap::Args;
 use contract::System;
-use nemesis::lab::{FeatureUse, Outcome, Probe, check, examine};
+use nemesis::lab::{Feature, FeatureUse, Outcome, Probe, check, examine};
 use record::exit_code::HARNESS_FAILURE;
 use report::terminal::print;
 
@@ -67,6 +67,9 @@ fn row(probe: &Probe) -> String {
     };
     let style = Style::new().fg_color(Some(colour.into()));
     let purpose = match probe.part.needed_for() {
+        FeatureUse::SomeFaults(names) if probe.part == Feature::Disks => {
+            format!(" (only for tribunal crash and --nemesis {names})")
+        }
         FeatureUse::SomeFaults(names) => format!(" (only for --nemesis {names})"),
         FeatureUse::Replaceable(other) => format!(" (otherwise {other})"),
         FeatureUse::Without(missing) => format!(" (only for machines without {missing})"),

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use clap::Args;
 use record::Moment;
-use record::store::SHRUNK;
+use record::store::{SHRUNK, Store};
 use record::text::quoting::shell;
 use report::{Run, Selection, Timeline, terminal};
 
@@ -49,14 +49,22 @@ impl InspectArgs {
     /// # Errors
     /// When there is no such run, or its files cannot be read.
     pub fn execute(self) -> Result<u8, CliError> {
+        let is_whole =
+            self.key.is_none() && self.process.is_none() && self.node.is_none() && self.around.is_none();
+        if is_whole && let Some((folder, results)) = Store::at(&self.store).find_crash_test(&self.run) {
+            if self.json {
+                terminal::print_json(&results)?;
+            } else {
+                terminal::print(&report::crash_test::summary(&results, folder.path()))?;
+            }
+            return Ok(0);
+        }
         let folder = replay::find(&self.store, &self.run)?;
         let run = Run::read(folder.path()).map_err(CliError::arguments)?;
         if self.json {
             terminal::print_json(&json::of(folder.path(), &run, &run.story()))?;
             return Ok(0);
         }
-        let is_whole =
-            self.key.is_none() && self.process.is_none() && self.node.is_none() && self.around.is_none();
         if is_whole {
             terminal::print(&terminal::story(run.results.verdict, &run.story()))?;
             terminal::print(&format!("\n  replay    {}\n", next_steps::replay(folder.path())))?;

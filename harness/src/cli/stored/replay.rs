@@ -212,6 +212,13 @@ fn change(folder: &RunFolder, case: &Case, registry: &Registry) -> Option<String
 /// When there is none.
 pub(crate) fn find(store: &Path, name: &str) -> Result<RunFolder, CliError> {
     Store::at(store).find(name).ok_or_else(|| {
+        let crash_test = Store::at(store).find_crash_test(name).and_then(|(_, results)| results.crash_test);
+        if let Some(test) = crash_test {
+            return CliError::arguments(format!(
+                "{name:?} is a crash test, whose failures are already reduced; to repeat it: {}",
+                test.again
+            ));
+        }
         CliError::arguments(format!(
             "there is no run {name:?}, neither in this directory nor in {}",
             store.display()

@@ -102,10 +102,18 @@ fn write_sysctl(name: &str, value: &str) -> io::Result<()> {
     fs::write(format!("/proc/sys/net/{name}"), value)
 }
 
+/// Brings up the loopback interface of the calling thread's network namespace.
+///
+/// # Errors
+/// When the thread may not change that namespace.
+pub fn bring_up_loopback() -> io::Result<()> {
+    Interface::named("lo", &UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?).bring_up()
+}
+
 /// Brings up the interfaces of the calling thread's network namespace and binds the socket to probe with.
 fn connect(address: Ipv4Addr) -> io::Result<UdpSocket> {
+    bring_up_loopback()?;
     let any = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
-    Interface::named("lo", &any).bring_up()?;
     let nic = Interface::named(INTERFACE, &any);
     nic.set_mtu(MTU_BYTES)?;
     set_queue_length(INTERFACE, QUEUE_PACKETS)?;

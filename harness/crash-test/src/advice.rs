@@ -1,0 +1,43 @@
+//! What usually fixes a failure, judging by what was lost.
+
+use disks::{NameChange, OperationKind, PowerLoss};
+use record::crash_test::FailureKind;
+
+use crate::checker::Witness;
+
+/// Advice for `witness`, whose last power loss is `loss`.
+pub(crate) fn advice(witness: &Witness, loss: &PowerLoss) -> String {
+    let is_lost_write = witness.kind == FailureKind::LostWrite;
+    let Some((_, first)) = witness.cut.lost().next() else {
+        let rest = if is_lost_write {
+            "write and fsync the data before it is acknowledged, and never remove the only copy"
+        } else {
+            "make the update atomic, or let the recovery complete it"
+        };
+        return format!("all completed writes arrived, so killing the program here does the same; {rest}");
+    };
+    let path = &first.path;
+    let renamed_from = loss.files.iter().find_map(|file| file.renamed_from.as_ref());
+    let is_being_synced =
+        witness.cut.point.in_flight().is_some_and(|call| call.kind.is_sync() && call.path == **path);
+    match (&first.kind, renamed_from) {
+        (OperationKind::Name(change), _) => {
+            let verb = match change {
+                NameChange::Create | NameChange::Link => "creating",
+                NameChange::Rename { .. } => "renaming a file to",
+                NameChange::Exchange { .. } => "exchanging",
+                NameChange::Unlink => "removing",
+            };
+            format!("fsync the directory after {verb} `{path}`, before anything relies on that")
+        }
+        (_, Some(from)) => format!("fsync `{from}` before renaming it"),
+        (_, None) if is_lost_write && !is_being_synced => {
+            format!(
+                "fsync `{path}` before a commit is acknowledged, and before another copy of the data is removed"
+            )
+        }
+        (_, None) => format!(
+            "unsynced changes of `{path}` can arrive in any order and in part; order them with an fsync, or let the recovery cope with that"
+        ),
+    }
+}

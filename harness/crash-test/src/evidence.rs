@@ -1,0 +1,141 @@
+//! Describes a group of failures, and keeps the state of its example with a script that checks it again.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use disks::{Call, CallKind, FileLoss, FileOp, ROOT, RecordedCall};
+use record::crash_test::{Crash, Failure};
+use record::store::files;
+use record::text::quoting::{plain, shell};
+
+use crate::acknowledgements::{Acknowledgements, lines};
+use crate::advice::advice;
+use crate::findings::Group;
+use crate::point::{CrashPoint, PowerCut};
+use crate::sandbox::capture::excerpt;
+use crate::settings::{ACKNOWLEDGED, DATA, substitute};
+use crate::workload::save_output;
+use crate::{Settings, trace};
+
+/// How many of the last lines of standard error the results have. The failure's directory has more.
+const STDERR_LINES_MAX: usize = 10;
+
+/// Keeps the example of `group` in `failure-NUMBER` within the directory of the `run`.
+pub(crate) fn keep(
+    group: &Group,
+    number: usize,
+    run: &Path,
+    settings: &Settings,
+    acknowledgements: &Acknowledgements,
+) -> io::Result<Failure> {
+    let example = &group.example.witness;
+    let acknowledged = example.cut.point.acknowledged;
+    let name = PathBuf::from(format!("failure-{number}"));
+    let folder = run.join(&name);
+    example.cut.state().export(ROOT, &folder.join("data"))?;
+    files::write(&folder.join("acknowledged"), acknowledgements.text(0..acknowledged))?;
+    files::write(&folder.join("check.sh"), script(&settings.check, &std::env::current_dir()?))?;
+    save_output("check", &example.execution, &folder)?;
+
+    let sentence = if example.execution.exit.is_success() {
+        acknowledgements.explain(&example.execution.stdout, acknowledged).expect("its output has failed")
+    } else {
+        format!("the check {}", example.execution.summary())
+    };
+    let last = crash(&example.cut, acknowledgements);
+    let mut advice = plain(&advice(example, &last.loss));
+    if acknowledged == 0
+        && 0 < acknowledgements.len()
+        && settings.setup.is_none()
+        && settings.initial.is_none()
+    {
+        advice +=
+            ". Nothing had been acknowledged yet: --setup leaves the creation of the files out of the test";
+    }
+    let first = example.cut.point.recovers_from.as_deref().map(|cut| crash(cut, acknowledgements));
+    let mut stderr: Vec<String> =
+        lines(&example.execution.stderr).rev().take(STDERR_LINES_MAX).map(excerpt).collect();
+    stderr.reverse();
+    Ok(Failure {
+        kind: example.kind,
+        sentence,
+        advice,
+        count: group.count,
+        acknowledged: acknowledged as u64,
+        crashes: first.into_iter().chain([last]).collect(),
+        is_minimal: group.example.is_minimal,
+        stderr,
+        directory: name.join("data"),
+        command: format!("sh {}", shell(folder.join("check.sh"))),
+    })
+}
+
+fn crash(cut: &PowerCut, acknowledgements: &Acknowledgements) -> Crash {
+    let mut loss = cut.unsynced.describe(&cut.choice);
+    loss.in_flight = cut.point.in_flight().and_then(call).into_iter().collect();
+    if cut.lost().next().is_none() {
+        loss.files.extend(unfinished_write(&cut.point));
+    }
+    Crash {
+        after_operation: cut.point.completed as u64,
+        in_flight: cut.point.in_flight().map(|call| plain(&call.to_string())),
+        lost_operations: cut.lost().count() as u64,
+        loss,
+        trace: trace::before(&cut.point, acknowledgements),
+    }
+}
+
+/// The write in flight, which is all that is missing if every completed operation has arrived.
+fn unfinished_write(point: &CrashPoint) -> Option<FileLoss> {
+    let RecordedCall { kind: CallKind::Write { file, range }, path, .. } = point.in_flight()? else {
+        return None;
+    };
+    let length = point.volume.length(*file).ok()?;
+    Some(FileLoss {
+        path: path.clone(),
+        length_before: length.max(range.end),
+        length_after: length,
+        lost: vec![range.clone()],
+        ..FileLoss::default()
+    })
+}
+
+/// The call as the description of a power loss names it, if it does.
+fn call(RecordedCall { kind, path, .. }: &RecordedCall) -> Option<Call> {
+    match kind {
+        CallKind::Write { range, .. } => {
+            Some(Call { op: FileOp::Write, path: path.clone(), range: Some(range.clone()) })
+        }
+        CallKind::Rename { to } => Some(Call { op: FileOp::Rename, path: to.clone(), range: None }),
+        CallKind::Fsync | CallKind::Fdatasync | CallKind::SyncRange { .. } => {
+            Some(Call { op: FileOp::Sync, path: path.clone(), range: None })
+        }
+        CallKind::Create
+        | CallKind::Unlink
+        | CallKind::Truncate { .. }
+        | CallKind::Allocate { .. }
+        | CallKind::SetAttributes
+        | CallKind::SyncAll => None,
+    }
+}
+
+/// Recovery changes the files, so the script works on a copy.
+fn script(check: &str, directory: &Path) -> String {
+    // `shell` may use `$'..'`, which not every sh knows.
+    let quoted = |word: &str| format!("'{}'", word.replace('\'', r"'\''"));
+    let directory = quoted(&directory.to_string_lossy());
+    // The path of the copy goes between the quotes, so that it is expanded also within the check's own quotes.
+    let check = substitute(&quoted(check), DATA, "'\"$copy\"'/data");
+    let check = substitute(&check, ACKNOWLEDGED, "'\"$copy\"'/acknowledged");
+    format!(
+        r#"#!/bin/sh
+# Runs the check on a copy of the state that the power loss left.
+set -e
+copy=$(mktemp -d /tmp/crash-state.XXXXXX)
+cp -a "$(dirname "$0")/data" "$(dirname "$0")/acknowledged" "$copy"
+echo "checking a copy in $copy/data" >&2
+cd {directory}
+exec sh -c {check}
+"#
+    )
+}

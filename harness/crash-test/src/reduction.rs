@@ -1,0 +1,67 @@
+//! Reduces a failing power loss by delta debugging: lets ever smaller groups of its lost operations arrive, as long as it still fails.
+//!
+//! The crash point stays the same. A power loss that ext4 can produce is reduced only to others that it can produce.
+
+use std::time::Instant;
+
+use disks::Fate;
+
+use crate::error::Abort;
+use crate::point::PowerCut;
+
+/// The result of a reduction.
+#[derive(Debug)]
+pub(crate) struct Reduced {
+    pub(crate) cut: PowerCut,
+    /// Whether the reduction ended before its deadline.
+    pub(crate) is_minimal: bool,
+}
+
+/// Reduces `cut`, for which `fails` holds.
+pub(crate) fn reduce(
+    mut cut: PowerCut,
+    deadline: Instant,
+    mut fails: impl FnMut(&PowerCut) -> Result<bool, Abort>,
+) -> Result<Reduced, Abort> {
+    let needs_ext4 = cut.is_possible_on_ext4();
+    let mut group_size = usize::MAX;
+    loop {
+        let lost: Vec<usize> = cut.lost().map(|(index, _)| index).collect();
+        group_size = group_size.min(lost.len()).max(1);
+        let mut has_shrunk = false;
+        for group in lost.chunks(group_size) {
+            if deadline < Instant::now() {
+                return Ok(Reduced { cut, is_minimal: false });
+            }
+            let smaller = with_fate(&cut, group, Fate::Kept);
+            if smaller.choice == cut.choice || (needs_ext4 && !smaller.is_possible_on_ext4()) {
+                continue;
+            }
+            let still_fails = fails(&smaller)?;
+            if still_fails {
+                cut = smaller;
+                has_shrunk = true;
+            }
+        }
+        if group_size == 1 && !has_shrunk {
+            break;
+        }
+        group_size = group_size.div_ceil(2);
+    }
+    // A failure that needs no torn page is the stronger finding: some disks write pages atomically.
+    let lost: Vec<usize> = cut.lost().map(|(index, _)| index).collect();
+    let untorn = with_fate(&cut, &lost, Fate::Lost);
+    let is_candidate = untorn.choice != cut.choice
+        && untorn.lost().count() == lost.len()
+        && (!needs_ext4 || untorn.is_possible_on_ext4());
+    let needs_no_tear = is_candidate && fails(&untorn)?;
+    Ok(Reduced { cut: if needs_no_tear { untorn } else { cut }, is_minimal: true })
+}
+
+fn with_fate(cut: &PowerCut, indices: &[usize], fate: Fate) -> PowerCut {
+    let mut choice = cut.choice.clone();
+    for index in indices {
+        cut.unsynced.set(&mut choice, *index, fate);
+    }
+    cut.with(choice)
+}

@@ -1,0 +1,152 @@
+//! Runs commands on a disk, one at a time, each as if the machine had just booted.
+//!
+//! A sandbox belongs to one thread, which has its own mount and network namespaces. The thread mounts each disk at the same path, and an
+//! [`init`] process in a PID namespace runs the command. The init stays for the next command, unless this one has left files outside the
+//! disk or had to be killed. So a command costs one mount and one `sh`, however large this process or the disk is.
+
+pub(crate) mod capture;
+pub(crate) mod init;
+mod process;
+mod syncs;
+mod view;
+
+use std::os::unix::process::ExitStatusExt;
+use std::path::Path;
+use std::process::ExitStatus;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+use std::{fmt, io};
+
+use disks::{Mounted, Recording, Volume};
+use nemesis::lab;
+use nix::mount::{MsFlags, mount};
+use nix::sched::{CloneFlags, unshare};
+
+use self::capture::STDOUT_BYTES_MAX;
+use self::process::InitProcess;
+pub(crate) use self::view::View;
+use crate::error::Abort;
+use crate::settings::{ACKNOWLEDGED, DATA, mentions, substitute};
+
+/// The directory that a sandbox shares with its commands.
+const SHARED: &str = "/run/tribunal";
+
+/// What [`DATA`] stands for. It is the same for all commands, because engines store absolute paths.
+const DATA_PATH: &str = "/run/tribunal/data";
+
+/// What [`ACKNOWLEDGED`] stands for.
+const ACKNOWLEDGED_PATH: &str = "/run/tribunal/acknowledged";
+
+/// The namespaces of the calling thread, in which commands run.
+#[derive(Debug)]
+pub(crate) struct Sandbox<'a> {
+    view: View,
+    init: Option<InitProcess>,
+    interrupted: &'a AtomicBool,
+}
+
+/// A command to run.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Job<'a> {
+    /// With placeholders.
+    pub(crate) command: &'a str,
+    /// The contents of the file [`ACKNOWLEDGED`].
+    pub(crate) acknowledged: &'a [u8],
+    pub(crate) timeout: Duration,
+    pub(crate) is_recorded: bool,
+}
+
+/// What a command did.
+#[derive(Debug)]
+pub(crate) struct Execution {
+    pub(crate) exit: Exit,
+    pub(crate) stdout: Vec<u8>,
+    /// The end of its standard error.
+    pub(crate) stderr: Vec<u8>,
+    pub(crate) took: Duration,
+    /// Whether it looked into the directory under test.
+    pub(crate) has_used_disk: bool,
+    /// The disk afterwards.
+    pub(crate) volume: Volume,
+    pub(crate) recording: Option<Recording>,
+}
+
+/// How a command ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Exit {
+    Status(ExitStatus),
+    TimedOut(Duration),
+    TooMuchOutput,
+}
+
+impl<'a> Sandbox<'a> {
+    /// Moves the calling thread into new namespaces for good. It must be inside the lab.
+    pub(crate) fn enter(view: View, interrupted: &'a AtomicBool) -> io::Result<Self> {
+        unshare(CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWNET)?;
+        lab::bring_up_loopback()?;
+        // A server that the next command starts must find its port free, as after a boot. A read-only /proc/sys keeps the default.
+        drop(std::fs::write("/proc/sys/net/ipv4/tcp_max_tw_buckets", "0"));
+        let nothing = None::<&str>;
+        mount(Some("tmpfs"), "/run", Some("tmpfs"), MsFlags::MS_NOSUID, Some("mode=1777"))?;
+        // So the disks that are mounted later appear in the mount namespace of the init.
+        mount(nothing, "/run", nothing, MsFlags::MS_SHARED, nothing)?;
+        fs_err::create_dir_all(DATA_PATH)?;
+        Ok(Self { view, init: None, interrupted })
+    }
+
+    /// Runs `job` with `volume` as the directory under test. Afterwards none of its processes is left.
+    pub(crate) fn run(&mut self, job: Job<'_>, volume: Volume) -> Result<Execution, Abort> {
+        let mut init = match self.init.take() {
+            Some(init) => init,
+            None => InitProcess::start(self.view)?,
+        };
+        if mentions(job.command, ACKNOWLEDGED) {
+            fs_err::write(ACKNOWLEDGED_PATH, job.acknowledged)?;
+        }
+        let disk = Mounted::new(volume, Path::new(DATA_PATH))?;
+        if job.is_recorded {
+            disk.record(Box::new(init.capture().stdout_length()));
+        }
+        let command = substitute(&substitute(job.command, DATA, DATA_PATH), ACKNOWLEDGED, ACKNOWLEDGED_PATH);
+        let ended = init.run(&command, &job, &disk, self.interrupted)?;
+        let (stdout, stderr) = init.capture().take()?;
+        if ended.is_reusable {
+            self.init = Some(init);
+        }
+        let has_used_disk = disk.was_used();
+        let (volume, recording) = disk.unmount()?;
+        Ok(Execution { exit: ended.exit, stdout, stderr, took: ended.took, has_used_disk, volume, recording })
+    }
+}
+
+impl Execution {
+    /// How it ended, and its last words: `exited with code 1: no such table`.
+    pub(crate) fn summary(&self) -> String {
+        let last = |text| crate::acknowledgements::lines(text).next_back();
+        match last(&self.stderr).or_else(|| last(&self.stdout)) {
+            Some(line) if self.exit != Exit::TooMuchOutput => {
+                format!("{}: {}", self.exit, capture::excerpt(line))
+            }
+            Some(_) | None => self.exit.to_string(),
+        }
+    }
+}
+
+impl Exit {
+    pub(crate) fn is_success(self) -> bool {
+        matches!(self, Self::Status(status) if status.success())
+    }
+}
+
+impl fmt::Display for Exit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Status(status) => match (status.code(), status.signal()) {
+                (Some(code), _) => write!(f, "exited with code {code}"),
+                (None, signal) => write!(f, "was killed by signal {}", signal.unwrap_or_default()),
+            },
+            Self::TimedOut(timeout) => write!(f, "did not end within {:.1} s", timeout.as_secs_f64()),
+            Self::TooMuchOutput => write!(f, "printed more than {} MiB", STDOUT_BYTES_MAX >> 20),
+        }
+    }
+}

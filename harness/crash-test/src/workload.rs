@@ -1,0 +1,84 @@
+//! Runs the setup and the workload once, and records the workload.
+
+use std::io;
+use std::path::Path;
+use std::time::Duration;
+
+use disks::{RECORDED_BYTES_MAX, RECORDED_CALLS_MAX, Recording, Volume};
+use record::store::files;
+use record::text::quoting::path;
+
+use crate::Settings;
+use crate::error::Abort;
+use crate::sandbox::{Execution, Exit, Job, Sandbox};
+use crate::settings::DATA;
+
+/// The capacity of the disk, which is in memory.
+const DISK_BYTES: u64 = 4 << 30;
+
+/// What the workload did.
+#[derive(Debug)]
+pub(crate) struct Recorded {
+    /// The disk before it began.
+    pub(crate) before: Volume,
+    /// The disk after it ended, with nothing lost.
+    pub(crate) after: Volume,
+    pub(crate) recording: Recording,
+    pub(crate) stdout: Vec<u8>,
+    pub(crate) took: Duration,
+}
+
+/// Prepares the directory and records the workload. Their output goes to files in `folder`.
+pub(crate) fn record(
+    sandbox: &mut Sandbox<'_>,
+    settings: &Settings,
+    folder: &Path,
+) -> Result<Recorded, Abort> {
+    let mut before = Volume::import(settings.initial.as_deref(), DISK_BYTES).map_err(|error| {
+        let initial = settings.initial.as_deref().map(path).unwrap_or_default();
+        Abort::Broken(format!("cannot copy {initial} to a disk of {} GiB: {error}", DISK_BYTES >> 30))
+    })?;
+    let job =
+        |command| Job { command, acknowledged: &[], timeout: settings.workload_timeout, is_recorded: false };
+    if let Some(setup) = &settings.setup {
+        let execution = sandbox.run(job(setup), before)?;
+        expect_success("setup", &execution, folder)?;
+        before = after_clean_shutdown(&execution.volume);
+    }
+    // All states share the hashes of what they do not change.
+    let _ = before.content_hash();
+    let execution = sandbox.run(Job { is_recorded: true, ..job(&settings.workload) }, before.clone())?;
+    expect_success("workload", &execution, folder)?;
+    let recording = execution.recording.expect("the job is recorded");
+    if recording.is_truncated {
+        return Err(Abort::Broken(format!(
+            "the workload made more than {RECORDED_CALLS_MAX} file operations or wrote more than {} GiB; make it shorter",
+            RECORDED_BYTES_MAX >> 30
+        )));
+    }
+    if recording.calls.iter().all(|call| call.kind.is_sync()) {
+        return Err(Abort::Vacuous(format!("the workload changed nothing in {DATA}")));
+    }
+    let after = after_clean_shutdown(&execution.volume);
+    Ok(Recorded { before, after, recording, stdout: execution.stdout, took: execution.took })
+}
+
+fn expect_success(name: &str, execution: &Execution, folder: &Path) -> Result<(), Abort> {
+    save_output(name, execution, folder)?;
+    if execution.exit.is_success() {
+        return Ok(());
+    }
+    let hint = if matches!(execution.exit, Exit::TimedOut(_)) { "; see --workload-timeout" } else { "" };
+    Err(Abort::Broken(format!("the {name} {}{hint}", execution.summary())))
+}
+
+/// Writes `NAME.stdout` and `NAME.stderr` into `folder`.
+pub(crate) fn save_output(name: &str, execution: &Execution, folder: &Path) -> io::Result<()> {
+    files::write(&folder.join(format!("{name}.stdout")), &execution.stdout)?;
+    files::write(&folder.join(format!("{name}.stderr")), &execution.stderr)
+}
+
+fn after_clean_shutdown(volume: &Volume) -> Volume {
+    let unsynced = volume.unsynced();
+    unsynced.state(&unsynced.all_kept())
+}

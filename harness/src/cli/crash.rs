@@ -1,0 +1,148 @@
+//! `tribunal crash`: tests a storage engine at every crash point.
+
+use std::path::PathBuf;
+use std::str::FromStr;
+use std::time::Duration;
+
+use clap::Args;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use crash_test::{Finished, Settings};
+use jiff::Timestamp;
+use record::crash_test::{FileSystem, LineModel, Promise};
+use record::exit_code::{VALID, worse};
+use record::store::{Store, files};
+use record::text::quantity::Count;
+use report::progress_bar::ProgressMode;
+use report::terminal::{print, print_json};
+use strum::VariantNames;
+use trials::config::test::COMMIT;
+
+use super::CliError;
+use super::duration::parse;
+use super::output::next_steps;
+
+/// The most checks at a time.
+const JOBS_MAX: u64 = 1_024;
+
+/// Options of `tribunal crash`.
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Commands run with /bin/sh in the current directory. {data} stands for the directory under test.\n\n\
+    Example: tribunal crash --workload 'python3 fill.py {data}' --check 'python3 dump.py {data}'\n\n\
+    More: tribunal help crash-testing"
+)]
+pub struct CrashArgs {
+    /// The command that works in {data}. It prints a line after each commit, and flushes it
+    #[arg(short, long, value_name = "COMMAND")]
+    workload: String,
+    /// The command that opens {data} after a power loss, and prints the lines that are there. Or it compares the data with the file
+    /// {acknowledged} itself, and fails if they differ
+    #[arg(short, long, value_name = "COMMAND")]
+    check: String,
+    /// A command that prepares {data}, without power losses
+    #[arg(long, value_name = "COMMAND")]
+    setup: Option<String>,
+    /// A directory whose contents are copied to {data} first
+    #[arg(long, value_name = "DIRECTORY")]
+    initial: Option<PathBuf>,
+    /// What must hold. opens: the check succeeds; durable: it also prints all that was acknowledged; exact: and nothing else but what was
+    /// in flight [default: exact; opens if the workload prints nothing or the check reads {acknowledged}]
+    #[arg(long, value_parser = one_of::<Promise>())]
+    promise: Option<Promise>,
+    /// What the lines mean. set: each is an element; map: `KEY VALUE` sets a key and `KEY` deletes it; register: each replaces the last
+    #[arg(long, default_value = "set", value_parser = one_of::<LineModel>())]
+    lines: LineModel,
+    /// Test all losses that POSIX allows, or only those of ext4 with its default options
+    #[arg(long, default_value = "posix", value_parser = one_of::<FileSystem>())]
+    file_system: FileSystem,
+    /// Also lose power at every crash point of the recovery
+    #[arg(long)]
+    crash_recovery: bool,
+    /// How long to check states; if that is not enough for all, a sample is checked [default: 1m, or 10s after the last new failure]
+    #[arg(long, value_parser = parse)]
+    budget: Option<Duration>,
+    /// Stop at the first failure
+    #[arg(long)]
+    fail_fast: bool,
+    /// The time limit of one check [default: 20 times as long as without a crash, and at least 10s]
+    #[arg(long, value_parser = parse)]
+    check_timeout: Option<Duration>,
+    /// The time limit of the workload, and of the setup
+    #[arg(long, default_value = "5m", value_parser = parse)]
+    workload_timeout: Duration,
+    /// Number of checks at a time [default: the number of CPUs]
+    #[arg(short, long)]
+    jobs: Option<Count<JOBS_MAX>>,
+    /// Random seed of the sample [default: random, and printed]
+    #[arg(long)]
+    seed: Option<u64>,
+    /// Directory in which runs are kept
+    #[arg(long, default_value = "store")]
+    store: PathBuf,
+    /// How progress is shown
+    #[arg(long, value_enum, default_value = "auto")]
+    progress: ProgressMode,
+    /// Print the results as one JSON document
+    #[arg(long)]
+    json: bool,
+    /// Also write a JUnit report to this file
+    #[arg(long, value_name = "FILE")]
+    junit: Option<PathBuf>,
+}
+
+impl CrashArgs {
+    /// Runs the crash test, and returns the exit code of its verdict.
+    ///
+    /// # Errors
+    /// When the arguments are wrong, or the machine cannot mount disks.
+    pub fn execute(self) -> Result<u8, CliError> {
+        let settings = self.settings();
+        settings.validate().map_err(CliError::arguments)?;
+        let progress = match self.progress {
+            ProgressMode::Auto if self.json => ProgressMode::None,
+            mode => mode,
+        };
+        let Finished { folder, results } = crash_test::run(&settings, &Store::at(&self.store), progress)?;
+        if self.json {
+            print_json(&results)?;
+        } else {
+            print(&report::crash_test::summary(&results, folder.path()))?;
+        }
+        let Some(junit) = &self.junit else { return Ok(results.exit_code()) };
+        let written = files::write(junit, crash_test::junit(&results));
+        let code = written.map_or_else(|error| CliError::from(error).report(), |()| VALID);
+        Ok(worse(results.exit_code(), code))
+    }
+
+    fn settings(&self) -> Settings {
+        let seed =
+            self.seed.unwrap_or_else(|| u64::from(Timestamp::now().subsec_nanosecond().unsigned_abs()));
+        let cpus = || std::thread::available_parallelism().map_or(1, usize::from);
+        Settings {
+            initial: self.initial.clone(),
+            setup: self.setup.clone(),
+            workload: self.workload.clone(),
+            check: self.check.clone(),
+            promise: self.promise,
+            lines: self.lines,
+            file_system: self.file_system,
+            crash_recovery: self.crash_recovery,
+            budget: self.budget,
+            fail_fast: self.fail_fast,
+            workload_timeout: self.workload_timeout,
+            check_timeout: self.check_timeout,
+            jobs: self.jobs.map_or_else(cpus, Count::size),
+            seed,
+            again: next_steps::same_with_seed(seed),
+            commit: COMMIT.to_owned(),
+        }
+    }
+}
+
+/// Parses the name of a variant, and lists the names in the help.
+fn one_of<T>() -> impl TypedValueParser<Value = T>
+where
+    T: VariantNames + FromStr<Err = strum::ParseError> + Clone + Send + Sync + 'static,
+{
+    PossibleValuesParser::new(T::VARIANTS).try_map(|name| name.parse::<T>())
+}
