@@ -74,8 +74,10 @@ fn power_loss(world: &str) {
     for line in of_run(&place, "journal.jsonl").lines() {
         let event: Value = serde_json::from_str(line).expect("a journal is JSON");
         let error = event["error"].as_str().unwrap_or_default();
-        let is_early = silence.contains(&event["t"].as_u64()) && error.contains("Errno");
-        assert!(!error.contains("closed by the node") && !is_early, "{line}");
+        let is_closed = error.contains("closed by the node");
+        assert!(!(silence.contains(&event["t"].as_u64()) && (is_closed || error.contains("Errno"))), "{line}");
+        // After the restart, a request gets a reset. A simulated socket shows that as the end of its input.
+        assert!(!is_closed || world == "sim", "{line}");
     }
 }
 

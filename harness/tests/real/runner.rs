@@ -28,6 +28,7 @@ const LONG: &[&str] = &[
     "a_simulated_power_loss_takes_only_what_was_not_synced",
     "a_simulated_power_loss_is_silent_changes_the_boot_id_and_is_described",
     "a_full_disk_has_room_again_while_the_server_runs",
+    "the_power_nemesis_aims_at_a_rare_fsync",
     "all_simulated_clocks_and_file_times_of_a_node_agree",
     "a_program_for_maelstrom_can_be_simulated",
     "a_campaign_reduces_a_failing_run_of_real_processes",
