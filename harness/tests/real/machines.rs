@@ -75,7 +75,10 @@ fn power_loss(world: &str) {
         let event: Value = serde_json::from_str(line).expect("a journal is JSON");
         let error = event["error"].as_str().unwrap_or_default();
         let is_closed = error.contains("closed by the node");
-        assert!(!(silence.contains(&event["t"].as_u64()) && (is_closed || error.contains("Errno"))), "{line}");
+        assert!(
+            !(silence.contains(&event["t"].as_u64()) && (is_closed || error.contains("Errno"))),
+            "{line}"
+        );
         // After the restart, a request gets a reset. A simulated socket shows that as the end of its input.
         assert!(!is_closed || world == "sim", "{line}");
     }
@@ -102,10 +105,11 @@ fn repeated_fsync() {
 
 fn aiming() {
     let place = Place::new();
-    run(&place, "checkpointing", "--world sim --nemesis power --time-limit 12s");
+    run(&place, "checkpointing", "--world sim --nemesis power --time-limit 6s");
     let faults = results(&place.latest())["faults"].clone();
     let hits = |fault: &Value| fault["losses"][0]["in_flight"][0]["path"] == "summary";
     assert!(faults.as_array().is_some_and(|faults| faults.iter().any(hits)), "{faults}");
+    assert!(of_run(&place, "journal.jsonl").contains("no answer before the power came back"));
 }
 
 fn clocks(world: &str) {

@@ -42,6 +42,9 @@ use crate::runner::progress::{Phase, Progress};
 use crate::workload::Recovered;
 use crate::{Case, Test};
 
+/// The error of an operation that was open when all nodes lost power.
+const ABANDONED: &str = "timeout: no answer before the power came back";
+
 /// The longest wait. It ensures that the progress line is updated.
 const TICK: Duration = Duration::from_millis(100);
 
@@ -156,6 +159,7 @@ impl<'run> Interpreter<'run> {
     fn load(&mut self, load: &mut dyn Generator) -> io::Result<()> {
         loop {
             self.faults.due(&mut self.context)?;
+            self.abandon_unanswerable(load)?;
             if let Some(primaries) = &mut self.primaries {
                 if self.faults.primary().is_some_and(LatestPrimary::take_change) {
                     primaries.check_now();
@@ -174,6 +178,25 @@ impl<'run> Interpreter<'run> {
         self.observations.generator_failure = load.failure();
         self.faults.skip_remaining(self.now());
         self.faults.heal_all(&mut self.context)
+    }
+
+    /// Gives up the operations that were open when all nodes lost power, once the nodes are back. Their connections are dead, but nobody
+    /// tells the clients. Otherwise all of them could wait for their timeouts, while nothing tests the recovery.
+    fn abandon_unanswerable(&mut self, load: &mut dyn Generator) -> io::Result<()> {
+        let Some(lost_at) = self.faults.take_blackout() else { return Ok(()) };
+        // The clients of built-in systems retry by themselves.
+        if self.test.system.manifest().is_none() {
+            return Ok(());
+        }
+        for process in self.processes.busy_since(lost_at) {
+            let completion =
+                Completion { process, outcome: Outcome::Info { error: ABANDONED.to_owned() }, node: None };
+            if let Some(invocation) = self.processes.complete(&completion) {
+                self.complete(&invocation, &completion)?;
+                load.learn(&invocation, &completion);
+            }
+        }
+        Ok(())
     }
 
     /// Waits for completions or the next fault, at most until `until`. Records the completions, and passes them to `learn`.

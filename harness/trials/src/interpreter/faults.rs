@@ -56,6 +56,8 @@ pub struct Faults {
     active: BTreeMap<FaultId, Active>,
     /// The active disk faults whose disks work again, and when each is healed.
     repaired: BTreeMap<FaultId, Duration>,
+    /// When all replicas lost power, once they have it again.
+    blackout: Option<Duration>,
     records: Vec<FaultRecord>,
     last_id: FaultId,
     /// Faults that wait for an event to begin or to end.
@@ -109,6 +111,7 @@ impl Faults {
             watched: Vec::new(),
             active: BTreeMap::new(),
             repaired: BTreeMap::new(),
+            blackout: None,
             records: Vec::new(),
             last_id,
             waiting: Vec::new(),
@@ -139,6 +142,11 @@ impl Faults {
     /// The records of the faults that have begun.
     pub(crate) fn so_far(&self) -> &[FaultRecord] {
         &self.records
+    }
+
+    /// When all replicas lost power, if they have restarted since the last call.
+    pub(crate) const fn take_blackout(&mut self) -> Option<Duration> {
+        self.blackout.take()
     }
 
     /// The names of the active faults.

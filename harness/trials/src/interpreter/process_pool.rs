@@ -93,6 +93,15 @@ impl ProcessPool {
         self.busy.front().map(|(since, invocation)| (*since, invocation))
     }
 
+    /// The processes whose operations have been open since `time` or longer.
+    pub(crate) fn busy_since(&self, time: Duration) -> Vec<Process> {
+        self.busy
+            .iter()
+            .take_while(|(since, _)| *since <= time)
+            .map(|(_, invocation)| invocation.process)
+            .collect()
+    }
+
     /// Records that a free process started `invocation` at `now`, which is not before any other start.
     pub(crate) fn start(&mut self, now: Duration, invocation: Invocation) {
         self.free.retain(|process| *process != invocation.process);

@@ -1,6 +1,7 @@
 //! Begins and ends single faults: resolves the target, writes the journal, applies the fault and verifies it.
 
 use std::io;
+use std::time::Duration;
 
 use contract::Pause;
 use histories::journal::{self, FaultEdge};
@@ -114,6 +115,11 @@ impl Faults {
         }
         note_damage(record, context);
         record.end_ns = nanos(context.world.now());
+        let replicas = &context.world.cluster().roster().replicas;
+        if !record.losses.is_empty() && replicas.iter().all(|replica| record.nodes.contains(replica)) {
+            let lost_ns = if record.ends_with_power_loss() { record.end_ns } else { record.begin_ns };
+            self.blackout = Some(Duration::from_nanos(lost_ns));
+        }
         let value = json!({"fault": record.fault, "action": action});
         context.recorder.fault(record.end_ns, &edge(id, family, Phase::End, value, Some(record.verified)))
     }
