@@ -85,7 +85,7 @@ pub use sandbox::entry::entry;
 pub use sandbox::environment::{is_installed, program_folders};
 pub use sandbox::{EngineCommand, confine, termination_requested};
 
-pub use clocks::{Ahead, Drift, Shift};
+pub use clocks::{Ahead, Drift, MACHINE_CLOCK, Shift};
 
 use self::node::clock;
 use network::Network;

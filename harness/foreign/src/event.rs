@@ -19,6 +19,9 @@ use serde::{Deserialize, Serialize};
 use crate::antithesis::Evaluation;
 use crate::report::{Report, VALUE_CHARS_MAX};
 
+// The server asks for the clock that the lab offers. Neither crate knows the other.
+const _: () = assert!(nemesis::lab::MACHINE_CLOCK == replication::server::MACHINE_CLOCK);
+
 /// The most reports of one incarnation.
 const REPORTS_MAX: usize = 200_000;
 

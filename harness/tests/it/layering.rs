@@ -14,7 +14,7 @@ const CRATES: &[(&str, &str, &str)] = &[
     ("buggy-raft", "harness/buggy-raft", ""),
     ("calls", "nemesis/calls", ""),
     ("clocks", "nemesis/clocks", "calls"),
-    ("disks", "nemesis/disks", ""),
+    ("disks", "nemesis/disks", "calls"),
     ("procsim", "nemesis/procsim", "clocks disks"),
     ("nemesis", "nemesis", "replication calls clocks disks"),
     ("record", "harness/record", "histories replication nemesis"),

@@ -17,7 +17,7 @@ pub(crate) const TESTS: &[Test] = &[
             "full.toml",
             "format = 2\n[[fault]]\nfrom = '200ms'\nuntil = '1800ms'\nfault = 'disk-full'\ntarget = ['n1']",
         );
-        let server = "echo up; while echo x >> wal; do sleep 0.05; done; echo PANIC cannot write; exit 1";
+        let server = "echo up; while head -c 4096 /dev/zero >> wal; do sleep 0.05; done; echo PANIC cannot write; exit 1";
         let manifest = format!("run = '{server}'\nalarms = ['PANIC']\n{READY}");
         let ended = run(&place, &manifest, "", "--schedule full.toml");
         if ended.said.contains("nemesis power and disk: ") {

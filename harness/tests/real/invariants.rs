@@ -50,9 +50,10 @@ invariants = [
 
 fn unsynced() {
     let place = place(UNSYNCED);
+    // With this seed, the power loss takes everything that was not synced.
     let faults = "format = 2
         [[fault]]\nfrom = '0s'\nuntil = '1500ms'\non = '3 change term'\nfault = 'kill'\ntarget = 'that-node'
-        [[fault]]\nfrom = '1600ms'\nuntil = '3500ms'\non = '3 view-change'\nfault = 'power'\ntarget = 'that-node'";
+        [[fault]]\nfrom = '1600ms'\nuntil = '3500ms'\non = '3 view-change'\nfault = 'power'\ntarget = 'that-node'\nseed = 7";
     place.write("faults.toml", faults.replace("change term", "change trem"));
     place.run(RUN).exits(254).says(&["waits for a change of \"trem\""]);
     place.write("faults.toml", faults);

@@ -49,7 +49,8 @@ fn of_run(place: &Place, name: &str) -> String {
 
 fn power_loss(world: &str) {
     let place = Place::new();
-    let Some(ended) = run_with(&place, "unsynced", world, "fault = 'power'\nseed = 1") else { return };
+    // With this seed, the power loss takes everything that was not synced.
+    let Some(ended) = run_with(&place, "unsynced", world, "fault = 'power'\nseed = 7") else { return };
     ended.exits(1).says(&[
         "did to the disk of n1",
         "`log` lost bytes",

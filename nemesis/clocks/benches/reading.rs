@@ -2,10 +2,13 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #![expect(clippy::disallowed_methods, reason = "this measures clocks")]
 
+use std::io::Write;
+use std::os::fd::AsFd;
 use std::process::{Command, ExitCode};
 use std::time::{Duration, Instant, SystemTime};
 
 use clocks::{Ahead, Clock, Drift, Shift};
+use nix::poll::{PollFd, PollFlags, poll};
 use nix::sys::wait::waitpid;
 
 /// Names the setting of the clock for the process that measures.
@@ -46,6 +49,14 @@ fn time_of_day() -> SystemTime {
 #[divan::bench]
 fn monotonic() -> Instant {
     Instant::now()
+}
+
+/// A call with a timeout that returns at once, because the byte is there. During a drift its timeout is translated.
+#[divan::bench]
+fn timed_call(bencher: divan::Bencher<'_, '_>) {
+    let (reader, mut writer) = std::io::pipe().expect("there is room for a pipe");
+    writer.write_all(b"x").expect("the pipe is empty");
+    bencher.bench_local(|| poll(&mut [PollFd::new(reader.as_fd(), PollFlags::POLLIN)], 1_000_u16));
 }
 
 /// How long a program takes to start and end.

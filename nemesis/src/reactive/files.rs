@@ -1,7 +1,7 @@
 //! Power losses in the middle of a change to a file.
 //!
 //! A program spends little time in its dangerous moments, such as a checkpoint, so a loss at a random time rarely hits one. The nemesis
-//! therefore notes which files are synced and renamed, and tries each kind of moment equally often, however rare it is.
+//! therefore notes which files are synced and renamed, and tries every kind of moment, however rare it is.
 
 use std::time::Duration;
 
@@ -24,6 +24,9 @@ const MOMENT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A moment that was awaited in vain counts as tried this many times.
 const MISS_TRIES: u32 = 3;
+
+/// A try of the most frequent moment counts this many times, because other scenarios hit it too.
+const FREQUENT_TRIES: u32 = 3;
 
 /// Number of seeds among which a torn loss is sought.
 const SEEDS_MAX: usize = 32;
@@ -59,7 +62,10 @@ impl FileMoments {
 
     /// The moment that was tried least often, and of those the rarest.
     fn next(&self) -> Option<Trigger> {
-        self.0.iter().min_by_key(|moment| (moment.tries, moment.seen)).map(|moment| moment.trigger.clone())
+        let seen_max = self.0.iter().map(|moment| moment.seen).max()?;
+        let tries =
+            |moment: &FileMoment| moment.tries * if moment.seen == seen_max { FREQUENT_TRIES } else { 1 };
+        self.0.iter().min_by_key(|moment| (tries(moment), moment.seen)).map(|moment| moment.trigger.clone())
     }
 
     fn add_tries(&mut self, trigger: &Trigger, tries: u32) {
@@ -127,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rare_moment_is_tried_first_and_as_often_as_a_frequent_one() {
+    fn a_rare_moment_is_tried_first_and_more_often_than_the_most_frequent_one() {
         let mut moments = FileMoments::default();
         for name in ["wal", "wal", "db", "wal"] {
             moments.note(&Occurrence { event: Event::FileSync, detail: name.to_owned(), node: None });
@@ -137,6 +143,6 @@ mod tests {
             moments.add_tries(&next, 1);
             next.detail
         };
-        assert_eq!([take(), take(), take(), take()], ["db", "wal", "db", "wal"]);
+        assert_eq!([(); 6].map(|()| take()), ["db", "wal", "db", "db", "db", "wal"]);
     }
 }

@@ -17,7 +17,11 @@ pub(super) fn on(run: &Run, finding: &Finding, suspects: &[&FaultRecord]) -> Str
         .or_else(|| idle_primary(run, finding));
     // The history of another program does not record its nodes and faults.
     let is_known = !run.results.system.is_empty();
-    let fitting = || missing_write(run, finding, suspects).or_else(|| without_failover(run, finding));
+    let fitting = || {
+        missing_write(run, finding, suspects)
+            .or_else(|| failed_recovery(finding, suspects))
+            .or_else(|| without_failover(run, finding))
+    };
     let general = finding.kind.meaning().advice;
     special.unwrap_or_else(|| is_known.then(fitting).flatten().unwrap_or(general).to_owned())
 }
@@ -42,6 +46,13 @@ fn missing_write(run: &Run, finding: &Finding, suspects: &[&FaultRecord]) -> Opt
     } else {
         "Check what happens to a write that fails or times out under these faults: is it acknowledged anyway?"
     })
+}
+
+/// Where to look if a node has exited after its disk lost something.
+fn failed_recovery(finding: &Finding, suspects: &[&FaultRecord]) -> Option<&'static str> {
+    let has_lost = suspects.iter().flat_map(|fault| &fault.losses).any(|of_node| !of_node.loss.is_empty());
+    (finding.kind == AnomalyKind::Departed && has_lost)
+        .then_some("Check whether recovery copes with what the power loss left: a torn write, or a missing or empty file.")
 }
 
 /// The advice for kinds whose usual one speaks of restarts or of a new primary, if there was none.

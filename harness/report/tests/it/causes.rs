@@ -71,12 +71,7 @@ fn a_loss_is_blamed_on_the_fault_between_the_last_read_with_the_write_and_the_fi
     assert_eq!((&story.fault_ids[..], story.other_faults), (&[30][..], 99));
     assert_eq!(story.at, Some(Moment(31_001_000_000)));
     let text = story.to_string();
-    assert!(
-        text.contains(
-            "lost, between 30.000 s and 31.001 s\n  n2 lost power and all unsynced data at 30.500 s"
-        ),
-        "{text}"
-    );
+    assert!(text.contains("lost, between 30.000 s and 31.001 s\n  n2 lost power at 30.500 s"), "{text}");
     assert!(text.contains("synced to disk") && text.lines().count() < 30, "{text}");
     assert!(!text.contains("refused"), "a refused read is drawn: {text}");
 }
@@ -117,14 +112,8 @@ fn each_of_two_anomalies_has_its_own_headline_faults_and_drawing() {
     assert_eq!((text.matches("INVALID").count(), text.matches("a is gone").count()), (2, 1), "{text}");
     let page = report::page(&run, &story, "");
     let (first, second) = page.split_once(&format!("<h1>{loss}</h1>")).expect("the loss has a headline");
-    assert!(
-        first.contains("<li>n2 lost power and all unsynced data at 70.500 s")
-            && !first.contains("class=\"scene\"")
-    );
-    assert!(
-        second.contains("<li>n2 lost power and all unsynced data at 30.500 s")
-            && second.contains("class=\"scene\"")
-    );
+    assert!(first.contains("<li>n2 lost power at 70.500 s") && !first.contains("class=\"scene\""));
+    assert!(second.contains("<li>n2 lost power at 30.500 s") && second.contains("class=\"scene\""));
 }
 
 #[test]

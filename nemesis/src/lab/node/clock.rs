@@ -14,8 +14,6 @@ use crate::lab::doctor::feature::Feature;
 use crate::lab::doctor::missing::MissingFeature;
 use crate::lab::sandbox::role::Role;
 
-const _: () = assert!(clocks::MACHINE_CLOCK == replication::server::MACHINE_CLOCK);
-
 /// How far the time that a program reads may be from the one it should read. It reads several clocks, and may wait for a CPU in between.
 const TOLERANCE: Duration = Duration::from_millis(10);
 
