@@ -26,6 +26,9 @@ const REDUCTION_TIMEOUTS: u32 = 2;
 /// The most crash points of recoveries that wait to be tested. Beyond that, they go before those of the workload.
 const RECOVERY_POINTS_MAX: usize = 10_000;
 
+/// How often an idle thread looks whether the search is over, in case a busy one has panicked.
+const WAIT_MAX: Duration = Duration::from_secs(1);
+
 /// Number of characters of the progress bar.
 const BAR_WIDTH: usize = 20;
 
@@ -131,7 +134,7 @@ impl<'a> Search<'a> {
                 state.running += usize::from(task.is_some());
                 return task;
             }
-            state = self.changed.wait(state).unwrap_or_else(PoisonError::into_inner);
+            state = self.changed.wait_timeout(state, WAIT_MAX).unwrap_or_else(PoisonError::into_inner).0;
         }
     }
 
