@@ -89,9 +89,8 @@ pub(super) fn kill_one(target: &Target, now: &mut ChoiceContext<'_>) -> Result<P
 
 pub(super) fn lose_power(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
     let choice = target.choose(Pool::Replicas, now)?;
-    // Three times out of four, some of what was not synced has reached the disk.
-    let torn = Loss::Torn { seed: now.rng.random() };
-    let loss = if now.rng.random_range(0..4) == 0 { Loss::Whole } else { torn };
+    // Half of the time, some of what was not synced has reached the disk. Recorded histories contain the result of these draws.
+    let loss = [Loss::Whole, Loss::Torn { seed: now.rng.random() }][now.rng.random_range(0..2)];
     end(|nodes| Action::LosePower { nodes, loss }, choice, target, now)
 }
 

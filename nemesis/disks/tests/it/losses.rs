@@ -218,6 +218,45 @@ fn an_fdatasync_that_changes_the_length_takes_a_rename_along() {
     assert_eq!(machine.outcomes().all, set(&["g=noon"]));
 }
 
+/// Makes these directories and a file `g` in the last, each inside the one before, and syncs them. Returns all of them.
+fn nested(volume: &mut Volume, names: &[&str]) -> Vec<FileId> {
+    let mut made = vec![ROOT];
+    for name in names.iter().chain(&["g"]) {
+        let new = if *name == "g" { NewFile::File } else { NewFile::Folder };
+        let folder = made[made.len() - 1];
+        made.push(volume.make(DirEntry { folder, ..entry(name) }, new, attributes()).unwrap());
+    }
+    volume.sync_all();
+    made.split_off(1)
+}
+
+#[test]
+fn a_file_that_leaves_a_directory_survives_the_removal_of_that_directory() {
+    let mut volume = Machine::new().volume;
+    let [staging, job, file] = nested(&mut volume, &["staging", "job"])[..] else {
+        panic!("three were made")
+    };
+    let [store, _] = nested(&mut volume, &["store"])[..] else { panic!("two were made") };
+    let to = DirEntry { folder: store, ..entry("moved") };
+    volume.rename(DirEntry { folder: job, ..entry("g") }, to, RenameMode::Replace).unwrap();
+    volume.remove_folder(DirEntry { folder: staging, ..entry("job") }).unwrap();
+    volume.sync(staging, Sync::Everything).unwrap();
+    volume.lose_power(None);
+    assert_eq!(volume.find(to), Ok(file));
+}
+
+#[test]
+fn a_directory_never_becomes_its_own_ancestor() {
+    let mut volume = Machine::new().volume;
+    let [a, x, y, _] = nested(&mut volume, &["a", "x", "y"])[..] else { panic!("four were made") };
+    volume.rename(DirEntry { folder: a, ..entry("x") }, entry("x"), RenameMode::Replace).unwrap();
+    volume.rename(entry("a"), DirEntry { folder: y, ..entry("a") }, RenameMode::Replace).unwrap();
+    let unsynced = volume.unsynced();
+    let mut choice = unsynced.all_lost();
+    unsynced.set(&mut choice, 1, Fate::Kept);
+    assert_eq!(unsynced.state(&choice).find(entry("x")), Ok(x));
+}
+
 #[test]
 fn a_file_that_was_renamed_without_a_sync_is_described_with_its_old_name() {
     let mut machine = Machine::new();

@@ -10,7 +10,7 @@ use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
 
 use super::{Choice, Unsynced};
-use crate::operation::{Fate, OperationKind};
+use crate::operation::{Fate, NameChange, OperationKind};
 use crate::page::PAGE;
 use crate::volume::FileId;
 
@@ -33,7 +33,7 @@ enum Pattern {
 /// A journal is usually ahead of the data, and is written in order.
 const METADATA: [Pattern; 8] = {
     use Pattern::{All, Nothing, Prefix, Subset};
-    [All, All, All, All, Prefix, Prefix, Subset, Nothing]
+    [All, All, All, All, All, Prefix, Subset, Nothing]
 };
 
 const DATA: [Pattern; 12] = {
@@ -41,8 +41,9 @@ const DATA: [Pattern; 12] = {
     [Nothing, Nothing, All, Prefix, Newest, AllButOne, Subset, Subset, Sectors, Sectors, Sectors, Sectors]
 };
 
-/// One loss in N keeps all unsynced metadata, if there is any, and no data. That is the usual outcome on ext4 and XFS.
-const METADATA_ONLY_ONE_IN: u32 = 3;
+/// One loss in N keeps all unsynced metadata and no data, which is the usual outcome on ext4 and XFS. It is drawn only if the metadata
+/// removes something.
+const METADATA_ONLY_ONE_IN: u32 = 2;
 
 /// One file in N gets the length of its appends, whatever happens to their data.
 const GROWN_ONE_IN: u32 = 4;
@@ -53,7 +54,16 @@ impl Unsynced {
         let mut choice = self.all_lost();
         let (metadata, others): (Vec<usize>, Vec<usize>) =
             (0..self.operations.len()).partition(|index| self.operations[*index].is_metadata());
-        if !metadata.is_empty() && rng.random_range(0..METADATA_ONLY_ONE_IN) == 0 {
+        let removes_something = metadata.iter().any(|index| {
+            matches!(
+                self.operations[*index].kind,
+                OperationKind::Truncate { .. }
+                    | OperationKind::Name(
+                        NameChange::Rename { .. } | NameChange::Exchange { .. } | NameChange::Unlink
+                    )
+            )
+        });
+        if removes_something && rng.random_range(0..METADATA_ONLY_ONE_IN) == 0 {
             self.draw_group(&mut choice, &metadata, &[Pattern::All], rng);
             return choice;
         }
