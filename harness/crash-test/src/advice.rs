@@ -1,6 +1,6 @@
 //! What usually fixes a failure, judging by what was lost.
 
-use disks::{NameChange, OperationKind, PowerLoss};
+use disks::{CallKind, NameChange, OperationKind, PowerLoss, RecordedCall};
 use record::crash_test::FailureKind;
 
 use crate::checker::Witness;
@@ -18,8 +18,10 @@ pub(crate) fn advice(witness: &Witness, loss: &PowerLoss) -> String {
     };
     let path = &first.path;
     let renamed_from = loss.files.iter().find_map(|file| file.renamed_from.as_ref());
-    let is_being_synced =
-        witness.cut.point.in_flight().is_some_and(|call| call.kind.is_sync() && call.path == **path);
+    let syncs_it =
+        |call: &RecordedCall| call.kind == CallKind::SyncAll || (call.kind.is_sync() && call.path == **path);
+    let is_being_synced = witness.cut.point.in_flight().is_some_and(syncs_it);
+    let is_never_synced = !witness.cut.point.calls.iter().any(syncs_it);
     match (&first.kind, renamed_from) {
         (OperationKind::Name(change), _) => {
             let verb = match change {
@@ -36,6 +38,7 @@ pub(crate) fn advice(witness: &Witness, loss: &PowerLoss) -> String {
                 "fsync `{path}` before a commit is acknowledged, and before another copy of the data is removed"
             )
         }
+        (_, None) if is_never_synced => format!("fsync `{path}` before anything relies on its contents"),
         (_, None) => format!(
             "unsynced changes of `{path}` can arrive in any order and in part; order them with an fsync, or let the recovery cope with that"
         ),

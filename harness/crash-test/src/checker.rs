@@ -13,6 +13,9 @@ use crate::error::Abort;
 use crate::point::PowerCut;
 use crate::sandbox::{Execution, Exit, Job, Sandbox};
 
+/// The most memory for outputs that have been judged.
+const OUTPUT_CACHE_BYTES: usize = 256 << 20;
+
 /// The check command, and what it has shown so far. All threads share it.
 #[derive(Debug)]
 pub(crate) struct Checker<'a> {
@@ -21,6 +24,8 @@ pub(crate) struct Checker<'a> {
     pub(crate) timeout: Duration,
     /// A thread holds the lock of a state while it checks it.
     observations: Mutex<BTreeMap<StateId, Arc<Mutex<Option<Observation>>>>>,
+    /// Many states have the same output, which may be long.
+    validities: Mutex<BTreeMap<Vec<u8>, Validity>>,
     cost: Mutex<Cost>,
 }
 
@@ -61,7 +66,14 @@ enum Observation {
 
 impl<'a> Checker<'a> {
     pub(crate) fn new(settings: &'a Settings, acknowledgements: Acknowledgements, timeout: Duration) -> Self {
-        Self { settings, acknowledgements, timeout, observations: Mutex::default(), cost: Mutex::default() }
+        Self {
+            settings,
+            acknowledgements,
+            timeout,
+            observations: Mutex::default(),
+            validities: Mutex::default(),
+            cost: Mutex::default(),
+        }
     }
 
     /// How the state after `cut` breaks the promise, if it does.
@@ -127,10 +139,23 @@ impl<'a> Checker<'a> {
         Ok(execution)
     }
 
+    fn validity(&self, output: &[u8]) -> Validity {
+        if let Some(known) = lock(&self.validities).get(output) {
+            return known.clone();
+        }
+        let validity = self.acknowledgements.validity(output);
+        let mut validities = lock(&self.validities);
+        if OUTPUT_CACHE_BYTES < validities.keys().map(Vec::len).sum() {
+            validities.clear();
+        }
+        validities.insert(output.to_vec(), validity.clone());
+        validity
+    }
+
     fn observe(&self, execution: &Execution) -> Observation {
         match execution.exit {
             Exit::Status(status) if status.success() => {
-                Observation::Printed(self.acknowledgements.validity(&execution.stdout))
+                Observation::Printed(self.validity(&execution.stdout))
             }
             Exit::Status(_) => Observation::Failed(FailureKind::CheckFailed),
             Exit::TimedOut(_) | Exit::TooMuchOutput => Observation::Failed(FailureKind::CheckHung),

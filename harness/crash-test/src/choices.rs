@@ -6,7 +6,6 @@
 use std::collections::BTreeSet;
 
 use disks::{Choice, Fate, FileId, Operation, OperationKind, Unsynced};
-use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
@@ -42,13 +41,42 @@ pub(crate) enum Pattern {
     },
 }
 
-/// The patterns for `operations`. Those that find most bugs come first; within the two groups, `seed` decides the order.
-pub(crate) fn patterns(operations: &[Operation], seed: u64) -> Vec<Pattern> {
-    let count = operations.len();
-    if count == 0 {
-        return vec![Pattern::AllKept];
+/// The patterns of a crash point.
+#[derive(Debug)]
+pub(crate) struct Patterns {
+    /// Those that find most bugs.
+    first: Vec<Pattern>,
+    rest: Vec<Pattern>,
+    rng: ChaCha8Rng,
+}
+
+impl Patterns {
+    pub(crate) fn len(&self) -> usize {
+        self.first.len() + self.rest.len()
     }
+
+    /// The pattern at `index`, in a random order within each of the two groups.
+    pub(crate) fn nth(mut self, index: usize) -> Pattern {
+        let (group, index) = match index.checked_sub(self.first.len()) {
+            None => (&mut self.first, index),
+            Some(index) => (&mut self.rest, index),
+        };
+        // The first steps of a Fisher-Yates shuffle. Later ones would not move these elements.
+        for place in 0..=index {
+            let other = self.rng.random_range(place..group.len());
+            group.swap(place, other);
+        }
+        group[index]
+    }
+}
+
+/// The patterns for `operations`.
+pub(crate) fn patterns(operations: &[Operation], seed: u64) -> Patterns {
+    let count = operations.len();
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
+    if count == 0 {
+        return Patterns { first: vec![Pattern::AllKept], rest: Vec::new(), rng };
+    }
     let mut first = vec![Pattern::AllLost, Pattern::AllKept, Pattern::MetadataOnly];
     let mut rest: Vec<Pattern> = operations.iter().enumerate().flat_map(tears).collect();
     if count <= EXHAUSTIVE_MAX {
@@ -62,9 +90,7 @@ pub(crate) fn patterns(operations: &[Operation], seed: u64) -> Vec<Pattern> {
         let files: BTreeSet<FileId> = operations.iter().map(|operation| operation.file).collect();
         rest.extend(files.into_iter().map(Pattern::FileLost));
     }
-    first.shuffle(&mut rng);
-    rest.shuffle(&mut rng);
-    [first, rest].concat()
+    Patterns { first, rest, rng }
 }
 
 impl Pattern {
@@ -124,4 +150,49 @@ fn losing(unsynced: &Unsynced, is_lost: impl Fn(usize) -> bool) -> Choice {
 fn with(unsynced: &Unsynced, mut choice: Choice, index: usize, fate: Fate) -> Choice {
     unsynced.set(&mut choice, index, fate);
     choice
+}
+
+#[cfg(test)]
+mod tests {
+    use std::ffi::OsStr;
+    use std::time::SystemTime;
+
+    use disks::{Attributes, DirEntry, NewFile, Owner, PAGE_BYTES, ROOT, Volume};
+
+    use super::*;
+
+    /// All choices that are tested after this many pages of a file were overwritten.
+    fn choices(pages: usize) -> BTreeSet<Vec<Fate>> {
+        let now = SystemTime::UNIX_EPOCH;
+        let mut volume = Volume::import(None, 1 << 20).unwrap();
+        let attributes = Attributes::new(0o644, Owner::of_this_process(), now);
+        let file = volume
+            .make(DirEntry { folder: ROOT, name: OsStr::new("db") }, NewFile::File, attributes)
+            .unwrap();
+        volume.write(file, 0, &vec![1; pages * PAGE_BYTES], now).unwrap();
+        volume.sync_all();
+        volume.write(file, 0, &vec![2; pages * PAGE_BYTES], now).unwrap();
+        let unsynced = volume.unsynced();
+        let all = || patterns(unsynced.operations(), 7);
+        (0..all().len()).map(|index| all().nth(index).choice(&unsynced).fates().to_vec()).collect()
+    }
+
+    #[test]
+    fn few_operations_are_tested_in_every_subset_and_with_two_tears_each() {
+        assert_eq!(choices(EXHAUSTIVE_MAX).len(), (1 << EXHAUSTIVE_MAX) + 2 * EXHAUSTIVE_MAX);
+    }
+
+    #[test]
+    fn each_of_many_operations_is_lost_alone_arrives_alone_and_is_torn() {
+        let pages = 12;
+        let choices = choices(pages);
+        let torn = Fate::Torn { sectors: 0x0f };
+        for (others, one) in [(Fate::Kept, Fate::Lost), (Fate::Lost, Fate::Kept), (Fate::Kept, torn)] {
+            for index in 0..pages {
+                let mut fates = vec![others; pages];
+                fates[index] = one;
+                assert!(choices.contains(&fates), "{fates:?}");
+            }
+        }
+    }
 }

@@ -87,6 +87,7 @@ impl Engine<'_> {
         let mut points =
             CrashPoint::all(recorded.recording, None, |call| acknowledgements.count_before(call));
         points.retain(|point| acknowledged_min <= point.acknowledged);
+        self.progress.display.show(self.progress.started.elapsed(), || "listing the power losses".to_owned());
         let plan = Plan::new(points, settings.seed);
         self.results.durations_ms.setup = milliseconds(self.progress.started.elapsed() - recorded.took);
 

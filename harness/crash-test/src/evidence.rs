@@ -8,7 +8,7 @@ use record::crash_test::{Crash, Failure};
 use record::store::files;
 use record::text::quoting::{plain, shell};
 
-use crate::acknowledgements::{Acknowledgements, lines};
+use crate::acknowledgements::Acknowledgements;
 use crate::advice::advice;
 use crate::findings::Group;
 use crate::point::{CrashPoint, PowerCut};
@@ -53,8 +53,16 @@ pub(crate) fn keep(
             ". Nothing had been acknowledged yet: --setup leaves the creation of the files out of the test";
     }
     let first = example.cut.point.recovers_from.as_deref().map(|cut| crash(cut, acknowledgements));
-    let mut stderr: Vec<String> =
-        lines(&example.execution.stderr).rev().take(STDERR_LINES_MAX).map(excerpt).collect();
+    let mut stderr: Vec<String> = example
+        .execution
+        .stderr
+        .trim_ascii_end()
+        .split_inclusive(|byte| *byte == b'\n')
+        .map(<[u8]>::trim_ascii_end)
+        .rev()
+        .take(STDERR_LINES_MAX)
+        .map(excerpt)
+        .collect();
     stderr.reverse();
     Ok(Failure {
         kind: example.kind,

@@ -122,7 +122,7 @@ impl Queue {
 impl Task {
     pub(crate) fn power_cut(&self) -> PowerCut {
         let unsynced = self.point.volume.unsynced();
-        let choice = patterns(unsynced.operations(), self.seed)[self.index].choice(&unsynced);
+        let choice = patterns(unsynced.operations(), self.seed).nth(self.index).choice(&unsynced);
         PowerCut { point: Arc::clone(&self.point), unsynced: Arc::new(unsynced), choice }
     }
 

@@ -21,10 +21,12 @@ use disks::{Mounted, Recording, Volume};
 use nemesis::lab;
 use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, unshare};
+use record::crash::error_line;
 
-use self::capture::STDOUT_BYTES_MAX;
+use self::capture::{STDOUT_BYTES_MAX, excerpt};
 use self::process::InitProcess;
 pub(crate) use self::view::View;
+use crate::acknowledgements::lines;
 use crate::error::Abort;
 use crate::settings::{ACKNOWLEDGED, DATA, mentions, substitute};
 
@@ -120,13 +122,12 @@ impl<'a> Sandbox<'a> {
 }
 
 impl Execution {
-    /// How it ended, and its last words: `exited with code 1: no such table`.
+    /// How it ended, and its error message: `exited with code 1: no such table`.
     pub(crate) fn summary(&self) -> String {
-        let last = |text| crate::acknowledgements::lines(text).next_back();
-        match last(&self.stderr).or_else(|| last(&self.stdout)) {
-            Some(line) if self.exit != Exit::TooMuchOutput => {
-                format!("{}: {}", self.exit, capture::excerpt(line))
-            }
+        let last_line = |text| lines(text).next_back().map(excerpt);
+        let error = error_line(&String::from_utf8_lossy(&self.stderr));
+        match error.or_else(|| last_line(&self.stderr)).or_else(|| last_line(&self.stdout)) {
+            Some(line) if self.exit != Exit::TooMuchOutput => format!("{}: {line}", self.exit),
             Some(_) | None => self.exit.to_string(),
         }
     }

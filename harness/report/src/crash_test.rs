@@ -12,6 +12,9 @@ use crate::terminal::{banner, with_bold_headings};
 /// How many entries of a trace the terminal shows. The page has more.
 const TRACE_SHOWN_MAX: usize = 8;
 
+/// How many unsynced renames and removals that did arrive are named. A reduced failure has kept nearly all.
+const KEPT_NAMES_SHOWN_MAX: usize = 3;
+
 /// How many failures the terminal shows in full.
 const FAILURES_SHOWN_MAX: usize = 3;
 
@@ -141,7 +144,12 @@ pub(crate) fn crash_heading(index: usize, crash: &Crash) -> String {
 
 /// What was lost. The trace shows the call in flight.
 pub(crate) fn loss_sentences(crash: &Crash) -> Vec<String> {
-    crash.loss.sentences().iter().skip(crash.loss.in_flight.len()).map(|sentence| plain(sentence)).collect()
+    let mut loss = crash.loss.clone();
+    loss.in_flight.clear();
+    let hidden = loss.names.iter().filter(|name| name.is_kept).count().saturating_sub(KEPT_NAMES_SHOWN_MAX);
+    loss.names.extract_if(.., |name| name.is_kept).take(hidden).for_each(drop);
+    loss.omitted += hidden as u64;
+    loss.sentences().iter().map(|sentence| plain(sentence)).collect()
 }
 
 pub(crate) fn last_trace_line(crash: &Crash) -> String {
@@ -177,6 +185,7 @@ fn covered(coverage: Coverage) -> String {
     let Coverage { crash_points, crash_points_tested, power_losses, power_losses_tested } = coverage;
     // Rounded down, so that 100% means all.
     let percent = (coverage.share() * 1_000.0).floor() / 10.0;
+    let percent = if percent < 0.1 { "less than 0.1".to_owned() } else { percent.to_string() };
     format!(
         "{percent}%: {power_losses_tested} of {power_losses} power losses, at {crash_points_tested} of {}",
         counted(crash_points, "crash point")
