@@ -37,7 +37,10 @@ impl Unsynced {
             .filter_map(|(file, operations)| self.describe_file(*file, operations, choice, &state))
             .filter(|file| !file.is_intact() || file.truncation.is_some())
             .collect();
-        let omitted = keep_last(&mut files) + keep_last(&mut names);
+        // What was lost matters more than what arrived.
+        let excess = names.len().saturating_sub(LISTED_MAX);
+        let kept_omitted = names.extract_if(.., |name| name.is_kept).take(excess).count() as u64;
+        let omitted = kept_omitted + keep_last(&mut files) + keep_last(&mut names);
         PowerLoss { in_flight: Vec::new(), files, names, omitted, ext4: self.ext4(choice) }
     }
 
