@@ -66,7 +66,7 @@ impl Contents {
 
     /// The number of entries that a change copies if a snapshot shares the file.
     pub(crate) fn weight(&self) -> u64 {
-        self.unsynced.len() as u64 + self.pages.chunk_count()
+        self.unsynced.len() as u64
     }
 
     /// All pages that are not holes, with their offsets.

@@ -1,22 +1,29 @@
 //! A map whose clones share their unchanged parts, so that a copy of a disk costs little however large the disk is.
+//!
+//! It is a radix tree. A change copies the nodes on the path to its key, and each node caches its hash.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::RangeInclusive;
 use std::sync::{Arc, OnceLock};
 
-/// This many adjacent keys form a chunk, which is copied when one of its values changes.
-const CHUNK_KEYS: u64 = 128;
+/// Each level of the tree stands for this many bits of a key.
+const LEVEL_BITS: u32 = 5;
 
 /// A copy-on-write map from numbers to values that are cheap to clone.
 #[derive(Debug, Clone)]
 pub(crate) struct SharedMap<V> {
-    chunks: BTreeMap<u64, Arc<Chunk<V>>>,
+    root: Arc<Node<V>>,
     len: u64,
 }
 
+/// A leaf has only values, and any other node only children. Only the root may be empty.
 #[derive(Debug, Clone)]
-struct Chunk<V> {
+struct Node<V> {
+    /// How many low bits of a key are left to the levels below. Zero for a leaf.
+    shift: u32,
+    /// By `key >> shift`.
+    children: BTreeMap<u64, Arc<Self>>,
     values: BTreeMap<u64, V>,
     hash: OnceLock<u64>,
 }
@@ -29,7 +36,7 @@ pub(crate) trait ContentHash {
 
 impl<V> Default for SharedMap<V> {
     fn default() -> Self {
-        Self { chunks: BTreeMap::new(), len: 0 }
+        Self { root: Arc::new(Node::empty(0)), len: 0 }
     }
 }
 
@@ -38,31 +45,30 @@ impl<V: Clone> SharedMap<V> {
         self.len
     }
 
-    pub(crate) fn chunk_count(&self) -> u64 {
-        self.chunks.len() as u64
-    }
-
     pub(crate) fn get(&self, key: u64) -> Option<&V> {
-        self.chunks.get(&(key / CHUNK_KEYS))?.values.get(&key)
+        let mut node = &self.root;
+        while 0 < node.shift {
+            node = node.children.get(&(key >> node.shift))?;
+        }
+        node.values.get(&key)
     }
 
     pub(crate) fn get_mut(&mut self, key: u64) -> Option<&mut V> {
-        values_to_change(self.chunks.get_mut(&(key / CHUNK_KEYS))?).get_mut(&key)
+        let mut node = to_change(&mut self.root);
+        while 0 < node.shift {
+            node = to_change(node.children.get_mut(&(key >> node.shift))?);
+        }
+        node.values.get_mut(&key)
     }
 
     /// Inserts or removes a value, and returns the previous one.
     pub(crate) fn set(&mut self, key: u64, value: Option<V>) -> Option<V> {
-        let empty = || Arc::new(Chunk { values: BTreeMap::new(), hash: OnceLock::new() });
-        let values = values_to_change(self.chunks.entry(key / CHUNK_KEYS).or_insert_with(empty));
-        self.len += u64::from(value.is_some());
-        let before = match value {
-            Some(value) => values.insert(key, value),
-            None => values.remove(&key),
-        };
-        self.len -= u64::from(before.is_some());
-        if values.is_empty() {
-            self.chunks.remove(&(key / CHUNK_KEYS));
+        while key >> self.root.shift >> LEVEL_BITS != 0 {
+            self.add_level();
         }
+        self.len += u64::from(value.is_some());
+        let before = to_change(&mut self.root).set(key, value);
+        self.len -= u64::from(before.is_some());
         before
     }
 
@@ -71,44 +77,109 @@ impl<V: Clone> SharedMap<V> {
     }
 
     pub(crate) fn range(&self, keys: RangeInclusive<u64>) -> impl Iterator<Item = (u64, &V)> {
-        let chunks = self.chunks.range(keys.start() / CHUNK_KEYS..=keys.end() / CHUNK_KEYS);
-        chunks.flat_map(move |(_, chunk)| chunk.values.range(keys.clone())).map(|(key, value)| (*key, value))
+        let mut leaves = Vec::new();
+        self.root.find_leaves(&keys, &mut leaves);
+        leaves
+            .into_iter()
+            .flat_map(move |leaf| leaf.values.range(keys.clone()))
+            .map(|(key, value)| (*key, value))
     }
 
-    /// The keys of both maps, except for those in chunks that they share.
+    /// The keys of both maps, except for those in nodes that they share.
     pub(crate) fn unshared_keys(&self, other: &Self) -> BTreeSet<u64> {
-        let mut keys = BTreeSet::new();
-        for (ours, theirs) in [(self, other), (other, self)] {
-            for (number, chunk) in &ours.chunks {
-                if !theirs.chunks.get(number).is_some_and(|their_chunk| Arc::ptr_eq(chunk, their_chunk)) {
-                    keys.extend(chunk.values.keys());
-                }
+        let shift = self.root.shift.max(other.root.shift);
+        let [ours, theirs] = [self, other].map(|map| {
+            let mut map = map.clone();
+            while map.root.shift < shift {
+                map.add_level();
             }
-        }
+            map.root
+        });
+        let mut keys = BTreeSet::new();
+        find_unshared(&ours, Some(&theirs), &mut keys);
+        find_unshared(&theirs, Some(&ours), &mut keys);
         keys
+    }
+
+    fn add_level(&mut self) {
+        let mut root = Node::empty(self.root.shift + LEVEL_BITS);
+        if !self.root.is_empty() {
+            root.children.insert(0, Arc::clone(&self.root));
+        }
+        self.root = Arc::new(root);
     }
 }
 
 impl<V: ContentHash> SharedMap<V> {
-    /// A hash of all keys and values. Only chunks that have changed are read again.
+    /// A hash of all keys and values, whatever the height of the tree. Only nodes that have changed are read again.
     pub(crate) fn content_hash(&self) -> u64 {
-        let chunks = self.chunks.values();
-        chunks.map(|chunk| *chunk.hash.get_or_init(|| chunk.compute_hash())).fold(0, u64::wrapping_add)
+        self.root.content_hash()
     }
 }
 
-impl<V: ContentHash> Chunk<V> {
-    fn compute_hash(&self) -> u64 {
-        let hashes =
-            self.values.iter().filter_map(|(key, value)| Some(hash_of(&(key, value.content_hash()?))));
-        hashes.fold(0, u64::wrapping_add)
+impl<V> Node<V> {
+    const fn empty(shift: u32) -> Self {
+        Self { shift, children: BTreeMap::new(), values: BTreeMap::new(), hash: OnceLock::new() }
+    }
+
+    fn is_empty(&self) -> bool {
+        self.children.is_empty() && self.values.is_empty()
+    }
+
+    fn find_leaves<'a>(&'a self, keys: &RangeInclusive<u64>, leaves: &mut Vec<&'a Self>) {
+        if self.shift == 0 {
+            return leaves.push(self);
+        }
+        for (_, child) in self.children.range(keys.start() >> self.shift..=keys.end() >> self.shift) {
+            child.find_leaves(keys, leaves);
+        }
     }
 }
 
-fn values_to_change<V: Clone>(chunk: &mut Arc<Chunk<V>>) -> &mut BTreeMap<u64, V> {
-    let chunk = Arc::make_mut(chunk);
-    chunk.hash.take();
-    &mut chunk.values
+impl<V: Clone> Node<V> {
+    fn set(&mut self, key: u64, value: Option<V>) -> Option<V> {
+        if self.shift == 0 {
+            return match value {
+                Some(value) => self.values.insert(key, value),
+                None => self.values.remove(&key),
+            };
+        }
+        let place = key >> self.shift;
+        let child =
+            self.children.entry(place).or_insert_with(|| Arc::new(Self::empty(self.shift - LEVEL_BITS)));
+        let before = to_change(child).set(key, value);
+        if child.is_empty() {
+            self.children.remove(&place);
+        }
+        before
+    }
+}
+
+impl<V: ContentHash> Node<V> {
+    fn content_hash(&self) -> u64 {
+        *self.hash.get_or_init(|| {
+            let values =
+                self.values.iter().filter_map(|(key, value)| Some(hash_of(&(key, value.content_hash()?))));
+            values.chain(self.children.values().map(|child| child.content_hash())).fold(0, u64::wrapping_add)
+        })
+    }
+}
+
+fn to_change<V: Clone>(node: &mut Arc<Node<V>>) -> &mut Node<V> {
+    let node = Arc::make_mut(node);
+    node.hash.take();
+    node
+}
+
+/// Adds the keys below `ours` that are not in a node of `theirs`, which is at the same place of another tree.
+fn find_unshared<V>(ours: &Arc<Node<V>>, theirs: Option<&Arc<Node<V>>>, keys: &mut BTreeSet<u64>) {
+    if theirs.is_some_and(|theirs| Arc::ptr_eq(ours, theirs)) {
+        return;
+    }
+    keys.extend(ours.values.keys());
+    for (place, child) in &ours.children {
+        find_unshared(child, theirs.and_then(|theirs| theirs.children.get(place)), keys);
+    }
 }
 
 /// A hash that is the same in every run of one build.
@@ -116,4 +187,50 @@ pub(crate) fn hash_of(value: &impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
     value.hash(&mut hasher);
     hasher.finish()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    impl ContentHash for u8 {
+        fn content_hash(&self) -> Option<u64> {
+            Some(u64::from(*self))
+        }
+    }
+
+    #[test]
+    fn it_behaves_like_an_ordinary_map_and_leaves_its_clones_alone() {
+        let mut rng = fastrand::Rng::with_seed(1);
+        let mut map = SharedMap::default();
+        let mut plain = BTreeMap::new();
+        for step in 0..600 {
+            let key = rng.u64(..) >> rng.u32(63_u32.saturating_sub(step / 8)..64);
+            let value = (rng.u8(..3) != 0).then(|| rng.u8(..));
+            let clone = map.clone();
+            let before = match value {
+                Some(value) => plain.insert(key, value),
+                None => plain.remove(&key),
+            };
+            assert_eq!(map.set(key, value), before);
+            assert_eq!((clone.get(key).copied(), map.get(key).copied()), (before, value));
+            assert_eq!(map.content_hash() == clone.content_hash(), before == value);
+            assert!(before == value || map.unshared_keys(&clone).contains(&key));
+            assert!(
+                map.range(key / 2..=key).eq(plain.range(key / 2..=key).map(|(key, value)| (*key, value)))
+            );
+            assert_eq!(map.len(), plain.len() as u64);
+        }
+    }
+
+    #[test]
+    fn a_change_copies_one_leaf_however_large_the_map_is() {
+        let mut map = SharedMap::default();
+        for key in 0..10_000 {
+            map.set(key, Some(0_u8));
+        }
+        let clone = map.clone();
+        *map.get_mut(5_000).unwrap() = 1;
+        assert_eq!(map.unshared_keys(&clone).len(), 1 << LEVEL_BITS);
+    }
 }

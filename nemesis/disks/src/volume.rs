@@ -528,7 +528,7 @@ impl Volume {
     pub(crate) fn weight(&self) -> u64 {
         let unsynced =
             self.unsynced_files.iter().map(|file| self.contents(*file).map_or(1, Contents::weight));
-        (self.pending.len() + self.holds.len()) as u64 + self.files.chunk_count() + unsynced.sum::<u64>()
+        (self.pending.len() + self.holds.len()) as u64 + unsynced.sum::<u64>()
     }
 
     pub(crate) fn file(&self, file: FileId) -> Result<&File, Errno> {
