@@ -53,22 +53,12 @@ pub trait System: fmt::Debug + Send + Sync {
 
     /// Whether its clients can do `f`.
     fn offers(&self, f: Function) -> bool {
-        matches!(
-            f,
-            Function::Read
-                | Function::Write
-                | Function::Cas
-                | Function::Append
-                | Function::Get
-                | Function::Put
-                | Function::Add
-                | Function::Enqueue
-                | Function::Dequeue
-                | Function::Inc
-                | Function::Acquire
-                | Function::Release
-                | Function::Txn
-        )
+        is_key_value_function(f)
+    }
+
+    /// Whether its clients can do the operations of custom workloads.
+    fn offers_custom_operations(&self) -> bool {
+        self.is_external()
     }
 
     /// What its queues promise.
@@ -220,6 +210,27 @@ pub trait System: fmt::Debug + Send + Sync {
     fn simulate(&self, _setting: &Setting, _config: SimConfig) -> io::Result<Box<dyn Simulation>> {
         Err(io::Error::other(format!("{} cannot be simulated", self.name())))
     }
+}
+
+/// Whether the key-value service of the built-in systems can do `f`.
+#[must_use]
+pub const fn is_key_value_function(f: Function) -> bool {
+    matches!(
+        f,
+        Function::Read
+            | Function::Write
+            | Function::Cas
+            | Function::Append
+            | Function::Get
+            | Function::Put
+            | Function::Add
+            | Function::Enqueue
+            | Function::Dequeue
+            | Function::Inc
+            | Function::Acquire
+            | Function::Release
+            | Function::Txn
+    )
 }
 
 /// A system whose nodes this program runs.

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use contract::log_checker::{InvolvedNodes, RunFacts};
 use contract::oracle::{Findings, Oracle};
-use foreign::event::Event;
 use histories::{Anomaly, AnomalyKind};
 use replication::group::Response;
 use replication::server::EventLine;
-use replication::service::kv::Answer;
 use replication::{ClientId, NodeId};
 
+use crate::event::Event;
 use crate::hosted::Hosted;
+use crate::operation::Operation;
 use crate::protocol::Protocol;
 
 #[derive(Debug, Default)]
@@ -21,7 +21,7 @@ pub(crate) struct Decisions {
     findings: Findings,
 }
 
-impl<P: Protocol> Oracle<Hosted<P>> for Decisions {
+impl<P: Protocol<O>, O: Operation> Oracle<Hosted<P, O>> for Decisions {
     fn note(&mut self, line: &EventLine<Event>) {
         let EventLine { t, node, event: Event::Decided { subject, value }, .. } = line else { return };
         let (first, decided) = self.first.entry(subject.clone()).or_insert_with(|| (*node, value.clone()));
@@ -32,7 +32,7 @@ impl<P: Protocol> Oracle<Hosted<P>> for Decisions {
         }
     }
 
-    fn answer(&mut self, _: u64, _: NodeId, _: ClientId, _: &Response<Answer>) {}
+    fn answer(&mut self, _: u64, _: NodeId, _: ClientId, _: &Response<O::Answer>) {}
 
     fn involved_nodes(&self, run_facts: &RunFacts<'_>) -> Vec<InvolvedNodes> {
         self.findings.involved_nodes(run_facts)

@@ -1,55 +1,144 @@
 //! Explains why a run failed, as a panic message.
 
-use std::env;
-use std::fmt::Write;
 use std::path::PathBuf;
+use std::{env, fs};
 
 use contract::Recording;
 use record::aggregate::failure::Failure;
-use record::store::Store;
+use record::results::Results;
+use record::store::{RunFolder, Store};
+use tracing::subscriber::with_default;
 use trials::Case;
-use trials::config::template::CaseTemplate;
+use trials::config::test::SystemUnderTest;
+use trials::judge::analyzed_run::AnalyzedRun;
 use trials::runner::progress::NoProgress;
 use trials::runner::sim::{SimRun, SimRunOptions};
 use trials::shrink::{Attempts, Shrinker};
+use worlds::builtin::Builtin;
 
-use crate::seed::{SEED, simulate};
+use crate::excerpt::Excerpt;
+use crate::log_capture::LogCapture;
+use crate::operation::Operation;
+use crate::protocol::Protocol;
+use crate::setup::Setup;
+use crate::system::Embedded;
+use crate::transcript::{Line, Transcript};
 
 /// The maximum number of smaller cases that are tried.
 const SMALLER_MAX: u64 = 300;
 
-/// The story of the smallest run that fails like that of `seed`.
-pub(crate) fn explain(template: &CaseTemplate, seed: u64, test: &str) -> String {
-    let failed = simulate(template, seed).judgement;
-    let smallest = Failure::of(&failed.results).and_then(|failure| smallest(&failed.case, failure));
-    let run = SimRun::run(
-        &smallest.unwrap_or(failed.case),
-        &SimRunOptions::recording(Recording::Events),
-        &mut NoProgress,
-    );
-    let results = &run.judgement.results;
-    let mut text = format!("{} broke a promise.\n\n", template.test.system);
-    match &results.story {
-        Some(story) => write!(text, "{story}"),
-        None => write!(text, "{}", results.reason.as_deref().unwrap_or_default()),
-    }
-    .expect("writing to a string cannot fail");
-    writeln!(text, "\n  repeat    {SEED}={seed} cargo test {test}").expect("writing to a string cannot fail");
-    if let Some(folder) = keep(&run) {
-        writeln!(text, "  report    {}", folder.display()).expect("writing to a string cannot fail");
-    }
-    text
+/// A case whose result has changed runs up to this many more times, until two transcripts differ.
+const REPETITIONS_MAX: usize = 5;
+
+/// A run with its transcript.
+struct Transcribed {
+    run: SimRun,
+    lines: Vec<Line>,
 }
 
-fn smallest(case: &Case, failure: Failure) -> Option<Case> {
+/// The story of the smallest run that fails like `failed`. `repeat` is the command that runs it again.
+pub(crate) fn explain<P: Protocol<O>, O: Operation>(
+    setup: &Setup<P, O>,
+    failed: &AnalyzedRun,
+    repeat: &str,
+) -> String {
+    let run = |case: &Case| Transcribed::run(setup, case);
+    let told = match confirm(&failed.case, &failed.results, &run) {
+        Ok(original) => match smallest(failed) {
+            Some((case, results)) => confirm(&case, &results, &run),
+            None => Ok(original),
+        },
+        Err(difference) => Err(difference),
+    };
+    match told {
+        Ok(transcribed) => format!("{} broke a promise.\n\n{}", P::NAME, transcribed.story(repeat)),
+        Err(difference) => format!(
+            "{} broke a promise: {}.\n\nThe protocol is not deterministic, so the run cannot be shrunk or repeated. {difference}\n\
+             Look for iteration over a HashMap or HashSet, a clock or random numbers that are not from `Io`, a thread, or a static variable.\n",
+            P::NAME,
+            failed.results.reason.as_deref().unwrap_or_default(),
+        ),
+    }
+}
+
+/// Runs `case` again. The error says how its runs differ, if it does not end with the `expected` results every time.
+fn confirm(
+    case: &Case,
+    expected: &Results,
+    run: &dyn Fn(&Case) -> Transcribed,
+) -> Result<Transcribed, String> {
+    let first = run(case);
+    let mut second = run(case);
+    if first.has(expected)
+        && first.run.judgement.record.journal == second.run.judgement.record.journal
+        && second.has(expected)
+    {
+        return Ok(first);
+    }
+    for _ in 0..REPETITIONS_MAX {
+        if let Some(difference) = first.excerpt().first_difference(&second.excerpt()) {
+            return Err(format!("Two runs of seed {} first differed here:\n\n{difference}", case.test.seed));
+        }
+        second = run(case);
+    }
+    Err(format!(
+        "Later runs of seed {} had the same messages as each other, but not all the same result as the first.",
+        case.test.seed
+    ))
+}
+
+fn smallest(failed: &AnalyzedRun) -> Option<(Case, Results)> {
+    let failure = Failure::of(&failed.results)?;
     let mut reproducer = Attempts { seeds: 1, ..Attempts::new(Store::at(env::temp_dir()), None) };
-    let shrunk = Shrinker::new(&mut reproducer, failure, SMALLER_MAX).shrink(case, |_, _| {});
-    shrunk.ok().flatten().map(|shrunk| shrunk.case)
+    let shrunk = Shrinker::new(&mut reproducer, failure, SMALLER_MAX).shrink(&failed.case, |_, _| {});
+    shrunk.ok().flatten().map(|shrunk| (shrunk.case, shrunk.results))
 }
 
-/// Writes the run beside the compiled tests. Returns its report. The verdict does not depend on it.
-fn keep(run: &SimRun) -> Option<PathBuf> {
-    let program = env::current_exe().ok()?;
-    let target = program.ancestors().find(|path| path.ends_with("deps"))?.parent()?.parent()?;
-    Some(run.keep(&Store::at(target.join("tribunal"))).ok()?.report())
+impl Transcribed {
+    fn run<P: Protocol<O>, O: Operation>(setup: &Setup<P, O>, case: &Case) -> Self {
+        let transcript = Transcript::default();
+        let mut case = case.clone();
+        case.test.system = SystemUnderTest::of(Builtin(Embedded(setup.transcribed(transcript.clone()))));
+        let options = SimRunOptions::recording(Recording::Events);
+        let run =
+            with_default(LogCapture(transcript.clone()), || SimRun::run(&case, &options, &mut NoProgress));
+        Self { run, lines: transcript.take_lines() }
+    }
+
+    /// Sentences are not compared, because they may contain the `Debug` output of a `HashMap`.
+    fn has(&self, expected: &Results) -> bool {
+        let results = &self.run.judgement.results;
+        results.verdict == expected.verdict && results.cause == expected.cause && results.ops == expected.ops
+    }
+
+    fn excerpt(&self) -> Excerpt<'_> {
+        Excerpt { lines: &self.lines, began_ns: self.run.judgement.results.began_ns.unwrap_or_default() }
+    }
+
+    fn story(&self, repeat: &str) -> String {
+        let results = &self.run.judgement.results;
+        let mut text = match &results.story {
+            Some(story) => format!("{story}{}", self.excerpt().around(story)),
+            None => results.reason.clone().unwrap_or_default(),
+        };
+        text.push_str(&format!("\n  repeat      {repeat}\n"));
+        if let Some(folder) = self.keep() {
+            text.push_str(&format!("  report      {}\n", folder.report().display()));
+            text.push_str(&format!("  transcript  {}\n", transcript_path(&folder).display()));
+        }
+        text
+    }
+
+    /// Writes the run beside the compiled tests. The verdict does not depend on it.
+    fn keep(&self) -> Option<RunFolder> {
+        let program = env::current_exe().ok()?;
+        let target = program.ancestors().find(|path| path.ends_with("deps"))?.parent()?.parent()?;
+        let folder = self.run.keep(&Store::at(target.join("tribunal"))).ok()?;
+        fs::write(transcript_path(&folder), self.excerpt().whole()).ok()?;
+        Some(folder)
+    }
+}
+
+fn transcript_path(folder: &RunFolder) -> PathBuf {
+    folder.path().join("transcript.log")
 }

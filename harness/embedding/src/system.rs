@@ -1,45 +1,51 @@
 //! Describes a user's protocol in the same way as a built-in system.
 
 use std::io;
-use std::marker::PhantomData;
 use std::time::Duration;
 
 use contract::{ClientsConfig, FlawSettings, NodeOptions, SimConfig};
-use foreign::observer::{Durability, ExternalObserver, Leadership};
 use histories::Process;
 use nemesis::Roster;
-use replication::NodeId;
+use replication::Replica;
 use replication::claims::{Claims, FaultKind, Promise, Spares, Survival};
 use replication::flaw::Description;
 use replication::group::LeaderFinder;
 use replication::session::{ClientTimeouts, Retry};
-use worlds::builtin::replicas_in_turn;
-use worlds::builtin::{BuiltinSystem, NoAdministrator};
+use worlds::builtin::{BuiltinSystem, Inspector, replicas_in_turn};
 
+use crate::clients::{Administrator, Operations};
 use crate::decisions::Decisions;
-use crate::hosted::Hosted;
+use crate::hosted::{Config, Hosted};
+use crate::inspector::ProtocolInspector;
+use crate::observer::{Leadership, Observer};
+use crate::operation::{Operation, is_key_value};
 use crate::protocol::Protocol;
+use crate::setup::Setup;
+
+/// The last one only if the protocol changes its members.
+const SURVIVED: &[Survival] = &[
+    Survival { fault: FaultKind::Packets, extent: "on any link" },
+    Survival { fault: FaultKind::Partition, extent: "of any shape; it serves again when healed" },
+    Survival { fault: FaultKind::Pause, extent: "of any nodes, for any time" },
+    Survival { fault: FaultKind::Kill, extent: "of any nodes that start again" },
+    Survival { fault: FaultKind::Membership, extent: "of any nodes, while a majority runs" },
+];
 
 /// A system whose nodes run `P`.
-pub(crate) struct Embedded<P>(pub(crate) PhantomData<fn() -> P>);
+pub(crate) struct Embedded<P: Protocol<O>, O: Operation>(pub(crate) Setup<P, O>);
 
-impl<P: Protocol> BuiltinSystem for Embedded<P> {
-    type Replica = Hosted<P>;
-    type Session = Retry<LeaderFinder<Hosted<P>>>;
-    type Admin = NoAdministrator<Hosted<P>>;
-    type Witness = ExternalObserver;
+impl<P: Protocol<O>, O: Operation> BuiltinSystem for Embedded<P, O> {
+    type Replica = Hosted<P, O>;
+    type Session = Retry<LeaderFinder<Operations<P, O>>>;
+    type Admin = Administrator<P, O>;
+    type Witness = Observer;
     type Oracle = Decisions;
 
     const CLAIMS: &'static Claims = &Claims {
         system: P::NAME,
         summary: "a user's protocol",
         promises: &[Promise::Linearizable, Promise::ExactlyOnce],
-        survives: &[
-            Survival { fault: FaultKind::Packets, extent: "on any link" },
-            Survival { fault: FaultKind::Partition, extent: "of any shape; it serves again when healed" },
-            Survival { fault: FaultKind::Pause, extent: "of any nodes, for any time" },
-            Survival { fault: FaultKind::Kill, extent: "of any nodes that start again" },
-        ],
+        survives: if P::CHANGES_MEMBERS { SURVIVED } else { SURVIVED.split_at(SURVIVED.len() - 1).0 },
         unavailable: &[],
         reads: &[],
         disk: &[],
@@ -53,7 +59,7 @@ impl<P: Protocol> BuiltinSystem for Embedded<P> {
     };
     const KINDS: &'static [&'static str] = &["message"];
 
-    fn kind(_: &P::Message) -> &'static str {
+    fn kind(_: &<Self::Replica as Replica>::Message) -> &'static str {
         Self::KINDS[0]
     }
 
@@ -61,36 +67,56 @@ impl<P: Protocol> BuiltinSystem for Embedded<P> {
         Vec::new()
     }
 
-    fn config(roster: &Roster) -> Vec<NodeId> {
-        roster.replicas.clone()
+    fn config(roster: &Roster) -> Config<P, O> {
+        Config {
+            nodes: roster.all_nodes(),
+            initial_members: roster.replicas.len(),
+            setup: Setup::new(P::start),
+        }
     }
 
-    fn configure(_: &mut Vec<NodeId>, _: &NodeOptions) -> io::Result<()> {
+    fn configure(_: &mut Config<P, O>, _: &NodeOptions) -> io::Result<()> {
         Ok(())
     }
 
-    fn simulated(nodes: Vec<NodeId>, _: &NodeOptions, _: &SimConfig) -> Vec<NodeId> {
-        nodes
+    fn simulated(config: Config<P, O>, _: &NodeOptions, _: &SimConfig) -> Config<P, O> {
+        config
     }
 
-    fn detector(_: &Vec<NodeId>) -> Duration {
+    fn detector(_: &Config<P, O>) -> Duration {
         P::DETECTS_WITHIN
     }
 
     fn session(
         roster: &Roster,
         process: Process,
-        timeout: ClientTimeouts,
+        timeouts: ClientTimeouts,
         _: ClientsConfig,
     ) -> Self::Session {
-        Retry::new(LeaderFinder::new(replicas_in_turn(roster, process)), timeout)
+        let mut nodes = replicas_in_turn(roster, process);
+        nodes.extend(&roster.reserve);
+        Retry::new(LeaderFinder::new(nodes), timeouts)
     }
 
-    fn witness(roster: &Roster) -> ExternalObserver {
-        ExternalObserver::new(roster, Leadership::Announced, Durability::Durable)
+    fn admin(roster: &Roster, _: ClientTimeouts) -> Option<Self::Admin> {
+        P::CHANGES_MEMBERS.then(|| Administrator::new(roster.all_nodes()))
     }
 
-    fn oracle(_: &Vec<NodeId>) -> Decisions {
+    fn witness(roster: &Roster) -> Observer {
+        let leadership = if P::HAS_LEADER { Leadership::Expected } else { Leadership::None };
+        Observer::new(roster, Self::CLAIMS.spares, leadership)
+    }
+
+    fn oracle(_: &Config<P, O>) -> Decisions {
         Decisions::default()
+    }
+
+    fn has_custom_operations() -> bool {
+        !is_key_value::<O>()
+    }
+
+    fn instrument(&self, config: &mut Config<P, O>) -> Option<Box<dyn Inspector<Hosted<P, O>>>> {
+        config.setup = self.0.clone();
+        Some(Box::new(ProtocolInspector::new(self.0.transcript.clone())))
     }
 }

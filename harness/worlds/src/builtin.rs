@@ -1,10 +1,12 @@
-//! What both worlds need to know about a built-in system. Each is a key-value service.
+//! What both worlds need to know about a system whose nodes are part of this program.
 
+mod inspector;
 pub mod kv;
 mod node;
 mod system;
 pub mod timeouts;
 
+pub use inspector::{Activity, Inspector};
 pub use system::{Builtin, replicas_in_turn};
 
 use std::convert::Infallible;
@@ -13,13 +15,12 @@ use std::marker::PhantomData;
 use std::time::Duration;
 
 use contract::oracle::Oracle;
-use contract::{ClientsConfig, EventObserver, FlawSettings, NodeOptions, SimConfig};
-use histories::Process;
+use contract::{ClientsConfig, EventObserver, FlawSettings, NodeOptions, Object, SimConfig};
+use histories::{Invocation, Outcome, Process};
 use nemesis::Roster;
 use replication::claims::Claims;
 use replication::flaw::Description;
 use replication::group::{Configuration, Members};
-use replication::service::kv::{Answer, Op};
 use replication::session::ClientTimeouts;
 use replication::{Conclusion, NodeId, Replica, Session, SessionInput, SessionOutbox, Time};
 
@@ -29,7 +30,7 @@ type Config<S> = <<S as BuiltinSystem>::Replica as Replica>::Config;
 pub trait BuiltinSystem: Send + Sync + 'static {
     type Replica: Replica;
     /// How a client finds the right node and repeats its requests.
-    type Session: Session<Replica = Self::Replica, Op = Op, Answer = Answer>;
+    type Session: WorkloadSession<Replica = Self::Replica>;
     /// Asks for other members. [`NoAdministrator`] if members cannot change.
     type Admin: Session<Replica = Self::Replica, Op = Members, Answer = Configuration> + Send;
     type Witness: EventObserver<Event = <Self::Replica as Replica>::Event>;
@@ -90,6 +91,47 @@ pub trait BuiltinSystem: Send + Sync + 'static {
     fn witness(roster: &Roster) -> Self::Witness;
 
     fn oracle(config: &Config<Self>) -> Self::Oracle;
+
+    /// Whether its operations are those of custom workloads instead of the key-value service's.
+    fn has_custom_operations() -> bool {
+        false
+    }
+
+    /// Completes the configuration of a simulated run with what only this value knows. Returns an inspector of that run.
+    fn instrument(&self, _config: &mut Config<Self>) -> Option<Box<dyn Inspector<Self::Replica>>> {
+        None
+    }
+}
+
+/// An operation that a workload can invoke, with answers of type `A`.
+pub trait WorkloadOp<A>: Sized {
+    /// `None` if the service does not offer this operation.
+    fn of(invocation: &Invocation) -> Option<Self>;
+
+    /// The outcome of `invocation`. `object` says how the workload understands a value that was read.
+    fn outcome(invocation: &Invocation, object: Object, conclusion: Conclusion<A>) -> Outcome;
+}
+
+/// A session whose operations are [`WorkloadOp`]s.
+pub trait WorkloadSession: Session {
+    /// See [`WorkloadOp::of`].
+    fn op(invocation: &Invocation) -> Option<Self::Op>;
+
+    /// See [`WorkloadOp::outcome`].
+    fn outcome(invocation: &Invocation, object: Object, conclusion: Conclusion<Self::Answer>) -> Outcome;
+}
+
+impl<S: Session> WorkloadSession for S
+where
+    S::Op: WorkloadOp<S::Answer>,
+{
+    fn op(invocation: &Invocation) -> Option<S::Op> {
+        S::Op::of(invocation)
+    }
+
+    fn outcome(invocation: &Invocation, object: Object, conclusion: Conclusion<S::Answer>) -> Outcome {
+        S::Op::outcome(invocation, object, conclusion)
+    }
 }
 
 /// The administrator of a system whose members cannot change. There is never a value of this type.

@@ -55,7 +55,7 @@ pub use self::nodes::is_in_step;
 use self::packet::Packet;
 use self::queue::{Moment, Queue};
 use self::timers::Arming;
-use crate::builtin::{BuiltinSystem, kv, timeouts};
+use crate::builtin::{BuiltinSystem, Inspector, WorkloadSession, timeouts};
 use crate::cluster::{DesiredState, Machine};
 
 /// Longest virtual time until the cluster serves requests.
@@ -82,6 +82,7 @@ pub struct SimWorld<P: BuiltinSystem> {
     halted: Option<HostId>,
     observer: P::Witness,
     oracle: P::Oracle,
+    inspector: Option<Box<dyn Inspector<P::Replica>>>,
     observed: u64,
     events: Vec<EventLine<<P::Replica as Replica>::Event>>,
     /// With times since the start of the simulation.
@@ -134,14 +135,29 @@ impl<P: BuiltinSystem> SimWorld<P> {
     /// # Errors
     /// When an option of `setting` is wrong.
     pub fn open(roster: Roster, setting: &Setting, config: SimConfig) -> io::Result<Self> {
+        Ok(Self::new(roster, setting, config)?.started())
+    }
+
+    /// The same with what [`BuiltinSystem::instrument`] of `system` adds.
+    pub(crate) fn open_instrumented(
+        system: &P,
+        roster: Roster,
+        setting: &Setting,
+        config: SimConfig,
+    ) -> io::Result<Self> {
         let mut world = Self::new(roster, setting, config)?;
-        for host_id in 0..world.hosts.len() {
-            world.start_node(HostId(host_id));
+        world.inspector = system.instrument(&mut world.nodes_config);
+        Ok(world.started())
+    }
+
+    fn started(mut self) -> Self {
+        for host_id in 0..self.hosts.len() {
+            self.start_node(HostId(host_id));
         }
         let give_up = SimTime::default() + STARTUP_TIMEOUT;
-        while !world.observer.formed() && world.advance(give_up) {}
-        world.start = world.now;
-        Ok(world)
+        while !self.observer.formed() && self.advance(give_up) {}
+        self.start = self.now;
+        self
     }
 
     fn new(roster: Roster, setting: &Setting, config: SimConfig) -> io::Result<Self> {
@@ -163,6 +179,7 @@ impl<P: BuiltinSystem> SimWorld<P> {
             halted: None,
             observer: P::witness(&roster),
             oracle: P::oracle(&nodes_config),
+            inspector: None,
             observed: 0,
             events: Vec::new(),
             messages: Vec::new(),
@@ -270,7 +287,7 @@ impl<P: BuiltinSystem> World for SimWorld<P> {
 
     fn invoke(&mut self, invocation: &Invocation) {
         let process = invocation.process;
-        let Some(op) = kv::op(invocation) else {
+        let Some(op) = P::Session::op(invocation) else {
             let outcome = Outcome::Fail { error: "not-offered".to_owned(), saw: None };
             return self.completions.push(Completion { process, outcome, node: None });
         };
@@ -353,11 +370,12 @@ impl<P: BuiltinSystem> Simulation for SimWorld<P> {
             quiet,
             traffic: Some(self.network.traffic(self.now)),
         };
-        LogReport {
-            events: self.observed,
-            anomalies: self.oracle.conclude(&run_facts),
-            involved_nodes: self.oracle.involved_nodes(&run_facts),
-            version: None,
+        let mut anomalies = self.oracle.conclude(&run_facts);
+        let mut involved_nodes = self.oracle.involved_nodes(&run_facts);
+        if let Some(inspector) = &self.inspector {
+            anomalies.extend(inspector.findings().anomalies(&run_facts));
+            involved_nodes.extend(inspector.findings().involved_nodes(&run_facts));
         }
+        LogReport { events: self.observed, anomalies, involved_nodes, version: None }
     }
 }

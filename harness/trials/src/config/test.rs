@@ -296,7 +296,7 @@ impl Test {
         } else if self.own.is_some() != (*workload == Workload::Own) {
             ("workload", "the workload own needs a workload-file, and no other workload has one".to_owned())
         } else if let Some(custom) = &self.own
-            && !system.is_external()
+            && !system.offers_custom_operations()
         {
             let message = format!(
                 "{system} supports only the built-in workloads: the operations of {custom} need a system with a manifest"

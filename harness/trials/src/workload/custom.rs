@@ -4,6 +4,7 @@
 
 mod amount;
 mod answered;
+mod code;
 mod file;
 mod generator;
 mod generator_program;
@@ -28,6 +29,7 @@ use crate::workload::Params;
 use crate::workload::register::REGISTER;
 use crate::workload::{Definition, Recovered, Workload};
 
+pub use code::WorkloadCode;
 pub use file::{File, Step};
 pub use generator::CustomGenerator;
 pub use rules::Rules;
@@ -43,7 +45,10 @@ pub(crate) const CUSTOM: Definition = Definition {
     generator: |settings, rng| {
         let Params { custom, seed, .. } = settings.params();
         let workload = custom.expect("a test that was checked has the file of its workload");
-        Box::new(CustomGenerator::new(workload, seed, rng))
+        match workload.code() {
+            Some(code) => code.generator(rng),
+            None => Box::new(CustomGenerator::new(workload, seed, rng)),
+        }
     },
     situations: &[],
     last_write: None,
@@ -64,6 +69,8 @@ struct Source {
     file: File,
     /// The files beside it that its programs need.
     needed: Vec<PathBuf>,
+    /// Takes the place of the file's operations and rules.
+    code: Option<Box<dyn WorkloadCode>>,
 }
 
 impl CustomWorkload {
@@ -80,13 +87,29 @@ impl CustomWorkload {
         let path = path.canonicalize().map_err(unreadable)?;
         let folder = path.parent().unwrap_or(Path::new("/"));
         let needed = package::needed_files(file.commands(), &file.include, folder).map_err(refused)?;
-        Ok(Self(Arc::new(Source { path, text, file, needed })))
+        Ok(Self(Arc::new(Source { path, text, file, needed, code: None })))
     }
 
     /// The workload whose file at `path` had this `text`, without the files beside it.
     pub(crate) fn of_text(path: &Path, text: String) -> Result<Self, ManifestError> {
         let file = File::parse(&path.display().to_string(), &text)?;
-        Ok(Self(Arc::new(Source { path: path.to_owned(), text, file, needed: Vec::new() })))
+        Ok(Self(Arc::new(Source { path: path.to_owned(), text, file, needed: Vec::new(), code: None })))
+    }
+
+    /// The workload called `name` that `code` generates and judges. Every client does the operations `last` at the end.
+    #[must_use]
+    pub fn of_code(name: &str, last: Vec<Step>, code: impl WorkloadCode + 'static) -> Self {
+        Self(Arc::new(Source {
+            path: PathBuf::from(format!("{name}.toml")),
+            text: "# This workload is written in Rust. Only the test that made this run can repeat or judge it.\n".to_owned(),
+            file: File::with_only(last),
+            needed: Vec::new(),
+            code: Some(Box::new(code)),
+        }))
+    }
+
+    fn code(&self) -> Option<&dyn WorkloadCode> {
+        self.0.code.as_deref()
     }
 
     /// The text of the file.

@@ -11,11 +11,23 @@ use replication::service::lock::{self, Token};
 use replication::{ClientId, Conclusion};
 use serde_json::{Value, json};
 
+use super::WorkloadOp;
+
 /// Ends an element.
 const SEPARATOR: char = ' ';
 
 /// Begins a value that transactions replace. Others are lists.
 const REGISTER: char = '=';
+
+impl WorkloadOp<Answer> for Op {
+    fn of(invocation: &Invocation) -> Option<Self> {
+        op(invocation)
+    }
+
+    fn outcome(invocation: &Invocation, object: Object, conclusion: Conclusion<Answer>) -> Outcome {
+        outcome(invocation, object, conclusion)
+    }
+}
 
 /// `None` if the service does not offer this operation.
 #[must_use]

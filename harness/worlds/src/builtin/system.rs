@@ -11,12 +11,13 @@ use std::time::Duration;
 use contract::log_checker::LogChecker;
 use contract::message::HELLO;
 use contract::oracle::LogFileChecker;
+use contract::system::is_key_value_function;
 use contract::{
     Addresses, Administration, Administrator, Client, Clients, ClientsConfig, Conditions, FlawNote,
     FlawSettings, Framed, Lifetime, Locks, LogObserver, NodeConfig, NodeProgram, Setting, SimConfig,
     Simulation, System,
 };
-use histories::{Invocation, Outcome, Process};
+use histories::{Function, Invocation, Outcome, Process};
 use nemesis::Roster;
 use nemesis::lab::Files;
 use replication::claims::Claims;
@@ -26,7 +27,7 @@ use replication::group::{Configuration, Members};
 use replication::server::Client as Connection;
 use replication::{ClientId, NodeId, Session};
 
-use crate::builtin::{BuiltinSystem, is_settled, kv, timeouts};
+use crate::builtin::{BuiltinSystem, WorkloadSession, is_settled, timeouts};
 use crate::sim::SimWorld;
 
 /// A built-in system, as a [`System`].
@@ -59,6 +60,14 @@ impl<S: BuiltinSystem> System for Builtin<S> {
             variant_of: S::variant_of(flaw.name),
         };
         S::flaws().into_iter().map(note).collect()
+    }
+
+    fn offers(&self, f: Function) -> bool {
+        !S::has_custom_operations() && is_key_value_function(f)
+    }
+
+    fn offers_custom_operations(&self) -> bool {
+        S::has_custom_operations()
     }
 
     fn keeps_locks(&self) -> bool {
@@ -121,7 +130,7 @@ impl<S: BuiltinSystem> System for Builtin<S> {
 
     fn simulate(&self, setting: &Setting, sim: SimConfig) -> io::Result<Box<dyn Simulation>> {
         let roster = self.roster_with_reserve(setting.nodes, setting.reserve);
-        Ok(Box::new(SimWorld::<S>::open(roster, setting, sim)?))
+        Ok(Box::new(SimWorld::open_instrumented(&self.0, roster, setting, sim)?))
     }
 }
 
@@ -154,10 +163,10 @@ impl<S: BuiltinSystem> Clients for BuiltinClients<S> {
 impl<S: BuiltinSystem> Client for BuiltinClient<S> {
     fn invoke<'a>(&'a mut self, invocation: &'a Invocation) -> Pin<Box<dyn Future<Output = Outcome> + 'a>> {
         Box::pin(async move {
-            let Some(op) = kv::op(invocation) else {
+            let Some(op) = S::Session::op(invocation) else {
                 return Outcome::Fail { error: "not-offered".to_owned(), saw: None };
             };
-            kv::outcome(invocation, self.config.object, self.connection.invoke(op).await)
+            S::Session::outcome(invocation, self.config.object, self.connection.invoke(op).await)
         })
     }
 

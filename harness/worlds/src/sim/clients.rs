@@ -9,7 +9,7 @@ use super::client_timers::ClientTimers;
 use super::packet::Packet;
 use super::queue::Moment;
 use super::{Due, SimWorld};
-use crate::builtin::{BuiltinSystem, kv};
+use crate::builtin::{BuiltinSystem, WorkloadSession};
 
 /// A client. All of them are on one host.
 #[derive(Debug)]
@@ -56,7 +56,7 @@ impl<P: BuiltinSystem> SimWorld<P> {
             SessionEffect::Disarm(timer) => client.alarm.disarm(timer),
             SessionEffect::Conclude(conclusion) => {
                 let Some(invocation) = client.invocation.take() else { return };
-                let outcome = kv::outcome(&invocation, self.clients_config.object, conclusion);
+                let outcome = P::Session::outcome(&invocation, self.clients_config.object, conclusion);
                 let node =
                     self.hosts.iter().find(|host| Some(host.node) == from).map(|host| host.name.clone());
                 self.completions.push(Completion { process: invocation.process, outcome, node });

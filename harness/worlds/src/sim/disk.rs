@@ -48,13 +48,20 @@ impl<R: Clone> Disk<R> {
         }
     }
 
-    /// The node crashes. A random number of the first pending writes becomes durable, the others are lost.
-    pub(super) fn crash(&mut self, rng: &mut ChaCha8Rng) {
-        if !self.tail.is_empty() {
-            let lost = rng.random_range(0..=self.tail.len());
-            self.tail.truncate(self.tail.len() - lost);
-            self.sync();
+    /// The node crashes. A random number of the first pending writes becomes durable, the others are lost. Returns how many are.
+    pub(super) fn crash(&mut self, rng: &mut ChaCha8Rng) -> usize {
+        if self.tail.is_empty() {
+            return 0;
         }
+        let lost = rng.random_range(0..=self.tail.len());
+        self.tail.truncate(self.tail.len() - lost);
+        self.sync();
+        lost
+    }
+
+    /// The writes that are not durable yet.
+    pub(super) fn pending(&self) -> &[Write<R>] {
+        &self.tail
     }
 
     /// Whether it has writes that are not durable yet.

@@ -67,6 +67,8 @@ pub(super) struct Instance<R: Replica> {
     shared_syncs: u32,
     /// Set if it is to crash during its next steps.
     pub(super) dying: Option<Dying>,
+    /// Whether it has made a step since an inspector has seen it.
+    pub(super) has_stepped: bool,
 }
 
 /// What a node still does between a kill and its crash.
@@ -159,6 +161,12 @@ impl<R: Replica> Host<R> {
         }
     }
 
+    /// The running node, if it is [settled](Instance::is_settled).
+    pub(super) fn settled_replica(&self) -> Option<&R> {
+        let instance = self.instance.as_ref()?;
+        instance.is_settled().then_some(&instance.replica)
+    }
+
     /// Whether the instance `number` still runs.
     pub(super) fn runs(&self, number: InstanceNumber) -> bool {
         self.instance.as_ref().is_some_and(|instance| instance.number == number)
@@ -184,6 +192,7 @@ impl<R: Replica> Instance<R> {
             writing: None,
             shared_syncs: 0,
             dying: None,
+            has_stepped: false,
         }
     }
 
@@ -197,6 +206,11 @@ impl<R: Replica> Instance<R> {
         if self.inbox.len() < INBOX_MAX {
             self.inbox.push_back(arrival);
         }
+    }
+
+    /// Whether all that it has in memory has taken effect.
+    pub(super) fn is_settled(&self) -> bool {
+        self.writing.is_none() && self.pending.is_empty() && self.dying.is_none()
     }
 
     /// Whether it can handle the next input.

@@ -21,7 +21,7 @@ use super::events::variant;
 use super::host::{Arrival, Dying, HostId, Instance, InstanceNumber};
 use super::packet::Packet;
 use super::{Due, SimWorld, livelock};
-use crate::builtin::BuiltinSystem;
+use crate::builtin::{Activity, BuiltinSystem};
 
 /// An incarnation fits into a double, as in the real world.
 const INCARNATION_BITS: u32 = 53;
@@ -53,10 +53,13 @@ impl<P: BuiltinSystem> SimWorld<P> {
     /// Ends the node at once. What was not durable is lost, and its clients learn that their connections broke.
     pub(super) fn crash(&mut self, host_id: HostId) {
         let host = &mut self.hosts[host_id.0];
-        host.instance = None;
+        let instance = host.instance.take();
         host.shortage.end_process();
-        host.disk.crash(&mut self.rng);
+        let lost_writes = host.disk.crash(&mut self.rng);
         let node = host.node;
+        if let (Some(inspector), Some(instance)) = (&mut self.inspector, &instance) {
+            inspector.note(self.now.0, node, Activity::Crashes { pending: &instance.pending, lost_writes });
+        }
         self.observer.note_death(node);
         self.disconnect(node);
     }
@@ -80,10 +83,26 @@ impl<P: BuiltinSystem> SimWorld<P> {
         }
         loop {
             self.perform_pending(host_id);
+            self.inspect_replicas(host_id);
             let ready = self.hosts[host_id.0].instance.as_mut().filter(|instance| instance.is_ready());
             let Some(input) = ready.and_then(Instance::next_input) else { return };
             self.handle(host_id, input);
         }
+    }
+
+    /// Shows the nodes to the inspector, if the one on this host has finished a step since the last time.
+    fn inspect_replicas(&mut self, host_id: HostId) {
+        let Some(inspector) = &mut self.inspector else { return };
+        let host = &mut self.hosts[host_id.0];
+        let Some(instance) = &mut host.instance else { return };
+        if !instance.has_stepped || !instance.is_settled() {
+            return;
+        }
+        instance.has_stepped = false;
+        let node = host.node;
+        let replicas =
+            || self.hosts.iter().filter_map(|host| Some((host.node, host.settled_replica()?))).collect();
+        inspector.check(self.now.0, node, &replicas);
     }
 
     /// Lets a node that is ready make a step.
@@ -91,6 +110,10 @@ impl<P: BuiltinSystem> SimWorld<P> {
         let host = &mut self.hosts[host_id.0];
         let Some(instance) = &mut host.instance else { return };
         instance.replica.see_time_of_day(|| host.time_of_day.read(self.now));
+        instance.has_stepped = true;
+        if let Some(inspector) = &mut self.inspector {
+            inspector.note(self.now.0, host.node, Activity::Steps);
+        }
         if let Err(panic) = step(instance, self.now, input, &mut self.outbox) {
             return self.exit(host_id, format!("it panicked: {panic}"));
         }
@@ -107,8 +130,6 @@ impl<P: BuiltinSystem> SimWorld<P> {
     fn begin_effects(&mut self, host_id: HostId, mut effects: Drain<'_, Effect<P::Replica>>) {
         let crashes = self.hosts[host_id.0].instance.as_ref().is_some_and(|it| it.dying.is_some());
         let may_stop = crashes || self.halted.is_some() || self.demands.watch.is_active();
-        let is_write =
-            |effect: &Effect<P::Replica>| matches!(effect, Effect::Persist(_) | Effect::Compact(_));
         let at_once = effects.as_slice().iter().take_while(|effect| !may_stop && !is_write(effect)).count();
         for effect in effects.by_ref().take(at_once) {
             self.perform(host_id, effect);
@@ -158,9 +179,19 @@ impl<P: BuiltinSystem> SimWorld<P> {
         let node = host.node;
         let number = instance.number;
         let incarnation = instance.incarnation;
+        let is_withheld = instance.dying == Some(Dying::Unlogged)
+            && matches!(effect, Effect::Send { .. } | Effect::Reply { .. } | Effect::Observe(_));
+        if let Some(inspector) = &mut self.inspector
+            && !is_write(&effect)
+        {
+            let activity =
+                if is_withheld { Activity::Withholds(&effect) } else { Activity::Performs(&effect) };
+            inspector.note(self.now.0, node, activity);
+        }
+        if is_withheld {
+            return;
+        }
         match effect {
-            Effect::Send { .. } | Effect::Reply { .. } | Effect::Observe(_)
-                if instance.dying == Some(Dying::Unlogged) => {}
             Effect::Send { to, message } => {
                 let kind = P::kind(&message);
                 self.send(Packet::Message { from: node, to, message });
@@ -205,6 +236,15 @@ impl<P: BuiltinSystem> SimWorld<P> {
         let is_alone = watch.wants(Event::BeforeWrite) || watch.wants(Event::AfterWrite);
         let more = std::iter::from_fn(|| if is_alone { None } else { instance.next_write() });
         host.disk.write(std::iter::once(first).chain(more));
+        if let Some(inspector) = &mut self.inspector {
+            for write in host.disk.pending() {
+                let activity = match write {
+                    Write::Append(record) => Activity::Appends(record),
+                    Write::Replace(records) => Activity::Replaces(records),
+                };
+                inspector.note(self.now.0, host.node, activity);
+            }
+        }
         let takes = instance.sync_takes(full);
         self.queue.schedule(self.now + takes, Due::Synced { host_id, instance: instance.number });
     }
@@ -246,6 +286,10 @@ impl<P: BuiltinSystem> SimWorld<P> {
         self.departures.push(UnexpectedExit { node, status: ExitReason::ByItself(status), at });
         self.crash(host_id);
     }
+}
+
+const fn is_write<R: Replica>(effect: &Effect<R>) -> bool {
+    matches!(effect, Effect::Persist(_) | Effect::Compact(_))
 }
 
 /// Passes `input` to the protocol code. Catches a panic, which would end only this node's process in the real world.

@@ -167,6 +167,24 @@ impl File {
         }
     }
 
+    /// A file without rules, whose only operations are the `last` ones.
+    pub(super) fn with_only(last: Vec<Step>) -> Self {
+        Self {
+            format: FORMAT,
+            summary: String::new(),
+            rate: None,
+            before: Vec::new(),
+            settle: Duration::ZERO,
+            last,
+            program: None,
+            include: Vec::new(),
+            maelstrom_schema: None,
+            operations: BTreeMap::new(),
+            draw: BTreeMap::new(),
+            rules: Vec::new(),
+        }
+    }
+
     /// Every shell command.
     pub fn commands(&self) -> impl Iterator<Item = &str> {
         let rules = self.rules.iter().filter_map(|rule| {

@@ -1,0 +1,168 @@
+//! A workload that a user's function generates, and that a user's model judges.
+
+use std::collections::BTreeMap;
+use std::fmt::{self, Debug};
+use std::sync::Arc;
+use std::time::Duration;
+
+use histories::history::Ending;
+use histories::journal::Index;
+use histories::{
+    Anomaly, AnomalyKind, Call, Checked, Completion, Function, History, Invocation, Limits, Model, Outcome,
+    Process, Verdict, Violation,
+};
+use rand_chacha::ChaCha12Rng;
+use replication::ClientId;
+use serde::Deserialize;
+use trials::generator::{self, Generator, Next};
+use trials::workload::custom::WorkloadCode;
+
+use crate::draw::Draw;
+use crate::operation::{Operation, decode, encode};
+use crate::transcript::limited;
+
+/// The most states of the model that a finding shows.
+const STATES_SHOWN_MAX: usize = 3;
+
+pub(crate) struct ModelWorkload<M, G> {
+    model: M,
+    generate: Arc<G>,
+}
+
+struct TypedGenerator<O: Operation, G> {
+    generate: Arc<G>,
+    rng: ChaCha12Rng,
+    last_unique: u64,
+    /// The last operation of each client that was answered.
+    previous: BTreeMap<Process, (O, O::Answer)>,
+    failure: Option<String>,
+}
+
+/// The operations of a history that may have taken effect.
+struct Calls<O: Operation> {
+    calls: Vec<Call<O, O::Answer>>,
+    /// Where each is in the history.
+    indices: Vec<Index>,
+}
+
+impl<M, G> ModelWorkload<M, G> {
+    pub(crate) fn new(model: M, generate: G) -> Self {
+        Self { model, generate: Arc::new(generate) }
+    }
+}
+
+impl<M, G, O> WorkloadCode for ModelWorkload<M, G>
+where
+    M: Model<Input = O, Output = O::Answer, State: Debug> + Send + Sync,
+    G: Fn(&mut Draw<'_, O>) -> O + Send + Sync + 'static,
+    O: Operation,
+{
+    fn generator(&self, rng: ChaCha12Rng) -> Box<dyn Generator> {
+        let generate = Arc::clone(&self.generate);
+        Box::new(TypedGenerator::<O, G> {
+            generate,
+            rng,
+            last_unique: 0,
+            previous: BTreeMap::new(),
+            failure: None,
+        })
+    }
+
+    fn judge(&self, history: &History, limits: &Limits<'_>) -> Verdict {
+        let calls = match Calls::<O>::of(history) {
+            Ok(calls) => calls,
+            Err(error) => {
+                return Verdict::Unknown(format!(
+                    "an operation cannot be read back from its JSON form: {error}"
+                ));
+            }
+        };
+        match histories::check_within(&self.model, &calls.calls, limits) {
+            Checked::Linearizable(_) => Verdict::Valid,
+            Checked::Unknown(reason) => Verdict::Unknown(reason),
+            Checked::Violation(violation) => Verdict::Invalid(vec![calls.anomaly(&violation)]),
+        }
+    }
+}
+
+impl<M, G> Debug for ModelWorkload<M, G> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(std::any::type_name::<M>())
+    }
+}
+
+impl<O: Operation, G: Fn(&mut Draw<'_, O>) -> O> Generator for TypedGenerator<O, G> {
+    fn next(&mut self, _: Duration, process: Process) -> Next {
+        let op = (self.generate)(&mut Draw {
+            client: ClientId(process.0),
+            rng: &mut self.rng,
+            last_unique: &mut self.last_unique,
+            previous: self.previous.get(&process),
+        });
+        match encode(&op) {
+            Ok(step) => {
+                Next::Op(generator::Op { f: Function::Txn, key: step.f.as_str().into(), value: step.value })
+            }
+            Err(error) => {
+                self.failure = Some(error);
+                Next::Done
+            }
+        }
+    }
+
+    fn learn(&mut self, invocation: &Invocation, completion: &Completion) {
+        if let Outcome::Ok(answer) = &completion.outcome
+            && let Ok(op) = decode(&invocation.key.0, &invocation.value)
+            && let Ok(answer) = O::Answer::deserialize(answer)
+        {
+            self.previous.insert(invocation.process, (op, answer));
+        }
+    }
+
+    fn failure(&self) -> Option<String> {
+        self.failure.clone()
+    }
+}
+
+impl<O: Operation> Calls<O> {
+    fn of(history: &History) -> serde_json::Result<Self> {
+        let values = history.values();
+        let mut calls = Vec::new();
+        let mut indices = Vec::new();
+        for operation in history.operations() {
+            let output = match operation.ending {
+                Ending::Ok(answer) => Some(O::Answer::deserialize(values.json(answer))?),
+                Ending::Info { .. } | Ending::Unfinished => None,
+                Ending::Fail { .. } => continue,
+            };
+            let input = decode(operation.key.map_or("", |name| &name.0), &values.json(operation.value))?;
+            // A client's next call can have the time at which its last one ended, and must still come after it.
+            let start = 2 * operation.call.0 + 1;
+            let end = 2 * operation.completed.unwrap_or(operation.call).0;
+            calls.push(Call { input, output, start, end });
+            indices.push(operation.index);
+        }
+        Ok(Self { calls, indices })
+    }
+
+    fn anomaly(&self, violation: &Violation<impl Debug>) -> Anomaly {
+        let Call { input, output, .. } = &self.calls[violation.call];
+        let answer = output
+            .as_ref()
+            .map_or_else(|| "nothing".to_owned(), |answer| limited(format_args!("{answer:?}")));
+        let mut sentence =
+            limited(format_args!("{input:?} returned {answer}, which no order of the operations explains"));
+        let states: Vec<String> = violation
+            .states
+            .iter()
+            .take(STATES_SHOWN_MAX)
+            .map(|state| limited(format_args!("{state:?}")))
+            .collect();
+        if !states.is_empty() {
+            let more = if STATES_SHOWN_MAX < violation.states.len() { " or another one" } else { "" };
+            sentence.push_str(&format!(": the state of the model was {}{more}", states.join(" or ")));
+        }
+        let ops = violation.proof.iter().map(|call| self.indices[*call]).collect();
+        Anomaly { kind: AnomalyKind::NotLinearizable, key: None, ops, sentence, at_ns: None }
+    }
+}

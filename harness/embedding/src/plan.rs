@@ -1,0 +1,174 @@
+//! A test with typed options.
+
+use std::time::Duration;
+use std::{env, thread};
+
+use nemesis::{Family, Selection};
+use record::aggregate::tally::{Conclusion, Thresholds};
+use record::text::quantity::Count;
+use replication::service::kv::Op;
+use trials::Test;
+use trials::config::consistency::Consistency;
+use trials::config::swarm::Choice;
+use trials::config::test::{RESERVE, SystemUnderTest, WorldKind, families};
+use worlds::builtin::Builtin;
+
+use crate::explanation::explain;
+use crate::io::Io;
+use crate::operation::Operation;
+use crate::protocol::Protocol;
+use crate::search::{FaultSource, Search};
+use crate::series::{Series, in_threads};
+use crate::setup::Setup;
+use crate::system::Embedded;
+use crate::workload::Workload;
+
+/// The environment variable that names the only seed to run.
+const SEED: &str = "TRIBUNAL_SEED";
+
+/// The runs of a test. Each draws its own cluster size, faults, load, network and timeouts from its seed.
+///
+/// Start from [`TestPlan::new`], and change fields with the struct update syntax.
+#[derive(Debug, Clone)]
+pub struct TestPlan<O = Op> {
+    pub workload: Workload<O>,
+    /// What the answers must satisfy. Only the built-in workloads can be judged for less than linearizability.
+    pub consistency: Consistency,
+    pub faults: Faults,
+    /// Number of nodes. By default each run draws it, and a scenario has three.
+    pub nodes: Option<u64>,
+    pub runs: u64,
+    /// The seed of the first run; each of the others has the next one.
+    pub first_seed: u64,
+    /// How long clients send operations, in simulated time.
+    pub time_limit: Duration,
+}
+
+/// The faults of a test.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Faults {
+    /// Partitions, pauses, kills and disturbed messages, and changes of members if the protocol has them.
+    Usual,
+    /// Faults of these families. The list may be empty.
+    Families(Vec<Family>),
+    /// Nemeses by name, as `tribunal run --nemesis` takes them: `"bridge,kill-primaries"`.
+    Named(String),
+    /// The same faults in every run: the text of a schedule file.
+    ///
+    /// ```toml
+    /// [[fault]]
+    /// from = "1s"
+    /// until = "3s"
+    /// fault = "kill"
+    /// target = ["n1"]
+    /// ```
+    Scenario(String),
+}
+
+impl<O: Operation> TestPlan<O> {
+    /// 200 runs of 10 simulated seconds under the usual faults, which must be linearizable.
+    #[must_use]
+    pub const fn new(workload: Workload<O>) -> Self {
+        Self {
+            workload,
+            consistency: Consistency::Linearizable,
+            faults: Faults::Usual,
+            nodes: None,
+            runs: 200,
+            first_seed: 1,
+            time_limit: Duration::from_secs(10),
+        }
+    }
+
+    /// Runs clusters of `P`. If the environment variable `TRIBUNAL_SEED` is set, only that seed runs.
+    ///
+    /// # Panics
+    /// When a run is invalid, with the story of the smallest run that fails in the same way. Also when the runs show too little: they
+    /// cannot be judged, no operation succeeds under a fault, or one of [`Protocol::SOMETIMES`] is never reached.
+    #[track_caller]
+    pub fn check<P: Protocol<O>>(&self) {
+        self.check_with(P::start);
+    }
+
+    /// Like [`Self::check`], but nodes are started by `start` instead of [`Protocol::start`]. That is how they get a configuration.
+    ///
+    /// # Panics
+    /// As [`Self::check`] does.
+    #[track_caller]
+    pub fn check_with<P: Protocol<O>>(
+        &self,
+        start: impl Fn(Vec<P::Record>, &mut Io<'_, P, O>) -> P + Send + Sync + 'static,
+    ) {
+        if let Err(failure) = self.run(&Setup::new(start)) {
+            panic!("{failure}");
+        }
+    }
+
+    fn run<P: Protocol<O>>(&self, setup: &Setup<P, O>) -> Result<(), String> {
+        let search = self.search(SystemUnderTest::of(Builtin(Embedded(setup.clone()))))?;
+        let only_seed = env::var(SEED).ok().map(|seed| seed.parse::<u64>());
+        let only_seed = only_seed.transpose().map_err(|_| format!("{SEED} is not a number"))?;
+        let runs = if only_seed.is_some() { 1 } else { self.runs };
+        let Series { tally, failed, undecided } =
+            Series::run(&search, only_seed.unwrap_or(self.first_seed), runs);
+        match tally.conclusion(Thresholds::LIBRARY) {
+            Conclusion::Valid => match &setup.unreached()[..] {
+                unreached @ [_, ..] if only_seed.is_none() => {
+                    Err(format!("none of {runs} runs reached {unreached:?}"))
+                }
+                _ => Ok(()),
+            },
+            Conclusion::Invalid => {
+                let failed = failed.expect("a run was invalid");
+                let test = thread::current().name().unwrap_or_default().to_owned();
+                let repeat = format!("{SEED}={} cargo test {test}", failed.case.test.seed);
+                Err(in_threads(1, || explain(setup, &failed, &repeat)).concat())
+            }
+            Conclusion::HarnessFailed | Conclusion::TooManyUnknown => {
+                let (seed, reason) = undecided.first_key_value().expect("a run was unknown");
+                Err(format!(
+                    "{} of {runs} runs could not be judged, such as {SEED}={seed}: {reason}",
+                    undecided.len()
+                ))
+            }
+            Conclusion::NothingTested => Err(format!(
+                "none of {runs} runs showed anything: no operation succeeded under a fault, or something essential was not exercised"
+            )),
+        }
+    }
+
+    fn search(&self, system: SystemUnderTest) -> Result<Search, String> {
+        let defaults = Test::new(system, self.workload.choice.kind(), WorldKind::Sim);
+        let nodes = self.nodes.map(|nodes| Count::try_from(i64::try_from(nodes).unwrap_or(i64::MAX)));
+        let nodes = nodes.transpose().map_err(|error| format!("nodes: {error}"))?;
+        let mut test = Test {
+            own: self.workload.choice.own().cloned(),
+            consistency: self.consistency,
+            time_limit: self.time_limit,
+            nodes: nodes.unwrap_or(defaults.nodes),
+            ..defaults
+        };
+        test.check().map_err(|error| error.to_string())?;
+        let select = |names: &str| {
+            Selection::within(names, &families(&*test.system)).map_err(|error| error.to_string())
+        };
+        let faults = match &self.faults {
+            Faults::Usual => FaultSource::Drawn(select(Selection::ALL)?),
+            Faults::Families(families) if families.is_empty() => FaultSource::Drawn(Selection::of([])),
+            Faults::Families(families) => FaultSource::Drawn(select(
+                &Vec::from_iter(families.iter().map(|family| family.name())).join(","),
+            )?),
+            Faults::Named(names) => FaultSource::Drawn(select(names)?),
+            Faults::Scenario(text) => {
+                test.reserve = if test.system.can_change_members() { RESERVE } else { 0 };
+                FaultSource::Written(
+                    test.parse_schedule("the scenario", text).map_err(|error| error.to_string())?,
+                )
+            }
+        };
+        let is_drawn = nodes.is_none() && matches!(faults, FaultSource::Drawn(_));
+        let search = Search { test, nodes: if is_drawn { Choice::Drawn } else { Choice::Given }, faults };
+        search.template(self.first_seed).case(self.first_seed, 0).map_err(|error| error.to_string())?;
+        Ok(search)
+    }
+}

@@ -1,0 +1,95 @@
+//! Makes the runs of a test on all CPUs.
+#![expect(clippy::disallowed_methods, reason = "runs are independent, so each CPU does some")]
+
+use std::collections::BTreeMap;
+use std::panic::resume_unwind;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::thread;
+
+use contract::Recording;
+use record::aggregate::tally::Tally;
+use record::results::{Cause, VerdictKind};
+use tracing::subscriber::{NoSubscriber, with_default};
+use trials::judge::analyzed_run::AnalyzedRun;
+use trials::runner::progress::NoProgress;
+use trials::runner::sim::SimRunOptions;
+
+use crate::panics;
+use crate::search::Search;
+
+/// The outcomes of all runs.
+#[derive(Debug, Default)]
+pub(crate) struct Series {
+    pub(crate) tally: Tally,
+    /// The invalid run with the lowest number.
+    pub(crate) failed: Option<AnalyzedRun>,
+    /// Why runs could not be judged, by seed.
+    pub(crate) undecided: BTreeMap<u64, String>,
+}
+
+/// What is kept of a run.
+struct Ended {
+    number: u64,
+    seed: u64,
+    verdict: VerdictKind,
+    cause: Option<Cause>,
+    reason: Option<String>,
+    failed: Option<AnalyzedRun>,
+}
+
+impl Series {
+    /// Runs the cases of `runs` seeds. Ends when one has failed.
+    pub(crate) fn run(search: &Search, first_seed: u64, runs: u64) -> Self {
+        let next = AtomicU64::new(0);
+        let has_failed = AtomicBool::new(false);
+        let work = || {
+            let mut ended = Vec::new();
+            while !has_failed.load(Ordering::Relaxed) {
+                let number = next.fetch_add(1, Ordering::Relaxed);
+                if runs <= number {
+                    break;
+                }
+                let run = simulate(search, number, first_seed.wrapping_add(number));
+                has_failed.fetch_or(run.failed.is_some(), Ordering::Relaxed);
+                ended.push(run);
+            }
+            ended
+        };
+        let threads = thread::available_parallelism().map_or(1, usize::from);
+        let mut ended: Vec<Ended> = in_threads(threads, work).into_iter().flatten().collect();
+        ended.sort_by_key(|run| run.number);
+        let mut series = Self::default();
+        ended.into_iter().for_each(|run| series.add(run));
+        series
+    }
+
+    fn add(&mut self, run: Ended) {
+        self.tally.add(run.verdict, run.cause);
+        if run.verdict == VerdictKind::Unknown && run.cause != Some(Cause::Vacuous) {
+            self.undecided.insert(run.seed, run.reason.unwrap_or_default());
+        }
+        self.failed = self.failed.take().or(run.failed);
+    }
+}
+
+/// Does `work` in each of `count` threads in which nodes print neither their panics nor their `tracing` events.
+pub(crate) fn in_threads<T: Send>(count: usize, work: impl Fn() -> T + Sync) -> Vec<T> {
+    let quietly = || {
+        panics::silence_in_this_thread();
+        with_default(NoSubscriber::new(), &work)
+    };
+    thread::scope(|scope| {
+        let threads: Vec<_> = (0..count).map(|_| scope.spawn(quietly)).collect();
+        threads.into_iter().map(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic))).collect()
+    })
+}
+
+fn simulate(search: &Search, number: u64, seed: u64) -> Ended {
+    let options = SimRunOptions::recording(Recording::Nothing);
+    let run = search.template(seed).run(seed, &options, &mut NoProgress);
+    let run = run.unwrap_or_else(|error| panic!("{error}")).trial.judgement;
+    let verdict = run.results.verdict;
+    let cause = run.results.cause;
+    let reason = run.results.reason.clone();
+    Ended { number, seed, verdict, cause, reason, failed: (verdict == VerdictKind::Invalid).then_some(run) }
+}

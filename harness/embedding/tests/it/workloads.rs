@@ -1,0 +1,104 @@
+//! Workload files, scenarios and weaker consistency.
+
+use std::io::Write;
+use std::time::Duration;
+
+use tribunal_test::{
+    BuiltinWorkload, Consistency, Faults, Io, NodeId, Op, Protocol, Request, Store, TestPlan, Workload,
+};
+
+use crate::cas_paxos::{CasPaxos, Mistake};
+use crate::cell::{self, CellOp};
+use crate::story::Single;
+use crate::{assert_contains, failure};
+
+fn workload_of(text: &str) -> Workload<CellOp> {
+    let mut file = tempfile::Builder::new().suffix(".toml").tempfile().unwrap();
+    file.write_all(text.as_bytes()).unwrap();
+    Workload::of_file(file.path())
+}
+
+#[test]
+fn the_rules_of_a_workload_file_judge_a_users_operations() {
+    let file = "draw.number = 'unique'\noperations.Swap.value = '{number}'\nrules = [{ unique = 'Swap' }]";
+    let plan = TestPlan { runs: 5, ..TestPlan::new(workload_of(file)) };
+    plan.check::<CasPaxos>();
+    let plan = TestPlan { runs: 200, ..plan };
+    let message =
+        failure(|| plan.check_with(|records, _| CasPaxos::new(Some(Mistake::TakesLastReply), records)));
+    assert_contains(&message, &["cas-paxos broke a promise", "Swap"]);
+}
+
+#[test]
+fn an_operation_of_a_file_that_the_service_lacks_is_named() {
+    let message = failure(|| drop(workload_of("operations.Reed = {}\nrules = [{ unique = 'Reed' }]")));
+    assert_contains(&message, &["the operation `Reed`", "CellOp", "expected `Read` or `Swap`"]);
+}
+
+#[test]
+fn a_scenario_has_exactly_its_faults() {
+    let scenario = |node| {
+        Faults::Scenario(format!("[[fault]]\nfrom = '1s'\nuntil = '2s'\nfault = 'kill'\ntarget = ['{node}']"))
+    };
+    let check = |node| {
+        let plan = TestPlan { faults: scenario(node), time_limit: Duration::from_secs(3), ..cell::plan(3) };
+        plan.check_with(|_, io| Single::start(Vec::new(), io));
+    };
+    check("n2");
+    assert_contains(&failure(|| check("n1")), &["n1 was killed at 1.0"]);
+    assert_contains(&failure(|| check("n7")), &["the scenario", "n7"]);
+}
+
+/// The first node orders all writes. The second answers reads from a copy that lags behind.
+struct Lagging {
+    store: Store,
+}
+
+impl Protocol for Lagging {
+    type Message = Request;
+    type Record = ();
+    type Timer = ();
+
+    const NAME: &'static str = "lagging";
+    const SPARES: Option<usize> = Some(0);
+    const HAS_LEADER: bool = false;
+
+    fn start(_: Vec<()>, _: &mut Io<'_, Self>) -> Self {
+        Self { store: Store::default() }
+    }
+
+    fn on_request(&mut self, request: Request, io: &mut Io<'_, Self>) {
+        let first = io.nodes()[0];
+        let is_read = matches!(request.op, Op::Get { .. });
+        if is_read == (io.me() == first) {
+            return io.refuse(&request, None);
+        }
+        if let Some(answer) = self.store.apply(&request) {
+            io.answer(&request, answer);
+        }
+        if !is_read {
+            io.broadcast(&request);
+        }
+    }
+
+    fn on_message(&mut self, _: NodeId, request: Request, _: &mut Io<'_, Self>) {
+        self.store = self.store.without_clients();
+        self.store.apply(&request);
+    }
+
+    fn on_timeout(&mut self, (): (), _: &mut Io<'_, Self>) {}
+}
+
+#[test]
+fn stale_reads_pass_under_a_weaker_consistency() {
+    let delay = "[[fault]]\nfrom = '0.2s'\nuntil = '1s'\nfault = 'packet.delay'\ntarget = ['n1']";
+    let plan = TestPlan {
+        faults: Faults::Scenario(delay.to_owned()),
+        nodes: Some(2),
+        runs: 3,
+        time_limit: Duration::from_secs(4),
+        ..TestPlan::new(Workload::builtin(BuiltinWorkload::Set))
+    };
+    assert_contains(&failure(|| plan.check::<Lagging>()), &["lagging broke a promise"]);
+    TestPlan { consistency: Consistency::Eventual, ..plan }.check::<Lagging>();
+}
