@@ -97,7 +97,7 @@ fn stale_reads_pass_under_a_weaker_consistency() {
         nodes: Some(2),
         runs: 3,
         time_limit: Duration::from_secs(4),
-        ..TestPlan::new(Workload::builtin(BuiltinWorkload::Set))
+        ..TestPlan::new(Workload::builtin(BuiltinWorkload::Append))
     };
     assert_contains(&failure(|| plan.check::<Lagging>()), &["lagging broke a promise"]);
     TestPlan { consistency: Consistency::Eventual, ..plan }.check::<Lagging>();
