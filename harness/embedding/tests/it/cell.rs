@@ -1,5 +1,7 @@
 //! A service of a user's own: a number that clients read and swap.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 use tribunal_test::{Draw, Model, Operation, TestPlan, Workload};
 
@@ -44,10 +46,14 @@ pub(crate) fn plan(runs: u64) -> TestPlan<CellOp> {
     let generate = |draw: &mut Draw<'_, CellOp>| {
         if draw.number(0..2) == 0 { CellOp::Read } else { CellOp::Swap(draw.unique()) }
     };
-    TestPlan { runs, ..TestPlan::new(Workload::of_model(CellModel, generate, &[CellOp::Read])) }
+    sized(runs, Workload::of_model(CellModel, generate, &[CellOp::Read]))
 }
 
 /// For protocols that are tested for something else than their answers.
 pub(crate) fn reads(runs: u64) -> TestPlan<CellOp> {
-    TestPlan { runs, ..TestPlan::new(Workload::of_model(CellModel, |_| CellOp::Read, &[CellOp::Read])) }
+    sized(runs, Workload::of_model(CellModel, |_| CellOp::Read, &[CellOp::Read]))
+}
+
+pub(crate) fn sized(runs: u64, workload: Workload<CellOp>) -> TestPlan<CellOp> {
+    TestPlan { runs, time_limit: Duration::from_secs(skipped::by_size(4, 10)), ..TestPlan::new(workload) }
 }

@@ -8,6 +8,7 @@ mod members;
 mod one_leader;
 mod search;
 mod story;
+mod tutorial;
 mod workloads;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -21,7 +21,7 @@ fn workload_of(text: &str) -> Workload<CellOp> {
 #[test]
 fn the_rules_of_a_workload_file_judge_a_users_operations() {
     let file = "draw.number = 'unique'\noperations.Swap.value = '{number}'\nrules = [{ unique = 'Swap' }]";
-    let plan = TestPlan { runs: 5, ..TestPlan::new(workload_of(file)) };
+    let plan = cell::sized(5, workload_of(file));
     plan.check::<CasPaxos>();
     let plan = TestPlan { runs: 200, ..plan };
     let message =
