@@ -23,7 +23,7 @@ use crate::point::CrashPoint;
 use crate::queue::Plan;
 use crate::sandbox::{Sandbox, View};
 use crate::search::{Search, SearchState};
-use crate::{Settings, evidence, trace, workload};
+use crate::{Settings, evidence, heap, trace, workload};
 
 /// Time between two updates of the progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
@@ -91,6 +91,7 @@ impl Engine<'_> {
         let plan = Plan::new(points, settings.seed);
         self.results.durations_ms.setup = milliseconds(self.progress.started.elapsed() - recorded.took);
 
+        heap::adopt_abandoned_memory();
         let checker = Checker::new(settings, acknowledgements, timeout);
         let state = self.search(&checker, plan);
         self.report(&checker, &state)?;

@@ -18,6 +18,7 @@ mod engine;
 mod error;
 mod evidence;
 mod findings;
+mod heap;
 mod junit;
 mod point;
 mod queue;
