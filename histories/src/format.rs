@@ -1,4 +1,5 @@
 //! File formats: our own journal, Jepsen's EDN, and lines of text.
+#![cfg_attr(not(feature = "archives"), expect(dead_code, reason = "some of it is only for archives"))]
 
 mod archive;
 pub mod certificate;

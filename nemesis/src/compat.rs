@@ -49,6 +49,7 @@ pub(crate) mod in_root {
 }
 
 /// Re-exported by `nemesis::lab`.
+#[cfg(feature = "processes")]
 pub(crate) mod in_lab {
     /// The former name of [`crate::lab::NodeFileEvent`].
     #[doc(hidden)]

@@ -15,14 +15,18 @@ pub mod effect;
 pub mod episode;
 pub mod fault;
 pub mod grudge;
+#[cfg(feature = "processes")]
 pub mod lab;
 pub mod limit;
 pub mod link;
+pub mod node_files;
+mod node_state;
 pub mod profile;
 pub mod reactive;
 pub mod renaming;
 pub mod resolution;
 pub mod roster;
+pub mod safe_open;
 pub mod schedule;
 mod shuffle_bag;
 pub mod span;
@@ -38,7 +42,9 @@ pub use clocks::Shift;
 pub use cluster::{Cluster, Verification};
 pub use cluster_state::ClusterState;
 pub use damage::{Damage, NodeLoss};
-pub use disks::{Ext4, Failure, Loss, PowerCut, PowerLoss, Volume};
+pub use disks::{Ext4, Failure, Loss, PowerLoss};
+#[cfg(feature = "processes")]
+pub use disks::{PowerCut, Volume};
 pub use disturbance::{Disturbance, Fate, Release};
 pub use effect::{Effect, Impact};
 pub use episode::{Episode, FaultId, Triggers};
@@ -48,6 +54,7 @@ pub use fault::{
 pub use grudge::Grudge;
 pub use limit::{Limit, Limits};
 pub use link::Link;
+pub use node_state::NodeState;
 pub use profile::{
     COMMON_NODE, KILL_ONE, LATE_VOTES, Nemesis, PAUSE_CLIENTS, PAUSE_ONE, Profile, ROUND, SPLITS, STOP,
     Selection, TURNS, catalogue,

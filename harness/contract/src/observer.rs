@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use nemesis::ClusterState;
+use replication::EventLine;
 use replication::NodeId;
-use replication::server::EventLine;
 use serde::de::DeserializeOwned;
 
 use crate::Group;

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 
 use histories::{Anomaly, AnomalyKind};
-use replication::server::EventLine;
+use replication::EventLine;
 use replication::{ClientId, NodeId, Replica};
 
 use crate::log_checker::{FINDINGS_PER_KIND_MAX, InvolvedNodes, LogChecker, LogReport, RunFacts};

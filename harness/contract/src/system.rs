@@ -10,7 +10,7 @@ use std::{fmt, io};
 
 use histories::Function;
 use nemesis::Roster;
-use nemesis::lab::Files;
+use nemesis::node_files::Files;
 use replication::NodeId;
 use replication::claims::{Claims, FaultKind};
 use serde::Serialize;

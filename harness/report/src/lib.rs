@@ -4,29 +4,41 @@
 //! clients saw of it), which the terminal, the page, `results.json` and JUnit files all show in the same words, and the page itself.
 //!
 //! This crate knows only records, so it works for old runs and for any system. It judges nothing.
+#![cfg_attr(not(feature = "terminal"), expect(dead_code, reason = "some of it is only for the command line"))]
 
+#[cfg(feature = "terminal")]
 mod campaign;
+#[cfg(feature = "terminal")]
 mod compat;
+#[cfg(feature = "terminal")]
 pub mod crash_test;
 mod event;
 mod explanation;
+#[cfg(feature = "terminal")]
 mod folder;
+#[cfg(feature = "terminal")]
 pub mod index;
 mod legacy_clock;
 pub mod node_log;
 pub mod page;
 pub mod power_losses;
+#[cfg(feature = "terminal")]
 pub mod progress_bar;
 pub mod run;
 pub mod story;
+#[cfg(feature = "terminal")]
 pub mod terminal;
+#[cfg(feature = "terminal")]
 pub mod timeline;
 pub mod wording;
 
+#[cfg(feature = "terminal")]
 pub use index::Index;
 pub use page::page;
 pub use run::Run;
+#[cfg(feature = "terminal")]
 pub use timeline::{Selection, Timeline};
 
 #[doc(hidden)]
+#[cfg(feature = "terminal")]
 pub use crate::compat::in_root::*;

@@ -1,6 +1,7 @@
 //! `report.html`: one file that opens from disk and loads nothing. It contains the story as text; the rest is drawn by the scripts in
 //! `harness/report/page` from [`data::Data`].
 
+#[cfg(feature = "terminal")]
 mod crash_test;
 mod cycles;
 mod data;
@@ -12,6 +13,7 @@ mod story;
 use std::collections::BTreeMap;
 use std::path::Path;
 
+#[cfg(feature = "terminal")]
 pub use crash_test::crash_test_page;
 use data::Data;
 use record::fault::FaultRecord;

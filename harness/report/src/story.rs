@@ -27,6 +27,7 @@ use self::loss::is_permanent;
 use crate::power_losses;
 use crate::run::Run;
 
+#[cfg(feature = "terminal")]
 pub(crate) use nodes::states;
 
 /// The messages from this long before the first thing that went wrong until this long after it help to explain it.

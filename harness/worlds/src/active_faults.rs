@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use nemesis::lab::NodeState;
+use nemesis::NodeState;
 use nemesis::{Action, Disturbance, Failure, Fate, FaultId, Limits, Link, Shift};
 use replication::NodeId;
 

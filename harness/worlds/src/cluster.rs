@@ -7,7 +7,7 @@ use std::io;
 use std::time::Duration;
 
 use contract::{ClusterObserver, Health};
-use nemesis::lab::NodeState;
+use nemesis::NodeState;
 use nemesis::{
     Action, Cluster, ClusterState, Disturbance, Failure, FaultId, Limit, Limits, Link, Loss, Shift,
     Verification,

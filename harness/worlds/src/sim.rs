@@ -42,7 +42,7 @@ use histories::{Completion, History, Invocation, Outcome, Process};
 use nemesis::{Cluster, Link, Roster};
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use replication::server::EventLine;
+use replication::EventLine;
 use replication::{ClientId, Input, NodeId, Outbox, Replica, Session, SessionInput, SessionOutbox};
 use serde::Serialize;
 

@@ -5,42 +5,50 @@
 //! of day.
 //!
 //! It works for 64-bit programs on x86-64. nemesis/README.md explains how, and docs/explanation/clocks.md lists the limits.
-#![cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "this architecture is not supported"))]
+#![cfg_attr(
+    not(all(feature = "processes", target_arch = "x86_64")),
+    expect(dead_code, reason = "no program is traced")
+)]
 
+#[cfg(feature = "processes")]
 mod clock;
+#[cfg(feature = "processes")]
 mod compat;
+#[cfg(feature = "processes")]
 mod exit;
+#[cfg(feature = "processes")]
 mod machine;
+#[cfg(feature = "processes")]
 mod setting;
 mod shift;
 
-#[cfg(target_arch = "x86_64")]
+#[cfg(all(feature = "processes", target_arch = "x86_64"))]
 mod code;
-#[cfg(target_arch = "x86_64")]
+#[cfg(all(feature = "processes", target_arch = "x86_64"))]
 mod filter;
-#[cfg(target_arch = "x86_64")]
+#[cfg(all(feature = "processes", target_arch = "x86_64"))]
 mod injection;
-#[cfg(target_arch = "x86_64")]
+#[cfg(all(feature = "processes", target_arch = "x86_64"))]
 mod memory;
-#[cfg(target_arch = "x86_64")]
+#[cfg(all(feature = "processes", target_arch = "x86_64"))]
 mod program;
-#[cfg(target_arch = "x86_64")]
+#[cfg(all(feature = "processes", target_arch = "x86_64"))]
 mod reading;
-#[cfg(target_arch = "x86_64")]
+#[cfg(all(feature = "processes", target_arch = "x86_64"))]
 mod timeout;
-#[cfg(target_arch = "x86_64")]
+#[cfg(all(feature = "processes", target_arch = "x86_64"))]
 mod tracee;
-#[cfg(target_arch = "x86_64")]
+#[cfg(all(feature = "processes", target_arch = "x86_64"))]
 mod tracer;
-#[cfg(target_arch = "x86_64")]
+#[cfg(all(feature = "processes", target_arch = "x86_64"))]
 mod vdso;
-#[cfg(target_arch = "x86_64")]
+#[cfg(all(feature = "processes", target_arch = "x86_64"))]
 mod wait;
-#[cfg(target_arch = "x86_64")]
+#[cfg(all(feature = "processes", target_arch = "x86_64"))]
 mod waits;
 
 /// The fallback for unsupported architectures.
-#[cfg(not(target_arch = "x86_64"))]
+#[cfg(all(feature = "processes", not(target_arch = "x86_64")))]
 mod program {
     use std::io;
     use std::process::Command;
@@ -59,11 +67,16 @@ mod program {
     }
 }
 
+#[cfg(feature = "processes")]
 pub use clock::Clock;
+#[cfg(feature = "processes")]
 pub use exit::exit_like;
+#[cfg(feature = "processes")]
 pub use machine::{MACHINE_CLOCK, machine_nanos};
+#[cfg(feature = "processes")]
 pub use program::{spawn, spawn_with};
 pub use shift::{AHEAD_MAX, Ahead, Drift, Shift};
 
 #[doc(hidden)]
+#[cfg(feature = "processes")]
 pub use crate::compat::in_root::*;

@@ -15,13 +15,13 @@ use std::time::{Duration, SystemTime};
 use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
-use serde::{Deserialize, Serialize};
 
 use crate::attributes::{Attributes, Owner};
 use crate::failure::Failure;
 use crate::file_event::{FileEvent, Filter};
 use crate::fuse::FuseAdapter;
 use crate::import_export::{load, save};
+use crate::loss::Loss;
 use crate::mount::{bind, detach, serve};
 use crate::page::PAGE_BYTES;
 use crate::power_loss::PowerLoss;
@@ -42,16 +42,6 @@ const LATER_FILE: &str = "later";
 
 /// How long it may take until a sync reaches the disk.
 const TEST_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// What survives of the unsynced data when a disk loses power.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Loss {
-    /// Nothing.
-    Whole,
-    /// Some of the unsynced pages, sectors and changes of names. The seed decides which: see [`Unsynced::draw`](crate::Unsynced::draw).
-    Torn { seed: u64 },
-}
 
 impl Loss {
     /// Makes a volume lose power in this way.

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::file_id::FileId;
 use crate::power_loss::ByteRanges;
-use crate::volume::FileId;
 
 /// An unsynced operation. All writes to one page are one operation, with the newest bytes.
 #[derive(Debug, Clone, PartialEq, Eq)]

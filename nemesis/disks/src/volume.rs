@@ -16,6 +16,7 @@ use rand_chacha::ChaCha8Rng;
 
 use crate::attributes::{Attributes, Times};
 use crate::contents::Contents;
+pub(crate) use crate::file_id::FileId;
 use crate::operation::{Fate, NameChange, OperationKind};
 use crate::page::PAGE_BYTES;
 use crate::power_loss::PowerLoss;
@@ -30,10 +31,6 @@ pub use compare::{Difference, DifferenceKind};
 use pending::Change;
 pub use sync::{Sync, SyncScope};
 pub use unsynced::{Choice, Unsynced};
-
-/// The inode number of a file or directory.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct FileId(pub u64);
 
 /// The root directory.
 pub const ROOT: FileId = FileId(1);

@@ -8,8 +8,8 @@ use std::time::Duration;
 use replication::NodeId;
 
 use super::doctor::missing::MissingFeature;
-use super::node::state::NodeState;
 use crate::limit::Limit;
+use crate::node_state::NodeState;
 
 /// Why the lab could not do what was asked.
 #[derive(Debug)]

@@ -34,12 +34,13 @@ use replication::NodeId;
 
 use self::cpu_waits::CpuWaits;
 use self::messages::{Report, Request, UNLIMITED};
-use self::mounts::Files;
 use self::rlimits::{Resource, is_lowered};
-use self::state::{NodeState, node_state};
+use self::state::node_state;
 use super::error::{LabError, named};
 use super::sandbox::role::Role;
 use crate::limit::{Limit, Limits};
+use crate::node_files::Files;
+use crate::node_state::NodeState;
 
 /// How long it may take until a program is executed.
 const START_TIMEOUT: Duration = Duration::from_secs(10);

@@ -9,17 +9,20 @@
 pub mod claims;
 pub mod codec;
 mod compat;
+mod event_line;
 pub mod flaw;
 pub mod group;
 pub mod node_id;
 pub mod quorum;
 pub mod reads;
 pub mod replica;
+#[cfg(feature = "processes")]
 pub mod server;
 pub mod service;
 pub mod session;
 pub mod time;
 
+pub use event_line::EventLine;
 pub use node_id::NodeId;
 pub use replica::{Boot, ClientId, Effect, Incarnation, Input, Outbox, Replica};
 pub use session::{Conclusion, Session, SessionEffect, SessionInput, SessionOutbox};

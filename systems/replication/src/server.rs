@@ -44,8 +44,9 @@ use tracing::debug;
 pub use client::Client;
 pub use clock::{MACHINE_CLOCK, machine_time};
 pub use engine::EventFormat;
-pub use events::EventLine;
 pub use log::LogError;
+
+pub use crate::event_line::EventLine;
 
 use crate::codec::{self, CodecError};
 use crate::node_id::NodeId;

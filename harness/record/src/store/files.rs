@@ -1,14 +1,13 @@
 //! Writes files completely or not at all, also if the machine crashes meanwhile. Errors name the file.
 
 use std::fmt::Display;
-use std::fs::{File, Permissions};
+use std::fs::{self, File};
+use std::hash::{BuildHasher, RandomState};
 use std::io::{self, BufWriter, Write};
-use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use tempfile::Builder;
 
 /// Size of the buffer of a file that is being written, in bytes.
 const BUFFER_BYTES: usize = 1 << 18;
@@ -38,13 +37,21 @@ pub fn write_with(path: &Path, fill: impl FnOnce(&mut BufWriter<&File>) -> io::R
 }
 
 fn replace(path: &Path, fill: impl FnOnce(&File) -> io::Result<()>) -> io::Result<()> {
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    // The usual permissions of a new file, less the umask.
-    let fresh = Builder::new().permissions(Permissions::from_mode(0o666)).tempfile_in(folder)?;
-    fill(fresh.as_file())?;
-    // Otherwise a crash of the machine could leave the new name with an empty file.
-    fresh.as_file().sync_all()?;
-    fresh.persist(path).map(drop).map_err(|refused| refused.error)
+    let (fresh, file) = create_beside(path)?;
+    // Without the fsync, a crash of the machine could leave the new name with an empty file.
+    let replaced = fill(&file).and_then(|()| file.sync_all()).and_then(|()| fs::rename(&fresh, path));
+    if replaced.is_err() {
+        // The first error is the one to report.
+        drop(fs::remove_file(&fresh));
+    }
+    replaced
+}
+
+/// Creates a hidden file with an unpredictable name in the directory of `path`.
+fn create_beside(path: &Path) -> io::Result<(PathBuf, File)> {
+    let fresh = path.with_file_name(format!(".tmp{:016x}", RandomState::new().hash_one(path)));
+    let file = File::create_new(&fresh)?;
+    Ok((fresh, file))
 }
 
 /// Makes `link` point to `target`. An existing link is replaced in one step.
@@ -90,4 +97,20 @@ pub fn optional<T>(read: io::Result<T>) -> io::Result<Option<T>> {
 
 pub(crate) fn malformed(path: &Path, error: &impl Display) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, format!("{}: {error}", path.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_write_leaves_the_old_file_and_no_other() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("results.json");
+        write(&path, "old").unwrap();
+        let failed = write_with(&path, |out| out.write_all(b"new").and(Err(io::Error::other("broken"))));
+        assert!(failed.is_err());
+        assert_eq!(fs::read_to_string(&path).unwrap(), "old");
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+    }
 }

@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime};
 
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
-use nemesis::lab::safe_open;
+use nemesis::safe_open;
 use replication::NodeId;
 
 use crate::store::file_list::FileList;

@@ -19,7 +19,7 @@ use contract::{
 };
 use histories::{Function, Invocation, Outcome, Process};
 use nemesis::Roster;
-use nemesis::lab::Files;
+use nemesis::node_files::Files;
 use replication::claims::Claims;
 use replication::codec::{self, FRAME_HEADER_LENGTH, FRAME_PAYLOAD_MAX, Parsed, Position};
 use replication::flaw::Description;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nemesis::Failure;
-use nemesis::lab::NodeState;
+use nemesis::NodeState;
 use replication::{Effect, Incarnation, Input, NodeId, Replica};
 
 use super::clock::NodeClock;

@@ -6,7 +6,7 @@ use std::io;
 use std::time::Duration;
 
 use contract::{ClusterObserver, World};
-use nemesis::lab::NodeState;
+use nemesis::NodeState;
 use nemesis::{
     Action, Cluster, ClusterState, Disturbance, Failure, FaultId, Limit, Limits, Link, Loss, Occurrence,
     Roster, Shift, Trigger, Verification,

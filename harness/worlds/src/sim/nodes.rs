@@ -12,7 +12,7 @@ use contract::{ClusterObserver, EventObserver, Recording};
 use histories::Process;
 use nemesis::Event;
 use rand::{Rng, RngExt};
-use replication::server::EventLine;
+use replication::EventLine;
 use replication::{Boot, Effect, Incarnation, Input, Outbox, Replica};
 
 use super::clock::{NodeClock, SimTime};

@@ -20,6 +20,7 @@ use nix::sys::stat::Mode;
 
 use super::private_mount::pass_mount_fd;
 use crate::lab::error::named;
+use crate::node_files::{Access, Files, Folder};
 
 /// Directories that are empty and private in every isolated node.
 const FRESH: [&str; 4] = ["/tmp", "/var/tmp", "/run", "/dev"];
@@ -34,35 +35,6 @@ const DEVICE_LINKS: [(&str, &str); 4] = [
     ("stdout", "/proc/self/fd/1"),
     ("stderr", "/proc/self/fd/2"),
 ];
-
-/// A node's view of the machine's files.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub enum Files {
-    /// The engine's view. The node may write wherever its user may.
-    #[default]
-    Shared,
-    /// The engine's view, but read-only except for these directories.
-    Isolated(Vec<Folder>),
-}
-
-/// A directory that an isolated node is given.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Folder {
-    /// Where the node sees it. Outside of `/tmp` and the like this must exist on the machine.
-    pub path: PathBuf,
-    /// Where it is on the machine.
-    pub source: PathBuf,
-    pub access: Access,
-}
-
-/// Whether a node may write to a directory.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Access {
-    ReadOnly,
-    Writable,
-    /// Writable only for the node's first program. A node has at most one such directory.
-    Entrusted,
-}
 
 impl Files {
     /// The view as arguments of the supervisor: the number of directories, then the directories.

@@ -1,36 +1,15 @@
 //! The state of a node, read from its processes and not derived from what was done to it.
 
-use std::fmt;
 use std::fs::{self, OpenOptions};
 use std::io::{self, Read};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use super::processes;
+use crate::node_state::NodeState;
 
 /// Marks the calls with which the lab itself opens files. It means nothing for a file that is not a terminal.
 pub(crate) const OWN_OPEN: i32 = libc::O_NOCTTY;
-
-/// The state of a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum NodeState {
-    /// It has no process.
-    Down,
-    /// At least one of its processes is not stopped.
-    Running,
-    /// It has processes, and every one of them is stopped.
-    Paused,
-}
-
-impl fmt::Display for NodeState {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Down => "down",
-            Self::Running => "running",
-            Self::Paused => "paused",
-        })
-    }
-}
 
 /// The state of the node with this supervisor.
 pub(crate) fn node_state(supervisor: u32) -> NodeState {

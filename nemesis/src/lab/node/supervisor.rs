@@ -28,7 +28,6 @@ use super::boot_id::set_boot_id;
 use super::connections;
 use super::cpu_throttle::CpuThrottle;
 use super::messages::{Report, Request, UNLIMITED};
-use super::mounts::Files;
 use super::processes;
 use super::rlimits::{Resource, Rlimits};
 use crate::lab::error::named;
@@ -37,6 +36,7 @@ use crate::lab::sandbox::init::make_mounts;
 use crate::lab::sandbox::isolation::is_first_process;
 use crate::lab::sandbox::reaper::{reap, reap_all};
 use crate::lab::sandbox::signals::{Signals, expect_children};
+use crate::node_files::Files;
 
 /// Runs the supervisor of a node; its standard input is a socket to the engine. `None` when the lab did not start it.
 pub(crate) fn run(args: &[OsString]) -> Option<u8> {

@@ -5,24 +5,13 @@ use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use tracing::warn;
 
+use crate::event_line::EventLine;
 use crate::node_id::NodeId;
 use crate::replica::Incarnation;
 use crate::time::Time;
-
-/// One line of an event log.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct EventLine<E> {
-    /// Time of the machine's monotonic clock (`CLOCK_MONOTONIC`) in nanoseconds. All nodes on one machine share this clock.
-    pub t: u64,
-    /// Time of the node's wall clock, in nanoseconds since the epoch.
-    pub wall: u64,
-    pub node: NodeId,
-    pub incarnation: Incarnation,
-    pub event: E,
-}
 
 /// An event log that is open for writing. It is never synced, because no promise of the node depends on it.
 #[derive(Debug)]
