@@ -12,6 +12,12 @@ use strum::IntoStaticStr;
 /// The prefix of the error of an operation whose reply does not fit its request. The rest continues the sentence "the reply ..".
 pub const MALFORMED_REPLY: &str = "malformed-reply: ";
 
+/// The error with which a client reports that it does not know an operation.
+pub const NOT_OFFERED: &str = "not-offered";
+
+/// The error with which a client reports that its node is down. Its next operation goes to another node, as a real client's would.
+pub const REFUSED: &str = "connection-refused";
+
 /// What all clients of a run have in common.
 #[derive(Debug, Clone, Copy)]
 pub struct ClientsConfig {
@@ -174,4 +180,10 @@ pub trait Client {
     fn answered_by(&self) -> Option<NodeId> {
         None
     }
+}
+
+/// Whether `f` takes effect only if a condition holds. Client libraries report such a refusal as `false`.
+#[must_use]
+pub const fn is_conditional(f: Function) -> bool {
+    matches!(f, Function::Cas | Function::Acquire | Function::Release)
 }

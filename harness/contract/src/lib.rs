@@ -23,6 +23,7 @@ pub mod replica_states;
 pub mod rng;
 pub mod simulation;
 pub mod system;
+pub mod user_file;
 pub mod world;
 
 pub use broken_program::BrokenProgram;

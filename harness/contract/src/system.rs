@@ -21,6 +21,9 @@ use crate::{
     NodeConfig, NodeOptions, SimConfig, Simulation,
 };
 
+/// The largest cluster.
+pub const NODES_MAX: usize = 50;
+
 /// File name of a node's event log in the node's directory.
 pub const EVENT_LOG: &str = "events.jsonl";
 

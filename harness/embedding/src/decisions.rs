@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use contract::log_checker::{InvolvedNodes, RunFacts};
 use contract::oracle::{Findings, Oracle};
 use histories::{Anomaly, AnomalyKind};
+use replication::EventLine;
 use replication::group::Response;
-use replication::server::EventLine;
 use replication::{ClientId, NodeId};
 
 use crate::event::Event;

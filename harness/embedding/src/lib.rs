@@ -117,6 +117,8 @@ mod observer;
 mod operation;
 mod panics;
 mod plan;
+#[cfg(feature = "program")]
+mod program;
 mod protocol;
 mod search;
 mod series;
@@ -128,10 +130,6 @@ mod trial;
 mod wire;
 mod workload;
 
-use std::process::ExitCode;
-
-use worlds::builtin::Builtin;
-
 pub use client_table::ClientTable;
 pub use contract::BuiltinNode;
 pub use draw::Draw;
@@ -141,6 +139,8 @@ pub use io::Io;
 pub use nemesis::Family;
 pub use operation::Operation;
 pub use plan::{Faults, TestPlan};
+#[cfg(feature = "program")]
+pub use program::{run, run_service, system};
 pub use protocol::{Links, Nodes, Protocol, Request};
 pub use record::results::{Results, VerdictKind};
 pub use replication::service::RequestNumber;
@@ -152,28 +152,3 @@ pub use trial::Trial;
 pub use trials::config::consistency::Consistency;
 pub use trials::workload::Workload as BuiltinWorkload;
 pub use workload::Workload;
-
-use setup::Setup;
-use system::Embedded;
-
-/// The system whose nodes run `P`, for programs that use the harness as a library.
-#[must_use]
-pub fn system<P: Protocol>() -> impl BuiltinNode + 'static {
-    system_of::<P, Op>()
-}
-
-/// The whole program `tribunal` with `P` as one of its systems, called [`Protocol::NAME`]. Call it first in `main`.
-#[must_use]
-pub fn run<P: Protocol>() -> ExitCode {
-    run_service::<P, Op>()
-}
-
-/// Like [`run`], for a protocol with operations of its own. Its workloads are [files](Workload::of_file).
-#[must_use]
-pub fn run_service<P: Protocol<O>, O: Operation>() -> ExitCode {
-    tribunal::main_with(&tribunal::registry().with(system_of::<P, O>()))
-}
-
-fn system_of<P: Protocol<O>, O: Operation>() -> impl BuiltinNode + 'static {
-    Builtin(Embedded(Setup::<P, O>::new(P::start)))
-}

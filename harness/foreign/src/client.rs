@@ -28,18 +28,14 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use self::answer::Reply;
 use self::program::Program;
 
+pub use contract::client::{NOT_OFFERED, REFUSED};
+
 pub use self::answer::is_conditional;
 pub(crate) use self::pool::Pool;
 pub use self::warm_up::is_client_bug;
 
 #[doc(hidden)]
 pub use crate::compat::in_client::*;
-
-/// The error with which a client reports that it does not know an operation.
-pub const NOT_OFFERED: &str = "not-offered";
-
-/// The error with which a client reports that its node is down. Its next operation goes to another node, as a real client's would.
-pub const REFUSED: &str = "connection-refused";
 
 /// The directory beside the manifest in which each client program has its log.
 pub(crate) const CLIENT_LOGS: &str = "clients";

@@ -6,7 +6,6 @@ mod invariant;
 mod value_source;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::num::NonZeroU32;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -20,6 +19,9 @@ use replication::NodeId;
 use serde::de::Error;
 use serde::{Deserialize, Deserializer};
 
+pub use contract::system::NODES_MAX;
+pub use contract::user_file::ManifestError;
+
 pub use self::invariant::{Condition, Invariant, NodeValue, Rule, Survives};
 pub use self::value_source::{ValueCommand, ValueSource};
 use crate::maelstrom::{Settings, check_names};
@@ -30,9 +32,6 @@ pub const SCHEMA: &str = include_str!("../manifest.schema.json");
 
 /// The version of the format that this program reads.
 pub const FORMAT: u32 = 1;
-
-/// The largest cluster.
-pub const NODES_MAX: usize = 50;
 
 /// The longest time that a client may take for an operation. The harness gives up on a client a little later.
 const TIMEOUT_MAX: Duration = Duration::from_mins(1);
@@ -167,16 +166,6 @@ pub struct Pattern(pub Regex);
 /// A duration such as `10s` or `250ms`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Time(pub Duration);
-
-/// The error for a manifest that cannot be used.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ManifestError {
-    /// The file, as the user named it.
-    pub file: String,
-    /// The line, counted from 1, if the error is in a line.
-    pub line: Option<usize>,
-    pub message: String,
-}
 
 impl Manifest {
     /// Reads the manifest `text` of the file called `file`.
@@ -369,17 +358,6 @@ fn line_of_key(text: &str, key: &str) -> Option<usize> {
     };
     text.lines().position(gives).map(|index| index + 1)
 }
-
-impl fmt::Display for ManifestError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.line {
-            Some(line) => write!(f, "{}, line {line}: {}", self.file, self.message),
-            None => write!(f, "{}: {}", self.file, self.message),
-        }
-    }
-}
-
-impl std::error::Error for ManifestError {}
 
 impl<'de> Deserialize<'de> for Pattern {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {

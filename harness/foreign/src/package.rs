@@ -13,6 +13,8 @@ use nemesis::toml_error;
 
 use crate::{Manifest, ManifestError};
 
+pub use contract::user_file::is_manifest;
+
 /// What separates the words of a shell command.
 const SEPARATORS: &[char] = &[' ', '\t', '\n', '"', '\'', '=', ';', '&', '|', '(', ')', '<', '>', '`'];
 
@@ -43,12 +45,6 @@ pub struct Shipped {
     pub name: &'static str,
     pub manifest: &'static str,
     pub files: &'static [(&'static str, &'static str)],
-}
-
-/// Whether `path` is that of a manifest. Otherwise it is the name of a system.
-#[must_use]
-pub fn is_manifest(path: impl AsRef<Path>) -> bool {
-    path.as_ref().extension().is_some_and(|ending| ending.eq_ignore_ascii_case("toml"))
 }
 
 impl Package {

@@ -18,8 +18,8 @@ use std::io;
 use std::time::Duration;
 
 use contract::MALFORMED_REPLY;
+use contract::client::REFUSED;
 use contract::observations::Observations;
-use foreign::client::REFUSED;
 use histories::history::PRECONDITION_FAILED;
 use histories::journal::STOPPED_EARLY;
 use histories::{Completion, Function, Invocation, Key, Outcome, Process};
@@ -36,8 +36,8 @@ use crate::interpreter::latest_primary::LatestPrimary;
 use crate::interpreter::primary_watch::PrimaryWatch;
 use crate::interpreter::process_pool::ProcessPool;
 use crate::interpreter::used_keys::UsedKeys;
-use crate::runner::anomaly_watch::StopCondition;
 use crate::runner::progress::{Phase, Progress};
+use crate::runner::stop_condition::StopCondition;
 
 use crate::workload::Recovered;
 use crate::{Case, Test};

@@ -29,9 +29,9 @@ use std::sync::atomic::AtomicBool;
 
 use contract::observations::Observations;
 
+use histories::transactions::Level;
 use histories::verify::VerifyError;
 use histories::{Anomaly, AnomalyKind, History, Limits, Verdict};
-use isolation::Level;
 use record::results::{Cause, Results, VerdictKind};
 use report::wording::Inconclusive;
 

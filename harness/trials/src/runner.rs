@@ -1,18 +1,29 @@
 //! The steps of every run, in every world: [`execute`] the case, then [`finish`] by judging what was recorded.
 
+#[cfg(feature = "processes")]
 pub(crate) mod anomaly_watch;
 pub(crate) mod artifacts;
+#[cfg(feature = "processes")]
 mod before_recovery;
+#[cfg(feature = "processes")]
 mod engine;
+#[cfg(feature = "processes")]
 pub mod entry;
+#[cfg(feature = "processes")]
 pub mod interrupt;
+#[cfg(feature = "processes")]
 pub mod node_command;
+#[cfg(feature = "processes")]
 mod processes;
 pub mod progress;
+#[cfg(feature = "processes")]
 pub mod real;
 pub mod sim;
 mod size_limit;
+pub(crate) mod stop_condition;
+#[cfg(feature = "processes")]
 pub(crate) mod stored_run;
+#[cfg(feature = "processes")]
 pub mod traced;
 
 use std::io;
@@ -26,9 +37,9 @@ use crate::interpreter::faults::FaultContext;
 use crate::judge::analyzed_run::RunRecord;
 use crate::judge::run_log::RunLog;
 use crate::judge::{Checking, Recorded, analyze};
-use crate::runner::anomaly_watch::StopCondition;
 use crate::runner::artifacts::NodeArtifacts;
 use crate::runner::progress::Progress;
+use crate::runner::stop_condition::StopCondition;
 use crate::{AnalyzedRun, Case};
 
 /// Lets clients work while the faults happen, heals everything, and reads every object. The watch for `anomalies` may end that early.

@@ -9,6 +9,7 @@
 
 mod attempts;
 mod evidence;
+#[cfg(feature = "processes")]
 mod jobs;
 mod real;
 mod reduction;
@@ -27,10 +28,13 @@ use crate::config::fail_fast::FailFast;
 use crate::config::test::Execution;
 
 pub use attempts::{Attempts, Repeated};
+#[cfg(feature = "processes")]
 pub use jobs::Jobs;
+#[cfg(feature = "processes")]
 pub(crate) use jobs::run_folder;
 
 #[doc(hidden)]
+#[cfg(feature = "processes")]
 pub use crate::compat::in_shrink::*;
 
 /// Runs cases to see whether they fail.

@@ -2,8 +2,14 @@
 
 mod inspector;
 pub mod kv;
+#[cfg(feature = "processes")]
 mod node;
 mod system;
+#[cfg(feature = "processes")]
+mod tcp;
+#[cfg(not(feature = "processes"))]
+#[path = "builtin/no_tcp.rs"]
+mod tcp;
 pub mod timeouts;
 
 pub use inspector::{Activity, Inspector};

@@ -25,6 +25,7 @@ pub(crate) mod in_root {
     }
 }
 
+#[cfg(feature = "processes")]
 impl crate::real::RealWorld {
     /// The former name of [`Self::open_without_warm_up`].
     #[doc(hidden)]

@@ -32,6 +32,8 @@ use crate::DiskState;
 use crate::cluster::Machine;
 use crate::real::Disks;
 
+pub use crate::not_simulated::NotSimulated;
+
 /// While the clients' host has not taken all requests, the simulation is interrupted this often to pass more.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(1);
 
@@ -68,19 +70,6 @@ pub struct TracedWorld {
 pub struct Trace {
     pub summary: Summary,
     pub inputs: Vec<Input>,
-}
-
-/// The error of a run in which a program did something that cannot be simulated.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}; test this system with --world real")]
-pub struct NotSimulated(procsim::Error);
-
-impl NotSimulated {
-    /// Whether `error` is of this type.
-    #[must_use]
-    pub fn caused(error: &io::Error) -> bool {
-        error.get_ref().is_some_and(|inner| inner.is::<Self>())
-    }
 }
 
 impl TracedWorld {
@@ -319,7 +308,7 @@ pub fn check() -> io::Result<()> {
 
 fn io_error(error: procsim::Error) -> io::Error {
     match error {
-        procsim::Error::Program { .. } => io::Error::other(NotSimulated(error)),
+        procsim::Error::Program { .. } => io::Error::other(NotSimulated(error.to_string())),
         procsim::Error::Interrupted => io::ErrorKind::Interrupted.into(),
         procsim::Error::Io(error) => error,
     }

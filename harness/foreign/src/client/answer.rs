@@ -8,6 +8,8 @@ use serde_json::Value;
 
 use crate::reply;
 
+pub use contract::client::is_conditional;
+
 /// The longest part of a wrong answer that is shown, in characters.
 const SHOWN_MAX: usize = 200;
 
@@ -76,12 +78,6 @@ pub fn read(line: &[u8], id: u64, invocation: &Invocation, object: Object) -> Re
         _ => return Err(no_answer()),
     };
     Ok(Reply { outcome, node })
-}
-
-/// Whether `f` takes effect only if a condition holds. Client libraries report such a refusal as `false`.
-#[must_use]
-pub const fn is_conditional(f: Function) -> bool {
-    matches!(f, Function::Cas | Function::Acquire | Function::Release)
 }
 
 /// The outcome of an operation that the client has answered with `{"ok": value}`.

@@ -4,6 +4,8 @@
 
 use serde_json::Value;
 
+pub use contract::user_file::MAELSTROM_WORKLOADS as WORKLOADS;
+
 use super::message::Body;
 use crate::reply::{integer, shown};
 
@@ -26,10 +28,6 @@ enum Shape {
     /// Pairs of an offset and a message for each key.
     Messages,
 }
-
-/// The workloads whose requests a workload file makes. `lin-kv` and the transactions are built in.
-pub const WORKLOADS: [&str; 7] =
-    ["broadcast", "echo", "g-counter", "g-set", "kafka", "pn-counter", "unique-ids"];
 
 const REPLIES: [Reply; 9] = [
     Reply { workload: "broadcast", request: "read", field: "messages", shape: Shape::List },

@@ -1,21 +1,21 @@
 //! The consistency that a system must provide. Many systems promise less than linearizability.
 
-use clap::ValueEnum;
 use contract::Delivery;
 use histories::checker::delivery::{AtLeastOnce, Sequence};
 use histories::checker::eventual::Eventual;
 use histories::checker::sequential::Sequential;
+use histories::transactions::{Level, Start};
 use histories::{Checker, Linearizable, ModelName, promise};
-use isolation::{Level, Start};
 use serde::{Deserialize, Serialize};
-use strum::{Display, IntoStaticStr};
+use strum::{Display, IntoStaticStr, VariantArray};
 
 use crate::judge::transactions::Transactions;
 
 /// A promise about answers.
 #[derive(
-    Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ValueEnum, Display, IntoStaticStr,
+    Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, Display, IntoStaticStr, VariantArray,
 )]
+#[cfg_attr(feature = "processes", derive(clap::ValueEnum))]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum Consistency {
@@ -47,7 +47,7 @@ pub enum Consistency {
     /// Snapshots that contain everything that was committed before
     StrongSnapshotIsolation,
     /// Serializable, in real-time order
-    #[value(alias = "strong-serializable")]
+    #[cfg_attr(feature = "processes", value(alias = "strong-serializable"))]
     #[serde(alias = "strong-serializable")]
     StrictSerializable,
 }
@@ -76,7 +76,7 @@ impl Consistency {
     /// The consistency for this isolation level, if runs support it.
     #[must_use]
     pub fn of(promised: promise::Consistency) -> Option<Self> {
-        Self::value_variants().iter().copied().find(|custom| promise::Consistency::from(*custom) == promised)
+        Self::VARIANTS.iter().copied().find(|custom| promise::Consistency::from(*custom) == promised)
     }
 
     /// Whether it is the default, which files omit.
@@ -108,10 +108,9 @@ mod tests {
 
     #[test]
     fn every_isolation_level_can_be_promised_and_every_other_promise_has_a_checker() {
-        let levels: Vec<Level> =
-            Consistency::value_variants().iter().filter_map(|promise| promise.level()).collect();
+        let levels: Vec<Level> = Consistency::VARIANTS.iter().filter_map(|promise| promise.level()).collect();
         assert_eq!(levels, Level::ALL);
-        for promise in Consistency::value_variants() {
+        for promise in Consistency::VARIANTS {
             assert!(!promise.checker(ModelName::Register).name().is_empty());
         }
     }

@@ -1,14 +1,13 @@
 //! The systems that a program can test. Its `main` makes the registry and passes it on, so this crate needs to know no protocol.
 
-use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
 
-use contract::{BuiltinNode, System};
-use foreign::{ExternalSystem, Package, is_manifest};
+use contract::BuiltinNode;
+use foreign::{ExternalSystem, ManifestError, Package};
 use nemesis::UnknownName;
-use serde::{Deserialize, Serialize};
 
+use crate::SystemName;
 use crate::config::test::{SystemError, SystemUnderTest};
 
 /// Finds systems by name. Besides those that it was given, it knows the manifests that come with tribunal.
@@ -18,11 +17,6 @@ pub struct Registry {
     /// The systems of [`Registry::with`].
     added: Vec<Arc<dyn BuiltinNode>>,
 }
-
-/// How settings name a system: by its name, or by the path of its manifest.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct SystemName(String);
 
 impl Registry {
     /// A registry of `systems`, whose code is part of this program.
@@ -95,38 +89,13 @@ impl Registry {
     }
 }
 
-impl SystemName {
-    /// The name of `system`, which is valid in any working directory.
-    #[must_use]
-    pub fn of(system: &dyn System) -> Self {
-        match system.manifest() {
-            Some(path) => Self::from(path.as_path()),
-            None => Self::from(system.name()),
-        }
-    }
-
-    /// The path of the manifest, if it is one.
-    #[must_use]
-    pub fn manifest(&self) -> Option<&Path> {
-        is_manifest(&self.0).then(|| Path::new(&self.0))
-    }
-}
-
-impl From<&str> for SystemName {
-    fn from(name: &str) -> Self {
-        Self(name.to_owned())
-    }
-}
-
-impl From<&Path> for SystemName {
-    fn from(manifest: &Path) -> Self {
-        Self(manifest.display().to_string())
-    }
-}
-
-impl fmt::Display for SystemName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
+impl SystemUnderTest {
+    /// The system that the manifest at `path` describes. This executes no command, and the system need not be installed.
+    ///
+    /// # Errors
+    /// When the manifest cannot be read, or has an error.
+    pub fn of_manifest(path: &Path) -> Result<Self, ManifestError> {
+        Ok(Self::of(ExternalSystem::new(Package::load(path)?)))
     }
 }
 

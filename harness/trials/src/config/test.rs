@@ -5,16 +5,16 @@ mod workload;
 
 use std::fmt;
 use std::ops::Deref;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use contract::observations::Observations;
+use contract::user_file::ManifestError;
 use contract::{ClientsConfig, Conditions, Delivery, Locks, NodeOptions, Object, Setting, System};
-use foreign::{ExternalSystem, ManifestError, Package};
 use histories::journal::Header;
+use histories::transactions::Level;
 use histories::{Function, ModelName};
-use isolation::Level;
 use nemesis::{Episode, Family, FaultId, Profile, Roster, Schedule, UnknownName, Visibility};
 use record::results::{Durations, FORMAT, Results};
 use record::text::duration::{milliseconds, nanos};
@@ -48,7 +48,7 @@ pub const VERSION_AND_COMMIT: &str =
 pub const RESERVE: usize = 2;
 
 /// The largest cluster.
-pub const NODES_MAX: u64 = foreign::manifest::NODES_MAX as u64;
+pub const NODES_MAX: u64 = contract::system::NODES_MAX as u64;
 
 /// The longest name of a directory for runs, in bytes. File systems have a limit of 255.
 const NAME_BYTES_MAX: usize = 200;
@@ -170,7 +170,8 @@ pub struct Test<S = SystemUnderTest, W = CustomWorkload> {
 pub struct SystemUnderTest(pub(crate) Arc<dyn System>);
 
 /// Where a run takes place.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, IntoStaticStr, clap::ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, IntoStaticStr)]
+#[cfg_attr(feature = "processes", derive(clap::ValueEnum))]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum WorldKind {
@@ -541,14 +542,6 @@ impl SystemUnderTest {
     #[must_use]
     pub fn of(system: impl System + 'static) -> Self {
         Self(Arc::new(system))
-    }
-
-    /// The system that the manifest at `path` describes. This executes no command, and the system need not be installed.
-    ///
-    /// # Errors
-    /// When the manifest cannot be read, or has an error.
-    pub fn of_manifest(path: &Path) -> Result<Self, ManifestError> {
-        Ok(Self::of(ExternalSystem::new(Package::load(path)?)))
     }
 
     /// Checks that this machine can start the system. This runs the commands in `needs` of its manifest.

@@ -13,10 +13,11 @@ use serde::Deserialize;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue, Deserializer};
 
+use crate::SystemName;
 use crate::config::field_names;
 use crate::config::test::{COMMIT, Test, VERSION};
-use crate::workload::custom::CustomWorkload;
-use crate::{Registry, SystemName};
+#[cfg(feature = "processes")]
+use crate::{Registry, workload::custom::CustomWorkload};
 
 /// How the file names the copies in its own directory, so that the directory can be moved.
 const SYSTEM_HERE: &str = "./system";
@@ -79,6 +80,7 @@ impl TestFile {
     }
 
     /// The test with its system from `registry`, and with its workload.
+    #[cfg(feature = "processes")]
     pub(crate) fn load(self, registry: &Registry) -> io::Result<Test> {
         let Self { test, source } = self;
         let system = registry.look_up(&source.system(&test.system));

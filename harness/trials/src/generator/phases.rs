@@ -10,7 +10,8 @@ use rand_chacha::ChaCha12Rng;
 use serde::{Deserialize, Serialize};
 
 /// How the load develops.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "processes", derive(clap::ValueEnum))]
 #[serde(rename_all = "kebab-case")]
 pub enum Load {
     /// The same rate for the whole run.

@@ -20,7 +20,7 @@ use report::Run;
 use serde_json::Value;
 
 use record::results::Repetition;
-use worlds::traced::NotSimulated;
+use worlds::NotSimulated;
 
 use crate::config::case::Case;
 use crate::judge::run_log::RunLog;

@@ -2,11 +2,11 @@
 
 use histories::judge::decide;
 use histories::promise::{Consistency, Initial, Subject};
-use histories::{Checker, History, Judged, Limits, Promise, Recording, Report, Verdict};
-use isolation::{
-    Certificate, Drawing, DrawnAccess, DrawnTxn, Explanation, Finding, Judgement, Level, Relevance, Start,
-    VerifyError,
+use histories::transactions::{
+    self, Certificate, Drawing, DrawnAccess, DrawnTxn, Explanation, Finding, Judgement, Level, Relevance,
+    Start, VerifyError,
 };
+use histories::{Checker, History, Judged, Limits, Promise, Recording, Report, Verdict};
 use record::results::cycle::{Cycle, MicroOp, Transaction};
 use serde_json::Value;
 
@@ -44,12 +44,12 @@ impl Checker for Transactions {
 /// # Errors
 /// When it does not hold: a sentence for the verdict.
 pub fn certificate(
-    history: &isolation::History,
+    history: &transactions::History,
     analyzed: &Judgement,
     level: Level,
 ) -> Result<Option<Certificate>, String> {
-    let certificate = isolation::certify(history, analyzed, level);
-    match certificate.as_ref().map(|certificate| isolation::verify(history, certificate)) {
+    let certificate = transactions::certify(history, analyzed, level);
+    match certificate.as_ref().map(|certificate| transactions::verify(history, certificate)) {
         None | Some(Err(VerifyError::TooLarge)) => Ok(None),
         Some(Ok(())) => Ok(certificate),
         Some(Err(doubt)) => Err(format!(
@@ -62,13 +62,13 @@ pub fn certificate(
 #[must_use]
 pub fn certificate_of(history: &History, level: Level) -> Option<Certificate> {
     let history = of_history(history, Start::Empty).ok()?;
-    let analyzed = isolation::judge_to(&history, level).ok()?;
+    let analyzed = transactions::judge_to(&history, level).ok()?;
     certificate(&history, &analyzed, level).ok().flatten()
 }
 
 /// What a judgement says about one level.
 #[must_use]
-pub fn decided(history: &isolation::History, analyzed: &Judgement, level: Level) -> Verdict {
+pub fn decided(history: &transactions::History, analyzed: &Judgement, level: Level) -> Verdict {
     analyzed.verdict(history, level)
 }
 
@@ -79,7 +79,7 @@ const DRAWN_MAX: usize = 3;
 #[must_use]
 pub fn cycles_in(history: &History, level: Level) -> Vec<Cycle> {
     let Ok(history) = of_history(history, Start::Empty) else { return Vec::new() };
-    isolation::judge_to(&history, level)
+    transactions::judge_to(&history, level)
         .map(|analyzed| cycles(&history, &analyzed, level))
         .unwrap_or_default()
 }
@@ -92,7 +92,7 @@ pub fn notable(analyzed: &Judgement, level: Level) -> Vec<&Finding> {
 
 /// The cycles of the first [`notable`] findings.
 #[must_use]
-pub fn cycles(history: &isolation::History, analyzed: &Judgement, level: Level) -> Vec<Cycle> {
+pub fn cycles(history: &transactions::History, analyzed: &Judgement, level: Level) -> Vec<Cycle> {
     let drawn = |finding: &Finding| {
         let meaning = Explanation::of(history, finding).headline;
         let headline = format!("{}{}: {meaning}", finding.phenomenon, finding.reach.suffix());
@@ -118,8 +118,8 @@ fn cycle(headline: &str, Drawing { given, parties }: Drawing) -> Cycle {
 ///
 /// # Errors
 /// When it has other operations: a sentence that names one.
-pub fn of_history(history: &History, start: Start) -> Result<isolation::History, String> {
-    let transactions = isolation::History::of(history).map_err(|mismatch| mismatch.to_string())?;
+pub fn of_history(history: &History, start: Start) -> Result<transactions::History, String> {
+    let transactions = transactions::History::of(history).map_err(|mismatch| mismatch.to_string())?;
     Ok(transactions.starting(start))
 }
 

@@ -28,6 +28,7 @@ use worlds::real::machine_time;
 use crate::Test;
 use crate::config::fail_fast::FailFast;
 use crate::runner::artifacts::log_checker_of;
+use crate::runner::stop_condition::StopCondition;
 
 /// The shortest pause between two checks.
 const PAUSE_MIN: Duration = Duration::from_millis(200);
@@ -40,13 +41,6 @@ const CHECK_TIME_MIN: Duration = Duration::from_secs(2);
 
 /// A node may still abort because of a shortage that ended less than this long ago. Its alarms are judged later.
 const SHORTAGE_LINGERS: Duration = Duration::from_secs(5);
-
-/// Tells the interpreter when to stop.
-pub(crate) trait StopCondition {
-    /// Whether the run should stop now, after these `departures` and `faults`.
-    fn says_stop(&mut self, world: &dyn World, departures: &[UnexpectedExit], faults: &[FaultRecord])
-    -> bool;
-}
 
 /// The condition of a real run.
 #[derive(Debug)]

@@ -1,11 +1,16 @@
 //! Reports the progress of a run to a display.
 
+#[cfg(feature = "processes")]
+mod line;
+
 use std::time::Duration;
 
 use record::results::OpCounts;
-use report::progress_bar::{ProgressDisplay, ProgressMode};
 
 use crate::interpreter::faults::Faults;
+
+#[cfg(feature = "processes")]
+pub use line::ProgressLine;
 
 /// Shows the progress of a run.
 pub trait Progress {
@@ -30,65 +35,4 @@ pub struct NoProgress;
 
 impl Progress for NoProgress {
     fn tick(&mut self, _: Phase, _: Duration, _: OpCounts, _: &Faults) {}
-}
-
-/// Time over which the rate is measured.
-const RATE_INTERVAL: Duration = Duration::from_secs(1);
-
-/// A progress line on standard error.
-#[derive(Debug)]
-pub struct ProgressLine {
-    display: ProgressDisplay,
-    time_limit: Duration,
-    rate: Rate,
-}
-
-/// Successes per second, over about the last second.
-#[derive(Debug, Default)]
-struct Rate {
-    since: Duration,
-    ok: u64,
-    per_second: f64,
-}
-
-impl ProgressLine {
-    /// A line in `mode` for a load of `time_limit`.
-    #[must_use]
-    pub fn new(mode: ProgressMode, time_limit: Duration) -> Self {
-        Self { display: ProgressDisplay::new(mode), time_limit, rate: Rate::default() }
-    }
-}
-
-impl Progress for ProgressLine {
-    fn tick(
-        &mut self,
-        phase: Phase,
-        now: Duration,
-        OpCounts { ok, fail, info, .. }: OpCounts,
-        faults: &Faults,
-    ) {
-        self.rate.note(now, ok);
-        self.display.show(now, || {
-            let phase = match phase {
-                Phase::Load => format!("of {:.0} s", self.time_limit.as_secs_f64()),
-                Phase::LastReads => "s, last reads".to_owned(),
-                Phase::AfterPrimary => "s, reads after the final kill".to_owned(),
-            };
-            let now = now.as_secs_f64();
-            let rate = self.rate.per_second;
-            let faults = faults.active();
-            let faults = if faults.is_empty() { "no fault".to_owned() } else { faults.join(" + ") };
-            format!("{now:5.1} {phase}  {rate:5.0} ok/s  ok {ok}  fail {fail}  info {info}  [{faults}]")
-        });
-    }
-}
-
-impl Rate {
-    fn note(&mut self, now: Duration, ok: u64) {
-        let span = now.saturating_sub(self.since);
-        if RATE_INTERVAL <= span {
-            self.per_second = ok.saturating_sub(self.ok) as f64 / span.as_secs_f64();
-            (self.since, self.ok) = (now, ok);
-        }
-    }
 }

@@ -3,25 +3,30 @@
 //! A simulated case is tried with its own seed and the next ones, because fewer clients draw other operations. If it fails once, it always
 //! fails. Real cases are tried side by side, and only the directory of the last run that failed stays.
 
+#[cfg(feature = "processes")]
+mod processes;
+#[cfg(not(feature = "processes"))]
+#[path = "attempts/no_processes.rs"]
+mod processes;
+
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use self::processes::machine_time;
+#[cfg(feature = "processes")]
+use super::Jobs;
+use super::{End, Reproducer, one_by_one};
+use crate::Case;
+use crate::config::test::Execution;
+use crate::runner::progress::NoProgress;
+use crate::runner::sim::{SimRun, SimRunOptions};
 use contract::Recording;
 use record::aggregate::failure::Failure;
 use record::aggregate::signature::Signature;
 use record::results::Results;
-use record::store::tidy::remove_run;
 use record::store::{RunFolder, Store};
-use worlds::real::machine_time;
-
-use super::{End, Jobs, Reproducer, Shrunk, one_by_one};
-use crate::config::test::Execution;
-use crate::runner::progress::NoProgress;
-use crate::runner::sim::{SimRun, SimRunOptions};
-use crate::runner::traced;
-use crate::{Case, RunOptions, StoredRun, run};
 
 /// How smaller cases are tried.
 #[derive(Debug)]
@@ -40,6 +45,7 @@ pub struct Attempts {
     /// The last real run that failed.
     pub failed: Option<RunFolder>,
     /// The real runs that are in progress.
+    #[cfg(feature = "processes")]
     pub jobs: Jobs,
 }
 
@@ -65,43 +71,9 @@ impl Attempts {
             until,
             interrupted,
             failed: None,
+            #[cfg(feature = "processes")]
             jobs: Jobs::new(1),
         }
-    }
-
-    /// Keeps a failing run of the smallest case in `store`.
-    ///
-    /// # Errors
-    /// When it cannot be written, or no real run has failed.
-    pub fn keep(self, Shrunk { case, tried, .. }: &Shrunk, store: &Store) -> io::Result<StoredRun> {
-        match (case.test.execution(), self.failed) {
-            (Execution::InProcess, _) => run(case, store, RunOptions::SILENT),
-            (Execution::Traced, Some(run)) => traced::run_again(&run, store),
-            (Execution::Lab, Some(run)) => {
-                let folder = store.take(&run)?;
-                Results::read(&folder.results()).map(|results| StoredRun { folder, results })
-            }
-            (Execution::Lab | Execution::Traced, None) => {
-                Err(io::Error::other(format!("none of {tried} smaller cases failed in the same way")))
-            }
-        }
-    }
-
-    /// Runs the real `case` as often as `repetitions` says. Returns how often it ran, and how often it failed.
-    ///
-    /// # Errors
-    /// When it cannot be run.
-    pub fn repeat(&mut self, case: &Case, failure: &Failure) -> io::Result<Repeated> {
-        let mut cases = (0..self.repetitions).map(|_| case.clone());
-        let mut repeated = Repeated::default();
-        while self.stop().is_none() && self.start_next(&mut cases)? {
-            if let Some((case, run)) = self.jobs.poll()? {
-                repeated.runs += 1;
-                repeated.failed += u64::from(self.keep_if_failed(&case, run, failure).is_some());
-            }
-        }
-        self.jobs.cancel_all();
-        Ok(repeated)
     }
 
     fn accepts(&self, case: &Case, failure: &Failure, results: &Results) -> bool {
@@ -120,52 +92,6 @@ impl Attempts {
             let results = SimRun::run(&case, &options, &mut NoProgress).judgement.results;
             self.accepts(&case, failure, &results).then_some((case, results))
         })
-    }
-
-    /// Runs `cases` side by side. When one fails, only the runs with fewer faults continue.
-    fn real(
-        &mut self,
-        cases: &mut dyn Iterator<Item = Case>,
-        failure: &Failure,
-    ) -> io::Result<Option<(Case, Results)>> {
-        while self.stop().is_none() && self.start_next(cases)? {
-            if let Some((case, run)) = self.jobs.poll()?
-                && let Some(results) = self.keep_if_failed(&case, run, failure)
-            {
-                let faults = case.schedule.episodes().len();
-                self.jobs.cancel(|other| faults <= other.schedule.episodes().len());
-                return Ok(Some((case, results)));
-            }
-        }
-        self.jobs.cancel_all();
-        Ok(None)
-    }
-
-    /// Starts the next of `cases` if there is room. Returns whether any run is in progress.
-    fn start_next(&mut self, cases: &mut dyn Iterator<Item = Case>) -> io::Result<bool> {
-        if self.jobs.has_room()
-            && let Some(case) = cases.next()
-        {
-            self.jobs.start(case, &self.store)?;
-        }
-        Ok(!self.jobs.is_idle())
-    }
-
-    /// Keeps a run that failed instead of the last one that did, and returns its results. Removes any other run.
-    fn keep_if_failed(
-        &mut self,
-        case: &Case,
-        StoredRun { folder, results }: StoredRun,
-        failure: &Failure,
-    ) -> Option<Results> {
-        if !self.accepts(case, failure, &results) {
-            remove_run(&folder);
-            return None;
-        }
-        if let Some(larger) = self.failed.replace(folder) {
-            remove_run(&larger);
-        }
-        Some(results)
     }
 }
 

@@ -10,6 +10,11 @@ mod generator;
 mod generator_program;
 mod identity;
 mod numbers;
+#[cfg(feature = "processes")]
+mod programs;
+#[cfg(not(feature = "processes"))]
+#[path = "custom/no_programs.rs"]
+mod programs;
 mod rules;
 mod shipped;
 mod template;
@@ -20,7 +25,7 @@ use std::sync::Arc;
 use std::{fmt, io};
 
 use contract::Object;
-use foreign::{ManifestError, is_manifest, package};
+use contract::user_file::{ManifestError, is_manifest};
 use histories::ModelName;
 use nemesis::{UnknownName, toml_error};
 use serde::{Deserialize, Serialize};
@@ -86,7 +91,7 @@ impl CustomWorkload {
         let file = File::parse(&name, &text)?;
         let path = path.canonicalize().map_err(unreadable)?;
         let folder = path.parent().unwrap_or(Path::new("/"));
-        let needed = package::needed_files(file.commands(), &file.include, folder).map_err(refused)?;
+        let needed = programs::needed_files(file.commands(), &file.include, folder).map_err(refused)?;
         Ok(Self(Arc::new(Source { path, text, file, needed, code: None })))
     }
 
@@ -154,7 +159,7 @@ impl CustomWorkload {
     /// The same without loading the copy. Returns its path.
     pub(crate) fn copy_to(&self, folder: &Path) -> io::Result<PathBuf> {
         fs_err::create_dir_all(folder)?;
-        package::copy(&self.0.needed, self.folder(), folder)?;
+        programs::copy(&self.0.needed, self.folder(), folder)?;
         let path = folder.join(self.0.path.file_name().unwrap_or_default());
         fs_err::write(&path, &self.0.text)?;
         Ok(path)

@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use contract::Object;
+use histories::transactions::{Start, WAIT};
 use histories::{Completion, Function, Invocation, Key, ModelName, Outcome, Process};
-use isolation::{Start, WAIT};
 use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
 use serde_json::{Value, json};

@@ -7,8 +7,6 @@ use std::cmp::Reverse;
 use std::collections::binary_heap::PeekMut;
 use std::collections::{BTreeMap, BinaryHeap};
 
-use slab::Slab;
-
 use super::clock::SimTime;
 
 /// The length of a period is 2 to the power of this number, in nanoseconds: 17 ms.
@@ -23,6 +21,13 @@ pub(super) struct Queue<E> {
     /// Apart from their order, because a heap moves its entries again and again, and events are large.
     events: Slab<E>,
     entered: u64,
+}
+
+/// Values by key. The key of a removed value is used again.
+#[derive(Debug)]
+struct Slab<E> {
+    slots: Vec<Option<E>>,
+    vacant: Vec<usize>,
 }
 
 /// The number of a period since the start.
@@ -43,6 +48,26 @@ struct Entry {
 impl Moment {
     const fn time(self) -> SimTime {
         SimTime((self.0 >> u64::BITS) as u64)
+    }
+}
+
+impl<E> Slab<E> {
+    const fn new() -> Self {
+        Self { slots: Vec::new(), vacant: Vec::new() }
+    }
+
+    fn insert(&mut self, value: E) -> usize {
+        let Some(key) = self.vacant.pop() else {
+            self.slots.push(Some(value));
+            return self.slots.len() - 1;
+        };
+        self.slots[key] = Some(value);
+        key
+    }
+
+    fn remove(&mut self, key: usize) -> E {
+        self.vacant.push(key);
+        self.slots[key].take().expect("each key is removed once")
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use foreign::client::NOT_OFFERED;
+use contract::client::NOT_OFFERED;
 use histories::Operation;
 use histories::history::{Ending, PRECONDITION_FAILED};
 use record::results::Gap;

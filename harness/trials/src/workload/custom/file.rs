@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use foreign::ManifestError;
-use foreign::maelstrom::schema;
+use contract::user_file::{MAELSTROM_WORKLOADS, ManifestError};
 use histories::ModelName;
 use nemesis::{TomlError, UnknownName};
 use record::text::duration;
@@ -197,7 +196,7 @@ impl File {
     /// The workload of Maelstrom whose schema the replies of its programs must follow.
     #[must_use]
     pub fn maelstrom_schema(&self) -> Option<&'static str> {
-        schema::WORKLOADS.into_iter().find(|name| self.maelstrom_schema.as_deref() == Some(name))
+        MAELSTROM_WORKLOADS.into_iter().find(|name| self.maelstrom_schema.as_deref() == Some(name))
     }
 
     /// Whether a run can be valid although the operation `name` never succeeded.
@@ -228,7 +227,7 @@ impl File {
             return Some(("weight".to_owned(), format!("the weights add up to more than {WEIGHTS_MAX:e}")));
         }
         if let (Some(name), None) = (&self.maelstrom_schema, self.maelstrom_schema()) {
-            let error = UnknownName::new("workload of Maelstrom", name, schema::WORKLOADS);
+            let error = UnknownName::new("workload of Maelstrom", name, MAELSTROM_WORKLOADS);
             return Some(("maelstrom-schema".to_owned(), error.to_string()));
         }
         let problem = self.wrong_choice().or_else(|| self.unknown_name());

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use foreign::line_protocol::LineProtocol;
 use histories::{Invocation, Outcome, Process};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::answered::shown;
 use super::file::Step;
+use super::programs::{LineProtocol, parse_json};
 
 /// The process for which the first operation is drawn.
 const FIRST: Process = Process(0);
@@ -95,7 +95,7 @@ impl Program {
             "last": self.outcomes.get(&process),
         });
         let answer = self.protocol.ask_while(&question, &|| !self.interrupted.load(Ordering::Relaxed))?;
-        foreign::json::parse(answer.as_bytes()).and_then(serde_json::from_value).map_err(|_| {
+        parse_json(answer.as_bytes()).and_then(serde_json::from_value).map_err(|_| {
             let answer = shown(&json!(answer));
             format!("the program that draws operations printed {answer} instead of an operation such as {{\"f\": \"read\"}}")
         })

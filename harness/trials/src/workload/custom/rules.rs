@@ -15,7 +15,7 @@ mod tests;
 mod total;
 mod unique;
 
-use foreign::client::NOT_OFFERED;
+use contract::client::NOT_OFFERED;
 use histories::history::Ending;
 use histories::{Checker, History, Limits, Report, Verdict, plain};
 use record::results::{Gap, RULES};

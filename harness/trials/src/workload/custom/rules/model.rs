@@ -103,7 +103,7 @@ impl<'a> Translation<'a> {
             Ending::Info { error } => return Outcome::Info { error: error.to_owned() },
             Ending::Unfinished => unreachable!("it has no end"),
         };
-        if foreign::client::is_conditional(f) && answer == Value::Bool(false) {
+        if contract::client::is_conditional(f) && answer == Value::Bool(false) {
             Outcome::Fail { error: PRECONDITION_FAILED.to_owned(), saw: None }
         } else if f.has_answer() || self.model == ModelName::FencedLock {
             Outcome::Ok(self.as_sent(answer))

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use foreign::line_protocol::stdout_of_while;
 use histories::journal::Index;
 use histories::{Anomaly, AnomalyKind, History, Limits, Verdict, plain};
 use record::OperationNaming;
@@ -12,6 +11,7 @@ use serde_json::{Map, Value, json};
 
 use crate::judge::operation_json::operation_json;
 use crate::workload::custom::answered::shown;
+use crate::workload::custom::programs::stdout_of_while;
 
 /// The last line that the program prints.
 #[derive(Debug, Deserialize)]

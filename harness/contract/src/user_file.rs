@@ -1,0 +1,35 @@
+//! What the files that users write have in common: the manifests of systems, and workloads.
+
+use std::fmt;
+use std::path::Path;
+
+/// The error for a manifest that cannot be used.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ManifestError {
+    /// The file, as the user named it.
+    pub file: String,
+    /// The line, counted from 1, if the error is in a line.
+    pub line: Option<usize>,
+    pub message: String,
+}
+
+impl fmt::Display for ManifestError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.line {
+            Some(line) => write!(f, "{}, line {line}: {}", self.file, self.message),
+            None => write!(f, "{}: {}", self.file, self.message),
+        }
+    }
+}
+
+impl std::error::Error for ManifestError {}
+
+/// Whether `path` is that of a manifest. Otherwise it is the name of a system.
+#[must_use]
+pub fn is_manifest(path: impl AsRef<Path>) -> bool {
+    path.as_ref().extension().is_some_and(|ending| ending.eq_ignore_ascii_case("toml"))
+}
+
+/// Maelstrom's workloads whose requests a workload file makes. `lin-kv` and the transactions are built in.
+pub const MAELSTROM_WORKLOADS: [&str; 7] =
+    ["broadcast", "echo", "g-counter", "g-set", "kafka", "pn-counter", "unique-ids"];

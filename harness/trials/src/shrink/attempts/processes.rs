@@ -1,0 +1,98 @@
+//! Tries smaller cases whose nodes are processes.
+
+use std::io;
+
+use record::aggregate::failure::Failure;
+use record::results::Results;
+use record::store::Store;
+use record::store::tidy::remove_run;
+pub(super) use worlds::real::machine_time;
+
+use super::{Attempts, Repeated};
+use crate::config::test::Execution;
+use crate::runner::traced;
+use crate::shrink::{Reproducer, Shrunk};
+use crate::{Case, RunOptions, StoredRun, run};
+
+impl Attempts {
+    /// Keeps a failing run of the smallest case in `store`.
+    ///
+    /// # Errors
+    /// When it cannot be written, or no real run has failed.
+    pub fn keep(self, Shrunk { case, tried, .. }: &Shrunk, store: &Store) -> io::Result<StoredRun> {
+        match (case.test.execution(), self.failed) {
+            (Execution::InProcess, _) => run(case, store, RunOptions::SILENT),
+            (Execution::Traced, Some(run)) => traced::run_again(&run, store),
+            (Execution::Lab, Some(run)) => {
+                let folder = store.take(&run)?;
+                Results::read(&folder.results()).map(|results| StoredRun { folder, results })
+            }
+            (Execution::Lab | Execution::Traced, None) => {
+                Err(io::Error::other(format!("none of {tried} smaller cases failed in the same way")))
+            }
+        }
+    }
+
+    /// Runs the real `case` as often as `repetitions` says. Returns how often it ran, and how often it failed.
+    ///
+    /// # Errors
+    /// When it cannot be run.
+    pub fn repeat(&mut self, case: &Case, failure: &Failure) -> io::Result<Repeated> {
+        let mut cases = (0..self.repetitions).map(|_| case.clone());
+        let mut repeated = Repeated::default();
+        while self.stop().is_none() && self.start_next(&mut cases)? {
+            if let Some((case, run)) = self.jobs.poll()? {
+                repeated.runs += 1;
+                repeated.failed += u64::from(self.keep_if_failed(&case, run, failure).is_some());
+            }
+        }
+        self.jobs.cancel_all();
+        Ok(repeated)
+    }
+
+    /// Runs `cases` side by side. When one fails, only the runs with fewer faults continue.
+    pub(super) fn real(
+        &mut self,
+        cases: &mut dyn Iterator<Item = Case>,
+        failure: &Failure,
+    ) -> io::Result<Option<(Case, Results)>> {
+        while self.stop().is_none() && self.start_next(cases)? {
+            if let Some((case, run)) = self.jobs.poll()?
+                && let Some(results) = self.keep_if_failed(&case, run, failure)
+            {
+                let faults = case.schedule.episodes().len();
+                self.jobs.cancel(|other| faults <= other.schedule.episodes().len());
+                return Ok(Some((case, results)));
+            }
+        }
+        self.jobs.cancel_all();
+        Ok(None)
+    }
+
+    /// Starts the next of `cases` if there is room. Returns whether any run is in progress.
+    fn start_next(&mut self, cases: &mut dyn Iterator<Item = Case>) -> io::Result<bool> {
+        if self.jobs.has_room()
+            && let Some(case) = cases.next()
+        {
+            self.jobs.start(case, &self.store)?;
+        }
+        Ok(!self.jobs.is_idle())
+    }
+
+    /// Keeps a run that failed instead of the last one that did, and returns its results. Removes any other run.
+    fn keep_if_failed(
+        &mut self,
+        case: &Case,
+        StoredRun { folder, results }: StoredRun,
+        failure: &Failure,
+    ) -> Option<Results> {
+        if !self.accepts(case, failure, &results) {
+            remove_run(&folder);
+            return None;
+        }
+        if let Some(larger) = self.failed.replace(folder) {
+            remove_run(&larger);
+        }
+        Some(results)
+    }
+}
