@@ -5,9 +5,8 @@
 
 use std::sync::Mutex;
 use std::thread;
-use std::time::Instant;
 
-use histories::{Call, Checked, Model, check};
+use histories::{CallRecorder, Model, explain};
 
 /// One number: `Some` writes it, `None` reads it.
 struct Register;
@@ -29,30 +28,25 @@ impl Model for Register {
 
 fn main() {
     let store = Mutex::new(0);
-    let calls = Mutex::new(Vec::new());
-    let begin = Instant::now();
-    let now = || begin.elapsed().as_nanos() as u64;
+    let recorder = CallRecorder::new();
     thread::scope(|threads| {
         for client in 0..4 {
             let store = &store;
-            let calls = &calls;
+            let recorder = &recorder;
             threads.spawn(move || {
                 for number in 0..250 {
                     let input = (number % 2 == 0).then_some(client * 1_000 + number);
-                    let start = now();
-                    let output = {
+                    recorder.record(input, || {
                         let mut value = store.lock().expect("no thread panics");
                         *value = input.unwrap_or(*value);
                         *value
-                    };
-                    let call = Call { input, output: Some(output), start, end: now() };
-                    calls.lock().expect("no thread panics").push(call);
+                    });
                 }
             });
         }
     });
-    match check(&Register, &calls.into_inner().expect("no thread panicked")) {
-        Checked::Linearizable(order) => println!("linearizable: {} calls have an order", order.len()),
-        other => panic!("{other:?}"),
-    }
+    let calls = recorder.calls();
+    let explanation = explain(&Register, &calls);
+    assert!(explanation.is_linearizable(), "{explanation}");
+    println!("{explanation}");
 }

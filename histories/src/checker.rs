@@ -10,7 +10,7 @@ pub mod executor;
 pub mod linearizable;
 pub(crate) mod narrator;
 pub mod progress;
-mod proof;
+pub(crate) mod proof;
 pub mod protected_counter;
 pub(crate) mod search;
 pub mod sequential;

@@ -29,7 +29,10 @@ pub mod values;
 pub mod verdict;
 pub mod verify;
 
-pub use check::{Call, Checked, Model, Violation, check, check_within};
+pub use check::{
+    Call, CallRecorder, Checked, Evidence, Explanation, Model, NondeterministicModel, PendingCall, PowerSet,
+    Violation, WrongEffect, check, check_effects, check_within, explain, explain_within,
+};
 pub use checker::certificate::Certificate;
 pub use checker::exactly_once::ExactlyOnce;
 pub use checker::linearizable::Linearizable;

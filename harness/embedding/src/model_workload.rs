@@ -80,7 +80,7 @@ where
         match histories::check_within(&self.model, &calls.calls, limits) {
             Checked::Linearizable(_) => Verdict::Valid,
             Checked::Unknown(reason) => Verdict::Unknown(reason),
-            Checked::Violation(violation) => Verdict::Invalid(vec![calls.anomaly(&violation)]),
+            Checked::Violation(violation) => Verdict::Invalid(vec![calls.anomaly(&self.model, &violation)]),
         }
     }
 }
@@ -145,18 +145,26 @@ impl<O: Operation> Calls<O> {
         Ok(Self { calls, indices })
     }
 
-    fn anomaly(&self, violation: &Violation<impl Debug>) -> Anomaly {
+    fn anomaly<M>(&self, model: &M, violation: &Violation<M::State>) -> Anomaly
+    where
+        M: Model<Input = O, Output = O::Answer, State: Debug>,
+    {
         let Call { input, output, .. } = &self.calls[violation.call];
         let answer = output
             .as_ref()
             .map_or_else(|| "nothing".to_owned(), |answer| limited(format_args!("{answer:?}")));
-        let mut sentence =
-            limited(format_args!("{input:?} returned {answer}, which no order of the operations explains"));
+        let call = model
+            .describe_call(input, output.as_ref())
+            .unwrap_or_else(|| format!("{input:?} returned {answer}"));
+        let mut sentence = limited(format_args!("{call}, which no order of the operations explains"));
         let states: Vec<String> = violation
             .states
             .iter()
             .take(STATES_SHOWN_MAX)
-            .map(|state| limited(format_args!("{state:?}")))
+            .map(|state| match model.describe_state(state) {
+                Some(description) => limited(format_args!("{description}")),
+                None => limited(format_args!("{state:?}")),
+            })
             .collect();
         if !states.is_empty() {
             let more = if STATES_SHOWN_MAX < violation.states.len() { " or another one" } else { "" };

@@ -20,6 +20,17 @@ pub(crate) struct Interned<'a, M: Model> {
     heap_bytes: usize,
     /// All steps from the first `explored` states are computed.
     explored: usize,
+    /// With an unbounded state, a proof with more state-dependent calls is not shortened by relaxing them.
+    pub(super) relaxed_max: usize,
+}
+
+/// A call in a state.
+#[derive(Clone, Copy)]
+pub(super) struct Transition {
+    pub(super) from: u32,
+    pub(super) call: u32,
+    /// `None` if the model rejects the call.
+    pub(super) to: Option<u32>,
 }
 
 /// An equal call is searched for among this many of the latest different ones. Missing an equal call only costs time.
@@ -38,6 +49,7 @@ impl<'a, M: Model> Interned<'a, M> {
             steps: HashMap::default(),
             heap_bytes: 0,
             explored: 0,
+            relaxed_max: usize::MAX,
         };
         interned.number(model.init());
         interned
@@ -56,6 +68,20 @@ impl<'a, M: Model> Interned<'a, M> {
 
     pub(crate) fn state(&self, number: u32) -> &M::State {
         &self.states[number as usize]
+    }
+
+    pub(super) fn input(&self, call: u32) -> &M::Input {
+        self.calls[call as usize].0
+    }
+
+    /// The number of states that were reached so far.
+    pub(super) const fn state_count(&self) -> usize {
+        self.states.len()
+    }
+
+    /// The steps that were computed so far.
+    pub(super) fn transitions(&self) -> impl Iterator<Item = Transition> {
+        self.steps.iter().map(|(&(from, call), &to)| Transition { from, call, to })
     }
 
     fn number(&mut self, state: M::State) -> u32 {
@@ -100,6 +126,10 @@ impl<M: Model> Steps for Interned<'_, M> {
         self.model.effect(self.calls[call as usize].0)
     }
 
+    fn relaxed_max(&self) -> usize {
+        self.relaxed_max
+    }
+
     fn all_states(&mut self) -> Option<u32> {
         self.reach_all_states().then_some(self.states.len() as u32)
     }
@@ -114,6 +144,7 @@ impl<M: Model> Steps for Interned<'_, M> {
 pub(crate) trait Steps {
     fn step(&mut self, state: u32, call: u32) -> Option<u32>;
     fn effect(&self, call: u32) -> Effect;
+    fn relaxed_max(&self) -> usize;
     /// How many states the calls can lead to; `None` if there are too many.
     fn all_states(&mut self) -> Option<u32>;
     fn memory_bytes(&self) -> u64;
@@ -140,6 +171,10 @@ impl Searchable for Numbered<'_> {
 
     fn is_finite(&mut self) -> bool {
         self.0.all_states().is_some()
+    }
+
+    fn is_worth_relaxing(&mut self, dependent: usize) -> bool {
+        dependent <= self.0.relaxed_max() || self.is_finite()
     }
 
     fn any_state(&mut self, _: &[u32]) -> Option<Vec<u32>> {

@@ -88,7 +88,12 @@ pub(super) fn shrink<M: Searchable>(
     budget: &Budget<'_>,
 ) -> Shrunk<M> {
     let budget = Budget { steps_max: STEPS_MAX, ..*budget };
-    relax(model, &mut suspect, &budget);
+    let is_dependent =
+        |span: &&Span<M::Op>| matches!(model.effect(span.op), Effect::Always | Effect::Conditional);
+    let dependent = suspect.spans.iter().filter(is_dependent).count();
+    if model.is_worth_relaxing(dependent) {
+        relax(model, &mut suspect, &budget);
+    }
     let exact = Budget { lookahead: Lookahead::Off, ..budget };
     match search(model, &suspect.spans, &suspect.starts, &exact) {
         Found::Refuted(stuck) => suspect.stuck = stuck,
@@ -103,13 +108,13 @@ pub(super) fn shrink<M: Searchable>(
 }
 
 /// The operations called before the event `until`; those that had not returned become optional.
-fn beginning<M: Searchable>(model: &M, spans: &[Span<M::Op>], until: u32) -> Vec<Span<M::Op>> {
+pub(crate) fn beginning<M: Searchable>(model: &M, spans: &[Span<M::Op>], until: u32) -> Vec<Span<M::Op>> {
     let called = spans.iter().filter(|span| span.call < until);
     called.filter_map(|span| if span.ret <= until { Some(*span) } else { relaxed(model, *span) }).collect()
 }
 
 /// The operation without any constraint; `None` if nothing is left of it.
-fn relaxed<M: Searchable>(model: &M, span: Span<M::Op>) -> Option<Span<M::Op>> {
+pub(crate) fn relaxed<M: Searchable>(model: &M, span: Span<M::Op>) -> Option<Span<M::Op>> {
     match model.effect(span.op) {
         Effect::ReadOnly => None,
         Effect::Overwrite | Effect::Always | Effect::Conditional => {

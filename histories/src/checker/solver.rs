@@ -135,7 +135,7 @@ impl<'a> Solver<'a> {
         explain(&proof.core).map_or(Failure::Refuted(proof), Failure::Explained)
     }
 
-    fn budget(self) -> Budget<'a> {
+    pub(crate) fn budget(self) -> Budget<'a> {
         Budget {
             memory_bytes_max: self.memory_bytes_max,
             steps_max: u64::MAX,

@@ -43,6 +43,11 @@ pub(crate) trait Searchable {
         false
     }
 
+    /// Whether a proof should be shortened by relaxing operations, if this many of them have an effect that depends on the state.
+    fn is_worth_relaxing(&mut self, _dependent: usize) -> bool {
+        true
+    }
+
     /// States that represent all others: if `ops`, or some of them, can be answered in order from any state, then also from one of these.
     /// `None` if there are too many.
     fn any_state(&mut self, _ops: &[Self::Op]) -> Option<Vec<Self::State>> {

@@ -6,6 +6,7 @@ mod cross_check;
 mod edn;
 mod eventual;
 mod exactly_once;
+mod explanations;
 mod files;
 mod generate;
 mod hostile;
