@@ -92,7 +92,7 @@ fn racy(pop: Op, seed: u64) -> (Calls, u64) {
             end: instant + rng.u64(..12),
         });
     }
-    (calls, duplicate.unwrap())
+    (calls, duplicate.expect("a late pop finds an item"))
 }
 
 #[test]
