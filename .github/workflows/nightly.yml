@@ -49,6 +49,8 @@ jobs:
       - uses: actions/checkout@v4
       - run: cargo test --release --locked
         working-directory: harness/embedding/raft
+      - run: cargo test --locked
+        working-directory: histories/turmoil
   slow-tests:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
