@@ -51,6 +51,8 @@ jobs:
         working-directory: harness/embedding/raft
       - run: cargo test --locked
         working-directory: histories/turmoil
+      - run: cargo test --locked
+        working-directory: harness/embedding/omnipaxos
   slow-tests:
     runs-on: ubuntu-24.04
     timeout-minutes: 120

@@ -9,6 +9,8 @@
 //!
 //! [profile.test]
 //! opt-level = 1
+//! debug = false
+//! lto = "off"
 //! ```
 //!
 //! # Example: a service that hands out ids

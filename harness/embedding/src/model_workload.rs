@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use histories::history::Ending;
@@ -20,6 +21,9 @@ use trials::workload::custom::WorkloadCode;
 use crate::draw::Draw;
 use crate::operation::{Operation, decode, encode};
 use crate::transcript::limited;
+
+/// How often the checker may ask whether to continue, besides once for each call. A test has hundreds of runs, so none may take long.
+const STEPS_MAX: usize = 200;
 
 /// The most states of the model that a finding shows.
 const STATES_SHOWN_MAX: usize = 3;
@@ -77,9 +81,16 @@ where
                 ));
             }
         };
-        match histories::check_within(&self.model, &calls.calls, limits) {
+        let steps = AtomicUsize::new(0);
+        let steps_max = STEPS_MAX + calls.calls.len();
+        let may_go_on = || steps.fetch_add(1, Ordering::Relaxed) < steps_max && (limits.may_go_on)();
+        match histories::check_within(&self.model, &calls.calls, &Limits { may_go_on: &may_go_on, ..*limits })
+        {
             Checked::Linearizable(_) => Verdict::Valid,
-            Checked::Unknown(reason) => Verdict::Unknown(reason),
+            Checked::Unknown(reason) => Verdict::Unknown(format!(
+                "{reason}. Operations without an answer may have taken effect in any combination; the model is much cheaper to check if they \
+                 lead to few states, for example if they are all equal or overwrite each other"
+            )),
             Checked::Violation(violation) => Verdict::Invalid(vec![calls.anomaly(&self.model, &violation)]),
         }
     }

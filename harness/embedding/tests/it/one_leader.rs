@@ -154,6 +154,7 @@ fn a_panic_outside_of_a_node_is_shown() {
 }
 
 #[test]
+#[cfg(feature = "builtin")]
 fn settings_find_a_protocol_only_in_the_registry_that_has_it() {
     let settings =
         trials::Settings { system: "one-leader".into(), workload: "set".to_owned(), ..Default::default() };

@@ -1,4 +1,5 @@
 //! A failure is told in the terms of the user's protocol.
+#![expect(clippy::disallowed_types, reason = "one mistake is to iterate over a HashSet")]
 
 use std::collections::HashSet;
 use std::sync::atomic::{AtomicU64, Ordering};

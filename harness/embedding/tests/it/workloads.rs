@@ -13,8 +13,9 @@ use crate::story::Single;
 use crate::{assert_contains, failure};
 
 fn workload_of(text: &str) -> Workload<CellOp> {
-    let mut file = tempfile::Builder::new().suffix(".toml").tempfile().unwrap();
-    file.write_all(text.as_bytes()).unwrap();
+    let mut file =
+        tempfile::Builder::new().suffix(".toml").tempfile().expect("there is a temporary directory");
+    file.write_all(text.as_bytes()).expect("it is writable");
     Workload::of_file(file.path())
 }
 

@@ -7,7 +7,7 @@ use tribunal_test::{ClientTable, Draw, Io, Model, NodeId, Operation, Protocol, R
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 enum CounterOp {
     Read,
-    Add(u64),
+    Increment,
 }
 
 impl Operation for CounterOp {
@@ -16,8 +16,8 @@ impl Operation for CounterOp {
 }
 
 fn execute(count: &mut u64, op: &CounterOp) -> u64 {
-    if let CounterOp::Add(amount) = op {
-        *count += amount;
+    if *op == CounterOp::Increment {
+        *count += 1;
     }
     *count
 }
@@ -41,7 +41,7 @@ impl Model for Counter {
 }
 
 fn generate(draw: &mut Draw<'_, CounterOp>) -> CounterOp {
-    if draw.number(0..2) == 0 { CounterOp::Read } else { CounterOp::Add(draw.number(1..1_000)) }
+    draw.one_of(&[CounterOp::Read, CounterOp::Increment])
 }
 
 // The protocol.
