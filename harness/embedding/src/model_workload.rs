@@ -22,8 +22,12 @@ use crate::draw::Draw;
 use crate::operation::{Operation, decode, encode};
 use crate::transcript::limited;
 
-/// How often the checker may ask whether to continue, besides once for each call. A test has hundreds of runs, so none may take long.
-const STEPS_MAX: usize = 200;
+/// How often the checker may ask whether to continue, which it does after about a thousand steps of its search. A test has hundreds of
+/// runs, so none may take long.
+const STEPS_MAX: usize = 50;
+
+/// It may ask once more for so many calls.
+const CALLS_PER_STEP: usize = 50;
 
 /// The most states of the model that a finding shows.
 const STATES_SHOWN_MAX: usize = 3;
@@ -82,7 +86,7 @@ where
             }
         };
         let steps = AtomicUsize::new(0);
-        let steps_max = STEPS_MAX + calls.calls.len();
+        let steps_max = STEPS_MAX + calls.calls.len() / CALLS_PER_STEP;
         let may_go_on = || steps.fetch_add(1, Ordering::Relaxed) < steps_max && (limits.may_go_on)();
         match histories::check_within(&self.model, &calls.calls, &Limits { may_go_on: &may_go_on, ..*limits })
         {

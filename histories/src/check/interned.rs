@@ -14,6 +14,8 @@ type CallData<'a, M> = (&'a <M as Model>::Input, Option<&'a <M as Model>::Output
 pub(crate) struct Interned<'a, M: Model> {
     model: &'a M,
     calls: Vec<CallData<'a, M>>,
+    /// The numbers of the calls without an output.
+    unanswered: Vec<u32>,
     states: Vec<M::State>,
     by_state: HashTable<u32>,
     steps: HashMap<(u32, u32), Option<u32>, FxBuildHasher>,
@@ -44,6 +46,7 @@ impl<'a, M: Model> Interned<'a, M> {
         let mut interned = Self {
             model,
             calls: Vec::new(),
+            unanswered: Vec::new(),
             states: Vec::new(),
             by_state: HashTable::new(),
             steps: HashMap::default(),
@@ -57,6 +60,9 @@ impl<'a, M: Model> Interned<'a, M> {
 
     /// The number of a call.
     pub(crate) fn call(&mut self, input: &'a M::Input, output: Option<&'a M::Output>) -> u32 {
+        if output.is_none() {
+            return self.unanswered_call(input);
+        }
         let from = self.calls.len().saturating_sub(CALLS_COMPARED);
         let known = self.calls[from..].iter().position(|&call| call == (input, output));
         let number = known.map_or(self.calls.len(), |place| from + place);
@@ -64,6 +70,19 @@ impl<'a, M: Model> Interned<'a, M> {
             self.calls.push((input, output));
         }
         u32::try_from(number).expect("fewer than four billion calls fit in memory")
+    }
+
+    /// These are compared only with each other, however many answered calls lie in between. The search treats equal ones as
+    /// interchangeable, and would otherwise try every subset of them.
+    fn unanswered_call(&mut self, input: &'a M::Input) -> u32 {
+        let mut latest = self.unanswered.iter().rev().take(CALLS_COMPARED).copied();
+        if let Some(known) = latest.find(|&known| self.calls[known as usize].0 == input) {
+            return known;
+        }
+        let number = u32::try_from(self.calls.len()).expect("fewer than four billion calls fit in memory");
+        self.calls.push((input, None));
+        self.unanswered.push(number);
+        number
     }
 
     pub(crate) fn state(&self, number: u32) -> &M::State {

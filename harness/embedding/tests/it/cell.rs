@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tribunal_test::{Draw, Model, Operation, TestPlan, Workload};
+use tribunal_test::{Draw, Effect, Model, Operation, TestPlan, Workload};
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) enum CellOp {
@@ -39,6 +39,10 @@ impl Model for CellModel {
     fn step(&self, cell: &mut u64, op: &CellOp, answer: Option<&u64>) -> bool {
         let expected = op.apply(cell);
         answer.is_none_or(|answer| *answer == expected)
+    }
+
+    fn effect(&self, op: &CellOp) -> Effect {
+        if *op == CellOp::Read { Effect::ReadOnly } else { Effect::Conditional }
     }
 }
 

@@ -2,7 +2,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tribunal_test::{ClientTable, Draw, Io, Model, NodeId, Operation, Protocol, Request, TestPlan, Workload};
+use tribunal_test::{ClientTable, Io, NodeId, Protocol, Request};
+use tribunal_test::{Draw, Effect, Model, Operation, TestPlan, Workload};
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 enum CounterOp {
@@ -37,6 +38,11 @@ impl Model for Counter {
     fn step(&self, count: &mut u64, op: &CounterOp, answer: Option<&u64>) -> bool {
         let expected = execute(count, op);
         answer.is_none_or(|answer| *answer == expected)
+    }
+
+    /// Optional, but the check is much faster if it knows which operations only read.
+    fn effect(&self, op: &CounterOp) -> Effect {
+        if *op == CounterOp::Read { Effect::ReadOnly } else { Effect::Conditional }
     }
 }
 
