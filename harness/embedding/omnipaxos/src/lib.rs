@@ -1,4 +1,4 @@
-//! A replicated set of numbers on omnipaxos 0.2.4, which loses decided entries when a follower catches up from a delta snapshot.
+//! A replicated set of ids on omnipaxos 0.2.4, which loses decided entries when a follower catches up from a delta snapshot.
 //! `cargo test -- --nocapture` tells the story.
 #![cfg(test)]
 
@@ -11,15 +11,15 @@ use omnipaxos::util::LogEntry;
 use omnipaxos::{ClusterConfig, OmniPaxos, ServerConfig};
 use omnipaxos_storage::memory_storage::MemoryStorage;
 use serde::{Deserialize, Serialize};
-use tribunal_test::{Draw, Family, Faults, Model, Operation, TestPlan, Workload};
+use tribunal_test::{Draw, Effect, Family, Faults, Model, Operation, TestPlan, Workload};
 use tribunal_test::{Io, Links, NodeId, Protocol, Request};
 
 const TICK: Duration = Duration::from_millis(50);
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 enum SetOp {
-    /// Adds a number that no other operation adds, and answers `None`.
-    Add(u64),
+    /// Adds the id of its own request to the set, and answers `None`.
+    Add,
     Count,
 }
 
@@ -43,6 +43,10 @@ impl Model for SetModel {
         *size += usize::from(*op != SetOp::Count);
         answer.copied().flatten().is_none_or(|counted| counted == *size)
     }
+
+    fn effect(&self, op: &SetOp) -> Effect {
+        if *op == SetOp::Count { Effect::ReadOnly } else { Effect::Conditional }
+    }
 }
 
 /// An entry of the log. Adding twice has no effect, so retries need no deduplication.
@@ -50,19 +54,16 @@ impl Model for SetModel {
 struct Command<const SNAPSHOTS: bool>(Request<SetOp>);
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
-struct Numbers(BTreeSet<u64>);
+struct Ids(BTreeSet<(u64, u64)>);
 
 impl<const SNAPSHOTS: bool> Entry for Command<SNAPSHOTS> {
-    type Snapshot = Numbers;
+    type Snapshot = Ids;
 }
 
-impl<const SNAPSHOTS: bool> Snapshot<Command<SNAPSHOTS>> for Numbers {
+impl<const SNAPSHOTS: bool> Snapshot<Command<SNAPSHOTS>> for Ids {
     fn create(entries: &[Command<SNAPSHOTS>]) -> Self {
-        let added = |Command(request): &Command<SNAPSHOTS>| match request.op {
-            SetOp::Add(number) => Some(number),
-            SetOp::Count => None,
-        };
-        Self(entries.iter().filter_map(added).collect())
+        let additions = entries.iter().filter(|Command(request)| request.op == SetOp::Add);
+        Self(additions.map(|Command(request)| (request.client.0, request.number.0)).collect())
     }
 
     fn merge(&mut self, delta: Self) {
@@ -76,7 +77,7 @@ impl<const SNAPSHOTS: bool> Snapshot<Command<SNAPSHOTS>> for Numbers {
 
 struct Node<const SNAPSHOTS: bool> {
     paxos: OmniPaxos<Command<SNAPSHOTS>, MemoryStorage<Command<SNAPSHOTS>>>,
-    numbers: BTreeSet<u64>,
+    ids: BTreeSet<(u64, u64)>,
     applied: usize,
     waiting: Vec<Request<SetOp>>,
     is_leader: bool,
@@ -97,7 +98,7 @@ impl<const SNAPSHOTS: bool> Node<SNAPSHOTS> {
         }
         for entry in self.paxos.read_decided_suffix(self.applied).unwrap_or_default() {
             self.apply(entry, io);
-            io.decide(format!("the size of the set after {} entries", self.applied), self.numbers.len());
+            io.decide(format!("the size of the set after {} entries", self.applied), self.ids.len());
         }
         let is_leader = self.paxos.get_current_leader() == Some((self.paxos.get_pid(), true));
         if self.is_leader != is_leader {
@@ -110,13 +111,10 @@ impl<const SNAPSHOTS: bool> Node<SNAPSHOTS> {
         match entry {
             LogEntry::Decided(Command(request)) => {
                 self.applied += 1;
-                let answer = match request.op {
-                    SetOp::Add(number) => {
-                        self.numbers.insert(number);
-                        None
-                    }
-                    SetOp::Count => Some(self.numbers.len()),
-                };
+                if request.op == SetOp::Add {
+                    self.ids.insert((request.client.0, request.number.0));
+                }
+                let answer = (request.op == SetOp::Count).then_some(self.ids.len());
                 if let Some(index) = self.waiting.iter().position(|waiting| *waiting == request) {
                     io.answer(&self.waiting.swap_remove(index), answer);
                 }
@@ -124,7 +122,7 @@ impl<const SNAPSHOTS: bool> Node<SNAPSHOTS> {
             LogEntry::Snapshotted(entry) => {
                 io.log(format!("had applied {} entries; now reads {entry:?}", self.applied));
                 self.applied = entry.trimmed_idx;
-                self.numbers = entry.snapshot.0;
+                self.ids = entry.snapshot.0;
             }
             other => panic!("{other:?} is not a decided entry"),
         }
@@ -148,7 +146,7 @@ impl<const SNAPSHOTS: bool> Protocol<SetOp> for Node<SNAPSHOTS> {
         let paxos =
             cluster.build_for_server(server, MemoryStorage::default()).expect("the configuration is valid");
         io.arm((), TICK);
-        Self { paxos, numbers: BTreeSet::new(), applied: 0, waiting: Vec::new(), is_leader: false }
+        Self { paxos, ids: BTreeSet::new(), applied: 0, waiting: Vec::new(), is_leader: false }
     }
 
     fn on_request(&mut self, request: Request<SetOp>, io: &mut Io<'_, Self, SetOp>) {
@@ -178,9 +176,7 @@ impl<const SNAPSHOTS: bool> Protocol<SetOp> for Node<SNAPSHOTS> {
 }
 
 fn plan() -> TestPlan<SetOp> {
-    let generate = |draw: &mut Draw<'_, SetOp>| {
-        if draw.number(0..2) == 0 { SetOp::Count } else { SetOp::Add(draw.unique()) }
-    };
+    let generate = |draw: &mut Draw<'_, SetOp>| draw.one_of(&[SetOp::Add, SetOp::Count]);
     // No kills, because the storage is in memory.
     let faults = Faults::Families(vec![Family::Partition, Family::Pause, Family::Packet]);
     TestPlan { faults, ..TestPlan::new(Workload::of_model(SetModel, generate, &[SetOp::Count])) }
