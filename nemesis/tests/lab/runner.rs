@@ -75,8 +75,11 @@ fn trials(user: User) -> Vec<Trial> {
 /// Whether this scenario needs /dev/fuse, and only root may open it.
 fn lacks_fuse(user: User, scenario: &str) -> bool {
     let is_open = fs::metadata("/dev/fuse").is_ok_and(|device| device.permissions().mode() & 0o006 == 0o006);
-    let needs_fuse =
-        user == User::Unprivileged && scenario == "a_node_loses_with_its_power_what_it_had_not_synced";
+    let with_disks = [
+        "a_node_loses_with_its_power_what_it_had_not_synced",
+        "syncfs_reaches_the_disk_and_a_node_sees_no_error_when_it_loses_power",
+    ];
+    let needs_fuse = user == User::Unprivileged && with_disks.contains(&scenario);
     needs_fuse && skipped::unless(is_open, "unprivileged-lab", scenario)
 }
 
