@@ -50,9 +50,11 @@ fn a_scenario_has_exactly_its_faults() {
     assert_contains(&failure(|| check("n7")), &["the scenario", "n7"]);
 }
 
-/// The first node orders all writes. The second answers reads from a copy that lags behind.
+/// The first node orders all writes. The second answers reads from a copy that lags behind for the first second.
 struct Lagging {
     store: Store,
+    /// The writes that it has not applied yet, while it lags.
+    backlog: Option<Vec<Request>>,
 }
 
 impl Protocol for Lagging {
@@ -64,8 +66,9 @@ impl Protocol for Lagging {
     const SPARES: Option<usize> = Some(0);
     const HAS_LEADER: bool = false;
 
-    fn start(_: Vec<()>, _: &mut Io<'_, Self>) -> Self {
-        Self { store: Store::default() }
+    fn start(_: Vec<()>, io: &mut Io<'_, Self>) -> Self {
+        io.arm((), Duration::from_secs(1));
+        Self { store: Store::default(), backlog: Some(Vec::new()) }
     }
 
     fn on_request(&mut self, request: Request, io: &mut Io<'_, Self>) {
@@ -74,7 +77,9 @@ impl Protocol for Lagging {
         if is_read == (io.me() == first) {
             return io.refuse(&request, None);
         }
-        if let Some(answer) = self.store.apply(&request) {
+        let answer =
+            if is_read { self.store.without_clients().apply(&request) } else { self.store.apply(&request) };
+        if let Some(answer) = answer {
             io.answer(&request, answer);
         }
         if !is_read {
@@ -83,18 +88,23 @@ impl Protocol for Lagging {
     }
 
     fn on_message(&mut self, _: NodeId, request: Request, _: &mut Io<'_, Self>) {
-        self.store = self.store.without_clients();
-        self.store.apply(&request);
+        match &mut self.backlog {
+            Some(backlog) => backlog.push(request),
+            None => drop(self.store.apply(&request)),
+        }
     }
 
-    fn on_timeout(&mut self, (): (), _: &mut Io<'_, Self>) {}
+    fn on_timeout(&mut self, (): (), _: &mut Io<'_, Self>) {
+        for request in self.backlog.take().unwrap_or_default() {
+            self.store.apply(&request);
+        }
+    }
 }
 
 #[test]
 fn stale_reads_pass_under_a_weaker_consistency() {
-    let delay = "[[fault]]\nfrom = '0.2s'\nuntil = '1s'\nfault = 'packet.delay'\ntarget = ['n1']";
     let plan = TestPlan {
-        faults: Faults::Scenario(delay.to_owned()),
+        faults: Faults::Families(Vec::new()),
         nodes: Some(2),
         runs: 3,
         time_limit: Duration::from_secs(4),
