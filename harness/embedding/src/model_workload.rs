@@ -24,7 +24,7 @@ use crate::transcript::limited;
 
 /// How often the checker may ask whether to continue, which it does after about a thousand steps of its search. A test has hundreds of
 /// runs, so none may take long.
-const STEPS_MAX: usize = 50;
+const STEPS_MAX: usize = 1_000;
 
 /// It may ask once more for so many calls.
 const CALLS_PER_STEP: usize = 50;

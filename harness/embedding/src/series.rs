@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::panic::resume_unwind;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
-use std::time::Duration;
 
 use contract::Recording;
 use record::aggregate::tally::Tally;
@@ -17,9 +16,6 @@ use trials::runner::sim::SimRunOptions;
 
 use crate::panics;
 use crate::search::Search;
-
-/// No run is shortened below this.
-const TIME_LIMIT_MIN: Duration = Duration::from_secs(1);
 
 /// The outcomes of all runs.
 #[derive(Debug, Default)]
@@ -88,23 +84,10 @@ pub(crate) fn in_threads<T: Send>(count: usize, work: impl Fn() -> T + Sync) -> 
     })
 }
 
-/// A history that is too hard to check is replaced by a shorter run of the same seed, which has fewer unknown outcomes.
 fn simulate(search: &Search, number: u64, seed: u64) -> Ended {
     let options = SimRunOptions::recording(Recording::Nothing);
-    let mut template = search.template(seed);
-    let run = loop {
-        let run = template
-            .run(seed, &options, &mut NoProgress)
-            .unwrap_or_else(|error| panic!("{error}"))
-            .trial
-            .judgement;
-        let is_too_hard = matches!(run.results.cause, Some(Cause::CheckerLimit | Cause::Workload));
-        let shorter = template.test.time_limit / 2;
-        if !is_too_hard || template.schedule.is_some() || shorter < TIME_LIMIT_MIN {
-            break run;
-        }
-        template.test.time_limit = shorter;
-    };
+    let run = search.template(seed).run(seed, &options, &mut NoProgress);
+    let run = run.unwrap_or_else(|error| panic!("{error}")).trial.judgement;
     let verdict = run.results.verdict;
     let cause = run.results.cause;
     let reason = run.results.reason.clone();

@@ -51,7 +51,6 @@ use self::clients::{Client, heard};
 use self::clock::{NodeClock, SimTime};
 use self::host::{Arrival, Host, HostId, InstanceNumber};
 use self::network::{Connection, Delivery, Envelope, Network};
-pub use self::nodes::is_in_step;
 use self::packet::Packet;
 use self::queue::{Moment, Queue};
 use self::timers::Arming;

@@ -189,7 +189,7 @@ struct Rarely(Needs);
 impl Reproducer for Rarely {
     fn reproduce(&mut self, case: &Case, failure: &Failure) -> io::Result<Option<(Case, Results)>> {
         let is_lucky = case.test.seed / 1_000 % 10 == 9;
-        Ok(self.0.reproduce(case, failure)?.filter(|_| is_lucky))
+        if is_lucky { self.0.reproduce(case, failure) } else { Ok(None) }
     }
 }
 

@@ -1,6 +1,5 @@
 //! How simulated nodes run: they start, take one input at a time, have its effects performed, and crash.
 
-use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 use std::vec::Drain;
@@ -25,16 +24,6 @@ use crate::builtin::{Activity, BuiltinSystem};
 
 /// An incarnation fits into a double, as in the real world.
 const INCARNATION_BITS: u32 = 53;
-
-thread_local! {
-    static IS_IN_STEP: Cell<bool> = const { Cell::new(false) };
-}
-
-/// Whether this thread runs a step of a simulated node. A panic there only ends the node, and the run reports it.
-#[must_use]
-pub fn is_in_step() -> bool {
-    IS_IN_STEP.get()
-}
 
 impl<P: BuiltinSystem> SimWorld<P> {
     pub(super) fn start_node(&mut self, host_id: HostId) {
@@ -300,9 +289,7 @@ fn step<R: Replica>(
     outbox: &mut Outbox<R>,
 ) -> Result<(), String> {
     let time = instance.clock.read(now);
-    IS_IN_STEP.set(true);
     let stepped = catch_unwind(AssertUnwindSafe(|| instance.replica.step(time, input, outbox)));
-    IS_IN_STEP.set(false);
     stepped.map_err(|panic| {
         let text = panic.downcast_ref::<String>().map(String::as_str);
         text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("without words").to_owned()
