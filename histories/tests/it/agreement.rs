@@ -10,6 +10,7 @@ use histories::promise::{Initial, Subject};
 use histories::{Limits, ModelName, Promise, Recording, Verdict};
 use serde_json::{Value, json};
 
+#[cfg(feature = "archives")]
 use crate::archives::{gzip, tar, zip};
 use crate::cross_check::{Expected, judge, show};
 use crate::generate::{Sort, random};
@@ -25,17 +26,28 @@ const REENTRANT_HISTORIES: u64 = 400;
 /// Histories of each kind that are also written, and read in every way.
 const WRITTEN_HISTORIES: u64 = 15;
 
+#[cfg(feature = "archives")]
+#[expect(clippy::unnecessary_wraps, reason = "there is none without the feature")]
+fn archive(text: &str, seed: u64) -> Option<Vec<u8>> {
+    let members = [("run/history.edn", text)];
+    Some(match seed % 3 {
+        0 => gzip(text.as_bytes()),
+        1 => tar(&members),
+        _ => zip(&members),
+    })
+}
+
+#[cfg(not(feature = "archives"))]
+const fn archive(_: &str, _: u64) -> Option<Vec<u8>> {
+    None
+}
+
 /// `text` as a stream, and in `directory` as a file and as the archive that `seed` chooses.
 fn read_in_every_way(text: &str, seed: u64, directory: &Path) -> Vec<Recording> {
     let options = ReadOptions::default();
     let mut recordings = vec![histories::read_from(text.as_bytes(), "stream", options)];
-    let members = [("run/history.edn", text)];
-    let archive = match seed % 3 {
-        0 => gzip(text.as_bytes()),
-        1 => tar(&members),
-        _ => zip(&members),
-    };
-    for (name, bytes) in [("plain", text.into()), ("archive", archive)] {
+    let archive = archive(text, seed).map(|bytes| ("archive", bytes));
+    for (name, bytes) in [("plain", text.into())].into_iter().chain(archive) {
         let path = directory.join(name);
         fs::write(&path, bytes).expect("it can be written");
         recordings.push(histories::read(&path, options, &SingleThread));

@@ -12,6 +12,7 @@ use histories::transactions::Explanation;
 use histories::{Judged, Limits, Promise, Proof, Recording, judge, read, read_from, verify};
 use serde_json::{Value, json};
 
+#[cfg(feature = "archives")]
 use crate::archives::{gzip, tar, zip};
 
 /// The events in `script`, one between two semicolons: process, type, function and value. `0 do txn V` is a call and its success, and
@@ -74,13 +75,16 @@ fn recordings(script: &str) -> Vec<Recording> {
     let mut recordings: Vec<Recording> = texts(script).iter().map(|text| stream(text, options)).collect();
     let directory = tempfile::tempdir().expect("there is room for temporary files");
     let text = edn(script);
-    let members = [("run/history.edn", text.as_str())];
-    for (name, bytes) in [
+    let files = [
         ("history.edn", text.clone().into_bytes()),
+        #[cfg(feature = "archives")]
         ("a.gz", gzip(text.as_bytes())),
-        ("a.tar", tar(&members)),
-        ("a.zip", zip(&members)),
-    ] {
+        #[cfg(feature = "archives")]
+        ("a.tar", tar(&[("run/history.edn", &text)])),
+        #[cfg(feature = "archives")]
+        ("a.zip", zip(&[("run/history.edn", &text)])),
+    ];
+    for (name, bytes) in files {
         let path = directory.path().join(name);
         fs::write(&path, bytes).expect("it can be written");
         recordings.push(read(&path, options, &SingleThread).expect("it can be read"));

@@ -1,6 +1,7 @@
 //! Tests of the crate's public interface.
 
 mod agreement;
+#[cfg(feature = "archives")]
 mod archives;
 mod cross_check;
 mod edn;
