@@ -9,7 +9,8 @@ use rustc_hash::FxBuildHasher;
 
 use crate::assumption::Assumption;
 use crate::format::Answers;
-use crate::history::row::{Row, StoredOutcome, Tables};
+use crate::history::row::{NO_KEY, Row, StoredOutcome, Tables};
+use crate::micro_op::are_accesses;
 use crate::op::Function;
 use crate::values::{Datum, Item, Symbol, Values};
 
@@ -115,9 +116,19 @@ impl Completion<'_> {
                 StoredOutcome::Info(_) => self.info_values.get(&place).copied(),
                 StoredOutcome::Fail(_) | StoredOutcome::Unfinished => None,
             };
+            let answer = answer.filter(|&answer| !self.is_custom_reply(&self.rows[place], answer));
             said.push(answer.and_then(|answer| self.argument_in(self.rows[place].f, answer)));
         }
         said
+    }
+
+    /// An operation of a custom workload is a transaction whose key is its name. Its answer is never its argument.
+    fn is_custom_reply(&self, row: &Row, answer: Item) -> bool {
+        if row.f != Function::Txn || row.key == NO_KEY {
+            return false;
+        }
+        let answer = self.values.datum(answer);
+        matches!(answer, Datum::Many([])) || !are_accesses(self.values, answer)
     }
 
     fn argument_in(&mut self, f: Function, answer: Item) -> Option<Item> {
