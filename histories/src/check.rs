@@ -1,29 +1,30 @@
 //! Checks calls that are in memory against a model of your own.
 
+mod decision;
 mod effects;
+mod example;
 mod explanation;
 mod file;
+mod guess;
 pub(crate) mod interned;
 mod nondeterministic;
 mod page;
 mod partition;
 mod recorder;
+mod sequential;
 mod stuck;
 
 use std::hash::Hash;
 
 use crate::checker::Limits;
-use crate::checker::solver::{Failure, Method, Solver};
-use crate::checker::span::Span;
-use crate::history::{FOREVER, OperationId, Order};
-use crate::model::searchable::{Effect, Reading};
-use interned::{Interned, Numbered};
-use partition::Partition;
+use crate::model::searchable::Effect;
+use decision::{Patience, decide};
 
 pub use effects::{WrongEffect, check_effects};
 pub use explanation::{Evidence, Explanation, explain, explain_within};
 pub use nondeterministic::{NondeterministicModel, PowerSet};
 pub use recorder::{CallRecorder, PendingCall};
+pub use sequential::{explain_sequential, explain_sequential_within};
 
 #[expect(deprecated, reason = "programs for earlier versions find them here")]
 pub use file::{Judged, check_file};
@@ -50,7 +51,26 @@ pub trait Model {
         Effect::Conditional
     }
 
-    /// The heap memory of a state in bytes; it counts against [`Limits::memory_bytes_max`].
+    /// Whether a call can return `output` in `state`, or in any state that further calls lead to. `true` is always correct.
+    ///
+    /// Implement it if the state only grows. A read of a log, for example, can only return a list that starts with the present entries.
+    /// The search then drops a wrong order at once, instead of trying every combination of the calls without an output. A wrong `false`
+    /// can give a wrong verdict, so a build with debug assertions tests it.
+    fn can_still_return(&self, _state: &Self::State, _input: &Self::Input, _output: &Self::Output) -> bool {
+        true
+    }
+
+    /// For a collection, a number that identifies the item that a call adds, removes or sees. `None` is always correct.
+    ///
+    /// It claims that items are independent: a correct sequence of calls stays correct without all calls of any item, and without any call
+    /// that has an output but no item. That holds for an unbounded stack, queue or priority queue, unless a call tells its length. A few
+    /// calls then prove a violation, where otherwise every order of the items in the collection would have to be tried.
+    fn item(&self, _input: &Self::Input, _output: Option<&Self::Output>) -> Option<u64> {
+        None
+    }
+
+    /// The heap memory of a state in bytes; it counts against [`Limits::memory_bytes_max`]. If it is 0, the memory is estimated from the
+    /// bytes that the state hashes.
     fn heap_bytes(&self, _state: &Self::State) -> usize {
         0
     }
@@ -89,7 +109,7 @@ pub struct Call<I, O> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Checked<S> {
     /// The calls are linearizable: made one after another in this order, they return the same outputs. Calls without an output that are not
-    /// needed are left out.
+    /// needed are left out. From [`explain_sequential`], the order keeps that of each client instead of real time.
     Linearizable(Vec<usize>),
     /// No order explains the outputs.
     Violation(Violation<S>),
@@ -103,8 +123,8 @@ pub struct Violation<S> {
     /// The call that cannot have returned its output.
     pub call: usize,
     /// A few calls, including `call`, that no order explains, even if every other call may or may not have taken effect. If no such proof
-    /// of at most 12 calls is found, these are `call` and the calls that conflict with it, given that the others happened as recorded.
-    /// [`Explanation::evidence`] tells which of the two it is.
+    /// of at most 12 calls is found, these are a few calls that show the violation without proving it. [`Explanation::evidence`] tells
+    /// what they are.
     pub proof: Vec<usize>,
     /// The possible states of the object when `call` ended; at most 16.
     pub states: Vec<S>,
@@ -112,117 +132,23 @@ pub struct Violation<S> {
 
 /// Checks whether `calls` of one object are linearizable: whether each can have taken effect at one instant between its start and its end.
 ///
-/// [`explain`] also describes the result in words and as an HTML page.
+/// [`explain`] also describes the result in words and as an HTML page. A stack or queue can have too many orders of its items to try; the
+/// result is then unknown after a few seconds of an optimised build. [`check_within`] searches for as long as its caller allows.
 ///
 /// # Panics
-/// With debug assertions, if [`Model::effect`] is found to be wrong.
+/// With debug assertions, if [`Model::effect`] or [`Model::can_still_return`] is found to be wrong.
 pub fn check<M: Model>(model: &M, calls: &[Call<M::Input, M::Output>]) -> Checked<M::State> {
-    check_within(model, calls, &Limits::default())
+    decide(model, calls, &Limits::default(), Patience::Limited).checked
 }
 
 /// Like [`check`], with limits on time and memory.
 ///
 /// # Panics
-/// With debug assertions, if [`Model::effect`] is found to be wrong.
+/// With debug assertions, if [`Model::effect`] or [`Model::can_still_return`] is found to be wrong.
 pub fn check_within<M: Model>(
     model: &M,
     calls: &[Call<M::Input, M::Output>],
     limits: &Limits<'_>,
 ) -> Checked<M::State> {
-    decide(model, calls, limits).checked
-}
-
-/// A result, and for a violation the kind of its proof.
-struct Decision<S> {
-    checked: Checked<S>,
-    evidence: Option<Evidence>,
-}
-
-/// A violation in one partition decides the result, even if other partitions are unknown.
-fn decide<M: Model>(
-    model: &M,
-    calls: &[Call<M::Input, M::Output>],
-    limits: &Limits<'_>,
-) -> Decision<M::State> {
-    let mut orders = Vec::new();
-    let mut unknown = None;
-    for partition in partition::split(model, calls) {
-        let mut searched = Interned::new(model);
-        let decision = decide_partition(model, &mut searched, calls, &partition, limits);
-        if cfg!(debug_assertions)
-            && let Err(wrong) = effects::audit(model, &mut searched, calls, &partition)
-        {
-            panic!("{wrong}");
-        }
-        match decision.checked {
-            Checked::Linearizable(order) => orders.push(order),
-            Checked::Violation(_) => return decision,
-            Checked::Unknown(reason) => unknown = unknown.or(Some(reason)),
-        }
-    }
-    let checked = match unknown {
-        Some(reason) => Checked::Unknown(reason),
-        None => Checked::Linearizable(partition::merge(calls, orders)),
-    };
-    Decision { checked, evidence: None }
-}
-
-fn decide_partition<'a, M: Model>(
-    model: &M,
-    searched: &mut Interned<'a, M>,
-    calls: &'a [Call<M::Input, M::Output>],
-    partition: &Partition,
-    limits: &Limits<'_>,
-) -> Decision<M::State> {
-    searched.relaxed_max = stuck::RELAXED_CALLS_MAX;
-    let spans = spans(model, searched, calls, partition);
-    let solver = Solver { limits, method: Method::Fitting, memory_bytes_max: limits.memory_bytes_max };
-    let index = |id: OperationId| partition.calls[id.0 as usize];
-    let mut numbered = Numbered(searched);
-    let checked = match solver.solve(&mut numbered, &spans, |_| None::<()>) {
-        Ok(order) => Checked::Linearizable(order.into_iter().map(|at| index(spans[at].id)).collect()),
-        Err(Failure::Refuted(proof)) => {
-            let finding = stuck::small_finding(&mut numbered, &spans, &proof, &solver.budget());
-            let violation = Violation {
-                call: index(finding.call),
-                proof: finding.calls.into_iter().map(index).collect(),
-                states: finding.states.iter().map(|&state| searched.state(state).clone()).collect(),
-            };
-            return Decision { checked: Checked::Violation(violation), evidence: Some(finding.evidence) };
-        }
-        Err(Failure::GaveUp(reason, _)) => Checked::Unknown(solver.explain(reason)),
-        Err(Failure::Explained(())) => unreachable!("nothing is explained here"),
-    };
-    Decision { checked, evidence: None }
-}
-
-/// The calls of a partition in the form of the search, in the order of their starts. Their ids are their places in the partition.
-fn spans<'a, M: Model>(
-    model: &M,
-    searched: &mut Interned<'a, M>,
-    calls: &'a [Call<M::Input, M::Output>],
-    partition: &Partition,
-) -> Vec<Span<u32>> {
-    let calls: Vec<_> = partition.calls.iter().map(|&index| &calls[index]).collect();
-    let starts = calls.iter().enumerate().map(|(place, call)| (call.start, false, place));
-    let ends = calls.iter().enumerate().map(|(place, call)| (call.end.max(call.start), true, place));
-    let mut edges: Vec<(u64, bool, usize)> = starts.chain(ends).collect();
-    // At equal times, starts come first, so that calls that touch are concurrent.
-    edges.sort_unstable();
-    let mut orders = vec![Order { call: 0, ret: FOREVER }; calls.len()];
-    for (rank, (_, is_end, place)) in (0..).zip(edges) {
-        let order = &mut orders[place];
-        *(if is_end { &mut order.ret } else { &mut order.call }) = rank;
-    }
-    let mut spans = Vec::with_capacity(calls.len());
-    for ((place, call), order) in (0..).zip(calls).zip(orders) {
-        let reading = match (&call.output, model.effect(&call.input)) {
-            (None, Effect::ReadOnly) => Reading::Nothing,
-            (None, _) => Reading::May(searched.call(&call.input, None)),
-            (Some(output), _) => Reading::Must(searched.call(&call.input, Some(output))),
-        };
-        spans.extend(Span::of(reading, OperationId(place), order));
-    }
-    spans.sort_unstable_by_key(|span| span.call);
-    spans
+    decide(model, calls, limits, Patience::Unlimited).checked
 }

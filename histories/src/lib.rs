@@ -31,7 +31,8 @@ pub mod verify;
 
 pub use check::{
     Call, CallRecorder, Checked, Evidence, Explanation, Model, NondeterministicModel, PendingCall, PowerSet,
-    Violation, WrongEffect, check, check_effects, check_within, explain, explain_within,
+    Violation, WrongEffect, check, check_effects, check_within, explain, explain_sequential,
+    explain_sequential_within, explain_within,
 };
 pub use checker::certificate::Certificate;
 pub use checker::exactly_once::ExactlyOnce;

@@ -1,15 +1,19 @@
-//! Tests what [`Model::effect`] claims against what [`Model::step`] does.
+//! Tests what [`Model::effect`] and [`Model::can_still_return`] claim against what [`Model::step`] does.
 
 use std::collections::BTreeSet;
 
+use super::decision::{Patience, decide_partition};
 use super::interned::{Interned, Steps};
 use super::partition::{self, Partition};
-use super::{Call, Model, decide_partition};
+use super::{Call, Model};
 use crate::checker::Limits;
 use crate::model::searchable::Effect;
 
 /// Each call is tried in about this many states, in addition to those in which the search tried it.
 const STATES_SAMPLED: usize = 16;
+
+/// [`Model::can_still_return`] is tested on this many steps.
+const STEPS_SAMPLED: usize = 1_000;
 
 /// A call that does not have the effect that [`Model::effect`] claims.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -31,14 +35,47 @@ pub struct WrongEffect {
 pub fn check_effects<M: Model>(model: &M, calls: &[Call<M::Input, M::Output>]) -> Result<(), WrongEffect> {
     for partition in partition::split(model, calls) {
         let mut searched = Interned::new(model);
-        decide_partition(model, &mut searched, calls, &partition, &Limits::default());
+        decide_partition(model, &mut searched, calls, &partition, &Limits::default(), Patience::Limited);
         audit(model, &mut searched, calls, &partition)?;
     }
     Ok(())
 }
 
-/// Tests the claims after a search, in the states that it reached.
-pub(super) fn audit<'a, M: Model>(
+/// With debug assertions, panics if a claim of the model is wrong in the states that a search reached.
+pub(super) fn debug_assert_claims<'a, M: Model>(
+    model: &M,
+    searched: &mut Interned<'a, M>,
+    calls: &'a [Call<M::Input, M::Output>],
+    partition: &Partition,
+) {
+    if !cfg!(debug_assertions) {
+        return;
+    }
+    assert!(
+        is_ruled_out_for_good(searched),
+        "Model::can_still_return is false in a state from which the call can still return its output"
+    );
+    if let Err(wrong) = audit(model, searched, calls, partition) {
+        panic!("{wrong}");
+    }
+}
+
+/// Whether a call that a state rules out is rejected in that state, and is also ruled out by the next states.
+fn is_ruled_out_for_good<M: Model>(searched: &mut Interned<'_, M>) -> bool {
+    let calls = searched.ruled_out().to_vec();
+    if calls.is_empty() {
+        return true;
+    }
+    let accepted = searched.transitions().filter_map(|step| Some((step.from, step.call, step.to?)));
+    let accepted: Vec<_> = accepted.take(STEPS_SAMPLED).collect();
+    accepted.into_iter().all(|(from, call, to)| {
+        !searched.rules_out(from, call)
+            && calls.iter().all(|&call| !searched.rules_out(from, call) || searched.rules_out(to, call))
+    })
+}
+
+/// Tests [`Model::effect`] after a search, in the states that it reached.
+fn audit<'a, M: Model>(
     model: &M,
     searched: &mut Interned<'a, M>,
     calls: &'a [Call<M::Input, M::Output>],

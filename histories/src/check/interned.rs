@@ -1,6 +1,6 @@
 //! A [`Model`] in the form that the search needs: its states and calls are numbered, and each step is computed once.
 
-use std::hash::{BuildHasher, BuildHasherDefault};
+use std::hash::{BuildHasher, BuildHasherDefault, Hash, Hasher};
 
 use hashbrown::{HashMap, HashTable};
 use rustc_hash::{FxBuildHasher, FxHasher};
@@ -22,9 +22,19 @@ pub(crate) struct Interned<'a, M: Model> {
     heap_bytes: usize,
     /// All steps from the first `explored` states are computed.
     explored: usize,
-    /// With an unbounded state, a proof with more state-dependent calls is not shortened by relaxing them.
-    pub(super) relaxed_max: usize,
+    /// Whether the work to shorten a proof is limited in proportion to the work of the verdict.
+    pub(super) limits_shrinking: bool,
+    /// A measure of time that is the same on every machine. The unit is looking up a step that was computed before.
+    work: u64,
+    work_max: u64,
+    /// The work that was done when the verdict was known.
+    verdict_work: u64,
+    /// The latest calls that a state ruled out.
+    ruled_out: Vec<u32>,
 }
+
+/// Counts the bytes that a value hashes, which is about its size in memory.
+struct ByteCount(usize);
 
 /// A call in a state.
 #[derive(Clone, Copy)]
@@ -41,6 +51,21 @@ const CALLS_COMPARED: usize = 64;
 /// If more states than this can be reached, they are not enumerated.
 const STATES_LISTED_MAX: usize = 256;
 
+/// With an unbounded state, relaxing more state-dependent calls than this is slow and rarely gives a short proof.
+const RELAXED_CALLS_MAX: usize = 48;
+
+/// The work of computing a step, in addition to that for the size of the state.
+const STEP_WORK: u64 = 4;
+
+/// Copying and hashing this many bytes of a state is one unit of work.
+const BYTES_PER_WORK: usize = 128;
+
+/// Each stage of the search for evidence may do this much work in addition to that of the verdict.
+const EVIDENCE_WORK: u64 = 500_000;
+
+/// The number of ruled out calls that are kept to test [`Model::can_still_return`].
+const RULED_OUT_KEPT: usize = 8;
+
 impl<'a, M: Model> Interned<'a, M> {
     pub(crate) fn new(model: &'a M) -> Self {
         let mut interned = Self {
@@ -52,7 +77,11 @@ impl<'a, M: Model> Interned<'a, M> {
             steps: HashMap::default(),
             heap_bytes: 0,
             explored: 0,
-            relaxed_max: usize::MAX,
+            limits_shrinking: false,
+            work: 0,
+            work_max: u64::MAX,
+            verdict_work: 0,
+            ruled_out: Vec::new(),
         };
         interned.number(model.init());
         interned
@@ -103,6 +132,11 @@ impl<'a, M: Model> Interned<'a, M> {
         self.steps.iter().map(|(&(from, call), &to)| Transition { from, call, to })
     }
 
+    /// The latest calls that a state ruled out.
+    pub(super) fn ruled_out(&self) -> &[u32] {
+        &self.ruled_out
+    }
+
     fn number(&mut self, state: M::State) -> u32 {
         let hasher = BuildHasherDefault::<FxHasher>::default();
         let hash = hasher.hash_one(&state);
@@ -111,7 +145,7 @@ impl<'a, M: Model> Interned<'a, M> {
             return known;
         }
         let number = u32::try_from(states.len()).expect("fewer than four billion states fit in memory");
-        self.heap_bytes += self.model.heap_bytes(&state);
+        self.heap_bytes += heap_bytes(self.model, &state);
         states.push(state);
         self.by_state.insert_unique(hash, number, |&known| hasher.hash_one(&states[known as usize]));
         number
@@ -119,21 +153,47 @@ impl<'a, M: Model> Interned<'a, M> {
 
     /// Computes every state that the calls can lead to, in any order and number; false if there are too many.
     fn reach_all_states(&mut self) -> bool {
+        // This has a limit of its own.
+        let work = self.work;
         while self.explored < self.states.len() && self.states.len() <= STATES_LISTED_MAX {
             for call in 0..self.calls.len() {
                 self.step(self.explored as u32, call as u32);
             }
             self.explored += 1;
         }
+        self.work = work;
         self.states.len() <= STATES_LISTED_MAX
+    }
+}
+
+/// What the model says, or else an estimate.
+fn heap_bytes<M: Model>(model: &M, state: &M::State) -> usize {
+    let declared = model.heap_bytes(state);
+    if declared > 0 || !std::mem::needs_drop::<M::State>() {
+        return declared;
+    }
+    let mut count = ByteCount(0);
+    state.hash(&mut count);
+    count.0
+}
+
+impl Hasher for ByteCount {
+    fn write(&mut self, bytes: &[u8]) {
+        self.0 += bytes.len();
+    }
+
+    fn finish(&self) -> u64 {
+        self.0 as u64
     }
 }
 
 impl<M: Model> Steps for Interned<'_, M> {
     fn step(&mut self, state: u32, call: u32) -> Option<u32> {
+        self.work += 1;
         if let Some(&known) = self.steps.get(&(state, call)) {
             return known;
         }
+        self.work += STEP_WORK + (self.heap_bytes / self.states.len() / BYTES_PER_WORK) as u64;
         let mut next = self.states[state as usize].clone();
         let (input, output) = self.calls[call as usize];
         let next = self.model.step(&mut next, input, output).then(|| self.number(next));
@@ -145,8 +205,48 @@ impl<M: Model> Steps for Interned<'_, M> {
         self.model.effect(self.calls[call as usize].0)
     }
 
-    fn relaxed_max(&self) -> usize {
-        self.relaxed_max
+    fn rules_out(&mut self, state: u32, call: u32) -> bool {
+        let (input, Some(output)) = self.calls[call as usize] else { return false };
+        if self.model.can_still_return(&self.states[state as usize], input, output) {
+            return false;
+        }
+        if !self.ruled_out.contains(&call) {
+            self.ruled_out.truncate(RULED_OUT_KEPT - 1);
+            self.ruled_out.insert(0, call);
+        }
+        true
+    }
+
+    fn item(&self, call: u32) -> Option<u64> {
+        let (input, output) = self.calls[call as usize];
+        self.model.item(input, output)
+    }
+
+    fn is_cheap_to_relax(&self, dependent: usize) -> bool {
+        !self.limits_shrinking || dependent <= RELAXED_CALLS_MAX || !self.ruled_out.is_empty()
+    }
+
+    fn allow_work(&mut self, work: u64) {
+        self.work_max = self.work.saturating_add(work);
+    }
+
+    fn allow_evidence_work(&mut self) {
+        self.allow_work(EVIDENCE_WORK + self.verdict_work);
+    }
+
+    fn add_work(&mut self, work: u64) {
+        self.work += work;
+    }
+
+    fn note_verdict(&mut self) {
+        self.verdict_work = self.work;
+        if self.limits_shrinking {
+            self.allow_work(EVIDENCE_WORK);
+        }
+    }
+
+    fn is_exhausted(&self) -> bool {
+        self.work > self.work_max
     }
 
     fn all_states(&mut self) -> Option<u32> {
@@ -163,7 +263,18 @@ impl<M: Model> Steps for Interned<'_, M> {
 pub(crate) trait Steps {
     fn step(&mut self, state: u32, call: u32) -> Option<u32>;
     fn effect(&self, call: u32) -> Effect;
-    fn relaxed_max(&self) -> usize;
+    fn rules_out(&mut self, state: u32, call: u32) -> bool;
+    fn item(&self, call: u32) -> Option<u64>;
+    /// Whether a proof with this many state-dependent calls can be shortened by relaxing them, even if the state is unbounded.
+    fn is_cheap_to_relax(&self, dependent: usize) -> bool;
+    /// Allows this much work from now on, whatever was allowed before.
+    fn allow_work(&mut self, work: u64);
+    /// Allows the work of one stage of the search for evidence.
+    fn allow_evidence_work(&mut self);
+    /// Counts work that is not a step.
+    fn add_work(&mut self, work: u64);
+    fn note_verdict(&mut self);
+    fn is_exhausted(&self) -> bool;
     /// How many states the calls can lead to; `None` if there are too many.
     fn all_states(&mut self) -> Option<u32>;
     fn memory_bytes(&self) -> u64;
@@ -193,7 +304,19 @@ impl Searchable for Numbered<'_> {
     }
 
     fn is_worth_relaxing(&mut self, dependent: usize) -> bool {
-        dependent <= self.0.relaxed_max() || self.is_finite()
+        self.0.is_cheap_to_relax(dependent) || self.is_finite()
+    }
+
+    fn rules_out(&mut self, state: u32, call: u32) -> bool {
+        self.0.rules_out(state, call)
+    }
+
+    fn is_exhausted(&self) -> bool {
+        self.0.is_exhausted()
+    }
+
+    fn start_shrinking(&mut self) {
+        self.0.note_verdict();
     }
 
     fn any_state(&mut self, _: &[u32]) -> Option<Vec<u32>> {

@@ -15,10 +15,8 @@ pub(super) fn render<M: Model<Input: Debug, Output: Debug, State: Debug>>(
     explanation: &Explanation<'_, M>,
 ) -> String {
     let headline = escape(&explanation.headline());
-    let finding = match explanation.checked() {
-        Checked::Violation(violation) => violation_section(explanation, violation),
-        Checked::Linearizable(_) | Checked::Unknown(_) => String::new(),
-    };
+    let finding =
+        explanation.finding().map(|finding| violation_section(explanation, finding)).unwrap_or_default();
     let history = history_section(explanation);
     format!(
         "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n\
@@ -31,16 +29,18 @@ fn violation_section<M: Model<Input: Debug, Output: Debug, State: Debug>>(
     explanation: &Explanation<'_, M>,
     violation: &Violation<M::State>,
 ) -> String {
-    let mut html = vec![format!("<p>{}</p><ul>", escape(&explanation.claim(violation)))];
+    let stuck = format!("call {}", violation.call);
+    let mut html = vec![format!("<p>{}:</p><ul>", escape(&explanation.claim(&stuck)))];
     for &index in &violation.proof {
         let call = escape(&explanation.describe_call(index));
         html.push(format!("<li><a href=\"#call-{index}\">call {index}</a>: <code>{call}</code></li>"));
     }
     html.push("</ul>".to_owned());
     html.push(timeline(&explanation.violation_scene(violation), "finding", &BTreeMap::new()));
-    if !violation.states.is_empty() {
-        html.push(format!("<h2>Possible states when call {} ended include</h2><ul>", violation.call));
-        for state in &violation.states {
+    let states = explanation.states_shown(violation);
+    if !states.is_empty() {
+        html.push(format!("<h2>{}</h2><ul>", explanation.states_title(&stuck)));
+        for state in states {
             html.push(format!("<li><code>{}</code></li>", escape(&explanation.describe_state(state))));
         }
         html.push("</ul>".to_owned());
@@ -54,12 +54,8 @@ fn history_section<M: Model<Input: Debug, Output: Debug, State: Debug>>(
     let calls = explanation.calls;
     let mut indices: Vec<usize> = (0..calls.len()).collect();
     indices.sort_by_key(|&index| calls[index].start);
-    let center = match explanation.checked() {
-        Checked::Violation(violation) => {
-            indices.iter().position(|&index| index == violation.call).unwrap_or(0)
-        }
-        Checked::Linearizable(_) | Checked::Unknown(_) => 0,
-    };
+    let stuck = explanation.finding().map(|finding| finding.call);
+    let center = indices.iter().position(|&index| Some(index) == stuck).unwrap_or(0);
     let first = center.saturating_sub(CALLS_SHOWN_MAX / 2).min(calls.len().saturating_sub(CALLS_SHOWN_MAX));
     let shown: Vec<usize> = indices.into_iter().skip(first).take(CALLS_SHOWN_MAX).collect();
     let notes = order_notes(explanation, &shown);
@@ -99,7 +95,7 @@ fn order_notes<M: Model<Input: Debug, Output: Debug, State: Debug>>(
 /// Draws each call in the first lane that is free. The id of its element starts with `id_prefix`.
 fn timeline(scene: &Scene, id_prefix: &str, notes: &BTreeMap<usize, String>) -> String {
     let mut lane_ends: Vec<usize> = Vec::new();
-    let mut html = vec!["<div class=\"timeline\">".to_owned()];
+    let mut html = vec![format!("<div class=\"timeline {id_prefix}\">")];
     for row in &scene.rows {
         let from = row.span.from;
         let to = row.span.to.unwrap_or(from + 1);

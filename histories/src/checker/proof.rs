@@ -88,6 +88,7 @@ pub(super) fn shrink<M: Searchable>(
     budget: &Budget<'_>,
 ) -> Shrunk<M> {
     let budget = Budget { steps_max: STEPS_MAX, ..*budget };
+    model.start_shrinking();
     let is_dependent =
         |span: &&Span<M::Op>| matches!(model.effect(span.op), Effect::Always | Effect::Conditional);
     let dependent = suspect.spans.iter().filter(is_dependent).count();

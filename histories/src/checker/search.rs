@@ -12,6 +12,7 @@
 //! * **Dominance.** A configuration is skipped if the search has visited one that allows at least as much ([`memo`]).
 //! * **Looking ahead.** If states only grow until the next overwrite, a state that is not a prefix of what the next read returns leads
 //!   nowhere. And if no operation can see the state before it is overwritten, the order of the operations before that does not matter.
+//! * **Guides.** A state is pruned if the model says that it rules out an operation that has yet to take effect ([`guides`]).
 //! * **Order.** The operation that returns now is tried first, then by the next return. Of equal operations
 //!   with the same status only the one that returns first is tried.
 //!
@@ -21,6 +22,7 @@ mod budget;
 mod choice;
 mod events;
 mod found;
+mod guides;
 mod lookahead;
 mod mask;
 mod memo;
@@ -29,6 +31,7 @@ mod supply;
 mod walk;
 mod witness;
 
+use std::collections::BTreeSet;
 use std::hash::Hash;
 
 use crate::model::searchable::{Effect, Searchable};
@@ -39,7 +42,7 @@ use mask::Mask;
 use memo::{Memo, Visit};
 use plan::{Plan, plan};
 
-pub(crate) use budget::{Budget, Eviction, Lookahead, Stalled};
+pub(crate) use budget::{Budget, Eviction, Lookahead, Precedence, Stalled};
 pub(crate) use found::{Found, GaveUp, Stuck};
 
 /// How often the memo was evicted while the search was stuck at the event `at`.
@@ -134,6 +137,8 @@ struct Search<'a, M: Searchable, const W: usize> {
     offers: u64,
     furthest: Option<(usize, Stuck<M::State>)>,
     evictions: Option<Evictions>,
+    /// The returns of the operations that some state has ruled out.
+    guides: BTreeSet<usize>,
 }
 
 impl<'a, M: Searchable, const W: usize> Search<'a, M, W>
@@ -167,6 +172,7 @@ where
             offers: 0,
             furthest: None,
             evictions: None,
+            guides: BTreeSet::new(),
         }
     }
 
@@ -204,6 +210,7 @@ where
             }
             self.check_budget(stalled)?;
             let nowhere = self.unreachable_read(&config).or_else(|| self.lacks_supply(&config));
+            let nowhere = nowhere.or_else(|| self.is_ruled_out(&config).then_some(self.position));
             self.note(nowhere.unwrap_or(self.position), config.state);
             if nowhere.is_none() && self.is_forced(&config) {
                 if let Some(next) = self.follow(config, Choice::Use(self.returning())) {

@@ -143,6 +143,7 @@ impl<'a> Solver<'a> {
             forgets: if self.method == Method::Forgetful { Eviction::Often } else { Eviction::WhenFull },
             lookahead: Lookahead::On,
             counted: None,
+            guessed: &[],
             may_go_on: self.limits.may_go_on,
         }
     }

@@ -63,6 +63,19 @@ pub(crate) trait Searchable {
         true
     }
 
+    /// Whether `op` is impossible in `state` and in every state that can follow it. A wrong `false` does no harm.
+    fn rules_out(&mut self, _state: Self::State, _op: Self::Op) -> bool {
+        false
+    }
+
+    /// Whether the model has done all the work that it was allowed. A search then gives up.
+    fn is_exhausted(&self) -> bool {
+        false
+    }
+
+    /// Tells the model that the verdict is known, and that further searches only shorten its proof.
+    fn start_shrinking(&mut self) {}
+
     /// The description of a state in a sentence; empty if it has none.
     fn show(&self, _state: Self::State, _values: &Values) -> String {
         String::new()

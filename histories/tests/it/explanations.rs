@@ -6,8 +6,8 @@ use std::task::{Context, Waker};
 
 use fastrand::Rng;
 use histories::{
-    Call, CallRecorder, Checked, Effect, Evidence, Model, NondeterministicModel, PowerSet, Violation, check,
-    check_effects, explain,
+    Call, CallRecorder, Checked, Effect, Evidence, Limits, Model, NondeterministicModel, PowerSet, Violation,
+    check, check_effects, explain, explain_sequential, explain_within,
 };
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -96,14 +96,15 @@ fn racy(pop: Op, seed: u64) -> (Calls, u64) {
 }
 
 #[test]
-fn a_long_history_of_a_racy_stack_or_queue_is_reduced_to_the_two_pops() {
+fn a_long_history_of_a_racy_stack_or_queue_is_reduced_to_a_push_and_two_pops() {
     for pop in [Op::PopBack, Op::PopFront] {
         let (calls, duplicate) = racy(pop, 1);
         let explanation = explain(&DEQUE, &calls);
-        let Violation { proof, states, .. } = violation(explanation.checked());
+        let Violation { proof, .. } = violation(explanation.checked());
         let pops = proof.iter().filter(|&&index| calls[index].output == Some(Some(duplicate)));
         assert_eq!(pops.count(), 2, "{explanation}");
-        assert!(proof.len() <= 6 && !states.is_empty(), "{explanation}");
+        assert_eq!((proof.len(), calls[proof[0]].input), (3, Op::Push(duplicate)), "{explanation}");
+        assert_eq!((explanation.evidence(), explanation.start()), (Some(Evidence::Example), None));
         assert!(explanation.to_string().contains(&format!("{pop:?} -> Some({duplicate})")));
     }
 }
@@ -119,10 +120,21 @@ fn a_push_that_was_lost_long_before_is_named() {
 fn a_count_that_contradicts_all_calls_together_is_not_called_a_proof() {
     let calls = in_sequence(std::iter::repeat_n((Op::Push(0), None), 40).chain([(Op::Len, Some(39))]));
     let explanation = explain(&DEQUE, &calls);
-    assert_eq!(explanation.evidence(), Some(Evidence::Stuck));
+    assert_eq!(explanation.evidence(), Some(Evidence::Example));
     let Violation { call, proof, states } = violation(explanation.checked());
-    assert_eq!((call, proof.len()), (40, 6));
+    assert_eq!((call, proof), (40, vec![39, 40]));
     assert_eq!(states, [VecDeque::from([0; 40])]);
+    assert_eq!(explanation.start(), Some(&VecDeque::from([0; 39])));
+    assert!(explanation.to_string().contains("Reduced example: by themselves, from the state [0, 0,"));
+
+    let pairs = (0..40).flat_map(|item| [(Op::Push(item), None), (Op::PopBack, Some(item))]);
+    let calls = in_sequence(pairs.chain([(Op::Len, Some(3))]));
+    let explanation = explain(&DEQUE, &calls);
+    assert_eq!(explanation.evidence(), Some(Evidence::Stuck));
+    assert_eq!(
+        violation(explanation.checked()),
+        Violation { call: 80, proof: vec![80], states: vec![VecDeque::new()] }
+    );
     assert!(explanation.to_string().contains("No short proof was found"));
 
     let calls = in_sequence([(Op::Push(0), None), (Op::Len, Some(0))]);
@@ -202,4 +214,202 @@ fn calls_that_panic_or_are_dropped_have_unknown_outcomes() {
     let outcomes: Vec<_> = calls.iter().map(|call| (call.input, call.output)).collect();
     assert_eq!(outcomes, [("returns", Some(1)), ("panics", None), ("dropped", None)]);
     assert!(calls[0].start < calls[0].end && calls[0].end < calls[1].start);
+}
+
+/// A deque without `Len`, whose items are independent.
+struct Collection;
+
+impl Model for Collection {
+    type Input = Op;
+    type Output = Option<u64>;
+    type State = VecDeque<u64>;
+
+    fn init(&self) -> VecDeque<u64> {
+        VecDeque::new()
+    }
+
+    fn step(&self, items: &mut VecDeque<u64>, op: &Op, output: Option<&Option<u64>>) -> bool {
+        DEQUE.step(items, op, output)
+    }
+
+    fn item(&self, op: &Op, output: Option<&Option<u64>>) -> Option<u64> {
+        if let Op::Push(item) = op { Some(*item) } else { *output? }
+    }
+}
+
+/// What goes wrong once, late in a history.
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Race {
+    DuplicatePop,
+    /// A pop also removes the next two items, as after an ABA race.
+    LostItems,
+}
+
+/// Calls of about six threads on a collection that holds dozens of items, and in the end none.
+fn crowded(pop: Op, race: Option<Race>, seed: u64) -> Calls {
+    let mut rng = Rng::with_seed(seed);
+    let mut items = VecDeque::new();
+    let mut race = race;
+    let mut calls = Vec::new();
+    for number in 0..1_000 {
+        let is_push = number < 60 || number < 850 && rng.bool();
+        let input = if is_push { Op::Push(number) } else { pop };
+        let before = items.clone();
+        let output = apply(&mut items, input);
+        if number > 700 && input == pop && items.len() > 2 {
+            match race.take() {
+                Some(Race::DuplicatePop) => items = before,
+                Some(Race::LostItems) => drop([apply(&mut items, pop), apply(&mut items, pop)]),
+                None => {}
+            }
+        }
+        let instant = 100 + 10 * number;
+        let start = instant - rng.u64(..60);
+        calls.push(Call { input, output: Some(output), start, end: instant + rng.u64(..60) });
+    }
+    calls
+}
+
+#[test]
+fn a_correct_stack_or_queue_with_many_orders_of_its_items_is_linearizable() {
+    for pop in [Op::PopBack, Op::PopFront] {
+        for seed in 0..skipped::by_size(1, 30) {
+            let calls = crowded(pop, None, seed);
+            let explanation = explain(&DEQUE, &calls);
+            assert!(explanation.is_linearizable(), "{pop:?} {seed}: {explanation}");
+        }
+    }
+}
+
+#[test]
+fn independent_items_decide_a_violation_among_many_orders() {
+    for pop in [Op::PopBack, Op::PopFront] {
+        for race in [Race::DuplicatePop, Race::LostItems] {
+            let calls = crowded(pop, Some(race), 1);
+            let explanation = explain(&Collection, &calls);
+            let Violation { call, proof, .. } = violation(explanation.checked());
+            assert!(proof.len() <= 4, "{explanation}");
+            let pops = proof.iter().filter(|&&index| calls[index].output == calls[call].output);
+            assert_eq!(pops.count() == 2, race == Race::DuplicatePop, "{explanation}");
+        }
+    }
+}
+
+#[test]
+fn without_independent_items_such_a_violation_is_only_likely() {
+    let calls = crowded(Op::PopFront, Some(Race::DuplicatePop), 1);
+    let limits = Limits { memory_bytes_max: 150 << 20, ..Limits::default() };
+    let explanation = explain_within(&DEQUE, &calls, &limits);
+    assert!(matches!(explanation.checked(), Checked::Unknown(_)), "{explanation}");
+    for text in [explanation.to_string(), explanation.summary(), explanation.html()] {
+        assert!(text.contains("A likely violation") && text.contains("Push("), "{text}");
+    }
+}
+
+/// Registers that are read and written.
+struct Registers;
+
+/// A key, and the value to write.
+type Access = (u8, Option<u64>);
+
+impl Model for Registers {
+    type Input = Access;
+    type Output = u64;
+    type State = [u64; 4];
+
+    fn init(&self) -> [u64; 4] {
+        [0; 4]
+    }
+
+    fn step(&self, values: &mut [u64; 4], &(key, write): &Access, output: Option<&u64>) -> bool {
+        let value = &mut values[usize::from(key)];
+        *value = write.unwrap_or(*value);
+        output.is_none_or(|output| output == value)
+    }
+}
+
+#[test]
+fn a_stale_read_is_shown_with_the_two_writes() {
+    let writes = (1..300).map(|value| (((value % 4) as u8, Some(value)), value));
+    let calls = in_sequence(writes.chain([((1, None), 293)]));
+    let explanation = explain(&Registers, &calls);
+    assert_eq!(violation(explanation.checked()).proof, [292, 296, 299], "{explanation}");
+    assert_eq!(explanation.start(), None);
+}
+
+/// A log that is appended to and read, with what it claims about the reads that a state still allows.
+struct Log(fn(&[u64], &[u64]) -> bool);
+
+impl Model for Log {
+    type Input = Option<u64>;
+    type Output = Vec<u64>;
+    type State = Vec<u64>;
+
+    fn init(&self) -> Vec<u64> {
+        Vec::new()
+    }
+
+    fn step(&self, entries: &mut Vec<u64>, append: &Option<u64>, output: Option<&Vec<u64>>) -> bool {
+        entries.extend(append);
+        append.is_some() || output.is_none_or(|output| output == entries)
+    }
+
+    fn can_still_return(&self, entries: &Vec<u64>, append: &Option<u64>, output: &Vec<u64>) -> bool {
+        append.is_some() || self.0(entries, output)
+    }
+}
+
+#[test]
+fn a_log_with_many_unanswered_appends_is_decided_if_states_rule_out_reads() {
+    let mut rng = Rng::with_seed(1);
+    let mut read: Vec<u64> = (0..100).filter(|entry| entry % 3 != 1).collect();
+    rng.shuffle(&mut read);
+    read.push(100);
+    let appends = (0..=100).map(|entry| (Some(entry), Vec::new()));
+    let mut calls = in_sequence(appends.chain([(None, read)]));
+    for call in &mut calls[..100] {
+        call.output = None;
+    }
+    let log = Log(|entries, read| read.starts_with(entries));
+    assert!(explain(&log, &calls).is_linearizable());
+    assert!(explain_sequential(&log, &calls, &[0; 102]).has_order());
+
+    let wrong = Log(|entries, read| entries.len() != 1 && read.starts_with(entries) || entries.len() == 3);
+    assert_eq!(catch_unwind(|| check(&wrong, &calls[97..])).is_err(), cfg!(debug_assertions));
+
+    calls[101].output.as_mut().expect("the read is answered").pop();
+    let explanation = explain(&log, &calls);
+    assert_eq!(violation(explanation.checked()).proof, [100, 101]);
+    assert_eq!(explanation.evidence(), Some(Evidence::Proof));
+}
+
+#[test]
+fn ruling_out_reads_changes_no_verdict() {
+    let mut valid = 0;
+    let histories = skipped::by_size(300, 10_000);
+    for seed in 0..histories {
+        let mut rng = Rng::with_seed(seed);
+        let mut entries = Vec::new();
+        let call = |number: u64| {
+            let input = rng.bool().then_some(number);
+            entries.extend(input);
+            let mut output = if input.is_some() { Vec::new() } else { entries.clone() };
+            if rng.u8(..3) == 0 {
+                rng.shuffle(&mut output);
+                output.truncate(rng.usize(..4));
+            }
+            let instant = 100 + 10 * number;
+            let output = (rng.u8(..5) > 0).then_some(output);
+            Call { input, output, start: instant - rng.u64(..30), end: instant + rng.u64(..30) }
+        };
+        let calls: Vec<_> = (0..8).map(call).collect();
+        let clients: Vec<u64> = (0..8).map(|number| number % 3).collect();
+        let verdicts = |log: Log| {
+            [explain(&log, &calls).has_order(), explain_sequential(&log, &calls, &clients).has_order()]
+        };
+        let expected = verdicts(Log(|_, _| true));
+        assert_eq!(verdicts(Log(|entries, read| read.starts_with(entries))), expected, "seed {seed}");
+        valid += u64::from(expected[0]);
+    }
+    assert!((histories / 5..histories * 9 / 10).contains(&valid), "{valid} of {histories} are linearizable");
 }

@@ -22,6 +22,7 @@ mod long_history;
 mod mutations;
 mod oracle;
 mod own_model;
+mod own_model_sequential;
 mod queues;
 mod recorded_forms;
 mod script;

@@ -179,6 +179,7 @@ impl Recheck<'_> {
             forgets: Eviction::WhenFull,
             lookahead: Lookahead::On,
             counted: None,
+            guessed: &[],
             may_go_on: self.case.solver.limits.may_go_on,
         };
         let start = model.init();

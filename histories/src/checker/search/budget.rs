@@ -5,6 +5,7 @@ use std::hash::Hash;
 use super::choice::{Choice, Taken};
 use super::found::{GaveUp, Stuck};
 use super::{Frame, Search};
+use crate::history::OperationId;
 use crate::model::searchable::Searchable;
 
 #[derive(Clone, Copy)]
@@ -18,7 +19,16 @@ pub(crate) struct Budget<'a> {
     /// For each pooled operation, the calls that it represents: it must not be used more often than they were called. If this limit stopped
     /// a search, the search refutes nothing, because its memo does not know the number of uses.
     pub(crate) counted: Option<&'a [Vec<u32>]>,
+    /// Sorted. An operation is not tried while one that precedes it here is open and unused, so such a search refutes nothing.
+    pub(crate) guessed: &'a [Precedence],
     pub(crate) may_go_on: &'a (dyn Fn() -> bool + Sync),
+}
+
+/// Two operations in a guessed order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Precedence {
+    pub(crate) first: OperationId,
+    pub(crate) second: OperationId,
 }
 
 /// When the memo drops configurations.
@@ -56,7 +66,7 @@ where
 {
     pub(super) fn check_budget(&mut self, stalled: &mut Stalled<'_, M>) -> Result<(), GaveUp> {
         self.steps += 1;
-        if self.steps > self.budget.steps_max {
+        if self.steps > self.budget.steps_max || self.model.is_exhausted() {
             return Err(GaveUp::Steps);
         }
         if self.steps - self.steps_to_furthest > self.stall_max {

@@ -3,7 +3,7 @@
 use std::hash::Hash;
 
 use super::supply::NONE;
-use super::{Config, Search};
+use super::{Config, Precedence, Search};
 use crate::checker::span::Necessity;
 use crate::model::searchable::{Effect, Searchable};
 
@@ -38,6 +38,9 @@ where
         let mut slots = std::mem::take(&mut self.candidates);
         slots.clear();
         slots.extend(config.usable.without(&self.pure).slots().filter(|&slot| matters(slot)));
+        if !self.budget.guessed.is_empty() {
+            slots.retain(|&slot| !self.must_wait(config, slot));
+        }
         slots.sort_unstable_by_key(due);
         self.offers += 1;
         let first = self.choices.len();
@@ -54,6 +57,14 @@ where
         }
         self.choices[first..].reverse();
         self.candidates = slots;
+    }
+
+    /// Whether an open operation is guessed to precede the one in `slot`.
+    fn must_wait(&self, config: &Config<M::State, W>, slot: u16) -> bool {
+        let id = |slot: u16| self.spans[self.occupants[slot as usize] as usize].id;
+        let mut precedences =
+            config.usable.slots().map(|other| Precedence { first: id(other), second: id(slot) });
+        precedences.any(|precedence| self.budget.guessed.binary_search(&precedence).is_ok())
     }
 
     /// Takes the next possible choice at the latest place with a choice left.
