@@ -10,17 +10,17 @@ use histories::history::Ending;
 use histories::journal::Index;
 use histories::{
     Anomaly, AnomalyKind, Call, Checked, Completion, Function, History, Invocation, Limits, Model, Outcome,
-    Process, Verdict, Violation,
+    Process, Verdict, explain_sequential_within, explain_within,
 };
 use rand_chacha::ChaCha12Rng;
 use replication::ClientId;
 use serde::Deserialize;
+use trials::config::consistency::Consistency;
 use trials::generator::{self, Generator, Next};
 use trials::workload::custom::WorkloadCode;
 
 use crate::draw::Draw;
 use crate::operation::{Operation, decode, encode};
-use crate::transcript::limited;
 
 /// How often the checker may ask whether to continue, which it does after about a thousand steps of its search. A test has hundreds of
 /// runs, so none may take long.
@@ -29,8 +29,9 @@ const STEPS_MAX: usize = 1_000;
 /// It may ask once more for so many calls.
 const CALLS_PER_STEP: usize = 50;
 
-/// The most states of the model that a finding shows.
-const STATES_SHOWN_MAX: usize = 3;
+/// What helps when a run is too hard to check.
+const ADVICE: &str = "Operations without an answer may have taken effect in any combination. If the state only grows, as a log does, \
+    implement `Model::can_still_return`; otherwise let them lead to few states, or shorten the `time_limit`";
 
 pub(crate) struct ModelWorkload<M, G> {
     model: M,
@@ -49,6 +50,8 @@ struct TypedGenerator<O: Operation, G> {
 /// The operations of a history that may have taken effect.
 struct Calls<O: Operation> {
     calls: Vec<Call<O, O::Answer>>,
+    /// The process of each.
+    clients: Vec<u64>,
     /// Where each is in the history.
     indices: Vec<Index>,
 }
@@ -76,7 +79,7 @@ where
         })
     }
 
-    fn judge(&self, history: &History, limits: &Limits<'_>) -> Verdict {
+    fn judge(&self, history: &History, consistency: Consistency, limits: &Limits<'_>) -> Verdict {
         let calls = match Calls::<O>::of(history) {
             Ok(calls) => calls,
             Err(error) => {
@@ -88,14 +91,26 @@ where
         let steps = AtomicUsize::new(0);
         let steps_max = STEPS_MAX + calls.calls.len() / CALLS_PER_STEP;
         let may_go_on = || steps.fetch_add(1, Ordering::Relaxed) < steps_max && (limits.may_go_on)();
-        match histories::check_within(&self.model, &calls.calls, &Limits { may_go_on: &may_go_on, ..*limits })
-        {
+        let limits = Limits { may_go_on: &may_go_on, ..*limits };
+        let Calls { calls, clients, indices } = &calls;
+        let (explanation, kind) = if consistency == Consistency::Sequential {
+            (explain_sequential_within(&self.model, calls, clients, &limits), AnomalyKind::NotSequential)
+        } else {
+            (explain_within(&self.model, calls, &limits), AnomalyKind::NotLinearizable)
+        };
+        match explanation.checked() {
             Checked::Linearizable(_) => Verdict::Valid,
-            Checked::Unknown(reason) => Verdict::Unknown(format!(
-                "{reason}. Operations without an answer may have taken effect in any combination; the model is much cheaper to check if they \
-                 lead to few states, for example if they are all equal or overwrite each other"
-            )),
-            Checked::Violation(violation) => Verdict::Invalid(vec![calls.anomaly(&self.model, &violation)]),
+            Checked::Unknown(_) => Verdict::Unknown(format!("{}. {ADVICE}", explanation.summary())),
+            Checked::Violation(violation) => {
+                let ops = violation.proof.iter().map(|call| indices[*call]).collect();
+                Verdict::Invalid(vec![Anomaly {
+                    kind,
+                    key: None,
+                    ops,
+                    sentence: explanation.summary(),
+                    at_ns: None,
+                }])
+            }
         }
     }
 }
@@ -143,6 +158,7 @@ impl<O: Operation> Calls<O> {
     fn of(history: &History) -> serde_json::Result<Self> {
         let values = history.values();
         let mut calls = Vec::new();
+        let mut clients = Vec::new();
         let mut indices = Vec::new();
         for operation in history.operations() {
             let output = match operation.ending {
@@ -155,37 +171,9 @@ impl<O: Operation> Calls<O> {
             let start = 2 * operation.call.0 + 1;
             let end = 2 * operation.completed.unwrap_or(operation.call).0;
             calls.push(Call { input, output, start, end });
+            clients.push(operation.process.0);
             indices.push(operation.index);
         }
-        Ok(Self { calls, indices })
-    }
-
-    fn anomaly<M>(&self, model: &M, violation: &Violation<M::State>) -> Anomaly
-    where
-        M: Model<Input = O, Output = O::Answer, State: Debug>,
-    {
-        let Call { input, output, .. } = &self.calls[violation.call];
-        let answer = output
-            .as_ref()
-            .map_or_else(|| "nothing".to_owned(), |answer| limited(format_args!("{answer:?}")));
-        let call = model
-            .describe_call(input, output.as_ref())
-            .unwrap_or_else(|| format!("{input:?} returned {answer}"));
-        let mut sentence = limited(format_args!("{call}, which no order of the operations explains"));
-        let states: Vec<String> = violation
-            .states
-            .iter()
-            .take(STATES_SHOWN_MAX)
-            .map(|state| match model.describe_state(state) {
-                Some(description) => limited(format_args!("{description}")),
-                None => limited(format_args!("{state:?}")),
-            })
-            .collect();
-        if !states.is_empty() {
-            let more = if STATES_SHOWN_MAX < violation.states.len() { " or another one" } else { "" };
-            sentence.push_str(&format!(": the state of the model was {}{more}", states.join(" or ")));
-        }
-        let ops = violation.proof.iter().map(|call| self.indices[*call]).collect();
-        Anomaly { kind: AnomalyKind::NotLinearizable, key: None, ops, sentence, at_ns: None }
+        Ok(Self { calls, clients, indices })
     }
 }

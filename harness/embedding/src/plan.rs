@@ -32,7 +32,8 @@ const SEED: &str = "TRIBUNAL_SEED";
 #[derive(Debug, Clone)]
 pub struct TestPlan<O = Op> {
     pub workload: Workload<O>,
-    /// What the answers must satisfy. Only the built-in workloads can be judged for less than linearizability.
+    /// What the answers must satisfy. A model can be judged for linearizability or sequential consistency, and a workload file has its own
+    /// rules.
     pub consistency: Consistency,
     pub faults: Faults,
     /// Number of nodes. By default each run draws it, and a scenario has three.

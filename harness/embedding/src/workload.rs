@@ -29,7 +29,8 @@ impl Workload {
 }
 
 impl<O: Operation> Workload<O> {
-    /// Operations that `generate` draws, and that must be linearizable with respect to `model`.
+    /// Operations that `generate` draws, and that must be linearizable with respect to `model`, or sequentially consistent if the
+    /// [plan](crate::TestPlan::consistency) says so. The model of a log needs [`Model::can_still_return`].
     ///
     /// After the last fault every client does `final_operations`, and again after a node has been killed. They should show the whole
     /// state, so that nothing can be lost unnoticed.

@@ -4,6 +4,7 @@ mod cas_paxos;
 mod cell;
 mod invariants;
 mod links;
+mod log;
 mod members;
 mod one_leader;
 mod search;

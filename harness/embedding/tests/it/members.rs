@@ -81,7 +81,7 @@ fn a_change_of_members_that_loses_state_is_found() {
     let message = failure(|| {
         plan.check_with(|records, io| Handover { keeps_cell: false, ..Handover::start(records, io) })
     });
-    assert_contains(&message, &["returned 0, which no order", "has the members ["]);
+    assert_contains(&message, &["no order explains ", " -> 0. Proof: ", "has the members ["]);
 }
 
 #[test]

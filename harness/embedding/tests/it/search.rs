@@ -17,13 +17,7 @@ fn a_wrong_answer_is_told_in_the_words_of_the_service() {
     let message = failure(|| {
         cell::plan(200).check_with(|records, _| CasPaxos::new(Some(Mistake::TakesLastReply), records))
     });
-    assert_contains(
-        &message,
-        &[
-            "which no order of the operations explains: the state of the model was",
-            "Promise { ballot: Ballot(",
-        ],
-    );
+    assert_contains(&message, &["no order explains ", "Promise { ballot: Ballot("]);
 }
 
 /// The default runs miss these.

@@ -147,11 +147,6 @@ fn a_protocol_that_is_not_deterministic_is_told_where_its_runs_differ() {
     let story = story_of(Mistake::IteratesOverHashSet);
     assert_contains(
         &story,
-        &[
-            "which no order of the operations explains",
-            "not deterministic",
-            "Then in one\n",
-            "n1  sends to n2: ",
-        ],
+        &["no order explains ", "not deterministic", "Then in one\n", "n1  sends to n2: "],
     );
 }

@@ -113,3 +113,20 @@ fn stale_reads_pass_under_a_weaker_consistency() {
     assert_contains(&failure(|| plan.check::<Lagging>()), &["lagging broke a promise"]);
     TestPlan { consistency: Consistency::Eventual, ..plan }.check::<Lagging>();
 }
+
+#[test]
+fn a_protocol_that_loses_writes_is_not_sequentially_consistent() {
+    let plan = TestPlan { consistency: Consistency::Sequential, ..cell::plan(skipped::by_size(5, 200)) };
+    plan.check::<CasPaxos>();
+    let plan = TestPlan { runs: 200, ..plan };
+    let message =
+        failure(|| plan.check_with(|records, _| CasPaxos::new(Some(Mistake::TakesLastReply), records)));
+    assert_contains(&message, &["cas-paxos broke a promise", "No order keeps the calls of each client"]);
+}
+
+#[test]
+fn a_workload_file_has_rules_instead_of_a_consistency() {
+    let workload = workload_of("operations.Read = {}\nrules = [{ grows = 'Read' }]");
+    let plan = TestPlan { consistency: Consistency::Sequential, ..cell::sized(1, workload) };
+    assert_contains(&failure(|| plan.check::<CasPaxos>()), &["the rules of its file say what must hold"]);
+}

@@ -30,7 +30,7 @@ use crate::config::fail_fast::FailFast;
 use crate::config::field_names;
 use crate::generator::{GeneratorVersion, Load};
 use crate::workload::Workload;
-use crate::workload::custom::CustomWorkload;
+use crate::workload::custom::{CODE_CONSISTENCIES, CustomWorkload};
 
 pub use execution::Execution;
 
@@ -274,12 +274,30 @@ impl Test {
         self.system = system;
     }
 
+    /// Why the history of the workload cannot be judged for the consistency, if it cannot.
+    fn consistency_refusal(&self) -> Option<String> {
+        let Self { workload, consistency, .. } = self;
+        if self.own.as_ref().is_some_and(CustomWorkload::is_code) {
+            return (!CODE_CONSISTENCIES.contains(consistency)).then(|| {
+                format!(
+                    "a model can be judged for linearizable or sequential consistency, but not for {consistency}; \
+                     use a built-in workload, or state what must hold as the rules of a workload file"
+                )
+            });
+        }
+        if (workload.definition().can_show)(*consistency) {
+            return None;
+        }
+        let advice = if self.own.is_some() { "; the rules of its file say what must hold" } else { "" };
+        Some(format!("a {workload} history cannot be judged for {consistency} consistency{advice}"))
+    }
+
     /// Checks that the system has the flaw, the way to answer reads and the operations that the test needs.
     ///
     /// # Errors
     /// When it does not, or other settings contradict each other.
     pub fn check(&self) -> Result<(), TestError> {
-        let Self { system, workload, consistency, reserve, .. } = self;
+        let Self { system, workload, reserve, .. } = self;
         let flaws = system.flaws().into_iter().map(|flaw| flaw.name);
         let paths = system.claims().reads;
         let (option, message) = if let Some(flaw) = self.flaw.as_deref()
@@ -292,8 +310,8 @@ impl Test {
             ("reads", format!("{system} {}", UnknownReads::new(name, paths.iter().copied())))
         } else if let Some(f) = workload.definition().functions.iter().find(|f| !system.offers(**f)) {
             ("workload", format!("{system} does not offer `{f}`, which the workload {workload} needs"))
-        } else if !(workload.definition().can_show)(*consistency) {
-            ("consistency", format!("a {workload} history cannot be judged for {consistency} consistency"))
+        } else if let Some(message) = self.consistency_refusal() {
+            ("consistency", message)
         } else if self.own.is_some() != (*workload == Workload::Own) {
             ("workload", "the workload own needs a workload-file, and no other workload has one".to_owned())
         } else if let Some(custom) = &self.own

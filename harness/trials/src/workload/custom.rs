@@ -34,7 +34,7 @@ use crate::workload::Params;
 use crate::workload::register::REGISTER;
 use crate::workload::{Definition, Recovered, Workload};
 
-pub use code::WorkloadCode;
+pub use code::{CODE_CONSISTENCIES, WorkloadCode};
 pub use file::{File, Step};
 pub use generator::CustomGenerator;
 pub use rules::Rules;
@@ -46,7 +46,14 @@ pub(crate) const CUSTOM: Definition = Definition {
     model: ModelName::MultiRegister,
     functions: &[],
     can_show: |consistency| consistency.is_usual(),
-    checkers: |criteria| vec![Box::new(Rules(criteria.own.clone().expect("this workload has a file")))],
+    checkers: |criteria| {
+        let workload = criteria.own.clone().expect("this workload has a file");
+        if workload.is_code() {
+            vec![Box::new(code::CodeChecker { workload, consistency: criteria.consistency })]
+        } else {
+            vec![Box::new(Rules(workload))]
+        }
+    },
     generator: |settings, rng| {
         let Params { custom, seed, .. } = settings.params();
         let workload = custom.expect("a test that was checked has the file of its workload");
@@ -111,6 +118,11 @@ impl CustomWorkload {
             needed: Vec::new(),
             code: Some(Box::new(code)),
         }))
+    }
+
+    /// Whether it is written in Rust instead of in a file.
+    pub(crate) fn is_code(&self) -> bool {
+        self.0.code.is_some()
     }
 
     fn code(&self) -> Option<&dyn WorkloadCode> {

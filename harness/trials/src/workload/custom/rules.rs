@@ -53,7 +53,7 @@ impl Rules {
 
     fn gaps_by(&self, is_wanted: fn(&Rule) -> bool, history: &History) -> Vec<Gap> {
         let rules = &self.0.file().rules;
-        if rules.is_empty() && self.0.code().is_none() {
+        if rules.is_empty() && !self.0.is_code() {
             return vec![Gap::essential("a rule".to_owned()).because("the workload has no [[rules]]")];
         }
         rules.iter().filter(|rule| is_wanted(rule)).flat_map(|rule| self.gaps_of(rule, history)).collect()
@@ -62,9 +62,6 @@ impl Rules {
     /// The worst verdict of all rules. A rule that had nothing to judge is not known to hold.
     fn judge(&self, history: &History, limits: &Limits<'_>) -> Verdict {
         let mut worst = self.not_offered(history).unwrap_or(Verdict::Valid);
-        if let Some(code) = self.0.code() {
-            return worst.and(code.judge(history, limits));
-        }
         for rule in &self.0.file().rules {
             worst = match (worst, self.judge_by(rule, history, limits)) {
                 (first @ Verdict::Unknown(_), Verdict::Unknown(_)) => first,
