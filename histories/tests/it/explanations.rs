@@ -283,8 +283,8 @@ fn a_correct_stack_or_queue_with_many_orders_of_its_items_is_linearizable() {
 
 #[test]
 fn independent_items_decide_a_violation_among_many_orders() {
-    for pop in [Op::PopBack, Op::PopFront] {
-        for race in [Race::DuplicatePop, Race::LostItems] {
+    for (pop, usual) in [(Op::PopBack, Race::DuplicatePop), (Op::PopFront, Race::LostItems)] {
+        for race in skipped::by_size(vec![usual], vec![Race::DuplicatePop, Race::LostItems]) {
             let calls = crowded(pop, Some(race), 1);
             let explanation = explain(&Collection, &calls);
             let Violation { call, proof, .. } = violation(explanation.checked());
@@ -298,7 +298,7 @@ fn independent_items_decide_a_violation_among_many_orders() {
 #[test]
 fn without_independent_items_such_a_violation_is_only_likely() {
     let calls = crowded(Op::PopFront, Some(Race::DuplicatePop), 1);
-    let limits = Limits { memory_bytes_max: 150 << 20, ..Limits::default() };
+    let limits = Limits { memory_bytes_max: 60 << 20, ..Limits::default() };
     let explanation = explain_within(&DEQUE, &calls, &limits);
     assert!(matches!(explanation.checked(), Checked::Unknown(_)), "{explanation}");
     for text in [explanation.to_string(), explanation.summary(), explanation.html()] {
