@@ -1,6 +1,7 @@
 //! What a test adds to the nodes of its simulated runs.
 
 use std::fmt::{self, Debug};
+use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -53,6 +54,9 @@ impl<P: Protocol<O>, O: Operation> Setup<P, O> {
         Self { transcript: Some(transcript), ..self.clone() }
     }
 }
+
+// `Io` has always been unwind safe. A node cannot reach `start` through it, and the rest of a setup is atomic or behind a mutex.
+impl<P: Protocol<O>, O: Operation> RefUnwindSafe for Setup<P, O> {}
 
 impl<P: Protocol<O>, O: Operation> Clone for Setup<P, O> {
     fn clone(&self) -> Self {
