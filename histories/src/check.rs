@@ -132,13 +132,13 @@ pub struct Violation<S> {
 
 /// Checks whether `calls` of one object are linearizable: whether each can have taken effect at one instant between its start and its end.
 ///
-/// [`explain`] also describes the result in words and as an HTML page. A stack or queue can have too many orders of its items to try; the
-/// result is then unknown after a few seconds of an optimised build. [`check_within`] searches for as long as its caller allows.
+/// [`explain`] also describes the result in words and as an HTML page. A stack or queue can have too many orders of its items to try. This
+/// function then searches until its memory is used up, while [`explain`] gives up after a few seconds of an optimised build.
 ///
 /// # Panics
 /// With debug assertions, if [`Model::effect`] or [`Model::can_still_return`] is found to be wrong.
 pub fn check<M: Model>(model: &M, calls: &[Call<M::Input, M::Output>]) -> Checked<M::State> {
-    decide(model, calls, &Limits::default(), Patience::Limited).checked
+    check_within(model, calls, &Limits::default())
 }
 
 /// Like [`check`], with limits on time and memory.

@@ -155,6 +155,9 @@ impl<'a, M: Model> Interned<'a, M> {
     fn reach_all_states(&mut self) -> bool {
         // This has a limit of its own.
         let work = self.work;
+        if self.explored == 0 {
+            self.repeat_unanswered_calls();
+        }
         while self.explored < self.states.len() && self.states.len() <= STATES_LISTED_MAX {
             for call in 0..self.calls.len() {
                 self.step(self.explored as u32, call as u32);
@@ -163,6 +166,20 @@ impl<'a, M: Model> Interned<'a, M> {
         }
         self.work = work;
         self.states.len() <= STATES_LISTED_MAX
+    }
+
+    /// Applies each unanswered call again and again. If it counts or appends, this finds too many states much sooner than trying every call
+    /// in every state.
+    fn repeat_unanswered_calls(&mut self) {
+        for index in 0..self.unanswered.len() {
+            let mut state = 0;
+            while self.states.len() <= STATES_LISTED_MAX {
+                match self.step(state, self.unanswered[index]) {
+                    Some(next) if state < next => state = next,
+                    Some(_) | None => break,
+                }
+            }
+        }
     }
 }
 

@@ -13,6 +13,8 @@
 //! * **Looking ahead.** If states only grow until the next overwrite, a state that is not a prefix of what the next read returns leads
 //!   nowhere. And if no operation can see the state before it is overwritten, the order of the operations before that does not matter.
 //! * **Guides.** A state is pruned if the model says that it rules out an operation that has yet to take effect ([`guides`]).
+//! * **No wasted operations.** After an optional operation that no read has seen, another one is not tried if it would have the same result
+//!   without the first. So k unanswered operations that overwrite each other give k branches, although the model has not declared that.
 //! * **Order.** The operation that returns now is tried first, then by the next return. Of equal operations
 //!   with the same status only the one that returns first is tried.
 //!
@@ -118,7 +120,9 @@ struct Search<'a, M: Searchable, const W: usize> {
     candidates: Vec<u16>,
     /// The choices that led to the current configuration.
     taken: Vec<Taken>,
-    /// How many times they use each operation, if uses are counted.
+    /// The state before the last choice, if that used an optional operation and changed nothing else.
+    before_optional: Option<M::State>,
+    /// How many times the choices use each operation, if uses are counted.
     uses: Vec<u32>,
     /// Whether a branch was rejected only because an operation had no uses left.
     used_up: bool,
@@ -159,6 +163,7 @@ where
             choices: Vec::new(),
             candidates: Vec::new(),
             taken: Vec::new(),
+            before_optional: None,
             uses: vec![0; budget.counted.map_or(0, <[Vec<u32>]>::len)],
             used_up: false,
             position: 0,
@@ -180,6 +185,7 @@ where
         for &state in starts {
             self.position = 0;
             self.take_back(0);
+            self.before_optional = None;
             let config = Config { state, skip: Mask::EMPTY, usable: Mask::EMPTY };
             match self.run_from(config, stalled) {
                 Ok(Some(())) => {

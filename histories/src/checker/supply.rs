@@ -25,7 +25,7 @@ pub(super) struct Pooled<Op> {
 /// Pools equal operations, if there are any and the states are finitely many.
 pub(super) fn pooled<M: Searchable>(model: &mut M, spans: &[Span<M::Op>]) -> Option<Pooled<M::Op>> {
     let unknown = spans.iter().filter(|span| span.is_indeterminate()).count();
-    if unknown < WORTH_FROM || !model.is_finite() {
+    if unknown < WORTH_FROM {
         return None;
     }
     let mut pooled = Pooled {
@@ -49,7 +49,8 @@ pub(super) fn pooled<M: Searchable>(model: &mut M, spans: &[Span<M::Op>]) -> Opt
     }
     let call = |places: &Vec<usize>| places.iter().map(|&place| spans[place].call).collect();
     pooled.calls = pooled.members.iter().map(call).collect();
-    (pools.len() < unknown).then_some(pooled)
+    // To list the states is expensive, so it comes last.
+    (pools.len() < unknown && model.is_finite()).then_some(pooled)
 }
 
 impl<Op> Pooled<Op> {

@@ -32,7 +32,6 @@ where
     /// Pushes the branches onto the stack, the best one last.
     pub(super) fn offer(&mut self, config: &Config<M::State, W>) {
         let returning = self.returning();
-        let due = |slot: &u16| self.spans[self.occupants[*slot as usize] as usize].ret;
         let is_unseen = self.is_unseen(config);
         let matters = |slot: u16| !is_unseen || slot == returning || self.blind.has(slot);
         let mut slots = std::mem::take(&mut self.candidates);
@@ -41,6 +40,10 @@ where
         if !self.budget.guessed.is_empty() {
             slots.retain(|&slot| !self.must_wait(config, slot));
         }
+        if let Some(before) = self.before_optional {
+            slots.retain(|&slot| self.has_other_result(slot, before, config.state));
+        }
+        let due = |slot: &u16| self.spans[self.occupants[*slot as usize] as usize].ret;
         slots.sort_unstable_by_key(due);
         self.offers += 1;
         let first = self.choices.len();
@@ -57,6 +60,12 @@ where
         }
         self.choices[first..].reverse();
         self.candidates = slots;
+    }
+
+    /// Whether the operation in `slot` is possible `now`, and leads to another state than it would have `before`.
+    fn has_other_result(&mut self, slot: u16, before: M::State, now: M::State) -> bool {
+        let op = self.op(slot);
+        self.model.step(now, op).is_some_and(|after| self.model.step(before, op) != Some(after))
     }
 
     /// Whether an open operation is guessed to precede the one in `slot`.
@@ -140,6 +149,7 @@ where
 
     fn take(&mut self, mut config: Config<M::State, W>, choice: Choice) -> Option<Config<M::State, W>> {
         let returning = self.returning();
+        self.before_optional = None;
         match choice {
             Choice::Skip => {
                 config.skip.remove(returning);
@@ -163,9 +173,17 @@ where
                 if self.effect(slot) == Effect::Overwrite {
                     config.skip = config.skip.or(&config.usable.and(&self.total));
                 }
-                config.state = state;
-                for pure in config.usable.and(&self.pure).slots() {
+                let before = std::mem::replace(&mut config.state, state);
+                let open_reads = config.usable.and(&self.pure);
+                for pure in open_reads.slots() {
                     self.settle(&mut config, pure);
+                }
+                let is_optional = slot != returning && self.spans[span].duty == Necessity::May;
+                if is_optional
+                    && self.effect(slot) == Effect::Conditional
+                    && config.usable.contains(&open_reads)
+                {
+                    self.before_optional = Some(before);
                 }
             }
         }
