@@ -11,9 +11,10 @@ use crate::trigger::Visibility;
 mod catalogue;
 mod selection;
 
+pub(crate) use catalogue::RESTARTS_PER_INTERVAL;
 pub use catalogue::{
-    Attack, COMMON_NODE, Cadence, KILL_ONE, LATE_VOTES, Nemesis, PAUSE_CLIENTS, PAUSE_ONE, ROUND, SPLITS,
-    STOP, TURNS, catalogue,
+    Attack, COMMON_NODE, Cadence, KILL_ONE, LATE_VOTES, Nemesis, PAUSE_CLIENTS, PAUSE_ONE, QUICK_RESTARTS,
+    ROUND, SPLITS, STOP, TURNS, UNRELIABLE_NETWORK, catalogue,
 };
 pub use selection::{Selection, SelectionError};
 
@@ -113,12 +114,13 @@ fn within(what: &'static str, is: Duration, min: Duration) -> Result<(), Profile
     if (min..=max).contains(&is) { Ok(()) } else { Err(ProfileError::OutOfBounds { what, is, min, max }) }
 }
 
-/// Refuses profiles with too many faults. Each nemesis begins at most 3 faults an interval, compositions add at most 2, restarts 1, and
+/// Refuses profiles with too many faults. To those of the nemeses, compositions add at most 2 an interval, restarts 1, and
 /// power losses during a change of the primary 1.
 fn check_count(nemeses: &Selection, interval: Duration, time_limit: Duration) -> Result<(), ProfileError> {
     let intervals = usize::try_from(time_limit.as_nanos() / interval.as_nanos()).unwrap_or(usize::MAX);
     let loses_power = nemeses.nemeses().iter().any(|nemesis| nemesis.family == Family::Power);
-    let strands = nemeses.nemeses().len() * 3 + 3 + usize::from(loses_power);
+    let of_nemeses: usize = nemeses.nemeses().iter().map(|nemesis| nemesis.faults_per_interval_max()).sum();
+    let strands = of_nemeses + 3 + usize::from(loses_power);
     if intervals.saturating_add(1).saturating_mul(strands) <= Episode::COUNT_MAX {
         Ok(())
     } else {

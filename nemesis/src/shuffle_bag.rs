@@ -20,6 +20,10 @@ impl<T: Clone> ShuffleBag<T> {
         self.cards.len()
     }
 
+    pub(crate) fn values(&self) -> &[T] {
+        &self.cards
+    }
+
     pub(crate) fn deal(&mut self, rng: &mut ChaCha8Rng) -> T {
         if self.undealt.is_empty() {
             self.undealt.clone_from(&self.cards);

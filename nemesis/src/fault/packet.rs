@@ -52,6 +52,12 @@ pub enum PacketFault {
     HoldIn,
     /// The messages of one member to another are held until the fault is over.
     HoldLink,
+    /// Up to a tenth of the messages between the target and other members are lost.
+    RareLoss,
+    /// Many messages between the target and other members arrive a second time, within milliseconds.
+    ShortDuplicate,
+    /// Many messages between the target and other members are overtaken, by milliseconds.
+    ShortReorder,
 }
 
 impl PacketFault {
@@ -66,6 +72,8 @@ impl PacketFault {
             Self::HoldKind => &[],
             // They are steps of the scenarios of real runs.
             Self::Latency | Self::HoldIn | Self::HoldLink => &[],
+            // Together they are the nemesis `unreliable-network`.
+            Self::RareLoss | Self::ShortDuplicate | Self::ShortReorder => &[],
         };
         let spec =
             Spec { targets: &[One, Primaries, Backups, Services, Minority, All], drawn, ..Spec::UNBOUND };
@@ -96,6 +104,9 @@ impl PacketFault {
 
 /// The longest delay, in milliseconds; one is drawn. A failure detector's timeout lies somewhere between them.
 const SPREADS_MS: [u64; 5] = [10, 50, 200, 800, 2_000];
+
+/// The same for delays that mix the messages of a few rounds, but rarely make a timer expire.
+const SHORT_SPREADS_MS: [u64; 3] = [3, 20, 60];
 
 /// The bandwidth of a slow link; one is drawn.
 const SLOW_BYTES_PER_SECOND: [u64; 4] = [1_000, 8_000, 64_000, 512_000];
@@ -128,7 +139,13 @@ fn reach(fault: PacketFault, aim: &Target, nodes: &[NodeId], now: &mut ChoiceCon
             let all: Vec<NodeId> = members.iter().copied().chain([clients]).collect();
             return cable(nodes, &all, now.rng);
         }
-        (PacketFault::Latency, _) => {
+        (
+            PacketFault::Latency
+            | PacketFault::RareLoss
+            | PacketFault::ShortDuplicate
+            | PacketFault::ShortReorder,
+            _,
+        ) => {
             return whole(both_ways(nodes, &members), format!("messages between {target} and members"));
         }
         (PacketFault::HoldIn, _) => {
@@ -222,8 +239,19 @@ fn fate(fault: PacketFault, rng: &mut ChaCha8Rng) -> Fate {
         PacketFault::Slow => Fate::Slowed {
             bytes_per_second: SLOW_BYTES_PER_SECOND[rng.random_range(0..SLOW_BYTES_PER_SECOND.len())],
         },
+        PacketFault::RareLoss => Fate::Lost { percent: rng.random_range(1..=10) },
+        PacketFault::ShortDuplicate => {
+            Fate::Doubled { percent: rng.random_range(20..=100), ms_max: short_spread_ms(rng) }
+        }
+        PacketFault::ShortReorder => {
+            Fate::Overtaken { percent: rng.random_range(20..=100), ms_max: short_spread_ms(rng) }
+        }
         PacketFault::Corrupt => Fate::Corrupted { percent },
         PacketFault::Jitter => Fate::Overtaken { percent: 100, ms_max },
         PacketFault::Flapping => Fate::Interrupted { ms: FLAPS_MS[rng.random_range(0..FLAPS_MS.len())] },
     }
+}
+
+fn short_spread_ms(rng: &mut ChaCha8Rng) -> u64 {
+    *SHORT_SPREADS_MS.choose(rng).expect("there are spreads to choose from")
 }

@@ -42,6 +42,10 @@ pub enum Cadence {
     LateVotes,
     /// Two majorities have one node in common, which is killed between two steps.
     CommonNode,
+    /// All of its faults are in effect at once, and each is drawn anew without a break.
+    Layered,
+    /// Several times an interval, a node is killed between two effects and restarted at once.
+    QuickRestarts,
 }
 
 /// The nemesis whose partitions follow each other without a break.
@@ -65,11 +69,20 @@ pub const LATE_VOTES: &str = "late-votes";
 /// The nemesis that kills the node that two majorities have in common.
 pub const COMMON_NODE: &str = "common-node";
 
+/// The nemesis that loses, duplicates and reorders messages throughout a run.
+pub const UNRELIABLE_NETWORK: &str = "unreliable-network";
+
+/// The nemesis that restarts nodes so quickly that messages in flight reach the new process.
+pub const QUICK_RESTARTS: &str = "quick-restarts";
+
 /// The nemesis that pauses a single node each time.
 pub const PAUSE_ONE: &str = "pause.one";
 
 /// The nemesis that kills a single node each time.
 pub const KILL_ONE: &str = "kill.one";
+
+/// How often [`QUICK_RESTARTS`] kills a node.
+pub(crate) const RESTARTS_PER_INTERVAL: u64 = 5;
 
 const ANY_ONE: &[Target] = &[Target::One, Target::Primaries, Target::Backups];
 
@@ -88,6 +101,7 @@ pub fn catalogue() -> &'static [Nemesis] {
             .chain(partitions)
             .chain([splits()])
             .chain(ordered())
+            .chain(continuous())
             .chain(special())
             .chain(others)
             .chain(broken_disks())
@@ -124,6 +138,19 @@ impl Nemesis {
     #[must_use]
     pub fn is_family(&self) -> bool {
         self.name == self.family.name()
+    }
+
+    /// The most faults that it begins in one interval.
+    pub(crate) fn faults_per_interval_max(&self) -> usize {
+        match self.rhythm {
+            Cadence::Apart
+            | Cadence::Unbroken
+            | Cadence::Round
+            | Cadence::LateVotes
+            | Cadence::CommonNode => 3,
+            Cadence::Layered => self.attacks.len(),
+            Cadence::QuickRestarts => RESTARTS_PER_INTERVAL as usize,
+        }
     }
 
     /// Whether any of its faults may have this target.
@@ -236,6 +263,30 @@ fn ordered() -> [Nemesis; 4] {
                 COMMON_NODE,
                 "Two majorities have one node in common, which is killed between two steps.",
                 Fault::Partition(Shape::Bridge),
+                &[Target::One],
+            )
+        },
+    ]
+}
+
+/// Nemeses that give the system no time without faults.
+fn continuous() -> [Nemesis; 2] {
+    let faults = [PacketFault::RareLoss, PacketFault::ShortDuplicate, PacketFault::ShortReorder];
+    let on_all_links = |fault| Attack { fault: Fault::Packet(fault), targets: &[Target::All] };
+    [
+        Nemesis {
+            name: UNRELIABLE_NETWORK,
+            family: Family::Packet,
+            about: "All the time, messages between members are lost, duplicated and reordered, but too little to stop the system.",
+            attacks: faults.map(on_all_links).to_vec(),
+            rhythm: Cadence::Layered,
+        },
+        Nemesis {
+            rhythm: Cadence::QuickRestarts,
+            ..single(
+                QUICK_RESTARTS,
+                "One node after another is killed between two effects, and restarted within milliseconds.",
+                Fault::Kill,
                 &[Target::One],
             )
         },

@@ -22,12 +22,14 @@ use crate::target::Target;
 use crate::trigger::{Event, RANDOM, Trigger, Visibility};
 
 mod common_node;
+mod continuous;
 mod outages;
 mod restarts;
 mod round;
 mod staged;
 
 use common_node::common_node;
+use continuous::{layered, quick_restarts};
 use outages::outages;
 use restarts::restarts;
 use round::round;
@@ -109,6 +111,8 @@ fn overlapping(
             Cadence::Round => round(Event::NewPrimary, 1..=2, pace, roster, &mut rng),
             Cadence::LateVotes => round(Event::ViewChange, 2..=2, pace, roster, &mut rng),
             Cadence::CommonNode => common_node(pace, roster, &mut rng),
+            Cadence::Layered => layered(faults.attacks.values(), pace, &mut rng),
+            Cadence::QuickRestarts => quick_restarts(pace, &mut rng),
         });
     }
     draws
@@ -294,9 +298,12 @@ impl FaultStream {
                     let gap_ms = rng.random_range(pace.tenths(4)..=pace.tenths(14));
                     from_ms + gap_ms.max(draw.length_ms() * 5 / 4)
                 }
-                Cadence::Unbroken | Cadence::Round | Cadence::LateVotes | Cadence::CommonNode => {
-                    draw.until_ms.saturating_sub(OVERLAP_MS).max(from_ms + 1)
-                }
+                Cadence::Unbroken
+                | Cadence::Round
+                | Cadence::LateVotes
+                | Cadence::CommonNode
+                | Cadence::Layered
+                | Cadence::QuickRestarts => draw.until_ms.saturating_sub(OVERLAP_MS).max(from_ms + 1),
             };
             draws.push(draw);
         }

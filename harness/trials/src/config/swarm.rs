@@ -7,8 +7,8 @@ use std::time::Duration;
 use contract::Conditions;
 use contract::rng::{Purpose, stream};
 use nemesis::{
-    COMMON_NODE, Family, KILL_ONE, LATE_VOTES, Nemesis, PAUSE_CLIENTS, PAUSE_ONE, ROUND, Roster, SPLITS,
-    STOP, Selection, TURNS, catalogue,
+    COMMON_NODE, Family, KILL_ONE, LATE_VOTES, Nemesis, PAUSE_CLIENTS, PAUSE_ONE, QUICK_RESTARTS, ROUND,
+    Roster, SPLITS, STOP, Selection, TURNS, UNRELIABLE_NETWORK, catalogue,
 };
 use rand::RngExt;
 use rand::seq::IndexedRandom;
@@ -35,8 +35,20 @@ const CROWD_RATE: f64 = 2_000.0;
 const CROWD_BYTES_MAX: f64 = 32e6;
 
 /// Nemeses that a seed never draws. Those that were added later would change the runs of all seeds.
-const NEVER_DRAWN: [&str; 10] =
-    [TURNS, ROUND, LATE_VOTES, COMMON_NODE, SPLITS, PAUSE_CLIENTS, STOP, PAUSE_ONE, KILL_ONE, "freeze"];
+const NEVER_DRAWN: [&str; 12] = [
+    TURNS,
+    ROUND,
+    LATE_VOTES,
+    COMMON_NODE,
+    SPLITS,
+    PAUSE_CLIENTS,
+    STOP,
+    PAUSE_ONE,
+    KILL_ONE,
+    "freeze",
+    UNRELIABLE_NETWORK,
+    QUICK_RESTARTS,
+];
 
 /// Distance between the settings of one seed in its random stream, in words. Drawing settings takes fewer.
 const WORDS_PER_DRAW: u128 = 1 << 20;

@@ -376,6 +376,35 @@ fn the_node_that_two_majorities_have_in_common_is_killed_at_one_of_its_steps() {
 }
 
 #[test]
+fn an_unreliable_network_has_all_its_faults_without_a_break() {
+    for seed in 0..SEEDS {
+        let schedule = draw("unreliable-network", 30, seed);
+        for fault in [PacketFault::RareLoss, PacketFault::ShortDuplicate, PacketFault::ShortReorder] {
+            let mut covered = Duration::from_secs(1);
+            for episode in schedule.episodes().iter().filter(|it| it.fault == Fault::Packet(fault)) {
+                assert_eq!((episode.from, &episode.target), (covered, &Target::All), "{schedule}");
+                covered = episode.until;
+            }
+            assert_eq!(covered, Duration::from_secs(29), "{schedule}");
+        }
+    }
+}
+
+#[test]
+fn quick_restarts_come_in_series_that_wait_for_the_same_event() {
+    for seed in 0..SEEDS {
+        let schedule = draw("quick-restarts", 30, seed);
+        let awaited = |kill: &Episode| {
+            let on = kill.triggers.on.clone().expect("it waits").decided(&["A", "B", "C"], kill.seed);
+            (on.event, on.detail)
+        };
+        let series = &schedule.episodes()[..16];
+        assert!(series.iter().all(|kill| awaited(kill) == awaited(&series[0])), "{schedule}");
+        assert!(schedule.episodes().iter().all(|kill| length(kill) <= DETECTOR / 25), "{schedule}");
+    }
+}
+
+#[test]
 fn no_nemesis_draws_no_fault() {
     assert_eq!(draw("none", 30, 1), Schedule::default());
 }
