@@ -5,6 +5,7 @@ use std::time::Duration;
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha12Rng;
+use replication::group::Routing;
 use serde::{Deserialize, Serialize};
 
 /// Time within which a node can fetch the whole state, chunk by chunk.
@@ -49,6 +50,12 @@ pub struct Conditions {
     /// not ask, and may need such nodes to show its flaw. Nodes without a flaw always ask.
     #[serde(default)]
     pub pre_vote: bool,
+    /// Whether each variant of a user's message type is a kind of message at which faults can aim. Otherwise all are of one kind.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub message_variants: bool,
+    /// Where the clients of a user's protocol send a new request first.
+    #[serde(default, skip_serializing_if = "is_sticky")]
+    pub routing: Routing,
 }
 
 impl Default for Conditions {
@@ -68,6 +75,8 @@ impl Default for Conditions {
             mid_step_percent: 50,
             unlogged_percent: 0,
             pre_vote: true,
+            message_variants: false,
+            routing: Routing::Sticky,
         }
     }
 }
@@ -89,6 +98,8 @@ impl Conditions {
             mid_step_percent: rng.random_range(0..=100),
             unlogged_percent: one_of(&[0, 50, 100], &mut aside(rng)),
             pre_vote: true,
+            message_variants: false,
+            routing: Routing::Sticky,
         }
     }
 
@@ -150,6 +161,11 @@ fn aside(rng: &ChaCha12Rng) -> ChaCha12Rng {
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]
 const fn is_zero(number: &u32) -> bool {
     *number == 0
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]
+fn is_sticky(routing: &Routing) -> bool {
+    *routing == Routing::Sticky
 }
 
 fn one_of<T: Copy>(values: &[T], rng: &mut ChaCha12Rng) -> T {

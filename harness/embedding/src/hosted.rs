@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
-use replication::group::{self, Response};
+use replication::group::{self, Response, Routing};
 use replication::replica::Boot;
 use replication::{Input, NodeId, Outbox, Replica, Time};
 
@@ -47,6 +47,9 @@ pub(crate) struct Config<P: Protocol<O>, O: Operation> {
     /// The initial members, followed by the nodes that can join.
     pub(crate) nodes: Vec<NodeId>,
     pub(crate) initial_members: usize,
+    /// The kinds of messages, if faults tell them apart.
+    pub(crate) message_variants: Option<&'static [&'static str]>,
+    pub(crate) routing: Routing,
     pub(crate) setup: Setup<P, O>,
 }
 
@@ -83,6 +86,7 @@ impl<P: Protocol<O>, O: Operation> Hosted<P, O> {
         }
     }
 
+    #[inline]
     fn handle(&mut self, now: Time, input: Input<Self>, out: &mut Outbox<Self>) {
         let mut io = Io { context: &mut self.context, now, out };
         match (&mut self.state, input) {
@@ -144,6 +148,7 @@ impl<P: Protocol<O>, O: Operation> Replica for Hosted<P, O> {
         self.context.time_of_day = read();
     }
 
+    #[inline]
     fn step(&mut self, now: Time, input: Input<Self>, out: &mut Outbox<Self>) {
         // Whoever runs the node sees only the payload of a panic, so its location is added.
         if let Err(panic) = panics::catch(|| self.handle(now, input, out)) {
@@ -186,6 +191,7 @@ fn receive_segment<P: Protocol<O>, O: Operation>(
     }
 }
 
+#[inline]
 fn deliver<P: Protocol<O>, O: Operation>(
     protocol: &mut P,
     from: NodeId,
@@ -233,7 +239,7 @@ impl<P: Protocol<O>, O: Operation> Clone for Hosted<P, O> {
 
 impl<P: Protocol<O>, O: Operation> Clone for Config<P, O> {
     fn clone(&self) -> Self {
-        Self { nodes: self.nodes.clone(), initial_members: self.initial_members, setup: self.setup.clone() }
+        Self { nodes: self.nodes.clone(), setup: self.setup.clone(), ..*self }
     }
 }
 

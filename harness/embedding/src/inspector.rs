@@ -30,6 +30,10 @@ impl ProtocolInspector {
 }
 
 impl<P: Protocol<O>, O: Operation> Inspector<Hosted<P, O>> for ProtocolInspector {
+    fn wants_activity(&self) -> bool {
+        self.transcript.is_some()
+    }
+
     fn note(&mut self, t: u64, node: NodeId, activity: Activity<'_, Hosted<P, O>>) {
         let Some(transcript) = &self.transcript else { return };
         transcript.move_to(t, node);

@@ -70,6 +70,7 @@ impl<P: Protocol<O>, O: Operation> Io<'_, P, O> {
     }
 
     /// Sends `message` to `to`. It may get lost.
+    #[inline]
     pub fn send(&mut self, to: NodeId, message: P::Message) {
         match &mut self.context.connections {
             Some(connections) => connections.send(to, message, &mut emitter(self.out)),
@@ -161,6 +162,7 @@ impl<P: Protocol<O>, O: Operation> Io<'_, P, O> {
     }
 
     /// Adds a line to the transcript, if the run has one.
+    #[inline]
     pub(crate) fn transcribe(&self, text: fmt::Arguments<'_>) {
         if let Some(transcript) = &self.context.config.setup.transcript {
             transcript.add_input(text);

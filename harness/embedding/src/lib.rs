@@ -129,6 +129,7 @@ mod store;
 mod system;
 mod transcript;
 mod trial;
+mod variants;
 mod wire;
 mod workload;
 

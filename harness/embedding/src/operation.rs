@@ -4,6 +4,7 @@
 
 use std::any::{Any, TypeId};
 use std::fmt::Debug;
+use std::iter;
 
 use contract::Object;
 use histories::{Invocation, Outcome};
@@ -11,6 +12,7 @@ use replication::Conclusion;
 use replication::service::kv;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde::de::value::{MapAccessDeserializer, MapDeserializer};
 use serde_json::{Map, Value};
 use trials::workload::custom::Step;
 use worlds::builtin::WorkloadOp;
@@ -73,6 +75,11 @@ pub(crate) fn encode(op: &impl Operation) -> Result<Step, String> {
 
 /// The operation with this name and argument.
 pub(crate) fn decode<O: Operation>(name: &str, argument: &Value) -> serde_json::Result<O> {
+    // Most operations are variants of an enum, and need no JSON object to be built.
+    let entry = MapDeserializer::<_, serde_json::Error>::new(iter::once((name, argument)));
+    if let Ok(op) = O::deserialize(MapAccessDeserializer::new(entry)) {
+        return Ok(op);
+    }
     let variant = Value::Object(Map::from_iter([(name.to_owned(), argument.clone())]));
     match O::deserialize(variant) {
         Err(_) if name == UNNAMED => O::deserialize(argument),

@@ -1,5 +1,6 @@
 //! Panics in a user's code. They end a node or break an invariant, and the run reports them with their file and line.
 
+use std::any::Any;
 use std::cell::{Cell, RefCell};
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::Once;
@@ -28,16 +29,20 @@ pub(crate) fn silence_in_this_thread() {
 }
 
 /// Calls `code`. The error is the message of its panic.
+#[inline]
 pub(crate) fn catch<T>(code: impl FnOnce() -> T) -> Result<T, String> {
     IS_CATCHING.set(true);
     let result = panic::catch_unwind(AssertUnwindSafe(code));
     IS_CATCHING.set(false);
-    result.map_err(|payload| {
-        let text = payload.downcast_ref::<String>().map(String::as_str);
-        let text = text.or_else(|| payload.downcast_ref::<&str>().copied()).unwrap_or("no message");
-        match LOCATION.take() {
-            Some(location) => format!("{text} (at {location})"),
-            None => text.to_owned(),
-        }
-    })
+    result.map_err(describe)
+}
+
+#[cold]
+fn describe(payload: Box<dyn Any + Send>) -> String {
+    let text = payload.downcast_ref::<String>().map(String::as_str);
+    let text = text.or_else(|| payload.downcast_ref::<&str>().copied()).unwrap_or("no message");
+    match LOCATION.take() {
+        Some(location) => format!("{text} (at {location})"),
+        None => text.to_owned(),
+    }
 }

@@ -3,7 +3,9 @@
 use std::time::Duration;
 use std::{env, thread};
 
-use nemesis::{Family, Selection};
+use contract::message::RESPONSE;
+use nemesis::trigger::RANDOM;
+use nemesis::{Event, Family, Schedule, Selection};
 use record::aggregate::tally::{Conclusion, Thresholds};
 use record::text::quantity::Count;
 use replication::service::kv::Op;
@@ -21,6 +23,7 @@ use crate::search::{FaultSource, Search};
 use crate::series::{Series, in_threads};
 use crate::setup::Setup;
 use crate::system::Embedded;
+use crate::variants;
 use crate::workload::Workload;
 
 /// The environment variable that names the only seed to run.
@@ -106,7 +109,10 @@ impl<O: Operation> TestPlan<O> {
     }
 
     fn run<P: Protocol<O>>(&self, setup: &Setup<P, O>) -> Result<(), String> {
-        let search = self.search(SystemUnderTest::of(Builtin(Embedded(setup.clone()))))?;
+        let search = self.search(self.test(setup))?;
+        if let FaultSource::Written(schedule) = &search.faults {
+            check_message_kinds(schedule, variants::names::<P::Message>().unwrap_or_default())?;
+        }
         let only_seed = env::var(SEED).ok().map(|seed| seed.parse::<u64>());
         let only_seed = only_seed.transpose().map_err(|_| format!("{SEED} is not a number"))?;
         let runs = if only_seed.is_some() { 1 } else { self.runs };
@@ -138,17 +144,27 @@ impl<O: Operation> TestPlan<O> {
         }
     }
 
-    fn search(&self, system: SystemUnderTest) -> Result<Search, String> {
-        let defaults = Test::new(system, self.workload.choice.kind(), WorldKind::Sim);
-        let nodes = self.nodes.map(|nodes| Count::try_from(i64::try_from(nodes).unwrap_or(i64::MAX)));
-        let nodes = nodes.transpose().map_err(|error| format!("nodes: {error}"))?;
-        let mut test = Test {
+    /// The settings of a run of `P`, before a seed has drawn any. For benchmarks, which need every run to do the same work.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn undrawn_test<P: Protocol<O>>(&self) -> Test {
+        self.test(&Setup::new(P::start))
+    }
+
+    fn test<P: Protocol<O>>(&self, setup: &Setup<P, O>) -> Test {
+        let system = SystemUnderTest::of(Builtin(Embedded(setup.clone())));
+        Test {
             own: self.workload.choice.own().cloned(),
             consistency: self.consistency,
             time_limit: self.time_limit,
-            nodes: nodes.unwrap_or(defaults.nodes),
-            ..defaults
-        };
+            ..Test::new(system, self.workload.choice.kind(), WorldKind::Sim)
+        }
+    }
+
+    fn search(&self, mut test: Test) -> Result<Search, String> {
+        let nodes = self.nodes.map(|nodes| Count::try_from(i64::try_from(nodes).unwrap_or(i64::MAX)));
+        let nodes = nodes.transpose().map_err(|error| format!("nodes: {error}"))?;
+        test.nodes = nodes.unwrap_or(test.nodes);
         test.check().map_err(|error| error.to_string())?;
         let select = |names: &str| {
             Selection::within(names, &families(&*test.system)).map_err(|error| error.to_string())
@@ -172,4 +188,20 @@ impl<O: Operation> TestPlan<O> {
         search.template(self.first_seed).case(self.first_seed, 0).map_err(|error| error.to_string())?;
         Ok(search)
     }
+}
+
+/// Refuses a scenario that waits for a message that no node can send.
+fn check_message_kinds(schedule: &Schedule, variants: &[&str]) -> Result<(), String> {
+    let triggers =
+        schedule.episodes().iter().flat_map(|episode| [&episode.triggers.on, &episode.triggers.off]);
+    for trigger in triggers.flatten() {
+        let is_message = matches!(trigger.event, Event::BeforeSend | Event::AfterSend);
+        let kind = trigger.detail.as_str();
+        if is_message && !variants.contains(&kind) && !["", RANDOM, RESPONSE].contains(&kind) {
+            return Err(format!(
+                "the scenario waits for `{trigger}`, but the variants of the protocol's messages are {variants:?}"
+            ));
+        }
+    }
+    Ok(())
 }

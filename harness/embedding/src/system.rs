@@ -6,14 +6,15 @@ use std::time::Duration;
 use contract::{ClientsConfig, FlawSettings, NodeOptions, SimConfig};
 use histories::Process;
 use nemesis::Roster;
-use replication::Replica;
 use replication::claims::{Claims, FaultKind, Promise, Spares, Survival};
 use replication::flaw::Description;
-use replication::group::LeaderFinder;
+use replication::group::{LeaderFinder, Routing};
 use replication::session::{ClientTimeouts, Retry};
+use replication::{NodeId, Replica};
 use worlds::builtin::{BuiltinSystem, Inspector, replicas_in_turn};
 
 use crate::clients::{Administrator, Operations};
+use crate::connections::Segment;
 use crate::decisions::Decisions;
 use crate::hosted::{Config, Hosted};
 use crate::inspector::ProtocolInspector;
@@ -21,6 +22,11 @@ use crate::observer::{Leadership, Observer};
 use crate::operation::{Operation, is_key_value};
 use crate::protocol::Protocol;
 use crate::setup::Setup;
+use crate::variants;
+use crate::wire::Content;
+
+/// The kind of the messages that are not told apart by their variants.
+const ANY_MESSAGE: &str = "message";
 
 /// The last one only if the protocol changes its members.
 const SURVIVED: &[Survival] = &[
@@ -57,10 +63,26 @@ impl<P: Protocol<O>, O: Operation> BuiltinSystem for Embedded<P, O> {
         servers_default: 3,
         recovers_within: P::RECOVERS_WITHIN,
     };
-    const KINDS: &'static [&'static str] = &["message"];
+    const KINDS: &'static [&'static str] = &[ANY_MESSAGE];
 
     fn kind(_: &<Self::Replica as Replica>::Message) -> &'static str {
-        Self::KINDS[0]
+        ANY_MESSAGE
+    }
+
+    fn simulated_kinds(config: &Config<P, O>) -> &'static [&'static str] {
+        config.message_variants.unwrap_or(Self::KINDS)
+    }
+
+    #[inline]
+    fn simulated_kind(config: &Config<P, O>, frame: &<Self::Replica as Replica>::Message) -> &'static str {
+        match &frame.content {
+            Content::Plain(message) | Content::Extended(Segment::Data { message: Some(message), .. })
+                if config.message_variants.is_some() =>
+            {
+                variants::name_of(message).unwrap_or(ANY_MESSAGE)
+            }
+            Content::Plain(_) | Content::Extended(_) => ANY_MESSAGE,
+        }
     }
 
     fn flaws() -> Vec<(&'static Description, Option<FlawSettings>)> {
@@ -71,6 +93,8 @@ impl<P: Protocol<O>, O: Operation> BuiltinSystem for Embedded<P, O> {
         Config {
             nodes: roster.all_nodes(),
             initial_members: roster.replicas.len(),
+            message_variants: None,
+            routing: Routing::Sticky,
             setup: Setup::new(P::start),
         }
     }
@@ -79,8 +103,10 @@ impl<P: Protocol<O>, O: Operation> BuiltinSystem for Embedded<P, O> {
         Ok(())
     }
 
-    fn simulated(config: Config<P, O>, _: &NodeOptions, _: &SimConfig) -> Config<P, O> {
-        config
+    fn simulated(config: Config<P, O>, _: &NodeOptions, sim: &SimConfig) -> Config<P, O> {
+        let message_variants =
+            if sim.conditions.message_variants { variants::names::<P::Message>() } else { None };
+        Config { message_variants, routing: sim.conditions.routing, ..config }
     }
 
     fn detector(_: &Config<P, O>) -> Duration {
@@ -93,9 +119,17 @@ impl<P: Protocol<O>, O: Operation> BuiltinSystem for Embedded<P, O> {
         timeouts: ClientTimeouts,
         _: ClientsConfig,
     ) -> Self::Session {
-        let mut nodes = replicas_in_turn(roster, process);
-        nodes.extend(&roster.reserve);
-        Retry::new(LeaderFinder::new(nodes), timeouts)
+        Retry::new(LeaderFinder::new(nodes_in_turn(roster, process)), timeouts)
+    }
+
+    fn simulated_session(
+        config: &Config<P, O>,
+        roster: &Roster,
+        process: Process,
+        timeouts: ClientTimeouts,
+        _: ClientsConfig,
+    ) -> Self::Session {
+        Retry::new(LeaderFinder::new(nodes_in_turn(roster, process)).routed(config.routing), timeouts)
     }
 
     fn admin(roster: &Roster, _: ClientTimeouts) -> Option<Self::Admin> {
@@ -119,4 +153,11 @@ impl<P: Protocol<O>, O: Operation> BuiltinSystem for Embedded<P, O> {
         config.setup = self.0.clone();
         Some(Box::new(ProtocolInspector::new(self.0.transcript.clone())))
     }
+}
+
+/// All nodes, in the order in which the client of `process` asks them.
+fn nodes_in_turn(roster: &Roster, process: Process) -> Vec<NodeId> {
+    let mut nodes = replicas_in_turn(roster, process);
+    nodes.extend(&roster.reserve);
+    nodes
 }

@@ -300,11 +300,14 @@ impl<'run> Interpreter<'run> {
     }
 
     fn take(&mut self, until: Duration, mut learn: impl FnMut(&Invocation, &Completion)) -> io::Result<()> {
-        let completions = self.context.world.wait(until);
+        let mut completions = self.context.world.wait(until);
         if completions.is_empty() {
             self.check_open_operations()?;
         }
-        for completion in std::mem::take(&mut self.undelivered).into_iter().chain(completions) {
+        if !self.undelivered.is_empty() {
+            completions.splice(..0, self.undelivered.drain(..));
+        }
+        for completion in completions {
             if self.faults.pause().includes(completion.process) {
                 self.undelivered.push(completion);
             } else if let Some(invocation) = self.processes.complete(&completion) {
@@ -312,7 +315,7 @@ impl<'run> Interpreter<'run> {
                 learn(&invocation, &completion);
             }
         }
-        self.observations.departures.extend(self.context.world.departures());
+        self.observations.departures.append(&mut self.context.world.departures());
         Ok(())
     }
 

@@ -53,6 +53,30 @@ pub trait BuiltinSystem: Send + Sync + 'static {
     /// Returns one of [`BuiltinSystem::KINDS`].
     fn kind(message: &<Self::Replica as Replica>::Message) -> &'static str;
 
+    /// [`BuiltinSystem::session`] in a simulation with this `config`.
+    fn simulated_session(
+        _config: &<Self::Replica as Replica>::Config,
+        roster: &Roster,
+        process: Process,
+        timeouts: ClientTimeouts,
+        clients: ClientsConfig,
+    ) -> Self::Session {
+        Self::session(roster, process, timeouts, clients)
+    }
+
+    /// The kinds of messages in a simulation with this `config`.
+    fn simulated_kinds(_config: &<Self::Replica as Replica>::Config) -> &'static [&'static str] {
+        Self::KINDS
+    }
+
+    /// Returns one of [`BuiltinSystem::simulated_kinds`].
+    fn simulated_kind(
+        _config: &<Self::Replica as Replica>::Config,
+        message: &<Self::Replica as Replica>::Message,
+    ) -> &'static str {
+        Self::kind(message)
+    }
+
     /// The flaws. Each comes with settings with which real processes show it within a minute, if there are any.
     fn flaws() -> Vec<(&'static Description, Option<FlawSettings>)>;
 

@@ -31,7 +31,7 @@ pub(crate) struct DesiredState {
 /// check says what was seen instead.
 pub(crate) trait Machine: Cluster {
     /// Names of the message kinds that faults can select.
-    const KINDS: &'static [&'static str];
+    fn kinds(&self) -> &'static [&'static str];
 
     fn demands(&mut self) -> &mut DesiredState;
     /// The clock by which faults are timed.
@@ -85,7 +85,8 @@ pub(crate) fn standing<M: Machine>(machine: &mut M) -> ClusterState {
     let faults = &machine.demands().faults;
     let sound = running.iter().copied().filter(|node| faults.is_sound(*node, now, roster.clients)).collect();
     let health = Health { running, sound };
-    let state = ClusterState { kinds: M::KINDS.to_vec(), ..machine.observer().standing(&health) };
+    let kinds = machine.kinds().to_vec();
+    let state = ClusterState { kinds, ..machine.observer().standing(&health) };
     if !machine.has_administrator() {
         return state;
     }

@@ -23,6 +23,7 @@ mod queue;
 mod shortage;
 mod time_of_day;
 mod timers;
+mod transport;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -30,13 +31,11 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use contract::log_checker::{LogReport, RunFacts};
-use contract::message::{REQUEST, RESPONSE};
 use contract::observations::UnexpectedExit;
 use contract::oracle::Oracle;
 use contract::rng::{Purpose, stream};
-use contract::{
-    ClientsConfig, ClusterObserver, Lifetime, Message, Recording, Setting, SimConfig, Simulation, World,
-};
+use contract::{ClientsConfig, ClusterObserver, Lifetime, Message, Setting, SimConfig, Simulation, World};
+use hashbrown::HashMap;
 use histories::checker::progress::Window;
 use histories::{Completion, History, Invocation, Outcome, Process};
 use nemesis::{Cluster, Link, Roster};
@@ -44,16 +43,18 @@ use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use replication::EventLine;
 use replication::{ClientId, Input, NodeId, Outbox, Replica, Session, SessionInput, SessionOutbox};
+use rustc_hash::FxBuildHasher;
 use serde::Serialize;
 
 use self::admin::{ADMIN, SimAdmin};
 use self::clients::{Client, heard};
 use self::clock::{NodeClock, SimTime};
 use self::host::{Arrival, Host, HostId, InstanceNumber};
-use self::network::{Connection, Delivery, Envelope, Network};
+use self::network::Delivery;
 use self::packet::Packet;
 use self::queue::{Moment, Queue};
 use self::timers::Arming;
+use self::transport::{Sender, Transport};
 use crate::builtin::{BuiltinSystem, Inspector, WorkloadSession, timeouts};
 use crate::cluster::{DesiredState, Machine};
 
@@ -69,23 +70,26 @@ pub struct SimWorld<P: BuiltinSystem> {
     now: SimTime,
     /// When the load began.
     start: SimTime,
+    /// The time from `start` to `now`. The interpreter asks for it far more often than it changes.
+    elapsed: Duration,
     queue: Queue<Due<P::Replica, P::Admin>>,
     hosts: Vec<Host<P::Replica>>,
-    /// All clients that have not retired, by the first process that each serves.
-    clients: BTreeMap<Process, Client<P::Session>>,
+    host_ids: HashMap<NodeId, HostId, FxBuildHasher>,
+    /// All clients that have not retired, by the first process that each serves. Nothing depends on their order.
+    clients: HashMap<Process, Client<P::Session>, FxBuildHasher>,
     admin: Option<SimAdmin<P::Admin>>,
     clients_clock: NodeClock,
-    network: Network<Packet<P::Replica>>,
+    transport: Transport<P::Replica>,
     demands: DesiredState,
     /// The node that is stopped at an event until a fault has begun or ended.
     halted: Option<HostId>,
     observer: P::Witness,
     oracle: P::Oracle,
     inspector: Option<Box<dyn Inspector<P::Replica>>>,
+    /// Whether the inspector is told what the nodes do.
+    notes_activity: bool,
     observed: u64,
     events: Vec<EventLine<<P::Replica as Replica>::Event>>,
-    /// With times since the start of the simulation.
-    messages: Vec<Message>,
     completions: Vec<Completion>,
     departures: Vec<UnexpectedExit>,
     instances: u64,
@@ -146,6 +150,7 @@ impl<P: BuiltinSystem> SimWorld<P> {
     ) -> io::Result<Self> {
         let mut world = Self::new(roster, setting, config)?;
         world.inspector = system.instrument(&mut world.nodes_config);
+        world.notes_activity = world.inspector.as_ref().is_some_and(|inspector| inspector.wants_activity());
         Ok(world.started())
     }
 
@@ -168,20 +173,22 @@ impl<P: BuiltinSystem> SimWorld<P> {
         Ok(Self {
             now: SimTime::default(),
             start: SimTime::default(),
+            elapsed: Duration::ZERO,
             queue: Queue::new(),
             hosts: roster.all_nodes().into_iter().map(Host::new).collect(),
-            clients: BTreeMap::new(),
+            host_ids: roster.all_nodes().into_iter().zip((0..).map(HostId)).collect(),
+            clients: HashMap::default(),
             admin: P::admin(&roster, timeouts::of_admin(&config.conditions)).map(SimAdmin::new),
             clients_clock: NodeClock::draw(config.conditions.drift_ppm_max, &mut rng),
-            network: Network::new(config.conditions, chance.next_u64()),
+            transport: Transport::new(&config, chance.next_u64(), roster.clients),
             demands: DesiredState::default(),
             halted: None,
             observer: P::witness(&roster),
             oracle: P::oracle(&nodes_config),
             inspector: None,
+            notes_activity: false,
             observed: 0,
             events: Vec::new(),
-            messages: Vec::new(),
             completions: Vec::new(),
             departures: Vec::new(),
             instances: 0,
@@ -204,7 +211,9 @@ impl<P: BuiltinSystem> SimWorld<P> {
         self.now = self.now.max(at);
         match due {
             Due::Arrives(packet) => self.arrive(packet),
-            Due::PassesSlowLink(link) => self.network.pass_slow_link(self.now, link, self.queue.deliver()),
+            Due::PassesSlowLink(link) => {
+                self.transport.network.pass_slow_link(self.now, link, self.queue.deliver())
+            }
             Due::Alarm { process, moment } => self.wake_client(process, moment),
             Due::AdminTimer { timer, arming } => self.admin_timer(timer, arming),
             Due::Turn(host_id) => self.run_node(host_id),
@@ -218,18 +227,20 @@ impl<P: BuiltinSystem> SimWorld<P> {
             | Due::Synced { host_id, instance }
             | Due::Crash { host_id, instance }
                 if !self.hosts[host_id.0].runs(instance) => {}
-            Due::Timer { host_id, timer, arming, .. } => self.receive(host_id, Arrival::Timer(timer, arming)),
+            Due::Timer { host_id, timer, arming, .. } => self.enqueue(host_id, Arrival::Timer(timer, arming)),
             Due::Synced { host_id, .. } => self.synced(host_id),
             Due::Crash { host_id, .. } => self.crash(host_id),
         }
         true
     }
 
+    #[inline]
     fn host_id(&self, node: NodeId) -> Option<HostId> {
-        self.hosts.iter().position(|host| host.node == node).map(HostId)
+        self.host_ids.get(&node).copied()
     }
 
     /// The host of `node`, unless the node is down or has no memory for `content`. It ends then.
+    #[inline]
     fn receiver(&mut self, node: NodeId, content: &impl Serialize) -> Option<HostId> {
         let host_id = self.host_id(node).filter(|host_id| self.hosts[host_id.0].instance.is_some())?;
         if !self.hosts[host_id.0].shortage.allocate(|| packet::length(content)) {
@@ -239,49 +250,41 @@ impl<P: BuiltinSystem> SimWorld<P> {
         Some(host_id)
     }
 
+    #[inline]
     fn arrive(&mut self, packet: Packet<P::Replica>) {
         match packet {
             Packet::Message { from, to, message } => {
                 if let Some(host_id) = self.receiver(to, &message) {
-                    self.receive(host_id, Arrival::Input(Input::Message { from, message }));
+                    self.receive_input(host_id, Input::Message { from, message });
                 }
             }
             Packet::Request { from, to, request } => match self.receiver(to, &request) {
                 Some(host_id) if self.hosts[host_id.0].shortage.accept(from) => {
-                    self.receive(host_id, Arrival::Input(Input::Request { from: ClientId(from.0), request }));
+                    self.receive_input(host_id, Input::Request { from: ClientId(from.0), request });
                 }
                 // The host refuses the connection.
-                Some(_) | None => self.send(Packet::Response { from: to, to: from, response: None }),
+                Some(_) | None => self.sender().response(to, from, None),
             },
             Packet::Response { from, to: ADMIN, response } => self.step_admin(heard(from, response)),
             Packet::Response { from, to, response } => self.step_client(to, heard(from, response)),
         }
     }
 
-    fn send(&mut self, packet: Packet<P::Replica>) {
-        let (from, to, connection, kind) = match &packet {
-            Packet::Message { from, to, message } => (*from, *to, 0, P::kind(message)),
-            Packet::Request { from, to, .. } => (self.roster.clients, *to, from.0, REQUEST),
-            Packet::Response { from, to, .. } => (*from, self.roster.clients, to.0, RESPONSE),
-        };
-        let envelope = Envelope { link: Link { from, to }, connection: Connection(connection), kind };
-        let mut arrives = None;
-        self.network.send(self.now, envelope, packet, |delivery| {
-            if let Delivery::Arrives(at, _) = &delivery {
-                arrives = Some(at.0.cast_signed());
-            }
-            self.queue.deliver()(delivery);
-        });
-        if self.config.recording == Recording::Events {
-            let t = self.now.0.cast_signed();
-            self.messages.push(Message { t, from, to, kind: kind.into(), bytes: None, body: None, arrives });
-        }
+    #[inline]
+    const fn sender(&mut self) -> Sender<'_, P::Replica, P::Admin> {
+        self.transport.sender(self.now, &mut self.queue)
+    }
+
+    /// The kind of a message between nodes, at which faults can aim.
+    #[inline]
+    fn kind(&self, message: &<P::Replica as Replica>::Message) -> &'static str {
+        P::simulated_kind(&self.nodes_config, message)
     }
 }
 
 impl<P: BuiltinSystem> World for SimWorld<P> {
     fn now(&self) -> Duration {
-        self.now.since(self.start)
+        self.elapsed
     }
 
     fn invoke(&mut self, invocation: &Invocation) {
@@ -293,7 +296,13 @@ impl<P: BuiltinSystem> World for SimWorld<P> {
         let name = self.clients_config.lifetime().client_of(process);
         let client = self.clients.entry(name).or_insert_with(|| {
             let timeout = timeouts::of_client(name, self.clients_config, &self.config.conditions);
-            Client::new(P::session(&self.roster, name, timeout, self.clients_config))
+            Client::new(P::simulated_session(
+                &self.nodes_config,
+                &self.roster,
+                name,
+                timeout,
+                self.clients_config,
+            ))
         });
         client.invocation = Some(invocation.clone());
         self.step_client(name, SessionInput::Invoke(op));
@@ -306,6 +315,7 @@ impl<P: BuiltinSystem> World for SimWorld<P> {
             && !self.interrupted()
             && self.advance(until)
         {}
+        self.elapsed = self.now.since(self.start);
         std::mem::take(&mut self.completions)
     }
 
@@ -358,7 +368,7 @@ impl<P: BuiltinSystem> Simulation for SimWorld<P> {
             arrives: sent.arrives.map(since_start),
             ..sent
         };
-        self.messages.iter().cloned().map(moved).collect()
+        self.transport.messages.iter().cloned().map(moved).collect()
     }
 
     fn examine(&self, history: &History, quiet: Option<Window>) -> LogReport {
@@ -367,7 +377,7 @@ impl<P: BuiltinSystem> Simulation for SimWorld<P> {
             began_ns: self.start.0,
             clients: self.clients_config.lifetime(),
             quiet,
-            traffic: Some(self.network.traffic(self.now)),
+            traffic: Some(self.transport.network.traffic(self.now)),
         };
         let mut anomalies = self.oracle.conclude(&run_facts);
         let mut involved_nodes = self.oracle.involved_nodes(&run_facts);

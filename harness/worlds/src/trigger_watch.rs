@@ -20,6 +20,7 @@ impl TriggerWatch {
     }
 
     /// Whether any fault waits for an event.
+    #[inline]
     pub(crate) fn is_active(&self) -> bool {
         !self.triggers.is_empty()
     }
@@ -39,6 +40,7 @@ impl TriggerWatch {
     }
 
     /// Whether there are events that [`TriggerWatch::take`] would return.
+    #[inline]
     pub(crate) fn has_seen(&self) -> bool {
         !self.seen.is_empty()
     }

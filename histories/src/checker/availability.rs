@@ -70,8 +70,11 @@ pub fn longest_outage(history: &History) -> Option<Outage> {
 /// All outages of the operations for which `counts` holds, in time order. They touch at most at their ends.
 #[must_use]
 pub fn outages(history: &History, counts: impl Fn(&Operation) -> bool) -> Vec<Outage> {
-    let operations = history.operations().iter().filter(counts);
-    outages_between(operations.flat_map(|operation| edges(&operation)).collect())
+    let mut all = Vec::with_capacity(2 * history.operations().len());
+    for operation in history.operations().iter().filter(counts) {
+        all.extend(edges(&operation));
+    }
+    outages_between(all)
 }
 
 /// The longest outage of a single group, and that group. An operation without a group does not count.

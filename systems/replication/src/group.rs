@@ -22,7 +22,7 @@ mod lock_client;
 mod members;
 
 pub use configuration::{Configuration, Epoch};
-pub use leader_finder::{LeaderFinder, ROUND_PAUSE, RequestKind};
+pub use leader_finder::{LeaderFinder, ROUND_PAUSE, RequestKind, Routing};
 pub use lock_client::{LockCall, LockClient, LockReturn, LockTimer};
 pub use members::{Members, NumberedView};
 

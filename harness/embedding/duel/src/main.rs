@@ -3,10 +3,11 @@
 //! Ten clients send 500 requests a second to the first of five nodes, for ten simulated seconds. It tells the others, and answers when two
 //! of them know the request: 5,000 operations and 50,000 messages. tribunal also records the history and judges it.
 //!
-//!     cargo run --release
+//!     cargo run --release [SIMULATOR]...
 
 mod madsim_run;
 mod ours;
+mod own_service;
 mod turmoil_run;
 
 use std::time::Duration;
@@ -21,26 +22,30 @@ const EVERY: Duration = Duration::from_millis(20);
 /// So many others have to know a request.
 const COPIES: usize = 2;
 /// Each simulator runs so often, in turn.
-const ROUNDS: usize = 15;
+const ROUNDS: usize = 41;
 
 fn main() {
-    let peers = [
-        ("tribunal", ours::run as fn(u64) -> u64),
+    let simulators = [
+        ("tribunal", ours::run_builtin as fn(u64) -> u64),
+        ("tribunal-own", ours::run_own),
         ("madsim", madsim_run::run),
         ("turmoil", turmoil_run::run),
     ];
-    let mut times = [const { Vec::new() }; 3];
+    let wanted: Vec<String> = std::env::args().skip(1).collect();
+    let is_wanted = |name: &str| wanted.is_empty() || wanted.iter().any(|wanted| wanted == name);
+    let simulators: Vec<_> = simulators.into_iter().filter(|(name, _)| is_wanted(name)).collect();
+    let mut times = vec![Vec::new(); simulators.len()];
     for round in 0..ROUNDS {
-        for ((name, run), times) in peers.iter().zip(&mut times) {
+        for ((name, run), times) in simulators.iter().zip(&mut times) {
             let begin = processor_time();
             let answered = run(round as u64);
             times.push(processor_time() - begin);
             assert!(CLIENTS * REQUESTS * 9 / 10 < answered, "{name} answered only {answered} operations");
         }
     }
-    for ((name, _), times) in peers.iter().zip(&mut times) {
+    for ((name, _), times) in simulators.iter().zip(&mut times) {
         times.sort();
-        println!("{name:10} {:7.1} ms", times[ROUNDS / 2].as_secs_f64() * 1e3);
+        println!("{name:12} {:7.1} ms", times[ROUNDS / 2].as_secs_f64() * 1e3);
     }
 }
 

@@ -8,17 +8,31 @@ use nemesis::Schedule;
 use record::text::quantity::{Count, Rate};
 use record::results::VerdictKind;
 use trials::runner::progress::NoProgress;
-use trials::config::test::{SystemUnderTest, WorldKind};
 use trials::runner::sim::{SimRun, SimRunOptions};
-use trials::workload::Workload;
 use trials::{Case, Test};
-use tribunal_test::{Io, NodeId, Protocol, Request, Store};
+use tribunal_test::{BuiltinWorkload, Io, NodeId, Op, Operation, Protocol, Request, Store, TestPlan, Workload};
 
+use crate::own_service::{self, Cell};
 use crate::{CLIENTS, COPIES, NODES};
 
-struct Copies {
-    store: Store,
-    waiting: BTreeMap<(u64, u64), (Request, usize)>,
+/// What the nodes replicate.
+pub(crate) trait Service: Default + Send + 'static {
+    type Op: Operation;
+
+    fn apply(&mut self, request: &Request<Self::Op>) -> Option<<Self::Op as Operation>::Answer>;
+}
+
+impl Service for Store {
+    type Op = Op;
+
+    fn apply(&mut self, request: &Request) -> Option<<Op as Operation>::Answer> {
+        Self::apply(self, request)
+    }
+}
+
+struct Copies<S: Service> {
+    service: S,
+    waiting: BTreeMap<(u64, u64), (Request<S::Op>, usize)>,
 }
 
 #[derive(Debug, Clone, serde::Serialize, serde::Deserialize)]
@@ -27,7 +41,7 @@ enum Message {
     Known(u64, u64),
 }
 
-impl Protocol for Copies {
+impl<S: Service> Protocol<S::Op> for Copies<S> {
     type Message = Message;
     type Record = ();
     type Timer = ();
@@ -35,14 +49,14 @@ impl Protocol for Copies {
     const NAME: &'static str = "copies";
     const SPARES: Option<usize> = Some(0);
 
-    fn start(_: Vec<()>, io: &mut Io<'_, Self>) -> Self {
+    fn start(_: Vec<()>, io: &mut Io<'_, Self, S::Op>) -> Self {
         if io.me() == io.nodes()[0] {
             io.lead();
         }
-        Self { store: Store::default(), waiting: BTreeMap::new() }
+        Self { service: S::default(), waiting: BTreeMap::new() }
     }
 
-    fn on_request(&mut self, request: Request, io: &mut Io<'_, Self>) {
+    fn on_request(&mut self, request: Request<S::Op>, io: &mut Io<'_, Self, S::Op>) {
         let leader = io.nodes()[0];
         if io.me() != leader {
             return io.refuse(&request, Some(leader));
@@ -52,7 +66,7 @@ impl Protocol for Copies {
         self.waiting.insert(id, (request, 0));
     }
 
-    fn on_message(&mut self, from: NodeId, message: Message, io: &mut Io<'_, Self>) {
+    fn on_message(&mut self, from: NodeId, message: Message, io: &mut Io<'_, Self, S::Op>) {
         match message {
             Message::Copy(client, number) => io.send(from, Message::Known(client, number)),
             Message::Known(client, number) => {
@@ -60,7 +74,7 @@ impl Protocol for Copies {
                 *known += 1;
                 if *known == COPIES
                     && let Some((request, _)) = self.waiting.remove(&(client, number))
-                    && let Some(answer) = self.store.apply(&request)
+                    && let Some(answer) = self.service.apply(&request)
                 {
                     io.answer(&request, answer);
                 }
@@ -68,12 +82,21 @@ impl Protocol for Copies {
         }
     }
 
-    fn on_timeout(&mut self, (): (), _: &mut Io<'_, Self>) {}
+    fn on_timeout(&mut self, (): (), _: &mut Io<'_, Self, S::Op>) {}
+}
+
+/// A built-in workload and its checkers.
+pub(crate) fn run_builtin(seed: u64) -> u64 {
+    run::<Store>(Workload::builtin(BuiltinWorkload::Register), seed)
+}
+
+/// Operations and a model of a user's own.
+pub(crate) fn run_own(seed: u64) -> u64 {
+    run::<Cell>(own_service::workload(), seed)
 }
 
 /// Returns how many operations were answered. The history is recorded and judged.
-pub(crate) fn run(seed: u64) -> u64 {
-    let system = SystemUnderTest::of(tribunal_test::system::<Copies>());
+fn run<S: Service>(workload: Workload<S::Op>, seed: u64) -> u64 {
     let test = Test {
         seed,
         nodes: Count::new(NODES as u64),
@@ -81,7 +104,7 @@ pub(crate) fn run(seed: u64) -> u64 {
         rate: Rate::new(500.0),
         time_limit: Duration::from_secs(10),
         conditions: Some(Conditions::default()),
-        ..Test::new(system, Workload::Register, WorldKind::Sim)
+        ..TestPlan::new(workload).undrawn_test::<Copies<S>>()
     };
     let schedule = Schedule::new(Vec::new(), &test.roster()).expect("there is no fault");
     let options = SimRunOptions::recording(Recording::Nothing);

@@ -19,6 +19,11 @@ pub(crate) enum Mistake {
     ForgetsAcceptedBallot,
     IgnoresOwnVoteFailure,
     BallotWithoutNode,
+    AcceptNotStored,
+    PromisesBeforeStoring,
+    AcceptIgnoresPromise,
+    CountsOldAcknowledgements,
+    HalfIsMajority,
 }
 
 pub(crate) struct CasPaxos {
@@ -66,7 +71,7 @@ enum Phase {
 }
 
 impl Mistake {
-    pub(crate) const ALL: [Self; 10] = [
+    pub(crate) const ALL: [Self; 15] = [
         Self::PromiseNotStored,
         Self::AcceptLeavesPromise,
         Self::TakesLastReply,
@@ -77,6 +82,11 @@ impl Mistake {
         Self::ForgetsAcceptedBallot,
         Self::IgnoresOwnVoteFailure,
         Self::BallotWithoutNode,
+        Self::AcceptNotStored,
+        Self::PromisesBeforeStoring,
+        Self::AcceptIgnoresPromise,
+        Self::CountsOldAcknowledgements,
+        Self::HalfIsMajority,
     ];
 }
 
@@ -120,21 +130,31 @@ impl CasPaxos {
 
     fn on_prepare(&mut self, from: NodeId, ballot: Ballot, io: &mut Io<'_, Self, CellOp>) {
         self.acceptor.promised = ballot;
+        let Acceptor { accepted, value, .. } = self.acceptor.clone();
+        let promise = Message::Promise { ballot, accepted, value };
+        if self.makes(Mistake::PromisesBeforeStoring) && from != io.me() {
+            io.send(from, promise);
+            return io.replace_records(vec![self.acceptor.clone()]);
+        }
         if !self.makes(Mistake::PromiseNotStored) || from == io.me() {
             io.replace_records(vec![self.acceptor.clone()]);
         }
-        let Acceptor { accepted, value, .. } = self.acceptor.clone();
-        self.reply(from, Message::Promise { ballot, accepted, value }, io);
+        self.reply(from, promise, io);
     }
 
     fn on_accept(&mut self, from: NodeId, ballot: Ballot, value: Value, io: &mut Io<'_, Self, CellOp>) {
-        let promised = if self.makes(Mistake::AcceptLeavesPromise) { self.acceptor.promised } else { ballot };
+        let mut promised = self.acceptor.promised;
+        if !self.makes(Mistake::AcceptLeavesPromise) {
+            promised = promised.max(ballot);
+        }
         self.acceptor = Acceptor { promised, accepted: ballot, value };
         if self.makes(Mistake::AcknowledgesBeforeStoring) && from != io.me() {
             io.send(from, Message::Accepted(ballot));
             return io.replace_records(vec![self.acceptor.clone()]);
         }
-        io.replace_records(vec![self.acceptor.clone()]);
+        if !self.makes(Mistake::AcceptNotStored) || from == io.me() {
+            io.replace_records(vec![self.acceptor.clone()]);
+        }
         self.reply(from, Message::Accepted(ballot), io);
     }
 
@@ -180,7 +200,7 @@ impl CasPaxos {
 
     fn on_accepted(&mut self, from: NodeId, ballot: Ballot, io: &mut Io<'_, Self, CellOp>) {
         let Some(Round { ballot: own, phase: Phase::Accept { answers }, .. }) = &self.round else { return };
-        if ballot != *own {
+        if ballot != *own && !self.makes(Mistake::CountsOldAcknowledgements) {
             return;
         }
         let answers = answers.clone();
@@ -191,11 +211,13 @@ impl CasPaxos {
 
     fn has_majority_with(&mut self, voter: NodeId, io: &Io<'_, Self, CellOp>) -> bool {
         let counts_twice = self.makes(Mistake::CountsDuplicateVotes);
+        let quorum =
+            if self.makes(Mistake::HalfIsMajority) { io.nodes().len().div_ceil(2) } else { io.majority() };
         let votes = &mut self.round.as_mut().expect("votes belong to a round").votes;
         if counts_twice || !votes.contains(&voter) {
             votes.push(voter);
         }
-        io.majority() <= votes.len()
+        quorum <= votes.len()
     }
 
     fn finish(&mut self, answers: Vec<(Request<CellOp>, u64)>, io: &mut Io<'_, Self, CellOp>) {
@@ -230,6 +252,11 @@ impl Protocol<CellOp> for CasPaxos {
     fn on_message(&mut self, from: NodeId, message: Message, io: &mut Io<'_, Self, CellOp>) {
         let promised = self.acceptor.promised;
         match message {
+            Message::Accept(ballot, value)
+                if self.makes(Mistake::AcceptIgnoresPromise) && self.acceptor.accepted <= ballot =>
+            {
+                self.on_accept(from, ballot, value, io);
+            }
             Message::Prepare(ballot) | Message::Accept(ballot, _) if ballot < promised => {
                 self.reply(from, Message::Rejected { promised }, io);
             }

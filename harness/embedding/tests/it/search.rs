@@ -20,9 +20,8 @@ fn a_wrong_answer_is_told_in_the_words_of_the_service() {
     assert_contains(&message, &["no order explains ", "Promise { ballot: Ballot("]);
 }
 
-/// The default runs miss these.
-const MISSED: [Mistake; 3] =
-    [Mistake::AcceptLeavesPromise, Mistake::CountsDuplicateVotes, Mistake::AcknowledgesBeforeStoring];
+/// It needs four lost or late messages in two rounds, and shows in about one run in 300.
+const MISSED: [Mistake; 1] = [Mistake::AcceptLeavesPromise];
 
 #[test]
 #[ignore = "long"]

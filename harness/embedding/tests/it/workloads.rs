@@ -50,6 +50,24 @@ fn a_scenario_has_exactly_its_faults() {
     assert_contains(&failure(|| check("n7")), &["the scenario", "n7"]);
 }
 
+#[test]
+fn a_scenario_can_wait_for_a_variant_of_the_users_messages() {
+    let check = |variant: &str| {
+        let kill =
+            format!("fault = 'kill'\ntarget = 'that-node'\non = 'after-send {variant}'\nlasts = '100ms'");
+        let faults = Faults::Scenario(format!("[[fault]]\nfrom = '1s'\nuntil = '3s'\n{kill}"));
+        let plan = TestPlan { faults, ..cell::plan(1) };
+        failure(|| {
+            plan.check_with(|records, _| {
+                assert!(records.is_empty(), "restarted");
+                CasPaxos::new(None, records)
+            });
+        })
+    };
+    assert_contains(&check("Promise"), &["restarted", "after-send Promise"]);
+    assert_contains(&check("Promis"), &["waits for `after-send Promis`", "\"Prepare\", \"Promise\""]);
+}
+
 /// The first node orders all writes. The second answers reads from a copy that lags behind for the first second.
 struct Lagging {
     store: Store,

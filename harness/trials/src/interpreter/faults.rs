@@ -179,7 +179,7 @@ impl Faults {
             }
         }
         let mut occurrences = std::mem::take(&mut self.acknowledgements);
-        occurrences.extend(context.world.cluster().occurrences());
+        occurrences.append(&mut context.world.cluster().occurrences());
         occurrences.iter().try_for_each(|occurrence| self.react(occurrence, context))?;
         self.run_reactive_commands(context)
     }

@@ -104,7 +104,9 @@ impl ProcessPool {
 
     /// Records that a free process started `invocation` at `now`, which is not before any other start.
     pub(crate) fn start(&mut self, now: Duration, invocation: Invocation) {
-        self.free.retain(|process| *process != invocation.process);
+        if let Some(index) = self.free.iter().position(|process| *process == invocation.process) {
+            self.free.remove(index);
+        }
         self.busy.push_back((now, invocation));
     }
 

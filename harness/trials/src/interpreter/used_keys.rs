@@ -1,9 +1,8 @@
 //! The keys that the operations of a run have used.
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
-
+use hashbrown::HashSet;
 use histories::Key;
+use rustc_hash::FxBuildHasher;
 
 /// Number of keys that are read after a change of primary.
 const RECENT_KEYS: usize = 5;
@@ -12,14 +11,12 @@ const RECENT_KEYS: usize = 5;
 #[derive(Debug, Default)]
 pub(super) struct UsedKeys {
     pub(super) keys: Vec<Key>,
-    known: BTreeSet<Key>,
+    known: HashSet<Key, FxBuildHasher>,
 }
 
 impl UsedKeys {
     pub(super) fn note(&mut self, key: &Key) {
-        let is_recent =
-            self.keys.iter().rev().take(2 * RECENT_KEYS).any(|recent| Arc::ptr_eq(&recent.0, &key.0));
-        if !is_recent && !self.known.contains(key) {
+        if !self.known.contains(key) {
             self.known.insert(key.clone());
             self.keys.push(key.clone());
         }

@@ -93,7 +93,7 @@ fn default_conditions(case: &Case) -> Vec<Case> {
     let Some(now) = case.test.conditions else {
         return Vec::new();
     };
-    let default = Conditions::default();
+    let default = Conditions { message_variants: now.message_variants, ..Conditions::default() };
     let each = [
         default,
         Conditions { timeouts_percent: default.timeouts_percent, ..now },
@@ -107,6 +107,7 @@ fn default_conditions(case: &Case) -> Vec<Case> {
         Conditions { mid_step_percent: default.mid_step_percent, ..now },
         Conditions { unlogged_percent: default.unlogged_percent, ..now },
         Conditions { pre_vote: default.pre_vote, ..now },
+        Conditions { routing: default.routing, ..now },
     ];
     let other = each.into_iter().filter(|conditions| *conditions != now);
     other.map(|conditions| with_test(case, |test| test.conditions = Some(conditions))).collect()

@@ -1,12 +1,13 @@
 //! Registers: every written value is unique, so that every read identifies the write it saw.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use contract::Object;
+use hashbrown::HashMap;
 use histories::{Completion, Function, Invocation, Key, ModelName, Outcome, Process};
 use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
+use rustc_hash::FxBuildHasher;
 use serde_json::{Value, json};
 
 use super::Keys;
@@ -45,9 +46,9 @@ struct RegisterGenerator {
     offers_cas: bool,
     rng: ChaCha12Rng,
     written: u64,
-    seen: BTreeMap<Key, Value>,
+    seen: HashMap<Key, Value, FxBuildHasher>,
     /// For each key, the value that was seen before the last one.
-    replaced: BTreeMap<Key, Value>,
+    replaced: HashMap<Key, Value, FxBuildHasher>,
     /// Number of compare-and-sets so far. `None` if none of them is meant to be refused.
     compared: Option<u64>,
 }
@@ -61,8 +62,8 @@ impl RegisterGenerator {
             offers_cas,
             rng,
             written: 0,
-            seen: BTreeMap::new(),
-            replaced: BTreeMap::new(),
+            seen: HashMap::default(),
+            replaced: HashMap::default(),
             compared: params.version.seeks_coverage().then_some(0),
         }
     }

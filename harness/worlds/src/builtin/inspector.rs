@@ -7,6 +7,9 @@ use replication::{Effect, NodeId, Replica};
 
 /// Sees what simulated nodes do, and their memory. It cannot change the run. Times are those of the event logs.
 pub trait Inspector<R: Replica> {
+    /// Whether [`Self::note`] is to be called.
+    fn wants_activity(&self) -> bool;
+
     /// Receives what `node` does at time `t`.
     fn note(&mut self, t: u64, node: NodeId, activity: Activity<'_, R>);
 

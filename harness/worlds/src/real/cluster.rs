@@ -380,7 +380,9 @@ fn commands(
 }
 
 impl Machine for RealCluster {
-    const KINDS: &'static [&'static str] = &[];
+    fn kinds(&self) -> &'static [&'static str] {
+        &[]
+    }
 
     fn demands(&mut self) -> &mut DesiredState {
         &mut self.demands

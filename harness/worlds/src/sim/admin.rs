@@ -6,7 +6,6 @@ use histories::Process;
 use replication::group::{Configuration, Members};
 use replication::{Conclusion, NodeId, Session, SessionEffect, SessionInput, SessionOutbox};
 
-use super::packet::Packet;
 use super::timers::{Arming, Timers};
 use super::{Due, SimWorld};
 use crate::builtin::{BuiltinSystem, is_settled};
@@ -58,7 +57,7 @@ impl<P: BuiltinSystem> SimWorld<P> {
     fn perform_for_admin(&mut self, effect: SessionEffect<P::Admin>) {
         let Some(admin) = &mut self.admin else { return };
         match effect {
-            SessionEffect::Send { to, request } => self.send(Packet::Request { from: ADMIN, to, request }),
+            SessionEffect::Send { to, request } => self.sender().request(ADMIN, to, request),
             SessionEffect::Arm { timer, after } => {
                 let arming = admin.timers.arm(timer);
                 let at = self.now + self.clients_clock.virtual_duration(after);

@@ -21,7 +21,9 @@ impl<T: Copy + Eq> ClientTimers<T> {
     }
 
     pub(super) fn disarm(&mut self, timer: T) {
-        self.armed.retain(|(armed, _)| *armed != timer);
+        if let Some(index) = self.armed.iter().position(|(armed, _)| *armed == timer) {
+            self.armed.swap_remove(index);
+        }
     }
 
     /// The moment at which the queue has to wake the client, unless it does so early enough already.

@@ -6,7 +6,6 @@ use histories::{Completion, Invocation, Process};
 use replication::{NodeId, Replica, Session, SessionEffect, SessionInput};
 
 use super::client_timers::ClientTimers;
-use super::packet::Packet;
 use super::queue::Moment;
 use super::{Due, SimWorld};
 use crate::builtin::{BuiltinSystem, WorkloadSession};
@@ -19,12 +18,12 @@ pub(super) struct Client<S: Session> {
     /// Its current operation.
     pub(super) invocation: Option<Invocation>,
     /// The nodes to which it has a connection.
-    connected: BTreeSet<NodeId>,
+    connected: Vec<NodeId>,
 }
 
 impl<S: Session> Client<S> {
     pub(super) const fn new(session: S) -> Self {
-        Self { session, alarm: ClientTimers::new(), invocation: None, connected: BTreeSet::new() }
+        Self { session, alarm: ClientTimers::new(), invocation: None, connected: Vec::new() }
     }
 }
 
@@ -32,35 +31,31 @@ impl<P: BuiltinSystem> SimWorld<P> {
     pub(super) fn step_client(&mut self, process: Process, input: SessionInput<P::Session>) {
         let Some(client) = self.clients.get_mut(&process) else { return };
         let from = input.responder();
-        let mut outbox = std::mem::take(&mut self.session_outbox);
-        client.session.step(self.clients_clock.read(self.now), input, &mut outbox);
-        for effect in outbox.drain() {
-            self.perform_for(process, effect, from);
+        client.session.step(self.clients_clock.read(self.now), input, &mut self.session_outbox);
+        for effect in self.session_outbox.drain() {
+            match effect {
+                SessionEffect::Send { to, request } => {
+                    if !client.connected.contains(&to) {
+                        client.connected.push(to);
+                    }
+                    self.transport.sender(self.now, &mut self.queue).request(process, to, request);
+                }
+                SessionEffect::Arm { timer, after } => {
+                    let at = self.now + self.clients_clock.virtual_duration(after);
+                    client.alarm.arm(timer, self.queue.reserve(at));
+                }
+                SessionEffect::Disarm(timer) => client.alarm.disarm(timer),
+                SessionEffect::Conclude(conclusion) => {
+                    let Some(invocation) = client.invocation.take() else { continue };
+                    let outcome = P::Session::outcome(&invocation, self.clients_config.object, conclusion);
+                    let host_id = from.and_then(|node| self.host_ids.get(&node));
+                    let node = host_id.map(|host_id| self.hosts[host_id.0].name.clone());
+                    self.completions.push(Completion { process: invocation.process, outcome, node });
+                }
+            }
         }
-        self.session_outbox = outbox;
-        self.set_alarm(process);
-    }
-
-    /// Performs an effect of an answer from the node `from`, or of another input.
-    fn perform_for(&mut self, process: Process, effect: SessionEffect<P::Session>, from: Option<NodeId>) {
-        let Some(client) = self.clients.get_mut(&process) else { return };
-        match effect {
-            SessionEffect::Send { to, request } => {
-                client.connected.insert(to);
-                self.send(Packet::Request { from: process, to, request });
-            }
-            SessionEffect::Arm { timer, after } => {
-                let at = self.now + self.clients_clock.virtual_duration(after);
-                client.alarm.arm(timer, self.queue.reserve(at));
-            }
-            SessionEffect::Disarm(timer) => client.alarm.disarm(timer),
-            SessionEffect::Conclude(conclusion) => {
-                let Some(invocation) = client.invocation.take() else { return };
-                let outcome = P::Session::outcome(&invocation, self.clients_config.object, conclusion);
-                let node =
-                    self.hosts.iter().find(|host| Some(host.node) == from).map(|host| host.name.clone());
-                self.completions.push(Completion { process: invocation.process, outcome, node });
-            }
+        if let Some(moment) = client.alarm.set() {
+            self.queue.schedule_reserved(moment, Due::Alarm { process, moment });
         }
     }
 
@@ -85,8 +80,8 @@ impl<P: BuiltinSystem> SimWorld<P> {
     /// Breaks all connections to `node`. The clients learn of it, unless the network is cut.
     pub(super) fn disconnect(&mut self, node: NodeId) {
         for to in self.connected_to(node) {
-            self.clients.get_mut(&to).expect("it is connected").connected.remove(&node);
-            self.send(Packet::Response { from: node, to, response: None });
+            self.clients.get_mut(&to).expect("it is connected").connected.retain(|other| *other != node);
+            self.sender().response(node, to, None);
         }
     }
 }

@@ -26,6 +26,7 @@ const MILLION: i64 = 1_000_000;
 
 impl SimTime {
     /// The time since `earlier`, or zero.
+    #[inline]
     pub(super) const fn since(self, earlier: Self) -> Duration {
         Duration::from_nanos(self.0.saturating_sub(earlier.0))
     }
@@ -34,6 +35,7 @@ impl SimTime {
 impl Add<Duration> for SimTime {
     type Output = Self;
 
+    #[inline]
     fn add(self, span: Duration) -> Self {
         Self(self.0.saturating_add(nanos(span)))
     }
@@ -50,6 +52,7 @@ impl NodeClock {
     }
 
     /// What the clock shows at `moment`.
+    #[inline]
     pub(super) fn read(self, moment: SimTime) -> Time {
         // In two parts, because a division of 128 bits is slow.
         let ms = (moment.0 / 1_000_000).cast_signed();
@@ -60,16 +63,18 @@ impl NodeClock {
 
     /// The virtual time in which this clock advances by `span`.
     pub(super) fn virtual_duration(self, span: Duration) -> Duration {
-        let span_ns = u128::from(nanos(span));
-        let rate = u128::try_from(MILLION + self.drift_ppm).expect("no clock runs backwards");
-        let takes_ns = (span_ns * 1_000_000).div_ceil(rate);
-        Duration::from_nanos(u64::try_from(takes_ns).unwrap_or(u64::MAX))
+        let rate = u64::try_from(MILLION + self.drift_ppm).expect("no clock runs backwards");
+        // In two parts, because a division of 128 bits is slow.
+        let whole_ns = (nanos(span) / rate).saturating_mul(1_000_000);
+        let rest_ns = (nanos(span) % rate * 1_000_000).div_ceil(rate);
+        Duration::from_nanos(whole_ns.saturating_add(rest_ns))
     }
 }
 
 /// `span` in nanoseconds, at most `u64::MAX`.
+#[inline]
 pub(super) fn nanos(span: Duration) -> u64 {
-    u64::try_from(span.as_nanos()).unwrap_or(u64::MAX)
+    span.as_secs().saturating_mul(1_000_000_000).saturating_add(u64::from(span.subsec_nanos()))
 }
 
 #[cfg(test)]

@@ -36,7 +36,7 @@ impl<P: BuiltinSystem> SimWorld<P> {
     pub(super) fn stops_before_next(&mut self, host_id: HostId) -> bool {
         let next = self.hosts[host_id.0].instance.as_ref().and_then(|instance| instance.pending.front());
         match next {
-            Some(Effect::Send { message, .. }) => self.notice(host_id, Event::BeforeSend, P::kind(message)),
+            Some(Effect::Send { message, .. }) => self.notice(host_id, Event::BeforeSend, self.kind(message)),
             Some(Effect::Reply { .. }) => self.notice(host_id, Event::BeforeSend, RESPONSE),
             Some(Effect::Persist(record)) if self.demands.watch.wants(Event::BeforeWrite) => {
                 self.notice(host_id, Event::BeforeWrite, &variant(record))

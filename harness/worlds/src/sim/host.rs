@@ -8,7 +8,7 @@ use nemesis::Failure;
 use nemesis::NodeState;
 use replication::{Effect, Incarnation, Input, NodeId, Replica};
 
-use super::clock::NodeClock;
+use super::clock::{NodeClock, SimTime};
 use super::disk::{Disk, Write};
 use super::livelock::LivelockDetector;
 use super::packet::length;
@@ -165,6 +165,13 @@ impl<R: Replica> Host<R> {
     pub(super) fn settled_replica(&self) -> Option<&R> {
         let instance = self.instance.as_ref()?;
         instance.is_settled().then_some(&instance.replica)
+    }
+
+    /// Whether its node runs, and would handle an input at once.
+    #[inline]
+    pub(super) fn is_idle(&self, now: SimTime) -> bool {
+        let is_waiting = |instance: &Instance<R>| instance.is_ready() && instance.inbox.is_empty();
+        self.instance.as_ref().is_some_and(is_waiting) && self.shortage.next_turn(now).is_none()
     }
 
     /// Whether the instance `number` still runs.

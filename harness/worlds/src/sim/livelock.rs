@@ -20,6 +20,7 @@ pub(super) struct LivelockDetector {
 
 impl LivelockDetector {
     /// Counts a step with so many `effects`. Returns whether that is too much.
+    #[inline]
     pub(super) fn is_livelocked(&mut self, now: SimTime, effects: usize) -> bool {
         if self.window_end <= now {
             *self = Self { window_end: SimTime(now.0.saturating_add(WINDOW_NS)), work: 0 };

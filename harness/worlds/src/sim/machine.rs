@@ -5,7 +5,7 @@ use std::fmt::Display;
 use std::io;
 use std::time::Duration;
 
-use contract::{ClusterObserver, World};
+use contract::ClusterObserver;
 use nemesis::NodeState;
 use nemesis::{
     Action, Cluster, ClusterState, Disturbance, Failure, FaultId, Limit, Limits, Link, Loss, Occurrence,
@@ -29,14 +29,16 @@ const STEP_TIMEOUT: Duration = Duration::from_millis(20);
 const LAST_EFFECTS_MAX: usize = 4;
 
 impl<P: BuiltinSystem> Machine for SimWorld<P> {
-    const KINDS: &'static [&'static str] = P::KINDS;
+    fn kinds(&self) -> &'static [&'static str] {
+        P::simulated_kinds(&self.nodes_config)
+    }
 
     fn demands(&mut self) -> &mut DesiredState {
         &mut self.demands
     }
 
     fn time(&self) -> Duration {
-        World::now(self)
+        self.now.since(self.start)
     }
 
     /// Nodes that run and are not about to crash.
@@ -99,19 +101,19 @@ impl<P: BuiltinSystem> Machine for SimWorld<P> {
 
     fn set_link(&mut self, link: Link, wanted: LinkState) -> io::Result<()> {
         match wanted {
-            LinkState::Cut => self.network.cut(link),
-            LinkState::Open => self.network.reconnect(self.now, link, self.queue.deliver()),
+            LinkState::Cut => self.transport.network.cut(link),
+            LinkState::Open => self.transport.network.reconnect(self.now, link, self.queue.deliver()),
         }
         Ok(())
     }
 
     fn disturb(&mut self, id: FaultId, disturbance: &Disturbance) -> io::Result<()> {
-        self.network.disturb(id, disturbance.clone());
+        self.transport.network.disturb(id, disturbance.clone());
         Ok(())
     }
 
     fn end_disturbance(&mut self, id: FaultId, _: &Disturbance) -> io::Result<()> {
-        self.network.end_disturbance(self.now, id, self.queue.deliver());
+        self.transport.network.end_disturbance(self.now, id, self.queue.deliver());
         Ok(())
     }
 
@@ -124,7 +126,7 @@ impl<P: BuiltinSystem> Machine for SimWorld<P> {
     }
 
     fn check_cut(&mut self, link: Link) -> Result<(), String> {
-        if self.network.is_cut(link) { Ok(()) } else { Err(format!("{link} was not cut")) }
+        if self.transport.network.is_cut(link) { Ok(()) } else { Err(format!("{link} was not cut")) }
     }
 
     fn check_lost(&mut self, node: NodeId) -> Result<(), String> {
@@ -145,7 +147,11 @@ impl<P: BuiltinSystem> Machine for SimWorld<P> {
     }
 
     fn check_disturbed(&mut self, id: FaultId, _: &Disturbance) -> Result<(), String> {
-        if self.network.is_disturbed(id) { Ok(()) } else { Err("no message was disturbed".to_owned()) }
+        if self.transport.network.is_disturbed(id) {
+            Ok(())
+        } else {
+            Err("no message was disturbed".to_owned())
+        }
     }
 }
 

@@ -16,6 +16,7 @@ use std::collections::{BTreeMap, VecDeque};
 use contract::Conditions;
 use contract::log_checker::Traffic;
 use hashbrown::HashMap;
+use histories::Process;
 use nemesis::{Disturbance, Fate, FaultId, Link, Release};
 use rustc_hash::FxBuildHasher;
 
@@ -26,8 +27,11 @@ use super::clock::SimTime;
 const HELD_MAX: usize = 100_000;
 
 /// A connection on a link. Messages on the same connection arrive in order, unless a fault reorders them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Connection(pub(super) u64);
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Connection {
+    Nodes,
+    Client(Process),
+}
 
 /// The link, connection and kind of a message.
 #[derive(Debug, Clone, Copy)]
@@ -118,11 +122,27 @@ impl<C: Payload> Network<C> {
         payload: C,
         deliver: impl FnMut(Delivery<C>),
     ) {
-        match self.sent.iter_mut().find(|(kind, _)| std::ptr::eq(*kind, envelope.kind)) {
-            Some((_, count)) => *count += 1,
-            None => self.sent.push((envelope.kind, 1)),
-        }
+        self.count(envelope.kind);
         self.carry(now, envelope, payload, deliver);
+    }
+
+    /// A faster [`Self::send`] for most messages. Returns when the message arrives, or `None` without sending it if a fault may affect it.
+    pub(super) fn send_undisturbed(&mut self, now: SimTime, envelope: &Envelope) -> Option<SimTime> {
+        if !self.disturbances.is_empty() || !self.slow.is_empty() || self.cuts.contains_key(&envelope.link) {
+            return None;
+        }
+        let line = self.lines.get_mut(&envelope.link)?;
+        let arrival = line.undisturbed_arrival(now, envelope.connection, &self.conditions);
+        self.count(envelope.kind);
+        Some(arrival)
+    }
+
+    #[inline]
+    fn count(&mut self, kind: &'static str) {
+        match self.sent.iter_mut().find(|(known, _)| std::ptr::eq(*known, kind)) {
+            Some((_, count)) => *count += 1,
+            None => self.sent.push((kind, 1)),
+        }
     }
 
     /// The messages sent until `now`.
@@ -141,9 +161,6 @@ impl<C: Payload> Network<C> {
             Some(Cut::Lost) => return,
             None => {}
         }
-        if self.disturbances.is_empty() && self.slow.is_empty() {
-            return deliver(Delivery::Arrives(self.undisturbed_arrival(now, envelope), payload));
-        }
         match self.treat(now, envelope, &payload) {
             Treatment::Lost => {}
             Treatment::HeldBy(fault) => {
@@ -156,14 +173,6 @@ impl<C: Payload> Network<C> {
             }
             Treatment::Carried(transit) => self.exit(now, envelope, transit, payload, deliver),
         }
-    }
-
-    /// Most messages take this fast path.
-    fn undisturbed_arrival(&mut self, now: SimTime, envelope: Envelope) -> SimTime {
-        let conditions = self.conditions;
-        let line = self.line(envelope.link);
-        let transit = line.transit(now, &conditions);
-        line.arrival(now, envelope.connection, transit)
     }
 
     /// Sends `payload` on a link that is not slow.
@@ -262,13 +271,12 @@ impl<C: Payload> Network<C> {
 
     fn treat(&mut self, now: SimTime, envelope: Envelope, payload: &C) -> Treatment {
         let Envelope { link, kind, .. } = envelope;
+        let before = self.slow_before(envelope);
         let concerning =
             self.disturbances.iter().filter(|(_, active)| active.disturbance.concerns(link, kind));
-        let fates: Vec<_> = concerning.map(|(fault, active)| (*fault, active.disturbance.fate)).collect();
-        let conditions = self.conditions;
-        let before = self.slow_before(envelope);
-        let line = self.line(link);
-        let mut transit = line.transit(now, &conditions);
+        let fates = concerning.map(|(fault, active)| (*fault, active.disturbance.fate));
+        let line = self.lines.entry(link).or_insert_with(|| Channel::new(self.seed, link));
+        let mut transit = line.transit(now, &self.conditions);
         let mut through = None;
         for (fault, fate) in fates {
             match fate {

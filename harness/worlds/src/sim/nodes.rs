@@ -1,5 +1,6 @@
 //! How simulated nodes run: they start, take one input at a time, have its effects performed, and crash.
 
+use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 use std::vec::Drain;
@@ -18,7 +19,6 @@ use super::clock::{NodeClock, SimTime};
 use super::disk::Write;
 use super::events::variant;
 use super::host::{Arrival, Dying, HostId, Instance, InstanceNumber};
-use super::packet::Packet;
 use super::{Due, SimWorld, livelock};
 use crate::builtin::{Activity, BuiltinSystem};
 
@@ -36,7 +36,7 @@ impl<P: BuiltinSystem> SimWorld<P> {
         let clock = NodeClock::draw(self.config.conditions.drift_ppm_max, &mut self.rng);
         let replica = P::Replica::recover(&self.nodes_config, boot, records);
         host.instance = Some(Instance::new(number, incarnation, replica, clock));
-        self.receive(host_id, Arrival::Input(Input::Start));
+        self.receive_input(host_id, Input::Start);
     }
 
     /// Ends the node at once. What was not durable is lost, and its clients learn that their connections broke.
@@ -46,22 +46,32 @@ impl<P: BuiltinSystem> SimWorld<P> {
         host.shortage.end_process();
         let lost_writes = host.disk.crash(&mut self.rng);
         let node = host.node;
-        if let (Some(inspector), Some(instance)) = (&mut self.inspector, &instance) {
+        if self.notes_activity
+            && let (Some(inspector), Some(instance)) = (&mut self.inspector, &instance)
+        {
             inspector.note(self.now.0, node, Activity::Crashes { pending: &instance.pending, lost_writes });
         }
         self.observer.note_death(node);
         self.disconnect(node);
     }
 
-    pub(super) fn receive(&mut self, host_id: HostId, arrival: Arrival<P::Replica>) {
-        let host = &mut self.hosts[host_id.0];
-        let Some(instance) = &mut host.instance else { return };
-        let is_idle =
-            instance.is_ready() && instance.inbox.is_empty() && host.shortage.next_turn(self.now).is_none();
-        match arrival {
-            Arrival::Input(input) if is_idle => self.handle(host_id, input),
-            arrival => instance.receive(arrival),
+    #[inline]
+    pub(super) fn receive_input(&mut self, host_id: HostId, input: Input<P::Replica>) {
+        if !self.hosts[host_id.0].is_idle(self.now) {
+            return self.enqueue(host_id, Arrival::Input(input));
         }
+        self.handle(host_id, input);
+        // Most steps neither write nor stop, and leave nothing to do.
+        if self.hosts[host_id.0].is_idle(self.now) {
+            self.inspect_replicas(host_id);
+        } else {
+            self.run_node(host_id);
+        }
+    }
+
+    pub(super) fn enqueue(&mut self, host_id: HostId, arrival: Arrival<P::Replica>) {
+        let Some(instance) = &mut self.hosts[host_id.0].instance else { return };
+        instance.receive(arrival);
         self.run_node(host_id);
     }
 
@@ -80,6 +90,7 @@ impl<P: BuiltinSystem> SimWorld<P> {
     }
 
     /// Shows the nodes to the inspector, if the one on this host has finished a step since the last time.
+    #[inline]
     fn inspect_replicas(&mut self, host_id: HostId) {
         let Some(inspector) = &mut self.inspector else { return };
         let host = &mut self.hosts[host_id.0];
@@ -100,7 +111,9 @@ impl<P: BuiltinSystem> SimWorld<P> {
         let Some(instance) = &mut host.instance else { return };
         instance.replica.see_time_of_day(|| host.time_of_day.read(self.now));
         instance.has_stepped = true;
-        if let Some(inspector) = &mut self.inspector {
+        if self.notes_activity
+            && let Some(inspector) = &mut self.inspector
+        {
             inspector.note(self.now.0, host.node, Activity::Steps);
         }
         if let Err(panic) = step(instance, self.now, input, &mut self.outbox) {
@@ -116,12 +129,15 @@ impl<P: BuiltinSystem> SimWorld<P> {
     }
 
     /// Performs `effects` up to the first write, unless the node may stop between two of them. The others are pending.
+    #[inline]
     fn begin_effects(&mut self, host_id: HostId, mut effects: Drain<'_, Effect<P::Replica>>) {
         let crashes = self.hosts[host_id.0].instance.as_ref().is_some_and(|it| it.dying.is_some());
         let may_stop = crashes || self.halted.is_some() || self.demands.watch.is_active();
-        let at_once = effects.as_slice().iter().take_while(|effect| !may_stop && !is_write(effect)).count();
-        for effect in effects.by_ref().take(at_once) {
-            self.perform(host_id, effect);
+        if !may_stop {
+            while effects.as_slice().first().is_some_and(|effect| !is_write(effect)) {
+                let effect = effects.next().expect("there is a first effect");
+                self.perform(host_id, effect);
+            }
         }
         if 0 < effects.len()
             && let Some(instance) = &mut self.hosts[host_id.0].instance
@@ -170,7 +186,8 @@ impl<P: BuiltinSystem> SimWorld<P> {
         let incarnation = instance.incarnation;
         let is_withheld = instance.dying == Some(Dying::Unlogged)
             && matches!(effect, Effect::Send { .. } | Effect::Reply { .. } | Effect::Observe(_));
-        if let Some(inspector) = &mut self.inspector
+        if self.notes_activity
+            && let Some(inspector) = &mut self.inspector
             && !is_write(&effect)
         {
             let activity =
@@ -182,13 +199,13 @@ impl<P: BuiltinSystem> SimWorld<P> {
         }
         match effect {
             Effect::Send { to, message } => {
-                let kind = P::kind(&message);
-                self.send(Packet::Message { from: node, to, message });
+                let kind = self.kind(&message);
+                self.sender().message(node, to, kind, message);
                 self.notice(host_id, Event::AfterSend, kind);
             }
             Effect::Reply { to, response } => {
                 self.oracle.answer(self.now.0, node, to, &response);
-                self.send(Packet::Response { from: node, to: Process(to.0), response: Some(response) });
+                self.sender().response(node, Process(to.0), Some(response));
                 self.notice(host_id, Event::AfterSend, RESPONSE);
             }
             Effect::Arm { timer, after } => {
@@ -225,7 +242,9 @@ impl<P: BuiltinSystem> SimWorld<P> {
         let is_alone = watch.wants(Event::BeforeWrite) || watch.wants(Event::AfterWrite);
         let more = std::iter::from_fn(|| if is_alone { None } else { instance.next_write() });
         host.disk.write(std::iter::once(first).chain(more));
-        if let Some(inspector) = &mut self.inspector {
+        if self.notes_activity
+            && let Some(inspector) = &mut self.inspector
+        {
             for write in host.disk.pending() {
                 let activity = match write {
                     Write::Append(record) => Activity::Appends(record),
@@ -282,6 +301,7 @@ const fn is_write<R: Replica>(effect: &Effect<R>) -> bool {
 }
 
 /// Passes `input` to the protocol code. Catches a panic, which would end only this node's process in the real world.
+#[inline]
 fn step<R: Replica>(
     instance: &mut Instance<R>,
     now: SimTime,
@@ -289,9 +309,11 @@ fn step<R: Replica>(
     outbox: &mut Outbox<R>,
 ) -> Result<(), String> {
     let time = instance.clock.read(now);
-    let stepped = catch_unwind(AssertUnwindSafe(|| instance.replica.step(time, input, outbox)));
-    stepped.map_err(|panic| {
-        let text = panic.downcast_ref::<String>().map(String::as_str);
-        text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("without words").to_owned()
-    })
+    catch_unwind(AssertUnwindSafe(|| instance.replica.step(time, input, outbox))).map_err(panic_text)
+}
+
+#[cold]
+fn panic_text(panic: Box<dyn Any + Send>) -> String {
+    let text = panic.downcast_ref::<String>().map(String::as_str);
+    text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("without words").to_owned()
 }

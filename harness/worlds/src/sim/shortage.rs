@@ -46,6 +46,7 @@ impl Shortage {
     }
 
     /// When the node gets the CPU again, if it does not have it at `now`.
+    #[inline]
     pub(super) fn next_turn(&self, now: SimTime) -> Option<SimTime> {
         let turn_ns = PERIOD_NS * self.limits.processor_percent?.max(1) / 100;
         (turn_ns <= now.0 % PERIOD_NS).then(|| SimTime(now.0.next_multiple_of(PERIOD_NS)))
@@ -59,6 +60,7 @@ impl Shortage {
     }
 
     /// Opens a connection for `client` unless it has one. Returns whether it has one then.
+    #[inline]
     pub(super) fn accept(&mut self, client: Process) -> bool {
         let Some(Connections { open, most }) = &mut self.connections else { return true };
         open.contains(&client) || (open.len() as u64) < *most && open.insert(client)

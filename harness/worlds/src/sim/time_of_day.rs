@@ -17,7 +17,11 @@ pub(super) struct TimeOfDay {
 
 impl TimeOfDay {
     /// The time since 1970 that it shows at `now`.
+    #[inline]
     pub(super) fn read(self, now: SimTime) -> Duration {
+        if matches!(self.shift, Shift::None) {
+            return Duration::from_nanos(BEGINNING_NS + now.0);
+        }
         let ahead = self.shift.ahead(now.since(self.set_at));
         Duration::from_nanos((BEGINNING_NS + now.0).saturating_add_signed(ahead.as_nanos()))
     }

@@ -230,7 +230,9 @@ impl TracedCluster {
 }
 
 impl Machine for TracedCluster {
-    const KINDS: &'static [&'static str] = &[];
+    fn kinds(&self) -> &'static [&'static str] {
+        &[]
+    }
 
     fn demands(&mut self) -> &mut DesiredState {
         &mut self.desired

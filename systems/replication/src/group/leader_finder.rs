@@ -4,9 +4,10 @@
 //! one that a refusal names, then the others in turn. Between two rounds there is a pause, so two replicas that name each other are not
 //! asked repeatedly without a pause. After a timeout the client asks all replicas at once, because the silent one may be dead.
 
-use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
 
 use crate::group::{Configuration, Epoch, Member, Refusal, Request, Response};
 use crate::node_id::NodeId;
@@ -54,9 +55,23 @@ pub struct LeaderFinder<E> {
     leader: Option<NodeId>,
     /// The replica whose refusal makes the client ask the next one.
     waiting_for: NodeId,
-    /// The replicas that were already asked in this round.
-    asked: BTreeSet<NodeId>,
+    /// The replicas that were already asked in this round. They are sorted; a set would allocate for every operation.
+    asked: Vec<NodeId>,
+    routing: Routing,
     kind: std::marker::PhantomData<E>,
+}
+
+/// Where a client sends a new request first.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Routing {
+    /// To the replica that it believes to be the leader.
+    #[default]
+    Sticky,
+    /// To the next replica in turn, as through a load balancer.
+    RoundRobin,
+    /// To all replicas at once.
+    Broadcast,
 }
 
 impl<E: RequestKind> LeaderFinder<E> {
@@ -72,9 +87,16 @@ impl<E: RequestKind> LeaderFinder<E> {
             epoch: Epoch::FIRST,
             leader: None,
             waiting_for,
-            asked: BTreeSet::new(),
+            asked: Vec::new(),
+            routing: Routing::Sticky,
             kind: std::marker::PhantomData,
         }
+    }
+
+    /// The same finder, with another choice of the replicas that get a new request.
+    #[must_use]
+    pub fn routed(self, routing: Routing) -> Self {
+        Self { routing, ..self }
     }
 
     fn on_refusal(&mut self, from: NodeId, refusal: Refusal, call: &mut Call<'_, Self>) {
@@ -133,7 +155,9 @@ impl<E: RequestKind> LeaderFinder<E> {
 
     fn ask(&mut self, replica: NodeId, call: &mut Call<'_, Self>) {
         self.waiting_for = replica;
-        self.asked.insert(replica);
+        if let Err(index) = self.asked.binary_search(&replica) {
+            self.asked.insert(index, replica);
+        }
         call.send(self, replica);
     }
 }
@@ -163,9 +187,16 @@ impl<E: RequestKind> Finder for LeaderFinder<E> {
         Some(response.number())
     }
 
-    fn begin(&mut self, _now: Time, call: &mut Call<'_, Self>) {
+    fn begin(&mut self, now: Time, call: &mut Call<'_, Self>) {
         self.asked.clear();
-        self.ask(self.leader.unwrap_or(self.replicas[0]), call);
+        match self.routing {
+            Routing::Sticky => self.ask(self.leader.unwrap_or(self.replicas[0]), call),
+            Routing::RoundRobin => {
+                let next = after(&self.replicas, self.waiting_for).next();
+                self.ask(next.unwrap_or(self.waiting_for), call);
+            }
+            Routing::Broadcast => self.on_silence(now, call),
+        }
     }
 
     fn on_response(

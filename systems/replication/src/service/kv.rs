@@ -195,13 +195,17 @@ impl KeyValue {
     }
 
     fn put(&mut self, key: &str, value: &str) -> Answer {
-        let before = self.values.get(key).map_or(0, |old| key.len() + old.len());
+        let held = self.values.get_mut(key);
+        let before = held.as_ref().map_or(0, |old| key.len() + old.len());
         let bytes = self.bytes.saturating_sub(before) + key.len() + value.len();
         if bytes > STORE_BYTES_MAX {
             return Answer::Refused(Rule::StoreFull);
         }
         self.bytes = bytes;
-        self.values.insert(key.to_owned(), value.to_owned());
+        match held {
+            Some(held) => *held = value.to_owned(),
+            None => drop(self.values.insert(key.to_owned(), value.to_owned())),
+        }
         Answer::Done
     }
 

@@ -1,6 +1,7 @@
 //! Describes the conditions of a run that are not the usual ones.
 
 use contract::Conditions;
+use replication::group::Routing;
 use trials::Test;
 
 /// Describes the settings and conditions of `test` that differ from the defaults.
@@ -49,6 +50,8 @@ fn environment(conditions: &Conditions) -> Vec<String> {
         ),
     );
     say(!now.pre_vote, "nodes of paxos with a flaw begin rounds without a quorum".to_owned());
+    say(now.routing == Routing::RoundRobin, "clients send each request to another node".to_owned());
+    say(now.routing == Routing::Broadcast, "clients send each request to all nodes".to_owned());
     all
 }
 

@@ -1,12 +1,14 @@
 //! One direction of a link: how long messages take, and in which order they arrive.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use contract::Conditions;
+use hashbrown::HashMap;
+use histories::Process;
 use nemesis::Link;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
+use rustc_hash::FxBuildHasher;
 
 use super::Connection;
 use crate::sim::clock::SimTime;
@@ -17,8 +19,10 @@ const SLOW_LINE_WAIT_MAX: Duration = Duration::from_secs(2);
 #[derive(Debug)]
 pub(super) struct Channel {
     rng: ChaCha8Rng,
-    /// When the last message on each connection arrives.
-    last: BTreeMap<Connection, SimTime>,
+    /// When the last message on the connection between two nodes arrives.
+    last_of_nodes: SimTime,
+    /// The same for the connection of each client.
+    last_of_clients: HashMap<Process, SimTime, FxBuildHasher>,
     /// When a slow link has passed everything sent so far.
     busy_until: SimTime,
     /// Number of messages that were stalled.
@@ -50,31 +54,49 @@ impl Channel {
         rng.set_stream(stream_of(link));
         Self {
             rng,
-            last: Default::default(),
+            last_of_nodes: Default::default(),
+            last_of_clients: Default::default(),
             busy_until: Default::default(),
             stalls: Default::default(),
             calm_until: Default::default(),
         }
     }
 
-    /// How a message travels that no fault affects.
+    /// When a message arrives that no fault affects.
+    pub(super) fn undisturbed_arrival(
+        &mut self,
+        now: SimTime,
+        connection: Connection,
+        conditions: &Conditions,
+    ) -> SimTime {
+        let delay_ns = self.draw_delay_ns(now, conditions);
+        self.in_order(connection, SimTime(now.0.saturating_add(delay_ns)))
+    }
+
+    /// How a message travels before faults are applied to it.
     pub(super) fn transit(&mut self, now: SimTime, conditions: &Conditions) -> Transit {
-        let us = conditions.latency_us + self.rng.random_range(0..=conditions.jitter_us);
-        let stall = self.stall(now, conditions);
-        // Random nanoseconds keep unrelated events from happening at the same instant.
-        let delay = Duration::from_micros(us) + stall + Duration::from_nanos(self.rng.random_range(0..1_000));
+        let delay = Duration::from_nanos(self.draw_delay_ns(now, conditions));
         Transit { delay, order: Order::Kept, again: None }
     }
 
-    fn stall(&mut self, now: SimTime, conditions: &Conditions) -> Duration {
-        let is_drawn = self.rng.random_range(0..1_000_000) < conditions.stalls_ppm;
-        if !is_drawn || now < self.calm_until {
-            return Duration::ZERO;
+    #[inline]
+    fn draw_delay_ns(&mut self, now: SimTime, conditions: &Conditions) -> u64 {
+        let mut delay_us = conditions.latency_us + self.rng.random_range(0..=conditions.jitter_us);
+        let stalls = self.rng.random_range(0..1_000_000) < conditions.stalls_ppm;
+        if stalls && self.calm_until <= now {
+            delay_us = delay_us.saturating_add(self.draw_stall_us(now, conditions));
         }
-        let stall = Duration::from_micros(self.rng.random_range(0..=conditions.stall_us_max));
+        // Random nanoseconds keep unrelated events from happening at the same instant.
+        let delay_ns: u64 = self.rng.random_range(0..1_000);
+        delay_us.saturating_mul(1_000).saturating_add(delay_ns)
+    }
+
+    #[cold]
+    fn draw_stall_us(&mut self, now: SimTime, conditions: &Conditions) -> u64 {
+        let stall_us = self.rng.random_range(0..=conditions.stall_us_max);
         self.stalls += 1;
-        self.calm_until = now + stall + conditions.stall();
-        stall
+        self.calm_until = now + Duration::from_micros(stall_us) + conditions.stall();
+        stall_us
     }
 
     pub(super) fn happens(&mut self, percent: u32) -> bool {
@@ -106,12 +128,19 @@ impl Channel {
         let at = now + transit.delay;
         match transit.order {
             Order::Free => at,
-            Order::Kept => {
-                let last = self.last.entry(connection).or_default();
-                *last = at.max(*last + Duration::from_nanos(1));
-                *last
-            }
+            Order::Kept => self.in_order(connection, at),
         }
+    }
+
+    /// When a message arrives that is due `at`, but must follow the earlier ones on its connection.
+    #[inline]
+    fn in_order(&mut self, connection: Connection, at: SimTime) -> SimTime {
+        let last = match connection {
+            Connection::Nodes => &mut self.last_of_nodes,
+            Connection::Client(process) => self.last_of_clients.entry(process).or_default(),
+        };
+        *last = at.max(SimTime(last.0.saturating_add(1)));
+        *last
     }
 }
 

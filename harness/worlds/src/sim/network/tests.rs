@@ -13,7 +13,7 @@ fn link() -> Link {
 }
 
 fn envelope(kind: &'static str) -> Envelope {
-    Envelope { link: link(), connection: Connection(0), kind }
+    Envelope { link: link(), connection: Connection::Nodes, kind }
 }
 
 fn network(fate: Option<Fate>) -> Network<u32> {
