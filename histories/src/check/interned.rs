@@ -1,5 +1,6 @@
 //! A [`Model`] in the form that the search needs: its states and calls are numbered, and each step is computed once.
 
+use std::collections::BTreeSet;
 use std::hash::{BuildHasher, BuildHasherDefault, Hash, Hasher};
 
 use hashbrown::{HashMap, HashTable};
@@ -22,6 +23,8 @@ pub(crate) struct Interned<'a, M: Model> {
     heap_bytes: usize,
     /// All steps from the first `explored` states are computed.
     explored: usize,
+    /// Whether repeating one unanswered call leads to too many states. `None` until that is needed.
+    is_unbounded: Option<bool>,
     /// Whether the work to shorten a proof is limited in proportion to the work of the verdict.
     pub(super) limits_shrinking: bool,
     /// A measure of time that is the same on every machine. The unit is looking up a step that was computed before.
@@ -77,6 +80,7 @@ impl<'a, M: Model> Interned<'a, M> {
             steps: HashMap::default(),
             heap_bytes: 0,
             explored: 0,
+            is_unbounded: None,
             limits_shrinking: false,
             work: 0,
             work_max: u64::MAX,
@@ -153,11 +157,14 @@ impl<'a, M: Model> Interned<'a, M> {
 
     /// Computes every state that the calls can lead to, in any order and number; false if there are too many.
     fn reach_all_states(&mut self) -> bool {
+        if self.is_unbounded.is_none() {
+            self.is_unbounded = Some(self.unanswered.iter().any(|&call| self.keeps_changing_state(call)));
+        }
+        if self.is_unbounded == Some(true) {
+            return false;
+        }
         // This has a limit of its own.
         let work = self.work;
-        if self.explored == 0 {
-            self.repeat_unanswered_calls();
-        }
         while self.explored < self.states.len() && self.states.len() <= STATES_LISTED_MAX {
             for call in 0..self.calls.len() {
                 self.step(self.explored as u32, call as u32);
@@ -168,18 +175,20 @@ impl<'a, M: Model> Interned<'a, M> {
         self.states.len() <= STATES_LISTED_MAX
     }
 
-    /// Applies each unanswered call again and again. If it counts or appends, this finds too many states much sooner than trying every call
-    /// in every state.
-    fn repeat_unanswered_calls(&mut self) {
-        for index in 0..self.unanswered.len() {
-            let mut state = 0;
-            while self.states.len() <= STATES_LISTED_MAX {
-                match self.step(state, self.unanswered[index]) {
-                    Some(next) if state < next => state = next,
-                    Some(_) | None => break,
-                }
+    /// Whether repeating `call` leads to too many states, as it does if it counts or appends. This is much cheaper to find out than by
+    /// trying every call in every state.
+    fn keeps_changing_state(&self, call: u32) -> bool {
+        let (input, output) = self.calls[call as usize];
+        let mut state = self.model.init();
+        let mut hashes = BTreeSet::new();
+        while hashes.len() <= STATES_LISTED_MAX {
+            let is_new = hashes.insert(FxBuildHasher.hash_one(&state));
+            let is_possible = self.model.step(&mut state, input, output);
+            if !is_new || !is_possible {
+                return false;
             }
         }
+        true
     }
 }
 

@@ -102,6 +102,8 @@ struct Frame<S, const W: usize> {
     /// The number of choices that led here.
     taken: usize,
     config: Config<S, W>,
+    /// [`Search::before_optional`] when it was reached.
+    before_optional: Option<S>,
 }
 
 struct Search<'a, M: Searchable, const W: usize> {
@@ -110,6 +112,8 @@ struct Search<'a, M: Searchable, const W: usize> {
     plan: &'a Plan<M::State>,
     budget: Budget<'a>,
     steps: u64,
+    /// The value of `steps` at which time and memory are checked next.
+    next_look: u64,
     /// The value of `steps` when the search last made progress.
     steps_to_furthest: u64,
     stall_max: u64,
@@ -156,6 +160,7 @@ where
             plan,
             budget,
             steps: 0,
+            next_look: 0,
             steps_to_furthest: 0,
             stall_max: budget.stall_max.saturating_mul(plan.slots as u64),
             memo: Memo::new(),
@@ -235,7 +240,13 @@ where
             {
                 let choices = self.choices.len();
                 self.offer(&config);
-                self.frames.push(Frame { position: self.position, choices, taken: self.taken.len(), config });
+                self.frames.push(Frame {
+                    position: self.position,
+                    choices,
+                    taken: self.taken.len(),
+                    config,
+                    before_optional: self.before_optional,
+                });
             }
             match self.next_choice() {
                 Some(next) => config = next,

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::panic::catch_unwind;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::{Context, Waker};
 
 use fastrand::Rng;
@@ -93,6 +94,38 @@ fn racy(pop: Op, seed: u64) -> (Calls, u64) {
         });
     }
     (calls, duplicate.expect("a late pop finds an item"))
+}
+
+/// Stores a number, and returns the one before.
+struct Swaps;
+
+impl Model for Swaps {
+    type Input = u64;
+    type Output = u64;
+    type State = u64;
+
+    fn init(&self) -> u64 {
+        0
+    }
+
+    fn step(&self, held: &mut u64, new: &u64, answer: Option<&u64>) -> bool {
+        let old = std::mem::replace(held, *new);
+        answer.is_none_or(|answer| *answer == old)
+    }
+}
+
+#[test]
+fn unanswered_calls_that_overwrite_each_other_are_not_tried_in_every_combination() {
+    let unanswered = (1..=40).map(|number| Call { input: number, output: None, start: number, end: number });
+    // They took effect late, and the last one first.
+    let answered = (1..=40).map(|number| {
+        let start = 100 + 2 * number;
+        Call { input: start, output: Some(41 - number), start, end: start + 1 }
+    });
+    let calls: Vec<_> = unanswered.chain(answered).collect();
+    let looks = AtomicUsize::new(0);
+    let limits = Limits { may_go_on: &|| looks.fetch_add(1, Ordering::Relaxed) < 100, ..Limits::default() };
+    assert!(matches!(explain_within(&Swaps, &calls, &limits).checked(), Checked::Linearizable(_)));
 }
 
 #[test]

@@ -80,9 +80,10 @@ where
         if self.budget.forgets == Eviction::Often && self.steps.is_multiple_of(STEPS_BETWEEN_FORGETTING) {
             self.memo.forget();
         }
-        if self.steps % STEPS_BETWEEN_LOOKS != 1 {
+        if self.steps < self.next_look {
             return Ok(());
         }
+        self.next_look = self.steps + STEPS_BETWEEN_LOOKS;
         if !(self.budget.may_go_on)() {
             return Err(GaveUp::Time);
         }

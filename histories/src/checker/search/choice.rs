@@ -32,6 +32,7 @@ where
     /// Pushes the branches onto the stack, the best one last.
     pub(super) fn offer(&mut self, config: &Config<M::State, W>) {
         let returning = self.returning();
+        let due = |slot: &u16| self.spans[self.occupants[*slot as usize] as usize].ret;
         let is_unseen = self.is_unseen(config);
         let matters = |slot: u16| !is_unseen || slot == returning || self.blind.has(slot);
         let mut slots = std::mem::take(&mut self.candidates);
@@ -40,10 +41,6 @@ where
         if !self.budget.guessed.is_empty() {
             slots.retain(|&slot| !self.must_wait(config, slot));
         }
-        if let Some(before) = self.before_optional {
-            slots.retain(|&slot| self.has_other_result(slot, before, config.state));
-        }
-        let due = |slot: &u16| self.spans[self.occupants[*slot as usize] as usize].ret;
         slots.sort_unstable_by_key(due);
         self.offers += 1;
         let first = self.choices.len();
@@ -62,12 +59,6 @@ where
         self.candidates = slots;
     }
 
-    /// Whether the operation in `slot` is possible `now`, and leads to another state than it would have `before`.
-    fn has_other_result(&mut self, slot: u16, before: M::State, now: M::State) -> bool {
-        let op = self.op(slot);
-        self.model.step(now, op).is_some_and(|after| self.model.step(before, op) != Some(after))
-    }
-
     /// Whether an open operation is guessed to precede the one in `slot`.
     fn must_wait(&self, config: &Config<M::State, W>, slot: u16) -> bool {
         let id = |slot: u16| self.spans[self.occupants[slot as usize] as usize].id;
@@ -83,6 +74,7 @@ where
             let config = frame.config;
             let first = frame.choices;
             let taken = frame.taken;
+            let before_optional = frame.before_optional;
             let choice = if self.choices.len() > first { self.choices.pop() } else { None };
             if self.choices.len() == first {
                 self.frames.pop();
@@ -90,11 +82,24 @@ where
             let Some(choice) = choice else { continue };
             self.rewind(position);
             self.take_back(taken);
+            if let (Some(before), Choice::Use(slot)) = (before_optional, choice)
+                && self.has_same_result(slot, before, config.state)
+            {
+                // The model may have stored new states, so this counts towards the next check of the memory.
+                self.steps += 1;
+                continue;
+            }
             if let Some(next) = self.follow(config, choice) {
                 return Some(next);
             }
         }
         None
+    }
+
+    /// Whether the operation in `slot` is possible `now`, and would have led to the same state `before`.
+    fn has_same_result(&mut self, slot: u16, before: M::State, now: M::State) -> bool {
+        let op = self.op(slot);
+        self.model.step(now, op).is_some_and(|after| self.model.step(before, op) == Some(after))
     }
 
     pub(super) fn follow(
