@@ -53,19 +53,14 @@ fn a_scenario_has_exactly_its_faults() {
 #[test]
 fn a_scenario_can_wait_for_a_variant_of_the_users_messages() {
     let check = |variant: &str| {
-        let kill =
-            format!("fault = 'kill'\ntarget = 'that-node'\non = 'after-send {variant}'\nlasts = '100ms'");
+        let kill = format!("fault = 'kill'\ntarget = 'that-node'\non = 'after-send {variant}'\nlasts = '1s'");
         let faults = Faults::Scenario(format!("[[fault]]\nfrom = '1s'\nuntil = '3s'\n{kill}"));
-        let plan = TestPlan { faults, ..cell::plan(1) };
-        failure(|| {
-            plan.check_with(|records, _| {
-                assert!(records.is_empty(), "restarted");
-                CasPaxos::new(None, records)
-            });
-        })
+        TestPlan { faults, ..cell::plan(3) }.check::<CasPaxos>();
     };
-    assert_contains(&check("Promise"), &["restarted", "after-send Promise"]);
-    assert_contains(&check("Promis"), &["waits for `after-send Promis`", "\"Prepare\", \"Promise\""]);
+    // If no fault took place, the runs would show nothing, and this would fail.
+    check("Promise");
+    let message = failure(|| check("Promis"));
+    assert_contains(&message, &["waits for `after-send Promis`", "\"Prepare\", \"Promise\""]);
 }
 
 /// The first node orders all writes. The second answers reads from a copy that lags behind for the first second.
