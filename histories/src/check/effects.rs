@@ -15,6 +15,9 @@ const STATES_SAMPLED: usize = 16;
 /// [`Model::can_still_return`] is tested on this many steps.
 const STEPS_SAMPLED: usize = 1_000;
 
+/// How many steps are taken from a state at which the search stopped.
+const STEPS_BEYOND: usize = 4;
+
 /// A call that does not have the effect that [`Model::effect`] claims.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("Model::effect claims Effect::{claimed:?} for call {call}, but {reason}")]
@@ -66,12 +69,35 @@ fn is_ruled_out_for_good<M: Model>(searched: &mut Interned<'_, M>) -> bool {
     if calls.is_empty() {
         return true;
     }
+    if !calls.iter().all(|&call| stays_ruled_out(searched, call)) {
+        return false;
+    }
     let accepted = searched.transitions().filter_map(|step| Some((step.from, step.call, step.to?)));
     let accepted: Vec<_> = accepted.take(STEPS_SAMPLED).collect();
     accepted.into_iter().all(|(from, call, to)| {
         !searched.rules_out(from, call)
             && calls.iter().all(|&call| !searched.rules_out(from, call) || searched.rules_out(to, call))
     })
+}
+
+/// The search stops at a state that rules out `call`. This takes a few more steps from such states, with calls that changed other states.
+fn stays_ruled_out<M: Model>(searched: &mut Interned<'_, M>, call: u32) -> bool {
+    let changes = searched.transitions().filter(|step| step.to.is_some_and(|to| to != step.from));
+    let changes: BTreeSet<u32> = changes.take(STEPS_SAMPLED).map(|step| step.call).collect();
+    let state_count = searched.state_count();
+    for start in (0..state_count as u32).step_by(state_count.div_ceil(STATES_SAMPLED)) {
+        if !searched.rules_out(start, call) {
+            continue;
+        }
+        let mut state = start;
+        for &change in changes.iter().take(STEPS_BEYOND) {
+            state = searched.step(state, change).unwrap_or(state);
+            if !searched.rules_out(state, call) {
+                return false;
+            }
+        }
+    }
+    true
 }
 
 /// Tests [`Model::effect`] after a search, in the states that it reached.
