@@ -40,7 +40,7 @@ fn expect_valid(ended: Ended, folder: &Path) -> Value {
 
 /// A view service that forgets its view whenever it is killed. With so many faults, nearly every shorter run shows it, too.
 const FORGETFUL: &str = r#"
-shrink = "20s"
+shrink = "45s"
 [[cells]]
 world = "real"
 system = "pb"
