@@ -9,6 +9,8 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+const TEMPORARY_PREFIX: &str = ".tmp";
+
 /// Size of the buffer of a file that is being written, in bytes.
 const BUFFER_BYTES: usize = 1 << 18;
 
@@ -49,9 +51,16 @@ fn replace(path: &Path, fill: impl FnOnce(&File) -> io::Result<()>) -> io::Resul
 
 /// Creates a hidden file with an unpredictable name in the directory of `path`.
 fn create_beside(path: &Path) -> io::Result<(PathBuf, File)> {
-    let fresh = path.with_file_name(format!(".tmp{:016x}", RandomState::new().hash_one(path)));
+    let fresh = path.with_file_name(format!("{TEMPORARY_PREFIX}{:016x}", RandomState::new().hash_one(path)));
     let file = File::create_new(&fresh)?;
     Ok((fresh, file))
+}
+
+/// Whether [`create_beside`] makes such names. The file stays behind if its process is killed before it is renamed.
+pub(crate) fn is_temporary(name: &str) -> bool {
+    let is_random =
+        |digits: &str| digits.len() == 16 && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
+    name.strip_prefix(TEMPORARY_PREFIX).is_some_and(is_random)
 }
 
 /// Makes `link` point to `target`. An existing link is replaced in one step.

@@ -13,6 +13,7 @@ use nemesis::safe_open;
 use replication::NodeId;
 
 use crate::store::file_list::FileList;
+use crate::store::files::is_temporary;
 use crate::store::{NAME_TIME, ORIGINAL, RunFolder, SHRUNK};
 
 /// The files that users are invited to edit.
@@ -71,7 +72,7 @@ const CREATION_WINDOW: Duration = Duration::from_secs(1);
 pub enum Role {
     /// `test.toml` or `schedule.toml`.
     Settings,
-    /// Another file with a fixed name.
+    /// Another file with a fixed name, or one that was about to replace such a file.
     File,
     /// The directory of a node.
     Node,
@@ -92,11 +93,11 @@ impl Role {
         let mut names = path.iter().map(|name| name.to_str().unwrap_or_default());
         match (names.next()?, names.next(), names.next()) {
             (top, None, _) if SETTINGS.contains(&top) => Some(Self::Settings),
-            (top, None, _) if FILES.contains(&top) => Some(Self::File),
+            (top, None, _) if FILES.contains(&top) || is_temporary(top) => Some(Self::File),
             (top, ..) if TREES.contains(&top) => Some(Self::Tree),
             (top, ..) if !is_node(top) => None,
             (_, None, _) => Some(Self::Node),
-            (_, Some(inner), None) if NODE_FILES.contains(&inner) => Some(Self::File),
+            (_, Some(inner), None) if NODE_FILES.contains(&inner) || is_temporary(inner) => Some(Self::File),
             (_, Some(inner), _) if NODE_TREES.contains(&inner) => Some(Self::Tree),
             _ => None,
         }
