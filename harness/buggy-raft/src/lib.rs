@@ -49,6 +49,12 @@ pub fn entry() -> Option<ExitCode> {
 /// The manifest of a cluster with `bug`. The `main` of `program` begins with [`entry`].
 #[must_use]
 pub fn manifest(program: &Path, bug: Option<Bug>) -> String {
+    // Nodes have these directories to themselves, so they would not find a program that was built there.
+    let is_hidden = ["/tmp", "/var/tmp", "/run"].iter().any(|private| program.starts_with(private));
+    let readable = match program.parent() {
+        Some(directory) if is_hidden => format!("readable = ['{}']\n", directory.display()),
+        Some(_) | None => String::new(),
+    };
     let program = program.display();
     let nodes = bug.map_or(3, Bug::nodes);
     let bug = bug.map_or(CORRECT, Into::into);
@@ -59,7 +65,7 @@ client = "exec '{program}' {CLIENT} {{names}}"
 primary = {{ gained = "became leader", lost = "became follower" }}
 election = "became candidate"
 offers = ["read", "write", "cas", "append"]
-"#
+{readable}"#
     )
 }
 
