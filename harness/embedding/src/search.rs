@@ -1,7 +1,7 @@
 //! Chooses the cluster, the load and the faults of each seed, so that a few hundred runs find as much as they can.
 //!
 //! Most bugs of consensus need faults at the right moment, between two quorums that share a single node. So most runs have three nodes,
-//! few kinds of faults, and many of them. Clients that stay with one node would let a leaderless protocol run without contention, so their
+//! and frequent faults of only a few kinds. Clients that stay with one node would let a leaderless protocol run without contention, so their
 //! routing is drawn too.
 
 use std::time::Duration;

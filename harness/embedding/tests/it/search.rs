@@ -20,7 +20,7 @@ fn a_wrong_answer_is_told_in_the_words_of_the_service() {
     assert_contains(&message, &["no order explains ", "Promise { ballot: Ballot("]);
 }
 
-/// It needs four lost or late messages in two rounds, and shows in about one run in 300.
+/// It shows in only about one run in 300.
 const MISSED: [Mistake; 1] = [Mistake::AcceptLeavesPromise];
 
 #[test]

@@ -141,7 +141,8 @@ mod tests {
         let folder = case.create_in(&Store::at(store.path())).unwrap();
         fs_err::create_dir_all(folder.system()).unwrap();
         fs_err::write(folder.system().join("client.py"), "").unwrap();
-        fs_err::write(folder.path().join(".tmp0123456789abcdef"), "half of the results").unwrap();
+        fs_err::write(folder.path().join(".tmp0123456789abcdef"), "half of the results")
+            .expect("it is writable");
         Job { case, folder: folder.clone(), process: Command::new("true").spawn().unwrap() }.remove();
         assert!(!folder.path().exists());
     }
