@@ -83,10 +83,10 @@ impl fmt::Display for Assumption {
             ),
             Self::Unwritten { count, key, value } => write!(
                 f,
-                "{count} {} that nobody wrote, such as {} of {}, must have been there at the start; if the store was empty, as --initial null says, the history is invalid",
+                "{count} {} that nobody wrote, such as {}{}, must have been there at the start; if the store was empty, as --initial null says, the history is invalid",
                 if *count == 1 { "value" } else { "values" },
                 one_line(value),
-                one_line(key)
+                if key.is_empty() { String::new() } else { format!(" of {}", one_line(key)) }
             ),
             Self::Model(model) => write!(
                 f,

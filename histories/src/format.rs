@@ -9,6 +9,7 @@ pub mod edn;
 mod elements;
 mod fenced;
 mod head;
+pub mod jepsen_run;
 pub mod log;
 mod options;
 mod parallel;
@@ -35,7 +36,7 @@ use utf16::{ByteOrder, Utf16};
 
 pub use crate::history::builder::pairs::Pairs;
 pub use directory::{Found, history_in};
-pub use options::{Answers, ReadOptions, Ties};
+pub use options::{Answers, ReadOptions, ReadSettings, Ties, Vocabulary};
 pub use parallel::read_file_in;
 pub(crate) use parallel::read_plain_file;
 pub use write::{CannotHold, write, write_under};
@@ -201,7 +202,7 @@ pub fn read(input: impl BufRead, file_name: &str, format: Format) -> Result<Pars
 /// The first problem, with its line.
 pub fn read_with(mut input: impl BufRead, file_name: &str, options: Options) -> Result<Parsed, HistoryError> {
     let (head, mut rest) = decoded(&mut input).map_err(|error| unreadable(file_name, &error))?;
-    read_decoded(head, &mut *rest, file_name, options.into())
+    read_decoded(head, &mut *rest, file_name, &options.into())
 }
 
 /// The beginning of `input` and the rest of it, as UTF-8 without a byte order mark.
@@ -252,9 +253,9 @@ pub(crate) fn read_decoded(
     mut head: Vec<u8>,
     input: &mut dyn BufRead,
     file_name: &str,
-    options: ReadOptions,
+    settings: &ReadSettings,
 ) -> Result<Parsed, HistoryError> {
-    let shown = match (options.format, Head::of(&head)) {
+    let shown = match (settings.options.format, Head::of(&head)) {
         (Format::Auto, None) => return Err(sniff::refuse(&head, file_name)),
         (Format::Auto, Some(shown)) => shown,
         (Format::Jsonl, shown) if is_other_json(&head) => {
@@ -264,10 +265,10 @@ pub(crate) fn read_decoded(
     };
     if shown.is_fenced {
         let mut text = Fenced::new(Cursor::new(head).chain(input));
-        return read_events(&mut text as &mut dyn BufRead, file_name, shown, options);
+        return read_events(&mut text as &mut dyn BufRead, file_name, shown, settings);
     }
     let title = blank_out(&mut head[..shown.title_bytes]);
-    let mut parsed = read_events(Cursor::new(head).chain(input), file_name, shown, options)?;
+    let mut parsed = read_events(Cursor::new(head).chain(input), file_name, shown, settings)?;
     let text = "ignored, because it is not an event".to_owned();
     let warning = title.map(|line| Warning { file: file_name.to_owned(), line, text });
     parsed.warnings.splice(..0, warning);
@@ -278,8 +279,9 @@ fn read_events(
     input: impl BufRead,
     file_name: &str,
     shown: Head,
-    options: ReadOptions,
+    settings: &ReadSettings,
 ) -> Result<Parsed, HistoryError> {
+    let options = settings.options;
     let parsed = match shown.format {
         Format::Auto | Format::Jsonl if shown.has_elements => {
             Reader::open(Elements::new(input), file_name).and_then(|reader| reader.history(options.answers))
@@ -287,8 +289,8 @@ fn read_events(
         Format::Auto | Format::Jsonl => {
             Reader::open(input, file_name).and_then(|reader| reader.history(options.answers))
         }
-        Format::Edn => edn::read_with(input, file_name, options),
-        Format::Porcupine => log::read_with(input, file_name, options),
+        Format::Edn => edn::read_with(input, file_name, settings),
+        Format::Porcupine => log::read_with(input, file_name, settings),
     };
     parsed.map_err(sniff::explain)
 }

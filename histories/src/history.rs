@@ -10,6 +10,7 @@
 //! take little more than half a gigabyte. A row fits into one cache line, which matters because the
 //! operations of one object are far apart in a long history.
 
+mod annotations;
 pub mod builder;
 pub mod error;
 mod failures;
@@ -20,7 +21,7 @@ mod row;
 mod time;
 mod views;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufRead;
 use std::sync::Arc;
 
@@ -33,6 +34,7 @@ use row::{Row, Tables};
 
 pub(crate) use objects::Objects;
 
+pub use annotations::Annotations;
 pub use builder::Builder;
 pub use error::{Defect, HistoryError, Warning};
 pub use operation::{Ending, Operation, Operations};
@@ -68,6 +70,13 @@ struct Origin {
     /// The names of the clients that have no number in the file, empty for those without a name, and the number of the first one.
     client_names: Vec<String>,
     first_named: u64,
+    /// Whether Jepsen's events were read as those of a custom workload.
+    is_custom: bool,
+    annotations: BTreeMap<Index, Annotations>,
+    /// The operations that are marked as final.
+    finals: BTreeSet<Index>,
+    /// Whether the log of the run ends before the run does.
+    is_cut_short: bool,
 }
 
 /// While a file is read, clients without a number get one from here on.
@@ -141,7 +150,8 @@ impl History {
     /// Whether its run stopped before the final reads.
     #[must_use]
     pub fn was_stopped_early(&self) -> bool {
-        self.nemesis().any(|(_, _, event)| event.f == crate::journal::STOPPED_EARLY)
+        self.origin.is_cut_short
+            || self.nemesis().any(|(_, _, event)| event.f == crate::journal::STOPPED_EARLY)
     }
 
     /// The values of all operations.

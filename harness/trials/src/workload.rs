@@ -91,7 +91,8 @@ impl Workload {
     }
 
     /// The model of its objects. That of a queue depends on the promised `delivery`.
-    pub(crate) const fn model(self, delivery: Delivery) -> ModelName {
+    #[must_use]
+    pub const fn model(self, delivery: Delivery) -> ModelName {
         match self.definition().object {
             Object::Queue => delivery.model(),
             _ => self.definition().model,

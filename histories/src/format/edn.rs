@@ -7,16 +7,19 @@
 //! this crate wrote, events of the same time are concurrent, as in journals.
 //!
 //! The value for a key is a pair `[key value]`, as in `jepsen.independent`. Events of the nemesis are `:info` at the begin and the end.
-//! Other fields are ignored. A transaction (`:txn`) of one operation is read as that operation, unless others have more.
+//! `:final? true` marks a final read, and other fields are ignored. A transaction (`:txn`) of one operation is read as that operation, unless others have more.
 
 mod accesses;
 mod atom;
 mod clients;
+mod custom;
+pub(super) mod error;
 pub(super) mod event;
 mod events;
 pub mod export;
 pub(super) mod form;
 pub(super) mod line;
+mod names;
 mod piece;
 mod scan;
 mod whole;
@@ -24,7 +27,7 @@ mod whole;
 use std::io::{BufRead, Read};
 
 use crate::checker::executor::Executor;
-use crate::format::ReadOptions;
+use crate::format::ReadSettings;
 use crate::history::{HistoryError, Parsed};
 use crate::parts::{self, Texts};
 use whole::Whole;
@@ -37,16 +40,16 @@ pub use export::{ExportError, export};
 /// # Errors
 /// The first problem, with its line.
 pub fn read(input: impl BufRead, file_name: &str) -> Result<Parsed, HistoryError> {
-    read_with(input, file_name, ReadOptions::default())
+    read_with(input, file_name, &ReadSettings::default())
 }
 
-/// Like [`read`], with options.
+/// Like [`read`], with settings.
 pub(super) fn read_with(
     input: impl BufRead,
     file_name: &str,
-    options: ReadOptions,
+    settings: &ReadSettings,
 ) -> Result<Parsed, HistoryError> {
-    let mut whole = Whole::new(file_name, options);
+    let mut whole = Whole::new(file_name, settings);
     parts::read(Texts::new(Vec::new(), input), &mut whole)?;
     whole.finish()
 }
@@ -55,10 +58,10 @@ pub(super) fn read_with(
 pub(super) fn read_in(
     input: impl Read + Send,
     (file_name, length): (&str, u64),
-    options: ReadOptions,
+    settings: &ReadSettings,
     executor: &dyn Executor,
 ) -> Result<Parsed, HistoryError> {
-    let mut whole = Whole::new(file_name, options);
+    let mut whole = Whole::new(file_name, settings);
     whole.expect(length);
     parts::read_with(Texts::new(Vec::new(), input), &mut whole, executor)?;
     whole.finish()

@@ -12,11 +12,15 @@ use std::io::{BufRead, Read};
 
 use super::edn::Events;
 use super::edn::form::Balance;
-use crate::format::ReadOptions;
+use crate::format::ReadSettings;
 use crate::history::error::TORN;
 use crate::history::{Defect, HistoryError, Parsed, Warning};
 use crate::journal::reader::LINE_BYTES_MAX;
 use event::{Dialect, Event, Line};
+
+/// What Jepsen logs before the first and after the last operation of a test.
+const RUN_BEGINS: &str = "Running test";
+const RUN_ENDS: &str = "Run complete";
 
 /// The lines that are not events.
 #[derive(Debug, Clone, Copy)]
@@ -30,19 +34,19 @@ struct Ignored {
 /// # Errors
 /// The first problem, with its line.
 pub fn read(input: impl BufRead, file_name: &str) -> Result<Parsed, HistoryError> {
-    read_with(input, file_name, ReadOptions::default())
+    read_with(input, file_name, &ReadSettings::default())
 }
 
-/// Like [`read`], with options.
+/// Like [`read`], with settings.
 pub(super) fn read_with(
     mut input: impl BufRead,
     file_name: &str,
-    options: ReadOptions,
+    settings: &ReadSettings,
 ) -> Result<Parsed, HistoryError> {
-    let mut log = Log::new(file_name, options);
+    let mut log = Log::new(file_name, settings);
     let head = input.fill_buf().map_err(|problem| log.unreadable(&problem))?;
     if head.trim_ascii_start().starts_with(b"{") {
-        return super::edn::read_with(input, file_name, options);
+        return super::edn::read_with(input, file_name, settings);
     }
     let mut line = Vec::new();
     loop {
@@ -65,6 +69,11 @@ pub(super) fn is_part(line: &[u8]) -> bool {
     Line::of(line) != Line::Other
 }
 
+/// Whether `line` is an event, and no part of a message that is printed over several lines.
+pub(super) fn is_logged_event(line: &[u8]) -> bool {
+    matches!(Line::of(line), Line::Event(..)) && !Line::continues_a_message(line)
+}
+
 /// The lines so far.
 struct Log<'a> {
     file: &'a str,
@@ -82,6 +91,8 @@ struct Log<'a> {
     message: Option<u64>,
     /// The line of an event within which the file ends.
     torn: Option<u64>,
+    /// Whether Jepsen has logged the start of its test, and not yet its end.
+    is_running: bool,
 }
 
 /// An event whose value continues on the next line.
@@ -93,18 +104,19 @@ struct Open {
 }
 
 impl<'a> Log<'a> {
-    fn new(file: &'a str, options: ReadOptions) -> Self {
+    fn new(file: &'a str, settings: &ReadSettings) -> Self {
         Self {
             file,
             line: 0,
             has_end: true,
-            events: Events::new(options),
+            events: Events::new(settings),
             open: None,
             may_continue: false,
             is_in_message: false,
             ignored: None,
             message: None,
             torn: None,
+            is_running: false,
         }
     }
 
@@ -130,6 +142,7 @@ impl<'a> Log<'a> {
                 self.may_continue = true;
                 self.is_in_message = true;
                 self.message.get_or_insert(self.line);
+                self.follow_run(&String::from_utf8_lossy(bytes));
                 Ok(())
             }
             Line::Other if self.open.is_some() => self.continue_event(bytes),
@@ -139,6 +152,14 @@ impl<'a> Log<'a> {
                 ignored.count += 1;
                 Ok(())
             }
+        }
+    }
+
+    fn follow_run(&mut self, message: &str) {
+        if message.contains(RUN_BEGINS) {
+            self.is_running = true;
+        } else if message.contains(RUN_ENDS) {
+            self.is_running = false;
         }
     }
 
@@ -192,6 +213,9 @@ impl<'a> Log<'a> {
             return Err(self.error(first, Defect::Syntax(problem.to_owned())));
         }
         let warnings = self.warnings();
+        if self.is_running {
+            self.events.note_early_stop();
+        }
         self.events.finish(self.file, warnings)
     }
 

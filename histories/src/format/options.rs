@@ -1,8 +1,35 @@
 //! How a file is read, where the file itself may not show it.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::{Format, Options, Pairs};
 
-/// Everything that a caller can say about a file.
+/// Everything that a caller can say about a file. The settings about names apply to Jepsen's formats.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[non_exhaustive]
+pub struct ReadSettings {
+    pub options: ReadOptions,
+    /// The names of operations that are left out.
+    pub skipped: BTreeSet<String>,
+    /// The names that operations get in place of those in the file.
+    pub renamed: BTreeMap<String, String>,
+    pub vocabulary: Vocabulary,
+}
+
+/// What the names of operations refer to.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[non_exhaustive]
+pub enum Vocabulary {
+    /// Each is a [`Function`](crate::Function) of an object.
+    #[default]
+    Objects,
+    /// They belong to a custom workload. Each operation becomes a `txn` whose key is its name, and each keyword a string.
+    Custom,
+    /// Custom if the first operation other than a read has one of these names, or is a transaction that begins with one. Otherwise objects.
+    CustomIfAny(BTreeSet<String>),
+}
+
+/// The format of a file, and what its values mean.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct ReadOptions {
     pub format: Format,
@@ -33,6 +60,18 @@ pub enum Answers {
     Values,
     /// Something else, such as a version, a count or `true`.
     Replies,
+}
+
+impl From<ReadOptions> for ReadSettings {
+    fn from(options: ReadOptions) -> Self {
+        Self { options, ..Self::default() }
+    }
+}
+
+impl From<Options> for ReadSettings {
+    fn from(options: Options) -> Self {
+        ReadOptions::from(options).into()
+    }
 }
 
 impl From<Options> for ReadOptions {

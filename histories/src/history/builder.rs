@@ -1,6 +1,7 @@
 //! Builds histories from events, and checks that invocations and completions match.
 
 mod completion;
+mod custom;
 mod irregularities;
 mod missing_invocations;
 pub(crate) mod pairs;
@@ -296,7 +297,7 @@ impl Builder {
         let mut values = std::mem::take(&mut self.values);
         self.rank();
         let mut has_unknown = false;
-        if self.is_incomplete || self.has_other_answers(&values) {
+        if !self.origin.is_custom && (self.is_incomplete || self.has_other_answers(&values)) {
             let info_values = std::mem::take(&mut self.info_values);
             let rows = &mut self.rows[..];
             let tables = &mut self.tables;
@@ -326,6 +327,10 @@ impl Builder {
 
     pub(crate) fn assume(&mut self, assumption: Assumption) {
         self.origin.assumptions.push(assumption);
+    }
+
+    pub(crate) const fn note_early_stop(&mut self) {
+        self.origin.is_cut_short = true;
     }
 
     pub(crate) const fn has_transactions(&self) -> bool {

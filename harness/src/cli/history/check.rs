@@ -3,9 +3,11 @@
 
 mod expectation;
 mod instance_logs;
+mod plan;
 mod request;
 mod result;
 mod wanted_model;
+mod wanted_workload;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -15,8 +17,10 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use contract::Delivery;
 use expectation::{Expectation, REFUSED};
+use histories::format::Vocabulary;
 use histories::promise::{Consistency, Initial, Subject};
 use instance_logs::Output;
+use plan::Plan;
 use record::exit_code::{BAD_ARGUMENTS, INVALID, UNKNOWN, VALID, worse};
 use record::store::certificate_of;
 use record::store::files;
@@ -27,6 +31,7 @@ use result::CheckResult;
 use serde_json::{Value, json};
 use trials::runner::interrupt;
 use wanted_model::WantedModel;
+use wanted_workload::WantedWorkload;
 
 use super::read_args::ReadArgs;
 use super::source::{self, HistorySource};
@@ -40,6 +45,7 @@ const NO_CERTIFICATE: &str = "none";
     tribunal check store/latest\n  \
     tribunal check history.edn --model cas-register --initial 0\n  \
     tribunal check store/latest --consistency linearizable,sequential,eventual\n  \
+    tribunal check history.edn --workload broadcast --skip topology\n  \
     tribunal check --expect VERDICTS.tsv\n  \
     tribunal check --model log instancelog0.log instancelog1.log instancelog2.log\n\n\
     A history is a file of events: our own journal (JSON lines), Jepsen's history.edn, history.txt or jepsen.log, the same as JSON, or a \
@@ -54,6 +60,9 @@ pub struct CheckArgs {
     /// Kind of the objects in the history [default: recognised from the operations]
     #[arg(long)]
     model: Option<WantedModel>,
+    /// Judge by the rules of a workload: a name such as broadcast, g-counter or kafka, or a file [default: as the run says, or recognised from the operations]
+    #[arg(long, value_name = "NAME|FILE", conflicts_with = "model")]
+    workload: Option<WantedWorkload>,
     /// Promise to check: linearizable, sequential, eventual, or an isolation level such as snapshot-isolation; several, separated by commas, show which ones are kept [default: as the run says, or the strongest]
     #[arg(long, value_delimiter = ',', conflicts_with = "expect")]
     consistency: Vec<Consistency>,
@@ -92,6 +101,14 @@ pub struct CheckArgs {
     /// Set by Ctrl-C. Then the search in progress ends, and no further one begins.
     #[arg(skip)]
     interrupted: Arc<AtomicBool>,
+}
+
+/// A history, and what it is judged for.
+struct Input {
+    found: HistorySource,
+    plan: Plan,
+    /// How long it took to read it.
+    read: Duration,
 }
 
 /// Text that is not JSON is a string, unless it begins like JSON.
@@ -152,10 +169,13 @@ impl CheckArgs {
         took < self.timeout && !self.is_interrupted()
     }
 
-    const fn subject(&self) -> Option<Subject> {
-        match self.model {
-            Some(WantedModel::History(subject)) => Some(subject),
-            Some(WantedModel::Log) | None => None,
+    fn subject(&self) -> Option<Subject> {
+        match (self.model, &self.workload) {
+            (Some(WantedModel::History(subject)), _) => Some(subject),
+            (None, Some(WantedWorkload::BuiltIn(workload))) => {
+                Some(Subject::Objects(workload.model(self.delivery.unwrap_or_default())))
+            }
+            (Some(WantedModel::Log), _) | (None, Some(WantedWorkload::Custom(_)) | None) => None,
         }
     }
 
@@ -177,22 +197,18 @@ impl CheckArgs {
     }
 
     fn judge_all(&self, documents: &mut Vec<Value>) -> u8 {
-        let mut promises: Vec<Option<Consistency>> = self.consistency.iter().copied().map(Some).collect();
-        if promises.is_empty() {
-            promises.push(None);
-        }
         let mut worst = VALID;
         for path in &self.histories {
             // A pipe can be read only once.
-            let (found, read) = match self.read(path) {
+            let Input { found, plan, read } = match self.read(path) {
                 Ok(read) => read,
                 Err(error) => {
                     worst = worse(worst, error.report());
                     continue;
                 }
             };
-            for consistency in &promises {
-                let reported = CheckRequest::new(self, &found, *consistency).and_then(|request| {
+            for consistency in plan.consistencies() {
+                let reported = CheckRequest::new(self, &found, &plan, consistency).and_then(|request| {
                     let answer = request.answer(read)?;
                     worst = worse(worst, answer.decision().exit_code());
                     self.report(answer, documents)
@@ -203,14 +219,22 @@ impl CheckArgs {
         worst
     }
 
-    /// The history at `path`, and how long it took to read it.
-    fn read(&self, path: &Path) -> Result<(HistorySource, Duration), CliError> {
+    fn read(&self, path: &Path) -> Result<Input, CliError> {
         let begin = Instant::now();
-        let found = source::read(path, self.read.into(), &self.interrupted)?;
+        let read = |vocabulary| {
+            let mut settings = self.read.settings();
+            settings.vocabulary = vocabulary;
+            source::read(path, settings, &self.interrupted)
+        };
+        let mut found = read(plan::vocabulary(self))?;
+        let plan = Plan::of(self, &found)?;
+        if plan.needs_custom_vocabulary() {
+            found = read(Vocabulary::Custom)?;
+        }
         for output in self.certificate(&found.path).iter().chain(&self.report) {
             output::keep(&found.path, output)?;
         }
-        Ok((found, begin.elapsed()))
+        Ok(Input { found, plan, read: begin.elapsed() })
     }
 
     fn report(&self, answer: CheckResult, documents: &mut Vec<Value>) -> Result<(), CliError> {
@@ -244,8 +268,7 @@ impl CheckArgs {
         documents: &mut Vec<Value>,
     ) -> Result<u8, CliError> {
         let instead = |found| format!("{}: expected {verdict}, found {found}\n", quoting::path(path));
-        let answer =
-            self.read(path).and_then(|(found, read)| CheckRequest::new(self, &found, None)?.answer(read));
+        let answer = self.read(path).and_then(|input| self.worst_answer(&input));
         documents.extend(self.json.then(|| match &answer {
             Ok(answer) => answer.json(),
             Err(error) => {
@@ -261,6 +284,18 @@ impl CheckArgs {
             Err(error) if *verdict == REFUSED && error.code() == BAD_ARGUMENTS => Ok(VALID),
             Err(error) => self.print(|| instead(REFUSED)).map(|()| error.report()),
         }
+    }
+
+    /// The answer with the worst verdict, if the run has promised several consistency models.
+    fn worst_answer(&self, Input { found, plan, read }: &Input) -> Result<CheckResult, CliError> {
+        let mut answers = Vec::new();
+        for consistency in plan.consistencies() {
+            answers.push(CheckRequest::new(self, found, plan, consistency)?.answer(*read)?);
+        }
+        Ok(answers
+            .into_iter()
+            .max_by_key(CheckResult::decision)
+            .expect("every history is judged at least once"))
     }
 
     /// Prints `text`, unless JSON is wanted.

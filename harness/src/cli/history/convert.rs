@@ -38,7 +38,7 @@ impl ConvertArgs {
     /// When the history cannot be read, or cannot be expressed in that format.
     pub fn execute(self) -> Result<u8, CliError> {
         // No handler is installed, so Ctrl-C ends the program at once.
-        let found = source::read(&self.history, self.read.into(), &AtomicBool::new(false))?;
+        let found = source::read(&self.history, self.read.settings(), &AtomicBool::new(false))?;
         let history = found.history()?;
         let ignored = found.recording.warnings.iter().map(ToString::to_string);
         for warning in ignored.chain(history.assumptions().iter().map(ToString::to_string)) {

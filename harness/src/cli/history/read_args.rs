@@ -1,9 +1,10 @@
 //! The options that say how a history is read.
 
-use histories::format::{Answers, Format, Pairs, ReadOptions, Ties};
+use histories::format::{Answers, Format, Pairs, ReadOptions, ReadSettings, Ties};
+use record::text::quoting;
 
 /// How a file is read, where the file itself does not show it.
-#[derive(Debug, Clone, Copy, clap::Args)]
+#[derive(Debug, Clone, clap::Args)]
 pub(crate) struct ReadArgs {
     /// The format of the files: auto, jsonl, edn or porcupine
     #[arg(long, default_value = "auto")]
@@ -17,6 +18,18 @@ pub(crate) struct ReadArgs {
     /// What the answer of a write or an addition means, if it differs from the argument
     #[arg(long, value_enum, default_value_t)]
     answers: AnswersArg,
+    /// Leave out the operations with these names, in Jepsen's formats
+    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = parse_name)]
+    skip: Vec<String>,
+    /// Read operations under another name, in Jepsen's formats, such as insert=add
+    #[arg(long, value_name = "OLD=NEW", value_delimiter = ',', value_parser = parse_renaming)]
+    rename: Vec<Renaming>,
+}
+
+#[derive(Debug, Clone)]
+struct Renaming {
+    old: String,
+    new: String,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum)]
@@ -52,8 +65,28 @@ enum AnswersArg {
     Replies,
 }
 
-impl From<ReadArgs> for ReadOptions {
-    fn from(ReadArgs { format, pairs, ties, answers }: ReadArgs) -> Self {
+impl ReadArgs {
+    /// The settings for the reader.
+    pub(crate) fn settings(&self) -> ReadSettings {
+        let mut settings = ReadSettings::from(self.options());
+        settings.skipped = self.skip.iter().cloned().collect();
+        settings.renamed =
+            self.rename.iter().map(|Renaming { old, new }| (old.clone(), new.clone())).collect();
+        settings
+    }
+
+    /// The options about names, for a command that reads the file in the same way.
+    pub(crate) fn name_arguments(&self) -> String {
+        let skipped = self.skip.iter().map(|name| format!(" --skip {}", quoting::shell(name)));
+        let renamed = self
+            .rename
+            .iter()
+            .map(|Renaming { old, new }| format!(" --rename {}", quoting::shell(format!("{old}={new}"))));
+        skipped.chain(renamed).collect()
+    }
+
+    fn options(&self) -> ReadOptions {
+        let Self { format, pairs, ties, answers, .. } = *self;
         let pairs = match pairs {
             PairsArg::Auto => Pairs::Recognised,
             PairsArg::Keys => Pairs::Keys,
@@ -69,6 +102,19 @@ impl From<ReadArgs> for ReadOptions {
             AnswersArg::Values => Answers::Values,
             AnswersArg::Replies => Answers::Replies,
         };
-        Self { format, pairs, ties, answers }
+        ReadOptions { format, pairs, ties, answers }
     }
+}
+
+/// A name, which may be written as a keyword.
+fn parse_name(text: &str) -> Result<String, &'static str> {
+    match text.strip_prefix(':').unwrap_or(text) {
+        "" => Err("needs the name of an operation"),
+        name => Ok(name.to_owned()),
+    }
+}
+
+fn parse_renaming(text: &str) -> Result<Renaming, &'static str> {
+    let (old, new) = text.split_once('=').ok_or("needs OLD=NEW, such as insert=add")?;
+    Ok(Renaming { old: parse_name(old)?, new: parse_name(new)? })
 }

@@ -9,9 +9,10 @@ use std::sync::mpsc::{RecvTimeoutError, sync_channel};
 use std::thread;
 use std::time::Duration;
 
-use histories::format::{ReadOptions, archive_of, read_text};
+use histories::format::{ReadSettings, archive_of, read_text};
+use histories::history::Defect;
 use histories::journal::{Header, Reader};
-use histories::{History, Recording};
+use histories::{History, HistoryError, Recording};
 use record::store::{self, RunFolder};
 use trials::judge::run_log::RunLog;
 use trials::workload::criteria::Criteria;
@@ -22,6 +23,9 @@ use crate::cli::{CliError, memory};
 
 /// Time between two checks of the flag.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// What can be done about an operation of an unknown name.
+pub(crate) const OTHER_NAMES: &str = "in Jepsen's formats, --rename OLD=NEW reads an operation as another one, --skip NAME leaves it out, and `check --workload FILE` judges it by your own rules";
 
 /// A history, and the name under which users know its file.
 pub(crate) struct HistorySource {
@@ -42,7 +46,7 @@ pub(crate) struct SourceRun {
 /// When there is no history or it cannot be read, or after an interruption.
 pub(crate) fn read(
     path: &Path,
-    options: ReadOptions,
+    settings: ReadSettings,
     interrupted: &AtomicBool,
 ) -> Result<HistorySource, CliError> {
     memory::limit_to_machine();
@@ -50,7 +54,9 @@ pub(crate) fn read(
     let (done, read) = sync_channel(1);
     let file = path.clone();
     // After an interruption nobody receives the result.
-    thread::spawn(move || drop(done.send(histories::read(&file, options, &Threads::of_machine()))));
+    thread::spawn(move || {
+        drop(done.send(histories::recording::read_with(&file, &settings, &Threads::of_machine())))
+    });
     let recording = loop {
         if interrupted.load(Ordering::Relaxed) {
             return Err(CliError::interrupted(format!(
@@ -59,7 +65,7 @@ pub(crate) fn read(
             )));
         }
         match read.recv_timeout(POLL_INTERVAL) {
-            Ok(recording) => break recording.map_err(CliError::arguments)?,
+            Ok(recording) => break recording.map_err(|error| refusal(&error))?,
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => {
                 return Err(CliError::harness(format!("{}: the reader ended early", path.display())));
@@ -69,6 +75,13 @@ pub(crate) fn read(
     let file = archive_of(&recording.path).unwrap_or(&recording.path);
     let path = if path.is_dir() && file.exists() { file.to_owned() } else { path };
     Ok(HistorySource { path, recording })
+}
+
+fn refusal(error: &HistoryError) -> CliError {
+    match &error.defect {
+        Defect::UnknownFunction(_) => CliError::arguments(format!("{error}; {OTHER_NAMES}")),
+        _ => CliError::arguments(error),
+    }
 }
 
 impl HistorySource {
@@ -108,6 +121,11 @@ impl HistorySource {
         }
         let test = Test::of_header(&header, criteria.own.clone()).map_err(|error| refuse(&error))?;
         Ok(Some(SourceRun { test, log }))
+    }
+
+    /// Whether the history is in a file, and did not come through a pipe.
+    pub(crate) fn can_be_read_again(&self) -> bool {
+        self.recording.path.is_file() || archive_of(&self.recording.path).is_some()
     }
 
     /// The directory in which the history is, which may be in an archive.

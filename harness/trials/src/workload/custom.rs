@@ -18,6 +18,7 @@ mod programs;
 mod rules;
 mod shipped;
 mod template;
+mod without_run;
 
 use std::path::{Path, PathBuf};
 use std::str::FromStr;

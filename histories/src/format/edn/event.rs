@@ -1,8 +1,12 @@
 //! Reads an event from a map of EDN.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 use super::clients::Clients;
+use super::custom::CustomEvent;
+use super::error::reason;
 use super::form::Form;
 use crate::bank::TRANSFER;
 use crate::history::builder::ClientEvent;
@@ -21,12 +25,14 @@ pub(super) struct Raw<'a> {
     /// Whether the time is -1, which `jepsen.history` writes for one that is missing.
     pub(super) is_timeless: bool,
     edge: Option<&'a Form<'a>>,
-    f: Option<&'a Form<'a>>,
+    pub(super) f: Option<&'a Form<'a>>,
     process: Option<&'a Form<'a>>,
     value: Option<&'a Form<'a>>,
     key: Option<&'a Form<'a>>,
     error: Option<&'a Form<'a>>,
     saw: Option<&'a Form<'a>>,
+    is_final: bool,
+    fields: &'a [(Form<'a>, Form<'a>)],
     /// Whether it has a field that means nothing here.
     has_other_fields: bool,
 }
@@ -74,10 +80,12 @@ impl Form<'_> {
 
 impl<'a> Raw<'a> {
     pub(super) fn of(fields: &'a [(Form<'a>, Form<'a>)]) -> Result<Self, Defect> {
-        let mut raw = Self::default();
+        let mut raw = Self { fields, ..Self::default() };
         for (name, value) in fields {
             let (Form::Keyword(_) | Form::Text(_)) = name else { continue };
             match &*name.text() {
+                "index" | "time" if *value == Form::Nil => {}
+                "index" if *value == Form::Int(-1) => {}
                 "index" => raw.index = Some(whole_number(value, "index")?),
                 "time" if *value == Form::Int(-1) => raw.is_timeless = true,
                 "time" => raw.time = Some(whole_number(value, "time")?),
@@ -88,6 +96,7 @@ impl<'a> Raw<'a> {
                 "key" => raw.key = Some(value),
                 "error" => raw.error = Some(value),
                 "saw" => raw.saw = Some(value),
+                "final?" => raw.is_final = *value == Form::Bool(true),
                 // Jepsen's tests add their own fields.
                 _ => raw.has_other_fields = true,
             }
@@ -106,6 +115,25 @@ impl<'a> Raw<'a> {
         is_named || self.value.is_some_and(has_accesses)
     }
 
+    /// The name of the operation, unless the event is one of the nemesis.
+    pub(super) fn operation_name(&self) -> Option<String> {
+        if self.process.is_some_and(|process| name(&process.text()) == NEMESIS) {
+            return None;
+        }
+        Some(name(&self.f?.text()).to_owned())
+    }
+
+    /// Whether the operation has one of these `names`, or is a transaction whose first micro-operation has.
+    pub(super) fn is_among(&self, names: &BTreeSet<String>) -> bool {
+        let Some(f) = self.operation_name() else { return false };
+        if f != Function::Txn.name() {
+            return names.contains(&f);
+        }
+        let Some(Form::Sequence(micro_ops)) = self.value else { return false };
+        let Some(Form::Sequence(first)) = micro_ops.first() else { return false };
+        first.first().is_some_and(|f| names.contains(name(&f.text())))
+    }
+
     pub(super) fn enter(
         self,
         builder: &mut Builder,
@@ -117,6 +145,41 @@ impl<'a> Raw<'a> {
             return builder.nemesis(Index(place.index), Time(place.time), self.nemesis(&f));
         };
         let edge = self.edge()?;
+        // The mark may be on either event, and the operation is open only between them.
+        if self.is_final {
+            builder.mark_final(process);
+        }
+        if builder.is_custom() {
+            self.enter_custom(builder, process, edge, place)?;
+        } else {
+            self.enter_function(builder, process, edge, place)?;
+        }
+        if self.is_final {
+            builder.mark_final(process);
+        }
+        Ok(())
+    }
+
+    fn enter_custom(
+        &self,
+        builder: &mut Builder,
+        process: Process,
+        edge: Edge,
+        place: Place,
+    ) -> Result<(), Defect> {
+        let f = self.f.ok_or(Defect::MissingField("f"))?.text();
+        let value = self.value.unwrap_or(&Form::Nil);
+        CustomEvent { process, edge, name: name(&f), value, error: self.reason(), fields: self.fields }
+            .record(builder, place)
+    }
+
+    fn enter_function(
+        &self,
+        builder: &mut Builder,
+        process: Process,
+        edge: Edge,
+        place: Place,
+    ) -> Result<(), Defect> {
         let open = if edge == Edge::Invoke { None } else { builder.open_f(process) };
         let (f, variant) = self.function(builder, open)?;
         if edge != Edge::Invoke && open.is_none() {
@@ -125,9 +188,16 @@ impl<'a> Raw<'a> {
                 call.value = Item::NULL;
             }
             builder.record_missing_call(call)?;
+            if self.is_final {
+                builder.mark_final(process);
+            }
         }
         let event = self.event(builder, (process, edge, f, variant), place, Call::Recorded);
         builder.record(event)
+    }
+
+    fn reason(&self) -> Option<String> {
+        self.error.filter(|error| **error != Form::Nil).map(reason)
     }
 
     fn edge(&self) -> Result<Edge, Defect> {
@@ -153,11 +223,8 @@ impl<'a> Raw<'a> {
                 let is_info = self.edge.is_none_or(|edge| name(&edge.text()) == "info");
                 let is_known = clients.find(&client).is_some() || self.value.is_some_and(has_accesses);
                 // The nemesis has no completions.
-                if name(&client) == "nemesis" || is_info && !is_known {
+                if name(&client) == NEMESIS || is_info && !is_known {
                     return Ok(None);
-                }
-                if !is_transaction {
-                    return Err(BAD_PROCESS);
                 }
                 clients.named(&client)
             }
@@ -277,7 +344,7 @@ impl<'a> Raw<'a> {
             key: parsed.key,
             named,
             value: parsed.value.item(values),
-            error: self.error.filter(|error| **error != Form::Nil).map(|error| error.text().into_owned()),
+            error: self.reason(),
             saw: self.saw.map(|saw| saw.item(values)),
         }
     }
@@ -388,7 +455,10 @@ const fn is_list(form: &Form<'_>) -> bool {
     matches!(form, Form::Sequence(_))
 }
 
-const BAD_PROCESS: Defect = Defect::BadField { field: "process", expected: "an integer or a keyword" };
+const NEMESIS: &str = "nemesis";
+
+const BAD_PROCESS: Defect =
+    Defect::BadField { field: "process", expected: "a non-negative integer, a keyword or a string" };
 
 fn whole_number(form: &Form<'_>, field: &'static str) -> Result<u64, Defect> {
     match form {

@@ -7,8 +7,9 @@ use super::clients::Clients;
 use super::event::{Place, Raw};
 use super::form::Form;
 use super::line::is_our_first_line;
+use super::names::{Names, Treatment};
 use crate::assumption::Assumption;
-use crate::format::{ReadOptions, Ties};
+use crate::format::{ReadOptions, ReadSettings, Ties, Vocabulary};
 use crate::history::builder::part::Numbers;
 use crate::history::{Builder, Clock, Defect, HistoryError, Parsed, Time, Warning};
 use crate::journal::{Edge, Index};
@@ -20,6 +21,8 @@ const SPARE_ROOM: f64 = 1.02;
 
 pub(in crate::format) struct Events {
     options: ReadOptions,
+    names: Names,
+    vocabulary: Vocabulary,
     /// Created for the first event, which shows whether there are times.
     builder: Option<Builder>,
     clients: Clients,
@@ -30,7 +33,7 @@ pub(in crate::format) struct Events {
     has_ties: bool,
     /// The `:index` of the previous event.
     last: Option<u64>,
-    /// Whether an index or a time was out of order or missing, which only transactions may be.
+    /// Whether a time was missing, or the index of a transaction out of order.
     is_irregular: bool,
 }
 
@@ -46,9 +49,12 @@ struct Stamp {
 }
 
 impl Events {
-    pub(in crate::format) fn new(options: ReadOptions) -> Self {
+    pub(in crate::format) fn new(settings: &ReadSettings) -> Self {
+        let options = settings.options;
         Self {
             options,
+            names: Names::new(settings),
+            vocabulary: settings.vocabulary.clone(),
             builder: None,
             clients: Clients::default(),
             count: 0,
@@ -78,19 +84,44 @@ impl Events {
         let Form::Map(fields) = form else {
             return Err(Defect::Syntax("an event must be a map".to_owned()));
         };
-        let raw = Raw::of(fields)?;
+        let mut raw = Raw::of(fields)?;
         let Raw { index, time, is_timeless, .. } = raw;
         let place =
             self.place(Stamp { index, time, is_timeless, is_transaction: raw.is_transaction() }, line)?;
         let builder = self.builder.as_mut().expect("it is there from the first event on");
+        let treatment = raw.operation_name().and_then(|name| self.names.treat(&name, line));
+        let new_name;
+        match treatment {
+            Some(Treatment::Skip) => return Ok(()),
+            Some(Treatment::Rename(name)) => {
+                new_name = Form::Keyword(name);
+                raw.f = Some(&new_name);
+            }
+            None => {}
+        }
+        let begins_custom = match &self.vocabulary {
+            _ if builder.is_custom() => false,
+            Vocabulary::Objects => false,
+            Vocabulary::Custom => true,
+            Vocabulary::CustomIfAny(names) => raw.is_among(names) && builder.can_become_custom(),
+        };
+        if begins_custom {
+            builder.become_custom();
+        }
         raw.enter(builder, &mut self.clients, place)
     }
 
-    /// Whether an event that the fast parser has read needs the general one after all: it completes no open invocation.
+    /// Whether an event that the fast parser has read needs the general one after all: it completes no open invocation, or its name
+    /// may mean something else than usual.
     #[inline]
-    pub(super) fn is_uncalled(&self, event: &JepsenEvent) -> bool {
-        event.client.edge != Edge::Invoke
-            && self.builder.as_ref().is_none_or(|builder| builder.open_f(event.client.process).is_none())
+    pub(super) fn needs_general_parser(&self, event: &JepsenEvent) -> bool {
+        // The first event may be a transaction that shows the vocabulary.
+        let Some(builder) = self.builder.as_ref().filter(|builder| 0 < builder.operations()) else {
+            return true;
+        };
+        builder.is_custom()
+            || event.client.edge != Edge::Invoke && builder.open_f(event.client.process).is_none()
+            || self.names.affects(event.client.f)
     }
 
     /// Adds an event that the fast parser has read. `numbers` belong to its `tables`, and exist from its first event on.
@@ -119,21 +150,15 @@ impl Events {
         let clock = if time.is_some() { Clock::Nanoseconds } else { Clock::Ranks };
         let builder = self.builder.get_or_insert_with(|| Builder::for_jepsen(clock));
         let recorded_time = if is_timeless { None } else { time };
-        let irregularity = match (self.last, index) {
-            (Some(before), Some(after)) if after <= before => {
-                Some(Defect::IndexBackwards { before: Index(before), after: Index(after) })
-            }
-            _ if builder.clock() == Clock::Nanoseconds && recorded_time.is_none() && !is_timeless => {
-                Some(Defect::MissingField("time"))
-            }
-            _ => None,
-        };
-        if let Some(defect) = irregularity {
-            if !is_transaction && !builder.has_transactions() {
-                return Err(defect);
+        if let (Some(before), Some(after)) = (self.last, index)
+            && after <= before
+        {
+            if builder.is_custom() || !is_transaction && !builder.has_transactions() {
+                return Err(Defect::IndexBackwards { before: Index(before), after: Index(after) });
             }
             self.is_irregular = true;
         }
+        self.is_irregular |= builder.clock() == Clock::Nanoseconds && recorded_time.is_none() && !is_timeless;
         self.last = index;
         let time = match (builder.clock(), self.time) {
             (Clock::Ranks, _) => self.count,
@@ -147,6 +172,13 @@ impl Events {
         let place = Place { index: index.unwrap_or(self.count), time, line };
         self.count += 1;
         Ok(place)
+    }
+
+    /// Notes that the run did not reach its end.
+    pub(in crate::format) const fn note_early_stop(&mut self) {
+        if let Some(builder) = &mut self.builder {
+            builder.note_early_stop();
+        }
     }
 
     pub(in crate::format) const fn is_empty(&self) -> bool {
@@ -171,7 +203,10 @@ impl Events {
         if let Some(guess) = builder.settle_pairs(self.options.pairs) {
             warnings.push(Warning { file: file.to_owned(), line: guess.line, text: guess.to_string() });
         }
-        builder.settle_transactions();
+        if !builder.is_custom() {
+            builder.settle_transactions();
+        }
+        warnings.extend(self.names.warnings(file));
         if self.is_irregular {
             builder.assume(Assumption::LineOrder);
         }

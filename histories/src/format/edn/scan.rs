@@ -118,7 +118,14 @@ impl Fields {
             }
             VALUE => self.read_value(cursor, tables)?,
             KEY => client.key = atom(cursor)?.word(&mut tables.words)?.map(|(word, _)| word),
-            ERROR => client.error = atom(cursor)?.word(&mut tables.words)?.map(|(word, _)| word),
+            ERROR => {
+                let error = atom(cursor)?;
+                // The general parser knows when a string stands for a keyword.
+                if matches!(error, Atom::Text([b':', ..])) {
+                    return None;
+                }
+                client.error = error.word(&mut tables.words)?.map(|(word, _)| word);
+            }
             _ => client.saw = Some(atom(cursor)?.symbol(&mut tables.values)?.into()),
         }
         Some(())

@@ -4,7 +4,7 @@ use super::events::Events;
 use super::piece::Piece;
 use super::scan::scan;
 use crate::cursor::Cursor;
-use crate::format::ReadOptions;
+use crate::format::ReadSettings;
 use crate::history::error::TORN;
 use crate::history::{Defect, HistoryError, Parsed, Warning};
 use crate::parts::{JepsenEvent, PartConsumer, Tables, Text};
@@ -66,11 +66,11 @@ impl Part {
 }
 
 impl Whole {
-    pub(super) fn new(file: &str, options: ReadOptions) -> Self {
+    pub(super) fn new(file: &str, settings: &ReadSettings) -> Self {
         Self {
             file: file.to_owned(),
             lines: 0,
-            events: Events::new(options),
+            events: Events::new(settings),
             piece: Piece::default(),
             length: None,
         }
@@ -136,7 +136,7 @@ impl Whole {
                 let line = before + u64::from(event.line);
                 if self.lines < line {
                     self.lines = line - 1;
-                    if self.events.is_uncalled(event) {
+                    if self.events.needs_general_parser(event) {
                         let text = lines.find(|(number, _)| *number == event.line).map(|(_, text)| text);
                         self.read_any(text.unwrap_or_default())?;
                         continue;
@@ -224,12 +224,12 @@ mod tests {
     #[test]
     fn parts_threads_and_parsers_do_not_change_a_history() {
         let general = |text: &[u8]| {
-            let mut whole = General(Whole::new("file", ReadOptions::default()));
+            let mut whole = General(Whole::new("file", &ReadSettings::default()));
             read(Texts::new(Vec::new(), text), &mut whole)?;
             whole.0.finish()
         };
         check(Syntax::Edn, general, |text, cut, executor| {
-            let mut whole = Whole::new("file", ReadOptions::default());
+            let mut whole = Whole::new("file", &ReadSettings::default());
             read_with(Texts::new(Vec::new(), text).cut_after(cut), &mut whole, executor)?;
             whole.finish()
         });

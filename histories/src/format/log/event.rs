@@ -1,5 +1,6 @@
 //! A line of a log, and the event that it contains.
 
+use crate::format::edn::error::is_precondition_failed;
 use crate::format::edn::form::{Form, is_cut, parse_first};
 use crate::history::{Defect, PRECONDITION_FAILED};
 
@@ -115,7 +116,7 @@ impl<'a> Event<'a> {
             f if matches!(process, Form::Keyword(_)) => f.trim_start_matches([':', '[']),
             f => f.strip_prefix(':').ok_or(Defect::BadField { field: "f", expected: "a keyword" })?,
         };
-        let is_needed = matches!(process, Form::Int(_)) && matches!(edge, "invoke" | "ok");
+        let is_needed = process != Form::Keyword("nemesis") && matches!(edge, "invoke" | "ok");
         let (value, rest) = match parse_first(rest) {
             Ok((value, rest)) => (value.unwrap_or(Form::Nil), rest.trim()),
             Err(reason) if is_needed => return Err(Defect::Syntax(reason)),
@@ -129,6 +130,7 @@ impl<'a> Event<'a> {
             ("fail" | "info", "", Form::Keyword(reason), Dialect::Porcupine) => Form::Keyword(reason),
             ("fail", "", _, Dialect::Porcupine) if f == "cas" => Form::Keyword(PRECONDITION_FAILED),
             (_, "", _, _) => Form::Nil,
+            (_, error, _, _) if is_refusal(error) => Form::Keyword(PRECONDITION_FAILED),
             (_, error, _, _) => match error.strip_prefix(':') {
                 Some(reason) if !reason.contains(char::is_whitespace) => Form::Keyword(reason),
                 _ => Form::Text(error.into()),
@@ -159,6 +161,11 @@ impl<'a> Event<'a> {
         ];
         Form::Map(fields.map(|(name, field)| (Form::Keyword(name), field)).into())
     }
+}
+
+/// Whether the text of an `error` is one of the forms of [`PRECONDITION_FAILED`].
+fn is_refusal(error: &str) -> bool {
+    matches!(parse_first(error), Ok((Some(form), _)) if is_precondition_failed(&form))
 }
 
 /// Takes the next word of `rest`; it is empty at the end.

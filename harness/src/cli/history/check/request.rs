@@ -18,9 +18,12 @@ use record::store::files;
 use record::text::quoting;
 use trials::judge::{Checking, Finished, Recorded, analyze, of_recorded_copies};
 use trials::workload::criteria::Criteria;
+use trials::workload::custom::CustomWorkload;
 
 use super::CheckArgs;
+use super::plan::Plan;
 use super::result::{Certified, CheckResult};
+use super::wanted_workload::WantedWorkload;
 use crate::cli::CliError;
 use crate::cli::history::source::{HistorySource, SourceRun};
 use crate::cli::history::threads::Threads;
@@ -30,6 +33,7 @@ const NO_RUN_LOG: &str = "only the history was judged: availability, the effect 
 pub(super) struct CheckRequest<'a> {
     args: &'a CheckArgs,
     found: &'a HistorySource,
+    plan: &'a Plan,
     promise: Promise,
     /// The criteria of the run, if its workload's checkers judge this promise.
     criteria: Option<Criteria>,
@@ -39,13 +43,14 @@ pub(super) struct CheckRequest<'a> {
 }
 
 impl<'a> CheckRequest<'a> {
-    /// The request to check `found`, with the `consistency` that the command line names.
+    /// The request to check `found`, with the `consistency` that the command line or the `plan` names.
     ///
     /// # Errors
     /// If the criteria of the run are unavailable, or the options contradict them.
     pub(super) fn new(
         args: &'a CheckArgs,
         found: &'a HistorySource,
+        plan: &'a Plan,
         consistency: Option<Consistency>,
     ) -> Result<Self, CliError> {
         let promise = Promise {
@@ -56,18 +61,22 @@ impl<'a> CheckRequest<'a> {
             negative: if args.negative_balances { Negative::Allowed } else { Negative::Forbidden },
         };
         let warnings = found.recording.warnings.iter().map(ToString::to_string).collect();
-        let mut request = Self { args, found, promise, criteria: None, run: None, warnings };
-        if let Some(delivery) = args.delivery {
+        let mut request = Self { args, found, plan, promise, criteria: None, run: None, warnings };
+        if let Some(delivery) = args.delivery.or(plan.delivery) {
             request.promise_delivery(delivery);
+        }
+        if let Some(workload) = &plan.workload {
+            request.criteria = Some(workload.criteria());
+            return Ok(request);
         }
         match found.criteria() {
             Ok(None) => {}
             Ok(Some(criteria)) => request.follow(criteria)?,
-            Err(error) if args.model.is_none() => return Err(error),
+            Err(error) if args.subject().is_none() => return Err(error),
             Err(_) => request.warn_of_unchecked_workload(),
         }
         let is_about_the_run = consistency.is_none()
-            && args.model.is_none()
+            && args.subject().is_none()
             && args.delivery.is_none()
             && args.initial().is_none();
         if is_about_the_run && let Some(criteria) = &request.criteria {
@@ -156,6 +165,12 @@ impl<'a> CheckRequest<'a> {
             command: self.command(),
             history: recording.history().cloned(),
             further,
+            workload: self
+                .criteria
+                .as_ref()
+                .and_then(|criteria| criteria.own.as_ref())
+                .map(CustomWorkload::name),
+            notes: self.plan.notes.clone(),
             warnings: self.warnings,
             judged,
             read,
@@ -206,17 +221,24 @@ impl<'a> CheckRequest<'a> {
     fn add_warnings(&mut self, judged: &Judged) {
         self.warnings
             .extend(judged.assumptions.iter().map(ToString::to_string).chain(judged.notes.iter().cloned()));
-        let ReadOptions { pairs, ties, .. } = self.args.read.into();
+        let settings = self.args.read.settings();
+        let ReadOptions { pairs, ties, .. } = settings.options;
         let is_jepsens = self.found.recording.header.is_none() && self.found.recording.history().is_some();
         let idle = [
             ("--negative-balances", self.args.negative_balances && judged.subject != Subject::Bank),
             ("--pairs", pairs != Pairs::Recognised && !is_jepsens),
             ("--ties", ties != Ties::Recognised && !is_jepsens),
+            ("--skip", !settings.skipped.is_empty() && !is_jepsens),
+            ("--rename", !settings.renamed.is_empty() && !is_jepsens),
         ];
         for (option, _) in idle.iter().filter(|(_, is_idle)| *is_idle) {
             self.warnings.push(format!("{option} has no effect on this kind of history"));
         }
-        if judged.verdict == Verdict::Valid && self.criteria.is_some() && self.run.is_none() {
+        if judged.verdict == Verdict::Valid
+            && self.criteria.is_some()
+            && self.run.is_none()
+            && self.plan.workload.is_none()
+        {
             self.warnings.extend(self.failure_of_run());
         }
     }
@@ -254,6 +276,10 @@ impl<'a> CheckRequest<'a> {
     fn command(&self) -> String {
         let mut command = format!("tribunal check {}", quoting::shell(&self.found.path));
         command.extend(self.args.subject().map(|subject| format!(" --model {subject}")));
+        if let Some(WantedWorkload::Custom(workload)) = &self.args.workload {
+            command += &format!(" --workload {}", quoting::shell(workload.argument()));
+        }
+        command += &self.args.read.name_arguments();
         command.extend(self.args.delivery.map(|delivery| format!(" --delivery {delivery}")));
         // With --consistency the run log would not count.
         if let (Some(consistency), None) = (self.promise.consistency, &self.run) {

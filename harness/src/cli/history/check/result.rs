@@ -30,6 +30,10 @@ pub(super) struct CheckResult {
     pub(super) further: Vec<Anomaly>,
     /// The operations, if the file has any.
     pub(super) history: Option<History>,
+    /// The name of the custom workload whose rules have judged it.
+    pub(super) workload: Option<String>,
+    /// What was taken from the files of its run or from its operations.
+    pub(super) notes: Vec<String>,
     pub(super) read: Duration,
     pub(super) took: Duration,
     /// `None` unless the history is valid.
@@ -68,6 +72,7 @@ impl CheckResult {
     pub(super) fn text(&self) -> String {
         let mut text =
             format!("{}  {}: {}\n", banner(self.decision()), quoting::path(&self.path), self.summary());
+        text.extend(self.notes.iter().map(|note| format!("  note: {}\n", plain(note))));
         text.extend(self.warnings.iter().map(|warning| format!("  warning: {}\n", plain(warning))));
         if let Evidence::Transactions(cycles) = &self.judged.evidence {
             let levels = levels(cycles).into_iter().filter(|(_, levels)| !levels.is_empty());
@@ -97,12 +102,13 @@ impl CheckResult {
             (Evidence::Operations(_), consistency) => ("operation", format!("as {subject} ({consistency})")),
         };
         let operations = counted(*operations, noun);
-        let keys = counted(*keys, "key");
+        let subject = match &self.workload {
+            Some(workload) => format!("of the workload {}", plain(workload)),
+            None => format!("on {} {promise}", counted(*keys, "key")),
+        };
         let [read, took] = [self.read, self.took].map(milliseconds);
         let certificate = self.certificate.as_ref().map_or_else(String::new, Certified::text);
-        format!(
-            "{operations} on {keys} {promise}, read in {read:.1} ms, checked in {took:.1} ms{certificate}"
-        )
+        format!("{operations} {subject}, read in {read:.1} ms, checked in {took:.1} ms{certificate}")
     }
 
     pub(super) fn json(&self) -> Value {
@@ -113,6 +119,7 @@ impl CheckResult {
             "read_ms": milliseconds(self.read), "ms": milliseconds(self.took),
             "certificate": self.certificate.as_ref().map(Certified::json),
             "anomalies": self.anomalies(), "warnings": self.warnings,
+            "workload": self.workload, "notes": self.notes,
         });
         match evidence {
             Evidence::Operations(_) => {}

@@ -1,11 +1,12 @@
 //! The operations of a custom workload that succeeded, as the rules look at them.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
 use histories::history::{Operation, Time};
 use histories::values::Datum;
-use histories::{Anomaly, AnomalyKind, History, plain};
+use histories::{Anomaly, AnomalyKind, History, Process, plain};
 use serde_json::Value;
 
 /// The longest value that is shown, in characters.
@@ -39,8 +40,8 @@ pub(super) fn answered<'a>(history: &'a History, f: &str) -> Vec<OkOperation<'a>
     answered.collect()
 }
 
-/// Those of `reads` that came after the last of `additions`, and after a rest of all clients for the time `settle`. A run that
-/// stopped early has none.
+/// The final ones of `reads`, which come after the last of `additions`. They are marked as final, or else follow a pause of all clients for
+/// the time `settle`. A run that stopped early has none.
 pub(super) fn settled<'a, 'r>(
     history: &History,
     reads: &'r [OkOperation<'a>],
@@ -51,14 +52,28 @@ pub(super) fn settled<'a, 'r>(
         return &[];
     }
     let Some(last_addition) = additions.iter().map(|addition| addition.completed).max() else { return &[] };
+    let reads = &reads[reads.partition_point(|read| read.operation.call <= last_addition)..];
+    if history.marks_final_operations() {
+        let first = reads.iter().position(|read| history.is_final(&read.operation));
+        return &reads[first.unwrap_or(reads.len())..];
+    }
     let calls = || history.operations().iter().map(|operation| operation.call);
-    let ends_rest = |(before, call): &(Time, Time)| {
+    let ends_pause = |(before, call): &(Time, Time)| {
         last_addition < *call && settle <= Duration::from_nanos(call.0.saturating_sub(before.0))
     };
-    match calls().zip(calls().skip(1)).find(ends_rest) {
+    match calls().zip(calls().skip(1)).find(ends_pause) {
         Some((_, first)) => &reads[reads.partition_point(|read| read.operation.call < first)..],
+        None if history.was_read_as_custom() => last_of_their_processes(history, reads),
         None => &[],
     }
+}
+
+/// The reads at the end of `reads` after which their processes did nothing more. Jepsen's histories need not have times that show a pause.
+fn last_of_their_processes<'a, 'r>(history: &History, reads: &'r [OkOperation<'a>]) -> &'r [OkOperation<'a>] {
+    let last_calls: BTreeMap<Process, Time> =
+        history.operations().iter().map(|operation| (operation.process, operation.call)).collect();
+    let is_earlier = |read: &OkOperation<'_>| read.operation.call < last_calls[&read.operation.process];
+    &reads[reads.iter().rposition(is_earlier).map_or(0, |earlier| earlier + 1)..]
 }
 
 impl OkOperation<'_> {
