@@ -12,6 +12,7 @@ pub mod history;
 pub mod instance_log;
 pub mod journal;
 pub mod judge;
+pub mod kafka;
 mod lookup;
 mod micro_op;
 pub mod model;

@@ -12,7 +12,7 @@ pub(crate) mod certify;
 pub(crate) mod decision;
 mod explanation;
 mod finding;
-mod graph;
+pub(crate) mod graph;
 mod history;
 mod index;
 pub(crate) mod initial_values;

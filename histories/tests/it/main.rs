@@ -13,6 +13,7 @@ mod generate;
 mod hostile;
 mod journal;
 mod judge;
+mod kafka;
 mod late_values;
 mod legacy;
 mod limits;
