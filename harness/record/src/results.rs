@@ -20,6 +20,8 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use histories::checker::certificate::Certificate;
+use histories::journal::Index;
+use histories::kafka::Finding;
 use histories::{Anomaly, AnomalyKind, Verdict};
 use replication::NodeId;
 use serde::{Deserialize, Serialize};
@@ -207,6 +209,30 @@ pub struct CheckerResult {
     pub checked_keys: u64,
     /// Whether it left a certificate that was verified.
     pub certificate: bool,
+    /// The anomalies that it knows by a more specific name than their [`AnomalyKind`].
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub named_anomalies: Vec<NamedAnomaly>,
+}
+
+/// The cases of one anomaly of Kafka-style logs.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct NamedAnomaly {
+    /// Jepsen's name, such as `poll-skip`.
+    pub name: String,
+    /// The kind under which its cases are listed in [`Results::anomalies`].
+    pub kind: AnomalyKind,
+    /// The number of cases.
+    pub count: u64,
+    /// The operations that prove the first case.
+    pub ops: Vec<Index>,
+}
+
+impl From<Finding> for NamedAnomaly {
+    fn from(Finding { phenomenon, count, cases, .. }: Finding) -> Self {
+        let ops = cases.into_iter().next().map(|first| first.ops).unwrap_or_default();
+        Self { name: phenomenon.name().to_owned(), kind: phenomenon.kind(), count, ops }
+    }
 }
 
 /// Lengths of the parts of a run, in milliseconds.
@@ -306,6 +332,11 @@ impl fmt::Display for CheckerResult {
         // Simulated runs are judged without a clock.
         if 0.0 < self.ms {
             write!(f, " in {:.1} ms", self.ms)?;
+        }
+        let named: Vec<String> =
+            self.named_anomalies.iter().map(|it| format!("{} {}", it.count, it.name)).collect();
+        if !named.is_empty() {
+            write!(f, "; found {}", named.join(", "))?;
         }
         f.write_str(if self.certificate { ", certificate verified" } else { "" })
     }

@@ -117,10 +117,10 @@ struct TestArgs {
     /// The neighbours that nodes are told before the first broadcast
     #[arg(long, default_value = "grid", value_parser = ["grid", "line", "total", "tree", "tree2", "tree3", "tree4"])]
     topology: String,
-    /// Number of keys in use at a time, for lin-kv and the transactions
+    /// Number of keys in use at a time, for lin-kv, kafka and the transactions
     #[arg(long)]
     key_count: Option<Count<KEYS_MAX>>,
-    /// Operations on a key before a fresh one replaces it, for lin-kv and the transactions
+    /// Operations on a key before a fresh one replaces it, for lin-kv, kafka and the transactions
     #[arg(long)]
     max_writes_per_key: Option<Count<OPS_PER_KEY_MAX>>,
     /// The most reads and writes in one transaction [default: 4]
@@ -248,14 +248,18 @@ impl TestArgs {
         self.workload.starts_with("txn-")
     }
 
-    fn has_keys(&self) -> bool {
+    fn has_models(&self) -> bool {
         self.has_transactions() || self.workload == "lin-kv"
+    }
+
+    fn has_keys(&self) -> bool {
+        self.has_models() || self.workload == "kafka"
     }
 
     /// Maelstrom accepts these options with every workload, so scripts pass them.
     fn warn_of_unused_options(&self) {
         let options = [
-            ("consistency-models", !self.consistency_models.is_empty() && !self.has_keys()),
+            ("consistency-models", !self.consistency_models.is_empty() && !self.has_models()),
             ("key-count", self.key_count.is_some() && !self.has_keys()),
             ("max-writes-per-key", self.max_writes_per_key.is_some() && !self.has_keys()),
             ("max-txn-length", self.max_txn_length.is_some() && !self.has_transactions()),
@@ -272,7 +276,7 @@ impl TestArgs {
     fn consistencies(&self) -> Result<Vec<Consistency>, CliError> {
         let refuse = |reason| CliError::arguments(format!("--consistency-models: {reason}"));
         let wanted = models::parse(&self.consistency_models).map_err(refuse)?;
-        if wanted.is_empty() || !self.has_keys() {
+        if wanted.is_empty() || !self.has_models() {
             return Ok(vec![Consistency::default()]);
         }
         if self.has_transactions() {

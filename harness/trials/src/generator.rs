@@ -57,6 +57,12 @@ pub trait Generator {
         Next::Done
     }
 
+    /// Final reads that depend on the load and on each other. They end when it is done for every process, and its
+    /// [failure](Self::failure) is then the name of the operation that the system did not answer within the time `recovery`.
+    fn final_generator(&self, _recovery: Duration) -> Option<Box<dyn Generator>> {
+        None
+    }
+
     /// Why it cannot draw any more operations, if something went wrong.
     fn failure(&self) -> Option<String> {
         None

@@ -5,6 +5,7 @@
 mod displaced_clients;
 pub mod faults;
 mod final_answers;
+mod final_generator;
 mod final_phase;
 mod final_reads;
 mod latest_primary;
@@ -132,7 +133,7 @@ impl<'run> Interpreter<'run> {
         let never_began = self.observations.generator_failure.is_some() && self.tally.invoked == 0;
         let was_stopped = self.observations.was_cut_short() || self.observations.has_malformed_reply;
         if !was_stopped && !never_began && self.test.load != Load::Idle {
-            self.observations.aftermath = self.final_phase()?;
+            self.observations.aftermath = self.final_phase(load)?;
             self.faults.heal_all(&mut self.context)?;
         }
         if self.observations.stopped_early.is_some() {

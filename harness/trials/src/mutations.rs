@@ -47,7 +47,7 @@ fn lies_in_maelstroms_protocol_are_noticed_or_explained() {
 
 #[test]
 fn a_node_that_refuses_one_kind_of_operation_is_named() {
-    for subject in Subject::all().iter().filter(|subject| !subject.has_programs()).map(Subject::longer) {
+    for subject in Subject::all().iter().map(Subject::longer) {
         for operation in subject.operations() {
             let mutation = Mutation { operation, lie: Misbehavior::Refuses, scope: Scope::OneNode };
             let results = subject.run(Some(&mutation), Spelling::Plain);

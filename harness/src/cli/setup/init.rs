@@ -10,7 +10,7 @@ use foreign::{Package, shipped};
 use nemesis::UnknownName;
 use record::text::quoting::shell;
 use report::terminal::print;
-use trials::workload::custom::SHIPPED;
+use trials::workload::custom::Shipped;
 
 use crate::cli::CliError;
 
@@ -36,7 +36,7 @@ pub struct InitArgs {
     /// Copy the files of a system that tribunal has a manifest for (see: tribunal list systems)
     #[arg(long, conflicts_with_all = ["name", "run", "nodes", "language"])]
     from: Option<String>,
-    /// Write a workload instead, to copy and change: bank, broadcast, echo, g-counter, g-set, kafka, log, pn-counter or unique-ids
+    /// Write a workload instead, to copy and change: bank, broadcast, echo, g-counter, g-set, kafka, kafka-assign, kafka-txn, log, pn-counter or unique-ids
     #[arg(long, conflicts_with_all = ["name", "run", "nodes", "language", "from"])]
     workload: Option<String>,
     /// Directory for the files
@@ -52,7 +52,10 @@ impl InitArgs {
     pub fn execute(self) -> Result<u8, CliError> {
         let files = match (&self.from, &self.workload) {
             (Some(name), _) => copied(name)?,
-            (None, Some(name)) => owned(named("workload", name, &SHIPPED, |known| known.name)?.files),
+            (None, Some(name)) => {
+                let shipped: Vec<Shipped> = Shipped::all().collect();
+                owned(named("workload", name, &shipped, |known| known.name)?.files)
+            }
             (None, None) => scaffold::files(&self.answers()?),
         };
         if let Some(path) = files.iter().map(|(name, _)| self.folder.join(name)).find(|path| path.exists()) {

@@ -7,6 +7,7 @@ use report::terminal::{print, print_json};
 use serde_json::{Value, json};
 use trials::Registry;
 use trials::workload::Workload;
+use trials::workload::custom::{Shipped, WorkloadChoice};
 
 use crate::cli::CliError;
 
@@ -82,11 +83,17 @@ fn systems(registry: &Registry) -> Vec<Row> {
 }
 
 fn workloads() -> Vec<Row> {
-    let row = |workload: Workload| Row {
-        lines: vec![workload.definition().description.to_owned()],
-        json: json!({"name": workload.name(), "description": workload.definition().description}),
+    let row = |name: &str, description: &str| Row {
+        lines: vec![description.to_owned()],
+        json: json!({"name": name, "description": description}),
     };
-    Workload::ALL.iter().copied().map(row).collect()
+    let built_in =
+        Workload::ALL.iter().map(|workload| row(workload.name(), workload.definition().description));
+    let shipped = Shipped::all().filter_map(|shipped| {
+        let choice: WorkloadChoice = shipped.name.parse().ok()?;
+        Some(row(shipped.name, &format!("{} (needs a manifest)", choice.own()?.file().summary)))
+    });
+    built_in.chain(shipped).collect()
 }
 
 fn nemeses() -> Vec<Row> {

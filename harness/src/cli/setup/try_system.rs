@@ -37,7 +37,7 @@ pub struct TryArgs {
     /// Number of nodes [default: depends on the system]
     #[arg(short, long)]
     nodes: Option<Count<NODES_MAX>>,
-    /// The file of a workload of your own, whose operations are tried
+    /// A workload file, or the name of a shipped one such as kafka, whose operations are tried
     #[arg(short, long, value_name = "FILE")]
     workload: Option<PathBuf>,
     /// Where the logs are kept
@@ -94,8 +94,11 @@ impl TryInsideArgs {
     /// When it does not start, or a client fails.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         let system = &registry.installed(&self.system).map_err(CliError::arguments)?;
-        let custom =
-            self.workload.as_deref().map(CustomWorkload::load).transpose().map_err(CliError::arguments)?;
+        let load = |file: &Path| match file.to_str().and_then(CustomWorkload::shipped) {
+            Some(shipped) => Ok(shipped),
+            None => CustomWorkload::load(file),
+        };
+        let custom = self.workload.as_deref().map(load).transpose().map_err(CliError::arguments)?;
         let objects =
             if custom.is_some() { vec![(Object::Own, Vec::new())] } else { objects(|f| system.offers(f)) };
         let object = objects.first().map_or(Object::Register, |(object, _)| *object);

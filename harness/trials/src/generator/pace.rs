@@ -70,6 +70,10 @@ impl Generator for Pace {
         self.inner.end(now, process)
     }
 
+    fn final_generator(&self, recovery: Duration) -> Option<Box<dyn Generator>> {
+        self.inner.final_generator(recovery)
+    }
+
     fn failure(&self) -> Option<String> {
         self.inner.failure()
     }

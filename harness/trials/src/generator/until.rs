@@ -51,6 +51,10 @@ impl Generator for Until {
         self.inner.learn(invocation, completion);
     }
 
+    fn final_generator(&self, recovery: Duration) -> Option<Box<dyn Generator>> {
+        self.inner.final_generator(recovery)
+    }
+
     fn failure(&self) -> Option<String> {
         self.inner.failure()
     }

@@ -15,7 +15,7 @@ use super::faults::FaultContext;
 use super::final_answers::FinalAnswers;
 use super::final_reads::Reads;
 use super::{Interpreter, LAST_KEY, TICK};
-use crate::generator::Op;
+use crate::generator::{Generator, Op};
 use crate::runner::progress::Phase;
 use crate::workload::custom::File;
 use crate::workload::{Attempt, Recovered};
@@ -27,7 +27,7 @@ const LOST_DATA_WAIT_DIVISOR: u32 = 3;
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(2);
 
 impl Interpreter<'_> {
-    pub(super) fn final_phase(&mut self) -> io::Result<FinalPhase> {
+    pub(super) fn final_phase(&mut self, load: &dyn Generator) -> io::Result<FinalPhase> {
         self.phase = Phase::LastReads;
         let definition = self.test.workload.definition();
         // Simulated runs stay as they were recorded.
@@ -41,18 +41,19 @@ impl Interpreter<'_> {
                 self.test.own.as_ref().expect("a test that was checked has the file of its workload").file(),
             ),
         };
-        let healed = self.read_all(reads.clone())?;
+        let mut healed = self.read_all(reads.clone())?;
         let equal_nodes = self.equal_nodes();
         let silent_nodes =
             if healed.unread.is_empty() { self.reach_all(&equal_nodes, &reads)? } else { None };
         self.final_answers = None;
+        self.run_final_generator(load, &mut healed)?;
         let level = (definition.recovered == Recovered::Level).then(|| self.await_convergence());
         let copies = if reads.show_whole_objects() && self.observations.stopped_early.is_none() {
             self.copies(&keys)?
         } else {
             None
         };
-        let primary_killed = self.kill_primary(reads)?;
+        let primary_killed = self.kill_primary(reads, load)?;
         let excuse = self.context.world.excuse();
         Ok(FinalPhase { written, healed, equal_nodes, silent_nodes, primary_killed, level, copies, excuse })
     }
@@ -171,7 +172,7 @@ impl Interpreter<'_> {
         }
     }
 
-    fn kill_primary(&mut self, reads: Reads) -> io::Result<PrimaryKill> {
+    fn kill_primary(&mut self, reads: Reads, load: &dyn Generator) -> io::Result<PrimaryKill> {
         // Without a read afterwards the kill would show nothing.
         if reads.are_answered() || self.context.world.cluster().roster().spares == 0 {
             return Ok(PrimaryKill::Spared);
@@ -181,7 +182,9 @@ impl Interpreter<'_> {
         }
         self.phase = Phase::AfterPrimary;
         if self.faults.kill_primary(&mut self.context, self.test.recovery)? {
-            self.read_all(reads).map(PrimaryKill::Killed)
+            let mut after_kill = self.read_all(reads)?;
+            self.run_final_generator(load, &mut after_kill)?;
+            Ok(PrimaryKill::Killed(after_kill))
         } else if self.context.world.interrupted() {
             self.observations.interrupted = true;
             Ok(PrimaryKill::NotReached)

@@ -14,6 +14,7 @@ use super::{Check, Checking, Finished, busy, doubtful};
 use crate::config::test::WorldKind;
 use crate::judge::run_log::RunLog;
 use crate::workload::criteria::{Checked, Criteria};
+use crate::workload::custom::Rules;
 
 /// Runs the `checkers` of `criteria`. Verifies their certificates and adds them to `results`.
 pub(super) fn check(
@@ -48,12 +49,20 @@ pub(super) fn check(
         if certificate {
             results.certificates.append(&mut report.certificates);
         }
+        let named_anomalies = match (&criteria.own, &verdict) {
+            (Some(custom), Verdict::Invalid(_)) if report.name == RULES => {
+                // The check has just ended within its time, so repeating it needs no limit.
+                Rules(custom.clone()).named_anomalies(history, &Limits { may_go_on: &|| true, ..limits })
+            }
+            _ => Vec::new(),
+        };
         results.checkers.push(CheckerResult {
             name: report.name.to_owned(),
             verdict: VerdictKind::from(&verdict),
             ms: budget.ms(),
             checked_keys: report.checked_keys,
             certificate,
+            named_anomalies,
         });
         Check { verdict, cause }
     };
@@ -78,6 +87,7 @@ pub(super) fn of_oracles(log: &RunLog, results: &mut Results) -> Option<Check> {
         ms: log.oracles_ms,
         checked_keys: events,
         certificate: false,
+        named_anomalies: Vec::new(),
     });
     Some(check)
 }

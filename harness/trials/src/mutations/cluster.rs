@@ -62,7 +62,7 @@ impl<'a> FaultyCluster<'a> {
     }
 
     fn request(&self, invocation: &Invocation) -> Request {
-        let Invocation { f, key, value, .. } = invocation;
+        let Invocation { process, f, key, value } = invocation;
         let (service, operation, key) = match self.config.object {
             Object::Own => (self.subject.test.workload_name(), key.to_string(), String::new()),
             object => (object.name().to_owned(), f.name().to_owned(), key.to_string()),
@@ -73,7 +73,7 @@ impl<'a> FaultyCluster<'a> {
             }
             _ => value.clone(),
         };
-        Request { service, operation, key, value }
+        Request { process: *process, service, operation, key, value }
     }
 
     fn respond(&mut self, request: &Request, misbehavior: Option<Misbehavior>) -> Response {

@@ -81,6 +81,9 @@ impl Misbehavior {
 pub(super) fn invented(operation: &str, result: Value) -> Value {
     match (operation, result) {
         ("txn", Value::Array(accesses)) => accesses.into_iter().map(invented_read).collect(),
+        ("poll" | "send", Value::Array(accesses)) if accesses.first().is_some_and(|it| it[0].is_string()) => {
+            accesses.into_iter().map(invented_read).collect()
+        }
         ("poll", Value::Array(mut entries)) => {
             entries.push(json!([INVENTED, INVENTED]));
             Value::Array(entries)
@@ -100,6 +103,10 @@ pub(super) fn invented(operation: &str, result: Value) -> Value {
 fn invented_read(mut access: Value) -> Value {
     if access[0] == "r" && !access[2].is_null() {
         access[2] = invented("read", access[2].take());
+    } else if access[0] == "poll" {
+        access[1] = invented("poll", access[1].take());
+    } else if access[0] == "send" {
+        access[2][0] = invented("send", access[2][0].take());
     }
     access
 }

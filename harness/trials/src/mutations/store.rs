@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use histories::Process;
 use serde_json::{Value, json};
 
 /// What each account of the bank has at first. It is so little that some transfers are refused.
@@ -16,6 +17,7 @@ pub(super) struct Store {
 
 #[derive(Debug, Clone)]
 pub(super) struct Request {
+    pub(super) process: Process,
     /// The kind of object, or the name of a workload file.
     pub(super) service: String,
     pub(super) operation: String,
@@ -52,7 +54,8 @@ impl Kind {
             "read" | "get" | "echo" | "poll" | "list_committed_offsets" => {
                 Self { changes: false, has_result: true, ..write }
             }
-            "write" | "put" | "append" | "add" | "enqueue" | "inc" | "broadcast" | "commit_offsets" => write,
+            "write" | "put" | "append" | "add" | "enqueue" | "inc" | "broadcast" | "commit_offsets"
+            | "assign" => write,
             "cas" | "release" | "transfer" => Self { is_conditional: true, ..write },
             "dequeue" | "txn" | "generate" | "send" => Self { has_result: true, ..write },
             "acquire" => Self { has_result: true, is_conditional: true, ..write },
@@ -66,11 +69,12 @@ impl Store {
         if precondition == Precondition::Checked && !self.allows(request) {
             return Response::Mismatch;
         }
-        let Request { service, operation, key, value } = request;
+        let Request { process, service, operation, key, value } = request;
         Response::Done(match service.as_str() {
             "database" => value.as_array().into_iter().flatten().map(|access| self.access(access)).collect(),
             "bank" => self.bank(operation, value),
             "log" | "kafka" => self.log(operation, value),
+            "kafka-assign" | "kafka-txn" => self.consumer(*process, operation, value),
             _ => self.object(service, operation, key, value),
         })
     }
@@ -155,6 +159,42 @@ impl Store {
                 logs.filter_map(|log| Some((log, self.objects.get(&committed(log))?.clone()))).collect()
             }
         }
+    }
+
+    /// A poll returns one message of each log at most, so the final polls have to continue.
+    fn consumer(&mut self, process: Process, operation: &str, value: &Value) -> Value {
+        let name = format!("positions of {process}");
+        let mut positions = self.get(&name);
+        let mut results = Vec::new();
+        if operation == "assign" {
+            let kept = if value["seek-to-beginning"] == true { Value::Null } else { positions };
+            positions =
+                items(&value["keys"]).iter().map(|log| (text(log), integer(&kept[text(log)]))).collect();
+        }
+        // A transaction polls only what was committed before it.
+        let committed = self.clone();
+        for access in items(value) {
+            if access[0] == "send" {
+                results.push(json!([
+                    "send",
+                    access[1],
+                    [self.send(text(&access[1]), &access[2]), access[2]]
+                ]));
+                continue;
+            }
+            let mut polled = json!({});
+            for (log, position) in positions.as_object_mut().into_iter().flatten() {
+                if let Some(message) =
+                    committed.objects.get(log).and_then(|it| it.get(integer(position) as usize))
+                {
+                    polled[log] = json!([[position, message]]);
+                    *position = json!(integer(position) + 1);
+                }
+            }
+            results.push(json!(["poll", polled]));
+        }
+        self.objects.insert(name, positions);
+        Value::Array(results)
     }
 
     fn send(&mut self, log: &str, message: &Value) -> Value {

@@ -30,7 +30,7 @@ use crate::runner::artifacts::NodeArtifacts;
 use crate::runner::execute;
 use crate::runner::progress::NoProgress;
 use crate::workload::Workload;
-use crate::workload::custom::{CustomWorkload, SHIPPED};
+use crate::workload::custom::{CustomWorkload, Shipped};
 use crate::{Case, Test};
 
 const CLIENT: &str = "client = 'none'\noffers = ['read', 'write', 'cas', 'append', 'add', 'enqueue', 'dequeue', 'inc', \
@@ -40,7 +40,7 @@ const MAELSTROM: &str = "protocol = 'maelstrom'\navailability = 0";
 pub(super) struct Subject {
     pub(super) test: Test,
     pub(super) protocol: Protocol,
-    /// It has the manifest and the files of the workload.
+    /// It has the manifest.
     directory: Rc<TempDir>,
 }
 
@@ -56,10 +56,7 @@ impl Subject {
             fs_err::write(&path, text).expect("the directory is ours");
             path
         };
-        let shipped = SHIPPED.map(|shipped| {
-            let paths: Vec<_> = shipped.files.iter().map(|(name, text)| write(name, text)).collect();
-            CustomWorkload::load(&paths[0]).expect("shipped workloads can be read")
-        });
+        let shipped: Vec<_> = Shipped::all().filter_map(|it| CustomWorkload::shipped(it.name)).collect();
         let mut subjects = Vec::new();
         for (protocol, keys) in [(Protocol::Client, CLIENT), (Protocol::Maelstrom, MAELSTROM)] {
             let manifest = write("store.toml", &format!("run = 'none'\nnodes = 3\nspares = 0\n{keys}"));
@@ -76,7 +73,7 @@ impl Subject {
             }
         }
         let by_clients = subjects.iter().filter(|subject| subject.protocol == Protocol::Client).count();
-        assert_eq!(by_clients, Workload::ALL.len() + SHIPPED.len(), "the client offers every workload");
+        assert_eq!(by_clients, Workload::ALL.len() + shipped.len(), "the client offers every workload");
         subjects
     }
 
@@ -90,11 +87,6 @@ impl Subject {
     pub(super) fn name(&self) -> String {
         let ending = if self.test.own.is_some() { ".toml" } else { "" };
         format!("{}{ending}", self.test.workload_name())
-    }
-
-    /// Whether it starts programs, which takes longer than the rest of a run.
-    pub(super) fn has_programs(&self) -> bool {
-        self.test.own.as_ref().is_some_and(|custom| custom.file().commands().next().is_some())
     }
 
     /// The node that lies if only one does.

@@ -9,6 +9,7 @@ mod file;
 mod generator;
 mod generator_program;
 mod identity;
+mod kafka;
 mod numbers;
 #[cfg(feature = "processes")]
 mod programs;
@@ -31,7 +32,7 @@ use histories::ModelName;
 use nemesis::{UnknownName, toml_error};
 use serde::{Deserialize, Serialize};
 
-use crate::workload::Params;
+use self::kafka::Sizes;
 use crate::workload::register::REGISTER;
 use crate::workload::{Definition, Recovered, Workload};
 
@@ -56,11 +57,12 @@ pub(crate) const CUSTOM: Definition = Definition {
         }
     },
     generator: |settings, rng| {
-        let Params { custom, seed, .. } = settings.params();
-        let workload = custom.expect("a test that was checked has the file of its workload");
+        let params = settings.params();
+        let sizes = Sizes::of(&params);
+        let workload = params.custom.expect("a test that was checked has the file of its workload");
         match workload.code() {
             Some(code) => code.generator(rng),
-            None => Box::new(CustomGenerator::new(workload, seed, rng)),
+            None => Box::new(CustomGenerator::with_sizes(workload, params.seed, sizes, rng)),
         }
     },
     situations: &[],
@@ -103,6 +105,13 @@ impl CustomWorkload {
         Ok(Self(Arc::new(Source { path, text, file, needed, code: None })))
     }
 
+    /// The shipped workload called `name`, without writing a file.
+    #[must_use]
+    pub fn shipped(name: &str) -> Option<Self> {
+        let (file, text) = Shipped::all().find(|shipped| shipped.name == name)?.files[0];
+        Some(Self::of_text(Path::new(file), text.to_owned()).expect("shipped workloads can be read"))
+    }
+
     /// The workload whose file at `path` had this `text`, without the files beside it.
     pub(crate) fn of_text(path: &Path, text: String) -> Result<Self, ManifestError> {
         let file = File::parse(&path.display().to_string(), &text)?;
@@ -124,6 +133,11 @@ impl CustomWorkload {
     /// Whether it is written in Rust instead of in a file.
     pub(crate) fn is_code(&self) -> bool {
         self.0.code.is_some()
+    }
+
+    /// Whether it was chosen by its name. The path of a file that was loaded is absolute.
+    fn is_shipped(&self) -> bool {
+        Shipped::all().any(|shipped| self.0.path == Path::new(shipped.files[0].0))
     }
 
     fn code(&self) -> Option<&dyn WorkloadCode> {
@@ -219,6 +233,7 @@ impl WorkloadChoice {
     pub fn argument(&self) -> String {
         match self {
             Self::Known(workload) => workload.to_string(),
+            Self::Own(custom) if custom.is_shipped() => custom.name(),
             Self::Own(custom) => custom.0.path.display().to_string(),
         }
     }
@@ -228,10 +243,16 @@ impl FromStr for WorkloadChoice {
     type Err = NoWorkload;
 
     fn from_str(name: &str) -> Result<Self, NoWorkload> {
-        Ok(if is_manifest(name) {
-            Self::Own(CustomWorkload::load(Path::new(name))?)
-        } else {
-            Self::Known(name.parse()?)
+        if is_manifest(name) {
+            return Ok(Self::Own(CustomWorkload::load(Path::new(name))?));
+        }
+        // `log` is both built in and shipped as a file.
+        let chosen =
+            name.parse().ok().map(Self::Known).or_else(|| CustomWorkload::shipped(name).map(Self::Own));
+        chosen.ok_or_else(|| {
+            let built_in = Workload::ALL.iter().map(|workload| workload.name());
+            let shipped = Shipped::all().map(|it| it.name).filter(|name| name.parse::<Workload>().is_err());
+            UnknownName::new("workload", name, built_in.chain(shipped)).into()
         })
     }
 }

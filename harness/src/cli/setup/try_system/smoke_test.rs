@@ -100,9 +100,10 @@ pub(super) fn of_workload(
     world: &mut RealWorld,
 ) -> io::Result<String> {
     let mut context = SmokeTestContext::open(Object::Own, system, world)?;
-    let (mut text, of_file) = match custom.file().program {
-        Some(_) => (context.drawn(custom, system.forms_within())?, CustomGenerator::last_samples(custom)),
-        None => (String::new(), CustomGenerator::samples(custom)),
+    let (mut text, of_file) = if custom.file().has_generator() {
+        (context.drawn(custom, system.forms_within())?, CustomGenerator::last_samples(custom))
+    } else {
+        (String::new(), CustomGenerator::samples(custom))
     };
     for op in of_file {
         text += &line(&op, &context.answer(&op, Process(0), system.forms_within())?);

@@ -1,11 +1,12 @@
 //! The file of a workload. `docs/reference/workloads.md` describes its keys.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
 use contract::user_file::{MAELSTROM_WORKLOADS, ManifestError};
 use histories::ModelName;
+use histories::kafka::Phenomenon;
 use nemesis::{TomlError, UnknownName};
 use record::text::duration;
 use record::text::quantity::{Rate, weight};
@@ -136,6 +137,36 @@ pub enum Rule {
     Model(#[serde(deserialize_with = "model_name")] ModelName),
     /// Shell command of a program that judges the history.
     Program(String),
+    /// The operations are those of Kafka-style logs, and show none of their anomalies.
+    Kafka(LogRule),
+}
+
+/// The settings of the rule `kafka`.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields, expecting = "a table such as { generate = \"assign\" }")]
+#[non_exhaustive]
+pub struct LogRule {
+    /// The operations that tribunal generates, if neither `operations` nor `program` does.
+    pub generate: Option<LogOperations>,
+    /// Anomalies that are legal in this system.
+    #[serde(default, deserialize_with = "phenomena")]
+    pub allow: BTreeSet<Phenomenon>,
+    /// Anomalies that are illegal in this system, although Kafka has them.
+    #[serde(default, deserialize_with = "phenomena")]
+    pub forbid: BTreeSet<Phenomenon>,
+}
+
+/// The operations that a client of logs gets.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum LogOperations {
+    /// Maelstrom's: each poll names its offsets, and consumers commit them.
+    Offsets,
+    /// Jepsen's: a consumer is assigned some logs, and keeps its positions in them.
+    Assign,
+    /// The same, with transactions of several sends and polls.
+    Transactions,
 }
 
 /// The names of two operations: one adds something, the other reads what was added.
@@ -201,7 +232,28 @@ impl File {
 
     /// Whether a run can be valid although the operation `name` never succeeded.
     pub(crate) fn is_optional(&self, name: &str) -> bool {
+        // Jepsen's tests of logs replace a client with a `crash`, which never succeeds.
+        let is_housekeeping = matches!(name, "crash" | "debug-topic-partitions");
         self.operations.get(name).is_some_and(|operation| operation.optional)
+            || is_housekeeping && self.log_rules().next().is_some()
+    }
+
+    /// Whether its operations come from a program or a rule, so that they depend on earlier results.
+    #[must_use]
+    pub fn has_generator(&self) -> bool {
+        self.program.is_some() || self.log_operations().is_some()
+    }
+
+    /// The operations that the rule `kafka` generates.
+    pub(super) fn log_operations(&self) -> Option<LogOperations> {
+        self.log_rules().find_map(|rule| rule.generate)
+    }
+
+    pub(super) fn log_rules(&self) -> impl Iterator<Item = &LogRule> {
+        self.rules.iter().filter_map(|rule| {
+            let Rule::Kafka(rule) = rule else { return None };
+            Some(rule)
+        })
     }
 
     /// Whether it promises that all nodes end with the same data.
@@ -215,7 +267,7 @@ impl File {
             let message = format!("format {} is unknown; this program reads format {FORMAT}", self.format);
             return Some(("format".to_owned(), message));
         }
-        if self.operations.is_empty() && self.program.is_none() {
+        if self.operations.is_empty() && !self.has_generator() {
             let message = "there is no operation, such as [operations.read], and no program that draws them";
             return Some((String::new(), message.to_owned()));
         }
@@ -235,6 +287,21 @@ impl File {
             .or_else(|| self.late_name())
             .or_else(|| self.unknown_operation())
             .or_else(|| self.outside_model())
+            .or_else(|| self.wrong_log_rule())
+    }
+
+    fn wrong_log_rule(&self) -> Option<(String, String)> {
+        let mut rules = self.log_rules();
+        let rule = rules.next()?;
+        let (word, message) = if rules.next().is_some() {
+            ("kafka =", "there is more than one rule `kafka`".to_owned())
+        } else if rule.generate.is_some() && (self.program.is_some() || !self.operations.is_empty()) {
+            ("generate =", "`generate` takes the place of [operations] and `program`; remove one".to_owned())
+        } else {
+            let both = rule.allow.intersection(&rule.forbid).next()?;
+            ("forbid =", format!("{both} is both allowed and forbidden"))
+        };
+        Some((word.to_owned(), message))
     }
 
     fn wrong_choice(&self) -> Option<(String, String)> {
@@ -268,7 +335,7 @@ impl File {
 
     /// A rule about an operation that nobody does.
     fn unknown_operation(&self) -> Option<(String, String)> {
-        if self.program.is_some() {
+        if self.has_generator() {
             return None;
         }
         let named = self.rules.iter().flat_map(Rule::operations);
@@ -300,7 +367,7 @@ impl Rule {
             Self::Keeps(Additions { added, read }) | Self::Sum(Additions { added, read }) => {
                 vec![added, read]
             }
-            Self::Model(_) | Self::Program(_) => Vec::new(),
+            Self::Model(_) | Self::Program(_) | Self::Kafka(_) => Vec::new(),
         }
     }
 }
@@ -324,6 +391,11 @@ const fn one() -> f64 {
 
 fn model_name<'de, D: Deserializer<'de>>(deserializer: D) -> Result<ModelName, D::Error> {
     String::deserialize(deserializer)?.parse().map_err(de::Error::custom)
+}
+
+fn phenomena<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeSet<Phenomenon>, D::Error> {
+    let names = Vec::<String>::deserialize(deserializer)?;
+    names.iter().map(|name| name.parse().map_err(de::Error::custom)).collect()
 }
 
 fn span<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Duration, D::Error> {
@@ -353,6 +425,11 @@ mod tests {
         check("[operations.read]\n[[rules]]\nsumm = \"read\"", "unknown variant `summ`");
         check("[operations.get]\n[[rules]]\nmodel = \"set\"", "line 1: unknown operation of the model");
         check("[operations.read]\n[draw]\nx = \"uniq\"", "line 3: expected a list, a range");
+        check("[[rules]]\nkafka = {}", "there is no operation");
+        check("[[rules]]\nkafka = { generate = 'assign', allow = ['G2'] }", "line 2: unknown anomaly `G2`");
+        check("[operations.poll]\n[[rules]]\nkafka = { generate = 'assign' }", "line 3: `generate` takes");
+        let both = "[[rules]]\nkafka = { generate = 'assign', allow = ['G0'], forbid = ['G0'] }";
+        check(both, "line 2: G0 is both allowed and forbidden");
         let sum = "[operations.read]\n[[rules]]\nsum = \"read\"";
         check(sum, "line 3: invalid type: string \"read\", expected a table such as { added = ");
     }

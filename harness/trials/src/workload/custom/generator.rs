@@ -14,6 +14,7 @@ use serde_json::json;
 use super::CustomWorkload;
 use super::file::{Choice, Step};
 use super::generator_program::{Drawn, Program};
+use super::kafka::{LogLoad, Sizes};
 use super::template::fill;
 use crate::generator::{Generator, Next, Op};
 
@@ -30,18 +31,33 @@ pub struct CustomGenerator {
     /// Number of first operations that were done.
     begun: usize,
     is_beginning: bool,
-    program: Option<Program>,
+    source: Source,
     failure: Option<String>,
+}
+
+/// Where the operations after those of `before` come from.
+#[derive(Debug)]
+enum Source {
+    Templates,
+    Program(Box<Program>),
+    Logs(LogLoad),
 }
 
 impl CustomGenerator {
     /// The load of `workload`, drawn from `rng`, or by its program, which is told the `seed`.
     #[must_use]
     pub fn new(workload: CustomWorkload, seed: u64, rng: ChaCha12Rng) -> Self {
+        Self::with_sizes(workload, seed, Sizes::DEFAULT, rng)
+    }
+
+    /// The same with the `sizes` of a run, which only a load on logs has.
+    pub(super) fn with_sizes(workload: CustomWorkload, seed: u64, sizes: Sizes, rng: ChaCha12Rng) -> Self {
         let mut load = Self::without_program(workload.clone(), rng);
-        if let Some(command) = &workload.file().program {
+        if let Some(operations) = workload.file().log_operations() {
+            load.source = Source::Logs(LogLoad::new(operations, sizes));
+        } else if let Some(command) = &workload.file().program {
             match Program::start(command, workload.folder(), seed) {
-                Ok(program) => load.program = Some(program),
+                Ok(program) => load.source = Source::Program(Box::new(program)),
                 Err(error) => load.failure = Some(error),
             }
         }
@@ -49,7 +65,15 @@ impl CustomGenerator {
     }
 
     const fn without_program(workload: CustomWorkload, rng: ChaCha12Rng) -> Self {
-        Self { workload, rng, last: 0, begun: 0, is_beginning: false, program: None, failure: None }
+        Self {
+            workload,
+            rng,
+            last: 0,
+            begun: 0,
+            is_beginning: false,
+            source: Source::Templates,
+            failure: None,
+        }
     }
 
     /// The load of `workload` with a fixed seed, after its program has started.
@@ -102,9 +126,9 @@ impl CustomGenerator {
         Op { f: Function::Txn, key: step.f.as_str().into(), value }
     }
 
-    fn ask(&mut self, now: Duration, process: Process) -> Next {
-        let program = self.program.as_mut().expect("it is asked only if there is one");
-        match program.draw(now, process) {
+    /// Does what the program has `drawn`.
+    fn follow(&mut self, drawn: Result<Drawn, String>, now: Duration) -> Next {
+        match drawn {
             Ok(Drawn::Operation(step)) => Next::Op(self.op(&step)),
             Ok(Drawn::Wait { wait_s }) => {
                 let wait = wait_s.clamp(POLL_INTERVAL.as_secs_f64(), DURATION_MAX.as_secs_f64());
@@ -122,7 +146,7 @@ impl CustomGenerator {
 
 impl Generator for CustomGenerator {
     fn prepare(&mut self, interrupted: &Arc<AtomicBool>) {
-        if let Some(program) = &mut self.program {
+        if let Source::Program(program) = &mut self.source {
             self.failure = program.await_start(interrupted).err();
         }
     }
@@ -138,18 +162,37 @@ impl Generator for CustomGenerator {
             self.is_beginning = true;
             return Next::Op(self.op(&first));
         }
-        if self.program.is_some() { self.ask(now, process) } else { Next::Op(self.draw()) }
+        match &mut self.source {
+            Source::Templates => Next::Op(self.draw()),
+            Source::Program(program) => {
+                let drawn = program.draw(now, process);
+                self.follow(drawn, now)
+            }
+            Source::Logs(load) => Next::Op(load.next(process, &mut self.rng)),
+        }
     }
 
     fn learn(&mut self, invocation: &Invocation, completion: &Completion) {
         if self.is_beginning {
             self.is_beginning = false;
             self.begun += usize::from(matches!(completion.outcome, Outcome::Ok(_)));
-            if let (Some(program), Outcome::Info { .. }) = (&mut self.program, &completion.outcome) {
+            if let (Source::Program(program), Outcome::Info { .. }) = (&mut self.source, &completion.outcome)
+            {
                 program.retire(invocation.process);
             }
-        } else if let Some(program) = &mut self.program {
-            program.learn(invocation, &completion.outcome);
+            return;
+        }
+        match &mut self.source {
+            Source::Templates => {}
+            Source::Program(program) => program.learn(invocation, &completion.outcome),
+            Source::Logs(load) => load.learn(invocation, &completion.outcome),
+        }
+    }
+
+    fn final_generator(&self, recovery: Duration) -> Option<Box<dyn Generator>> {
+        match &self.source {
+            Source::Templates | Source::Program(_) => None,
+            Source::Logs(load) => Some(Box::new(load.final_polls(recovery))),
         }
     }
 

@@ -6,6 +6,7 @@ mod echoes;
 mod effect;
 mod findings;
 mod grows;
+mod kafka;
 mod keeps;
 pub(super) mod model;
 mod program;
@@ -18,7 +19,7 @@ mod unique;
 use contract::client::NOT_OFFERED;
 use histories::history::Ending;
 use histories::{Checker, History, Limits, Report, Verdict, plain};
-use record::results::{Gap, RULES};
+use record::results::{Gap, NamedAnomaly, RULES};
 
 use self::effect::Changes;
 use super::CustomWorkload;
@@ -49,6 +50,13 @@ impl Rules {
     /// What `history` lacks so that each rule has values to judge.
     pub(crate) fn gaps(&self, history: &History) -> Vec<Gap> {
         self.gaps_by(|_| true, history)
+    }
+
+    /// The anomalies of logs in `history` under their own names, which a [`Report`] has no room for.
+    pub(crate) fn named_anomalies(&self, history: &History, limits: &Limits<'_>) -> Vec<NamedAnomaly> {
+        let file = self.0.file();
+        let findings = file.log_rules().flat_map(|rule| kafka::check(rule, file, history, limits).findings);
+        findings.map(NamedAnomaly::from).collect()
     }
 
     fn gaps_by(&self, is_wanted: fn(&Rule) -> bool, history: &History) -> Vec<Gap> {
@@ -94,6 +102,7 @@ impl Rules {
                 sum::check(history, added, &reads, settled(history, &reads, &additions, settle))
             }
             Rule::Model(name) => return model::check(*name, history, limits),
+            Rule::Kafka(rule) => return kafka::check(rule, self.0.file(), history, limits).into_verdict(),
             Rule::Program(_) if history.was_stopped_early() => {
                 return Verdict::Unknown(
                     "the run stopped early, and a program may need its last operations".to_owned(),
@@ -122,8 +131,8 @@ impl Rules {
                 .unsettled(rule, additions, history)
                 .or_else(|| sum::gap(&additions.read, &self.answers(history, &additions.read))),
             Rule::Model(name) => return model::gaps(*name, history),
-            // A program says itself that it had nothing to judge.
-            Rule::Program(_) => None,
+            // These say in their verdict that they had nothing to judge.
+            Rule::Program(_) | Rule::Kafka(_) => None,
         };
         Vec::from_iter(gap)
     }

@@ -18,7 +18,7 @@ macro_rules! shipped {
     };
 }
 
-/// All of them.
+/// Most of them; [`Shipped::all`] has the rest. The length of this array is part of the API.
 pub const SHIPPED: [Shipped; 9] = [
     shipped!("bank", ".toml"),
     shipped!("unique-ids", ".toml"),
@@ -27,9 +27,18 @@ pub const SHIPPED: [Shipped; 9] = [
     shipped!("g-set", ".toml"),
     shipped!("g-counter", ".toml"),
     shipped!("pn-counter", ".toml"),
-    shipped!("log", ".toml", ".py"),
-    shipped!("kafka", ".toml", ".py"),
+    shipped!("log", ".toml"),
+    shipped!("kafka", ".toml"),
 ];
+
+const FURTHER: &[Shipped] = &[shipped!("kafka-assign", ".toml"), shipped!("kafka-txn", ".toml")];
+
+impl Shipped {
+    /// All of them.
+    pub fn all() -> impl Iterator<Item = Self> + Clone {
+        SHIPPED.into_iter().chain(FURTHER.iter().copied())
+    }
+}
 
 #[cfg(test)]
 mod tests {
@@ -38,7 +47,7 @@ mod tests {
 
     #[test]
     fn every_shipped_workload_can_be_read() {
-        for Shipped { name, files } in SHIPPED {
+        for Shipped { name, files } in Shipped::all() {
             let (file, text) = files[0];
             assert_eq!(file, format!("{name}.toml"));
             File::parse(file, text).unwrap_or_else(|error| panic!("{error}"));

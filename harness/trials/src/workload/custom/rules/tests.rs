@@ -206,30 +206,37 @@ fn a_model_needs_a_write_that_was_read_back() {
 
 #[test]
 fn the_judge_of_logs_finds_lost_and_repeated_messages() {
-    let rule = concat!("program = \"python3 '", env!("CARGO_MANIFEST_DIR"), "/workloads/log.py'\"");
+    let rule = "kafka = {}\n[operations.poll]";
     let send = |message: u64, offset: u64| ("send", json!({"log": "a", "message": message}), json!(offset));
     let check =
         |polled| judge(rule, &[send(7, 0), send(8, 1), ("poll", json!({"log": "a", "from": 0}), polled)]);
     assert_eq!(check(json!([[0, 7]])), Verdict::Valid);
-    assert!(is_invalid(&check(json!([])), "skips 7"));
-    assert!(is_invalid(&check(json!([[1, 8]])), "skips 7"));
-    assert!(is_invalid(&check(json!([[0, 7], [1, 8], [2, 8]])), "8 has the offsets 1 and 2"));
+    assert!(is_invalid(&check(json!([])), "unseen: the send of process 0 at 0.000 s added message 7"));
+    assert!(is_invalid(
+        &check(json!([[1, 8]])),
+        "lost-write: the send of process 0 at 0.000 s added message 7"
+    ));
+    assert!(is_invalid(&check(json!([[0, 7], [1, 8], [2, 8]])), "message 8 at offset 1, but"));
 }
 
 #[test]
 fn the_judge_of_consumers_finds_gaps_strangers_and_offsets_that_nobody_committed() {
-    let rule = concat!("program = \"python3 '", env!("CARGO_MANIFEST_DIR"), "/workloads/kafka.py' judge\"");
+    let rule = "kafka = {}\n[operations.poll]";
     let send = |message: u64, offset: u64| ("send", json!({"key": "0", "msg": message}), json!(offset));
     let commit = ("commit_offsets", json!({"offsets": {"0": 0}}), Value::Null);
     let first = ("poll", json!({"offsets": {"0": 0}}), json!({"0": [[0, 7]]}));
-    let check =
-        |last| judge(rule, &[send(7, 0), send(8, 2), send(9, 3), commit.clone(), first.clone(), last]);
+    let check = |last| {
+        judge(rule, &[send(7, 0), send(8, 2), send(9, 3), commit.clone(), first.clone(), last, send(10, 4)])
+    };
     let poll = |entries| check(("poll", json!({"offsets": {"0": 1}}), json!({"0": entries})));
     let list = |offset| check(("list_committed_offsets", json!({"keys": ["0"]}), json!({"0": offset})));
     assert_eq!([poll(json!([[2, 8]])), poll(json!([])), list(2)], [const { Verdict::Valid }; 3]);
-    assert!(is_invalid(&poll(json!([[3, 9]])), "skips 8 at offset 2"));
-    assert!(is_invalid(&poll(json!([[0, 7]])), "returns the offsets [0]"));
-    assert!(is_invalid(&poll(json!([[2, 9]])), "offset 2 of log 0 has 8 and 9"));
-    assert!(is_invalid(&poll(json!([[1, 5]])), "has 5, which nobody sent"));
-    assert!(is_invalid(&list(3), "nobody committed 2"));
+    assert!(is_invalid(&poll(json!([[3, 9]])), "added message 8 to log 0 at offset 2"));
+    assert!(is_invalid(
+        &poll(json!([[0, 7]])),
+        "returned offset 0 of log 0 first when it asked for those from 1"
+    ));
+    assert!(is_invalid(&poll(json!([[2, 9]])), "inconsistent-offsets: in log 0"));
+    assert!(is_invalid(&poll(json!([[1, 5]])), "message 5 from log 0, but nobody sent it"));
+    assert!(is_invalid(&list(3), "at offset 2, which nobody had committed"));
 }
