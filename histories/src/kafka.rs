@@ -16,6 +16,8 @@
 //! | `poll` | `{"log": "b", "from": 4}` | `[[4, 9]]` |
 //! | `commit_offsets` | `{"offsets": {"b": 4}}` | |
 //! | `list_committed_offsets` | `{"keys": ["b"]}` | `{"b": 4}` |
+//!
+//! Of the [annotations](History::annotations) in Jepsen's histories, `seek-to-beginning?`, `rebalance-log` and partial answers count.
 
 mod commits;
 mod consumers;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::findings::{Findings, Proof};
 use super::logs::{Logs, Sighting};
-use super::step::{Action, Assignment, Entry, LogId, Place, Poll, Step, StepId, Steps};
+use super::step::{Action, Assignment, Entry, LogId, Place, Poll, Seek, Step, StepId, Steps};
 use super::{Options, Phenomenon};
 use crate::Process;
 use crate::history::Time;
@@ -30,8 +30,8 @@ pub(super) struct ReadRange {
 pub(super) struct End {
     pub(super) log: LogId,
     pub(super) poll: StepId,
-    /// The consumer has read the log from its beginning up to this offset, exclusively. `None` in Jepsen's histories, which do not say
-    /// where a consumer began.
+    /// The consumer has read the log from its beginning up to this offset, exclusively. `None` in Jepsen's histories, whose final
+    /// polls may be cut short, so that only one consumer has to get each message.
     pub(super) next: Option<i64>,
 }
 
@@ -78,7 +78,9 @@ pub(super) fn check<'a>(logs: &'a Logs<'a>, options: &Options, findings: &'a mut
     for (id, step) in steps.iter() {
         let consumer = consumers.entry(step.operation.process).or_insert_with(Consumer::new);
         match &step.action {
-            Action::Assign { logs, kind } if !step.has_failed() => walk.assign(consumer, id, logs, *kind),
+            Action::Assign { logs, kind, seek } if !step.has_failed() => {
+                walk.assign(consumer, id, logs, *kind, *seek)
+            }
             Action::Accesses(_) if step.polls().next().is_some() => walk.polls(consumer, id),
             Action::Assign { .. } | Action::Accesses(_) | Action::Commit(_) | Action::List(_) => {}
         }
@@ -111,16 +113,16 @@ impl Consumer {
     const fn first_position(&self) -> Position {
         match self.kind {
             Assignment::Recorded | Assignment::Subscription => Position::Committed,
-            Assignment::Resume | Assignment::SeekToBeginning => Position::Unknown,
+            Assignment::Generated => Position::Unknown,
         }
     }
 }
 
 impl Walk<'_, '_> {
-    fn assign(&mut self, consumer: &mut Consumer, id: StepId, logs: &[LogId], kind: Assignment) {
+    fn assign(&mut self, consumer: &mut Consumer, id: StepId, logs: &[LogId], kind: Assignment, seek: Seek) {
         self.end_assignment(consumer);
         let before = std::mem::take(&mut consumer.positions);
-        let seeks = kind == Assignment::SeekToBeginning;
+        let seeks = seek == Seek::ToBeginning;
         consumer.kind = kind;
         consumer.is_final = seeks && self.is_final(id);
         for log in logs {
@@ -136,12 +138,9 @@ impl Walk<'_, '_> {
         for (&log, position) in &consumer.positions {
             let next = match consumer.kind {
                 Assignment::Recorded if is_after_load => None,
-                Assignment::SeekToBeginning if consumer.is_final => position.next(),
+                Assignment::Generated if consumer.is_final => position.next(),
                 // A subscriber may have no logs at all.
-                Assignment::Recorded
-                | Assignment::SeekToBeginning
-                | Assignment::Resume
-                | Assignment::Subscription => continue,
+                Assignment::Recorded | Assignment::Generated | Assignment::Subscription => continue,
             };
             self.reads.ends.push(End { log, poll, next });
         }
@@ -160,8 +159,6 @@ impl Walk<'_, '_> {
             for entries in poll.entries.chunk_by(|one, next| one.log == next.log) {
                 let log = entries[0].log;
                 let position = match moved.get(&log) {
-                    // A rebalance may have come between two polls of a transaction.
-                    Some(_) if consumer.kind == Assignment::Subscription => Position::Committed,
                     Some(position) => *position,
                     None => consumer.positions.get(&log).copied().unwrap_or(consumer.first_position()),
                 };
@@ -207,7 +204,9 @@ impl Walk<'_, '_> {
                 continue;
             };
             let sighting = Sighting { by: id, ..known };
-            self.check_continuity(position, sighting);
+            if !self.logs.steps[id].rebalanced.contains(&entry.log) {
+                self.check_continuity(position, sighting);
+            }
             let from = match start {
                 Position::Committed => i64::MIN,
                 _ => start.next().unwrap_or(sighting.place.offset),

@@ -3,12 +3,12 @@
 //! If a request has a fixed form, a result of another type is the system's fault. A list of micro-operations is written by a test's own
 //! client, so one that cannot be read proves nothing about the system.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value};
 
 use super::step::{
-    Access, Action, Assignment, Entry, LogId, Message, MessageId, Name, Place, Poll, Step, Steps, shown,
+    Access, Action, Assignment, Entry, LogId, Message, MessageId, Name, Place, Poll, Seek, Step, Steps, shown,
 };
 use crate::history::{Ending, Operation, Time};
 use crate::{History, Limits};
@@ -82,21 +82,43 @@ impl Parser {
     /// The error is the value that cannot be read.
     fn step<'a>(&mut self, history: &History, operation: Operation<'a>) -> Result<Step<'a>, Value> {
         let argument = history.values().json(operation.value);
+        let annotations = history.annotations(&operation);
+        let field = |name| annotations.and_then(|it| it.fields.get(name)).unwrap_or(&Value::Null);
         let result = match operation.ending {
             Ending::Ok(result) | Ending::Fail { saw: Some(result), .. } => {
                 Some(history.values().json(result))
             }
-            Ending::Fail { saw: None, .. } | Ending::Info { .. } | Ending::Unfinished => None,
+            Ending::Fail { saw: None, .. } | Ending::Info { .. } | Ending::Unfinished => {
+                annotations.and_then(|it| it.partial_answer.clone())
+            }
         };
         let name = name(&operation);
-        let Some(asked) = self.action(name, &argument, None) else { return Err(argument) };
-        let Some(result) = result else { return Ok(Step { operation, action: asked, malformed: None }) };
-        match self.action(name, &argument, Some(&result)) {
-            Some(action) => Ok(Step { operation, action, malformed: None }),
-            None if operation.answer().is_none() => Ok(Step { operation, action: asked, malformed: None }),
-            None if argument.is_array() => Err(result),
-            None => Ok(Step { operation, action: asked, malformed: Some(shown(&result.to_string())) }),
+        let Some(mut action) = self.action(name, &argument, None) else { return Err(argument) };
+        let mut malformed = None;
+        if let Some(result) = result {
+            match self.action(name, &argument, Some(&result)) {
+                Some(completed) => action = completed,
+                None if argument.is_array() || operation.answer().is_none() => return Err(result),
+                None => malformed = Some(shown(&result.to_string())),
+            }
         }
+        if let Action::Assign { seek, .. } = &mut action
+            && *field("seek-to-beginning?") == true
+        {
+            *seek = Seek::ToBeginning;
+        }
+        let rebalances = field("rebalance-log");
+        let rebalanced = self.rebalanced(rebalances).ok_or_else(|| rebalances.clone())?;
+        Ok(Step { operation, action, malformed, rebalanced })
+    }
+
+    /// `[{"keys": ["a", "b"]}]`.
+    fn rebalanced(&mut self, rebalances: &Value) -> Option<BTreeSet<LogId>> {
+        let mut logs = BTreeSet::new();
+        for rebalance in items(rebalances)? {
+            logs.extend(items(&rebalance["keys"])?.iter().map(|log| self.log(name_of(log))));
+        }
+        Some(logs)
     }
 
     fn action(&mut self, name: &str, argument: &Value, result: Option<&Value>) -> Option<Action> {
@@ -106,11 +128,11 @@ impl Parser {
             ("poll", Value::Object(fields)) => self.poll(fields, result.unwrap_or(&Value::Null)),
             ("assign", Value::Object(fields)) => {
                 let seeks = fields.get("seek-to-beginning").map_or(Some(false), Value::as_bool)?;
-                let kind = if seeks { Assignment::SeekToBeginning } else { Assignment::Resume };
-                self.assign(fields.get("keys")?, kind)
+                let seek = if seeks { Seek::ToBeginning } else { Seek::Resume };
+                self.assign(fields.get("keys")?, Assignment::Generated, seek)
             }
-            ("assign", logs) => self.assign(logs, Assignment::Recorded),
-            ("subscribe", logs) => self.assign(logs, Assignment::Subscription),
+            ("assign", logs) => self.assign(logs, Assignment::Recorded, Seek::Resume),
+            ("subscribe", logs) => self.assign(logs, Assignment::Subscription, Seek::Resume),
             ("commit_offsets", _) => self.places(argument.get("offsets")?).map(Action::Commit),
             ("list_committed_offsets", _) => self.places(result.unwrap_or(&Value::Null)).map(Action::List),
             _ => None,
@@ -173,9 +195,9 @@ impl Parser {
         has_offsets.then(|| Action::Accesses(vec![Access::Poll(poll)]))
     }
 
-    fn assign(&mut self, logs: &Value, kind: Assignment) -> Option<Action> {
+    fn assign(&mut self, logs: &Value, kind: Assignment, seek: Seek) -> Option<Action> {
         let logs = items(logs)?.iter().map(|log| self.log(name_of(log))).collect();
-        Some(Action::Assign { logs, kind })
+        Some(Action::Assign { logs, kind, seek })
     }
 
     /// `{"a": 4}`. A log whose offset is null is left out.

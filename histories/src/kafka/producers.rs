@@ -22,7 +22,7 @@ pub(super) fn check(logs: &Logs<'_>, findings: &mut Findings<'_>) {
     for (id, step) in logs.steps.iter().filter(|(_, step)| !step.has_failed()) {
         let latest = producers.entry(step.operation.process).or_default();
         // Jepsen forgets the sends to a log that the client gives up.
-        if let Action::Assign { logs: kept, kind: Assignment::Recorded | Assignment::Subscription } =
+        if let Action::Assign { logs: kept, kind: Assignment::Recorded | Assignment::Subscription, .. } =
             &step.action
         {
             let kept: BTreeSet<&LogId> = kept.iter().collect();

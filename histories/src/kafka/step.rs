@@ -1,5 +1,6 @@
 //! The operations on logs in one form, whichever form they were recorded in.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::Index;
 
@@ -26,6 +27,8 @@ pub(super) struct Step<'a> {
     pub(super) action: Action,
     /// The result, if it has the wrong type. The outcome of such a step counts as unknown.
     pub(super) malformed: Option<String>,
+    /// The logs that the system gave to its consumer, or took from it, during the operation.
+    pub(super) rebalanced: BTreeSet<LogId>,
 }
 
 pub(super) enum Action {
@@ -35,6 +38,7 @@ pub(super) enum Action {
     Assign {
         logs: Vec<LogId>,
         kind: Assignment,
+        seek: Seek,
     },
     Commit(Vec<Place>),
     /// The offsets that were listed as committed.
@@ -56,13 +60,20 @@ pub(super) struct Poll {
 /// How a consumer got its logs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Assignment {
-    /// Jepsen's `assign`. Histories do not say whether it seeks.
+    /// Jepsen's `assign`, whose argument is a list.
     Recorded,
     /// Jepsen's `subscribe`: the system chooses the logs, and may change them during any poll.
     Subscription,
-    /// The consumer keeps its positions in the logs that it already had.
+    /// tribunal's `assign`, whose argument is a map.
+    Generated,
+}
+
+/// Where a consumer continues in the logs that it is assigned.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Seek {
+    /// It keeps its positions in the logs that it already had.
     Resume,
-    SeekToBeginning,
+    ToBeginning,
 }
 
 /// A message, with the offset that an operation reported for it.

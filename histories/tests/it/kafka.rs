@@ -4,9 +4,11 @@ mod broker;
 
 use std::time::Duration;
 
+use histories::format::{ReadSettings, Vocabulary};
 use histories::history::Time;
 use histories::journal::Index;
 use histories::kafka::{self, Extent, Judgement, Options, Phenomenon};
+use histories::recording::read_from_with;
 use histories::{Function, History, Limits, Outcome, Verdict};
 use serde_json::{Value, json};
 
@@ -399,6 +401,63 @@ fn what_cannot_be_read_is_never_skipped() {
     let other_message = Op { argument: json!([["send", "a", 5]]), ..send(1, 6, 4) };
     check_unknown(&after_three_messages([other_message]), "is not a known form");
     check_unknown(&[send(0, 0, 1), send(0, 1, 1), poll(1, json!([[0, 1], [1, 1]]))], "more than once");
+}
+
+/// Jepsen's events, each `process type f value` with any further fields, after a consumer has read the messages 1, 2 and 3 of log `:a`.
+#[track_caller]
+fn check_edn(events: &[&str], expected: &[&str]) {
+    let first = [
+        "0 :invoke :send [[:send :a 1] [:send :a 2] [:send :a 3]]",
+        "0 :ok :send [[:send :a [0 1]] [:send :a [1 2]] [:send :a [2 3]]]",
+        "9 :invoke :poll [[:poll]]",
+        "9 :ok :poll [[:poll {:a [[0 1] [1 2] [2 3]]}]]",
+    ];
+    let line = |event: &&str| {
+        let [process, kind, f, rest] = event.splitn(4, ' ').collect::<Vec<_>>()[..] else {
+            panic!("{event}")
+        };
+        format!("{{:process {process}, :type {kind}, :f {f}, :value {rest}}}\n")
+    };
+    let text: String = first.iter().chain(events).map(line).collect();
+    let mut settings = ReadSettings::default();
+    settings.vocabulary = Vocabulary::Custom;
+    let recording = read_from_with(text.as_bytes(), "history.edn", &settings).unwrap();
+    let judgement = kafka::check(recording.history().unwrap(), &options(), &Limits::default());
+    assert_eq!(names(&judgement), expected, "{judgement:#?}");
+    assert!(!expected.is_empty() || judgement.doubt.is_none(), "{judgement:#?}");
+}
+
+#[test]
+fn a_rebalance_excuses_jumps_in_its_logs() {
+    let jump = "1 :ok :poll [[:poll {:a [[0 1]]}] [:poll {:a [[2 3] [1 2]]}]]";
+    let check = |log: &str, expected| {
+        let completion = format!("{jump}, :rebalance-log [{{:type :revoked, :keys [{log}]}}]");
+        check_edn(&["1 :invoke :poll [[:poll] [:poll]]", &completion], expected);
+    };
+    check(":a", &[]);
+    check(":b", &["int-poll-skip", "int-nonmonotonic-poll"]);
+}
+
+#[test]
+fn a_recorded_seek_rewinds_a_consumer() {
+    let assign = ["9 :invoke :assign [:a], :seek-to-beginning? true", "9 :ok :assign [:a]"];
+    check_edn(&[assign, ["9 :invoke :poll [[:poll]]", "9 :ok :poll [[:poll {:a [[0 1]]}]]"]].concat(), &[]);
+}
+
+#[test]
+fn the_polls_of_unsuccessful_transactions_count() {
+    for kind in [":fail", ":info"] {
+        let completion = format!("9 {kind} :txn [[:poll {{:a [[2 3]]}}]]");
+        check_edn(&["9 :invoke :txn [[:poll]]", &completion], &["nonmonotonic-poll"]);
+    }
+}
+
+#[test]
+fn the_offsets_of_a_transaction_of_unknown_outcome_count_once_it_was_seen() {
+    let sent = ["1 :invoke :txn [[:send :a 4] [:send :b 5]]", "1 :info :txn [[:send :a [2 4]] [:send :b 5]]"];
+    check_edn(&sent, &[]);
+    let seen = ["2 :invoke :poll [[:poll]]", "2 :ok :poll [[:poll {:b [[0 5]]}]]"];
+    check_edn(&[sent, seen].concat(), &["inconsistent-offsets", "lost-write"]);
 }
 
 #[test]

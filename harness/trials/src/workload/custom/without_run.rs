@@ -15,11 +15,12 @@ impl CustomWorkload {
         (!needs_files).then_some(workload)
     }
 
-    /// The names of its operations. `None` if a program draws them.
+    /// The names of its operations. `None` if a program draws them, or the rule `kafka` reads them.
     #[must_use]
     pub fn operation_names(&self) -> Option<Vec<&str>> {
         let file = self.file();
-        file.program.is_none().then(|| file.names().map(String::as_str).collect())
+        let are_known = file.program.is_none() && file.log_rules().next().is_none();
+        are_known.then(|| file.names().map(String::as_str).collect())
     }
 
     /// Whether a rule judges the final reads differently from the earlier ones.
