@@ -43,6 +43,18 @@ pub enum Assumption {
     Model(ModelName),
     /// The queue keeps no order, and would be invalid if it had to.
     UnorderedQueue,
+    /// This many conditional operations were recorded as `ok`, with an answer that says that they were refused.
+    FalseIsRefusal(usize),
+    /// This many writes were recorded as `ok` with the answer false, and may or may not have taken effect.
+    FalseIsUnknown(usize),
+    /// Values are pairs of a version and a value, as in Jepsen's etcd test.
+    VersionedRegisters,
+    /// The arguments of a lock are the ids of requests, and do not name holders.
+    RequestIds,
+    /// A holder acquired the lock twice, which only a reentrant one allows.
+    ReentrantLock,
+    /// A counter has reads that are marked as final, so it only has to converge.
+    FinalCount,
 }
 
 impl fmt::Display for Assumption {
@@ -91,6 +103,26 @@ impl fmt::Display for Assumption {
             Self::Model(model) => write!(
                 f,
                 "the history has only reads, which do not show what the objects are: {model} is a guess; --model settles it"
+            ),
+            Self::FalseIsRefusal(count) => write!(
+                f,
+                "{count} of the operations were answered with false, and count as refused; with --answers replies they took effect"
+            ),
+            Self::FalseIsUnknown(count) => write!(
+                f,
+                "{count} of the writes were answered with false, so their outcome counts as unknown; with --answers replies they took effect"
+            ),
+            Self::VersionedRegisters => {
+                f.write_str("as in Jepsen's etcd test, each value of a register is read as [version value]")
+            }
+            Self::RequestIds => f.write_str(
+                "no two operations on the lock have the same argument, so these are taken for the ids of requests; the holder is the client that the answers name, or else the thread",
+            ),
+            Self::ReentrantLock => f.write_str(
+                "a holder acquired the lock twice, so it is taken to be reentrant, and fences are not checked; --model lock or fenced-lock settles it",
+            ),
+            Self::FinalCount => f.write_str(
+                "as in Maelstrom's tests of counters, only the reads that are marked with :final? are judged; --consistency linearizable judges all",
             ),
             Self::UnorderedQueue => {
                 f.write_str("the queue is not first in, first out; if it promises that, use --model fifo-queue")

@@ -20,6 +20,7 @@ mod special;
 mod supply;
 mod timeline;
 mod tokens;
+pub(crate) mod versions;
 
 use std::fmt;
 

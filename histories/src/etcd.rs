@@ -6,7 +6,7 @@ mod store;
 
 use std::collections::BTreeMap;
 
-use operation::Operation;
+use operation::{Kind, Operation};
 use store::Store;
 
 use crate::history::{Defect, HistoryError};
@@ -49,15 +49,34 @@ impl Reports {
     /// # Errors
     /// If the text has anything else.
     pub fn add(&mut self, text: &str, file: &str) -> Result<(), HistoryError> {
-        for operation in serde_json::Deserializer::from_str(text).into_iter() {
-            self.0.push(operation.map_err(|error| {
+        let mut operations = serde_json::Deserializer::from_str(text).into_iter::<Operation>();
+        while let Some(operation) = operations.next() {
+            let operation = operation.map_err(|error| {
                 let reason = error.to_string();
                 let reason = one_line(reason.split(" at line ").next().unwrap_or_default());
                 let defect = Defect::Syntax(format!("not a request to etcd: {reason}"));
                 HistoryError { file: file.to_owned(), line: Some(error.line() as u64), defect }
-            })?);
+            })?;
+            if let Some(part) = operation.unknown_part() {
+                let line = text[..operations.byte_offset()].lines().count() as u64;
+                let defect =
+                    Defect::Syntax(format!("{} of this request to etcd is not known", one_line(&part)));
+                return Err(HistoryError { file: file.to_owned(), line: Some(line), defect });
+            }
+            self.0.push(operation);
         }
         Ok(())
+    }
+
+    /// The number of requests that tried to write, if none of them was answered and nothing was found.
+    pub(crate) fn futile_writes(&self) -> Option<usize> {
+        let shows_write = |it: &Operation| {
+            it.output.is_known() && (it.changes().next().is_some() || it.found().next().is_some())
+        };
+        if self.0.iter().any(shows_write) {
+            return None;
+        }
+        Some(self.0.iter().filter(|it| it.possible_accesses().any(|access| access.kind == Kind::Put)).count())
     }
 
     /// Judges the requests. `None` if none was answered.
@@ -103,8 +122,7 @@ fn old_states(known: &[(u32, &Operation)]) -> impl Iterator<Item = (u32, String)
     let mut ends: Vec<_> = known.iter().map(|(number, it)| (it.ended, it.output.revision, *number)).collect();
     ends.sort_unstable();
     ends.dedup_by(|(_, later, _), (_, highest, _)| later <= highest);
-    let current =
-        known.iter().filter(|(_, it)| it.input.range.as_ref().is_none_or(|range| range.revision == 0));
+    let current = known.iter().filter(|(_, operation)| operation.is_linearizable());
     current.filter_map(move |(number, operation)| {
         let (_, seen, other) = *ends[..ends.partition_point(|(ended, ..)| *ended < operation.call)].last()?;
         let met = operation.met();

@@ -70,11 +70,15 @@ struct Origin {
     /// The names of the clients that have no number in the file, empty for those without a name, and the number of the first one.
     client_names: Vec<String>,
     first_named: u64,
+    /// Whether it was read from one of Jepsen's formats.
+    is_jepsens: bool,
     /// Whether Jepsen's events were read as those of a custom workload.
     is_custom: bool,
     annotations: BTreeMap<Index, Annotations>,
     /// The operations that are marked as final.
     finals: BTreeSet<Index>,
+    /// The version of its register that an operation returned.
+    versions: BTreeMap<Index, i64>,
     /// Whether the log of the run ends before the run does.
     is_cut_short: bool,
 }

@@ -1,8 +1,11 @@
 //! Chooses the checker from the whole history and the promise, and reports its result in one form.
 
+mod cas_answers;
+mod locks;
 mod objects;
 mod summary;
 mod transactions;
+mod vacuity;
 
 use std::sync::Arc;
 
@@ -95,6 +98,14 @@ pub fn decide(recording: &Recording, promise: &Promise, limits: &Limits<'_>) -> 
         Content::Operations(history) => {
             let mut judged = operations(history, promise, limits)?;
             judged.assumptions.splice(..0, history.assumptions().iter().cloned());
+            let is_of_workload =
+                recording.header.as_ref().is_some_and(|header| !header.test["workload"].is_null());
+            if judged.verdict == Verdict::Valid
+                && !is_of_workload
+                && let Some(reason) = vacuity::reason(history)
+            {
+                judged.overrule(Verdict::Unknown(reason));
+            }
             Ok(judged)
         }
         Content::Sessions(sessions) => transactions::of_sessions(sessions, promise, limits),
@@ -134,6 +145,14 @@ fn operations(history: &History, promise: &Promise, limits: &Limits<'_>) -> Resu
 }
 
 impl Judged {
+    /// Adds the verdict of a further check. Only a valid history keeps its certificate.
+    fn overrule(&mut self, verdict: Verdict) {
+        self.verdict = std::mem::replace(&mut self.verdict, Verdict::Valid).and(verdict);
+        if self.verdict != Verdict::Valid {
+            self.proof = None;
+        }
+    }
+
     /// The same after its certificate was checked. If that does not hold, the verdict is unknown.
     #[must_use]
     pub fn verified(mut self, limits: &Limits<'_>) -> Self {

@@ -1,6 +1,7 @@
 //! Checks the promise that many systems make instead of linearizability: no acknowledged operation is lost in the end.
 //!
-//! Only the last read of each object counts; earlier ones may be stale.
+//! Only final reads count; earlier ones may be stale. If the history marks reads as final, all of those count. Otherwise the last read of
+//! each object does, unless the history went on after it.
 //!
 //! * A register must hold a value whose write may have been the last one, or its initial value if nothing was acknowledged.
 //! * A list or set must contain what was added and not removed, as often as it was appended, and nothing else. The order does not matter.
@@ -11,6 +12,7 @@
 mod changes;
 mod counter;
 mod elements;
+mod final_reads;
 mod register;
 
 use std::collections::BTreeSet;
@@ -99,7 +101,7 @@ enum Content {
 /// The anomalies, or the reason why the object could not be judged.
 type Found = Result<Vec<Anomaly>, String>;
 
-/// The last read of an object.
+/// A read of an object that may be a final one.
 #[derive(Debug, Clone, Copy)]
 struct LastRead<'a> {
     id: OperationId,
@@ -129,7 +131,17 @@ impl<'a> Object<'a> {
     }
 
     fn examine(&self) -> Found {
-        let Some(read) = self.last_read() else { return Err("it was never read".to_owned()) };
+        let reads = final_reads::of(self)?;
+        for read in &reads {
+            let anomalies = self.examine_read(*read)?;
+            if !anomalies.is_empty() {
+                return Ok(anomalies);
+            }
+        }
+        Ok(final_reads::divergence(self, &reads).into_iter().collect())
+    }
+
+    fn examine_read(&self, read: LastRead<'a>) -> Found {
         match (self.content(read.answer)?, read.answer) {
             (Content::Value, Datum::One(value)) => register::judge(self, read, value),
             (Content::Number, Datum::One(value)) => counter::judge(self, read, value),
@@ -157,10 +169,6 @@ impl<'a> Object<'a> {
         self.operations().filter_map(answered)
     }
 
-    fn last_read(&self) -> Option<LastRead<'a>> {
-        self.reads().max_by_key(|read| read.call)
-    }
-
     /// What the operations say about the content. If nothing changes the object, the answer says it.
     fn content(&self, answer: Datum<'_>) -> Result<Content, String> {
         let asked: BTreeSet<Function> = self.operations().map(|(_, operation)| operation.f).collect();
@@ -182,6 +190,11 @@ impl<'a> Object<'a> {
     fn changes(&self, read: LastRead<'a>) -> impl Iterator<Item = (Change, Operation<'a>)> {
         let change = move |(id, operation)| Some((Change::seen_by(read, id, &operation)?, operation));
         self.operations().filter_map(change)
+    }
+
+    /// What a sentence calls `read`.
+    fn name(&self, read: LastRead<'_>) -> &'static str {
+        if self.history.is_final(&self.history.operation(read.id)) { "a final read" } else { "the last read" }
     }
 
     /// When the operation was called.

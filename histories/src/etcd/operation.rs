@@ -1,6 +1,18 @@
 //! A request to etcd with its answer, as the reports have it.
 
+use std::collections::BTreeMap;
+
 use serde::Deserialize;
+
+/// The types of requests whose revision is that of the member that answered, and may be behind.
+const LOCAL_TYPES: [&str; 2] = ["defragment", "compact"];
+
+/// The other types of requests.
+const LINEARIZABLE_TYPES: [&str; 4] = ["range", "txn", "leaseGrant", "leaseRevoke"];
+
+/// The fields of a request that have no meaning here.
+#[derive(Debug, Clone, Default, Deserialize)]
+pub(super) struct UnknownOptions(BTreeMap<String, serde_json::Value>);
 
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
@@ -15,6 +27,8 @@ pub(super) struct Operation {
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub(super) struct Input {
+    #[serde(default, rename = "Type")]
+    kind: Option<String>,
     #[serde(default)]
     pub(super) range: Option<Range>,
     #[serde(default)]
@@ -31,6 +45,17 @@ pub(super) struct Range {
     pub(super) limit: usize,
     #[serde(default)]
     pub(super) revision: i64,
+    /// Whether the answer leaves out the values.
+    #[serde(default)]
+    pub(super) keys_only: bool,
+    /// Whether the answer has only the number of keys.
+    #[serde(default)]
+    pub(super) count_only: bool,
+    /// Whether the answer may be stale.
+    #[serde(default)]
+    serializable: bool,
+    #[serde(flatten)]
+    unknown: UnknownOptions,
 }
 
 #[derive(Debug, Deserialize)]
@@ -53,6 +78,8 @@ pub(super) struct Condition {
     /// Counts instead of the revision, unless it is 0.
     #[serde(default)]
     pub(super) expected_version: i64,
+    #[serde(flatten)]
+    unknown: UnknownOptions,
 }
 
 #[derive(Debug, Deserialize)]
@@ -82,12 +109,16 @@ pub(super) struct Put {
     pub(super) value: Value,
     #[serde(default, rename = "LeaseID")]
     pub(super) lease: i64,
+    #[serde(flatten)]
+    unknown: UnknownOptions,
 }
 
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub(super) struct Delete {
     pub(super) key: String,
+    #[serde(flatten)]
+    unknown: UnknownOptions,
 }
 
 /// A short value, or the hash of a long one.
@@ -135,6 +166,8 @@ pub(super) struct Answer {
     pub(super) kvs: Option<Vec<KeyValue>>,
     #[serde(default)]
     pub(super) deleted: i64,
+    #[serde(default)]
+    pub(super) count: usize,
 }
 
 #[derive(Debug, Deserialize)]
@@ -180,9 +213,39 @@ impl Operation {
         self.accesses().filter_map(|(access, answer)| access.change(answer))
     }
 
-    /// Everything that it read.
-    pub(super) fn found(&self) -> impl Iterator<Item = &KeyValue> {
-        self.accesses().map(|(_, answer)| answer).chain(&self.output.range).flat_map(Answer::found)
+    /// Everything that it read, each with its value unless it asked only for keys.
+    pub(super) fn found(&self) -> impl Iterator<Item = (&KeyValue, Option<&Value>)> {
+        let in_transaction = self.accesses().map(|(access, answer)| (&access.range, answer));
+        let reads = in_transaction.chain(self.input.range.iter().zip(&self.output.range));
+        reads.flat_map(|(range, answer)| answer.found().iter().map(|found| (found, range.value_of(found))))
+    }
+
+    /// Whether it has to see every change that was acknowledged before it was called.
+    pub(super) fn is_linearizable(&self) -> bool {
+        let is_local = self.input.kind.as_deref().is_some_and(|kind| LOCAL_TYPES.contains(&kind));
+        !is_local && self.input.range.as_ref().is_none_or(|range| range.revision == 0 && !range.serializable)
+    }
+
+    /// The first part of the request whose meaning is not known, such as "the option `SortOrder`".
+    pub(super) fn unknown_part(&self) -> Option<String> {
+        if let Some(kind) = self.input.kind.as_deref()
+            && !LOCAL_TYPES.contains(&kind)
+            && !LINEARIZABLE_TYPES.contains(&kind)
+        {
+            return Some(format!("the type `{kind}`"));
+        }
+        let conditions = self.input.txn.iter().flat_map(|txn| txn.conditions.iter().flatten());
+        let mut options = self
+            .input
+            .range
+            .iter()
+            .map(|range| &range.unknown)
+            .chain(conditions.map(|condition| &condition.unknown))
+            .chain(
+                self.possible_accesses()
+                    .flat_map(|it| [&it.range.unknown, &it.put.unknown, &it.delete.unknown]),
+            );
+        options.find_map(UnknownOptions::first_in_use).map(|name| format!("the option `{name}`"))
     }
 
     /// The revision of the state that it met. A change makes the next one.
@@ -201,7 +264,21 @@ impl Access {
     }
 }
 
+impl UnknownOptions {
+    /// The name of the first one that does not have the zero value of its type.
+    fn first_in_use(&self) -> Option<&str> {
+        let is_zero =
+            |value: &serde_json::Value| value.is_null() || *value == false || *value == 0 || *value == "";
+        self.0.iter().find(|(_, value)| !is_zero(value)).map(|(name, _)| name.as_str())
+    }
+}
+
 impl Range {
+    /// The value in its answer, unless it asked only for keys.
+    pub(super) fn value_of<'a>(&self, found: &'a KeyValue) -> Option<&'a Value> {
+        (!self.keys_only).then_some(&found.value)
+    }
+
     pub(super) fn covers(&self, key: &str) -> bool {
         match self.end.as_str() {
             "" => self.start == key,

@@ -28,14 +28,23 @@ impl View {
     }
 }
 
+/// What a revision did to a key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Change<'a> {
+    Deleted,
+    /// The value is unknown if only requests for keys have seen it.
+    Written(Option<&'a Value>),
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Store<'a> {
-    /// The value that each revision gave a key, or none if it deleted the key.
-    keys: BTreeMap<&'a str, BTreeMap<i64, Option<&'a Value>>>,
+    /// The changes of each key, by their revisions.
+    keys: BTreeMap<&'a str, BTreeMap<i64, Change<'a>>>,
     /// The revisions that are not gaps, in their order.
     answered: Vec<i64>,
-    /// What gaps may have written, and the keys that they may have deleted, each with the time of the first such call.
+    /// What gaps may have written, and the keys that they may have written or deleted, each with the time of the first such call.
     unanswered: BTreeMap<(&'a str, &'a Value), i64>,
+    writable: BTreeMap<&'a str, i64>,
     deletable: BTreeMap<&'a str, i64>,
     /// Whether there are more gaps than the reports explain. Then a gap may have done anything.
     lacks_reports: bool,
@@ -49,7 +58,7 @@ impl<'a> Store<'a> {
         known().for_each(|operation| store.note_changes(operation));
         store.answered.sort_unstable();
         store.answered.dedup();
-        known().flat_map(Operation::found).for_each(|found| store.note_found(found));
+        known().flat_map(Operation::found).for_each(|(found, value)| store.note_found(found, value));
         let explained: i64 = operations.iter().map(|operation| store.note_gaps(operation)).sum();
         store.lacks_reports = explained < store.gaps(EMPTY, last);
         store
@@ -73,13 +82,18 @@ impl<'a> Store<'a> {
     fn note_changes(&mut self, operation: &'a Operation) {
         for (key, value) in operation.changes() {
             self.answered.push(operation.output.revision);
-            self.keys.entry(key).or_default().insert(operation.output.revision, value);
+            let change = if value.is_some() { Change::Written(value) } else { Change::Deleted };
+            self.keys.entry(key).or_default().insert(operation.output.revision, change);
         }
     }
 
-    fn note_found(&mut self, KeyValue { key, value, mod_revision }: &'a KeyValue) {
+    fn note_found(&mut self, KeyValue { key, mod_revision, .. }: &'a KeyValue, value: Option<&'a Value>) {
         if self.is_gap(*mod_revision) {
-            self.keys.entry(key).or_default().entry(*mod_revision).or_insert(Some(value));
+            let change =
+                self.keys.entry(key).or_default().entry(*mod_revision).or_insert(Change::Written(None));
+            if *change == Change::Written(None) {
+                *change = Change::Written(value);
+            }
         }
     }
 
@@ -94,6 +108,7 @@ impl<'a> Store<'a> {
         if is_unanswered {
             for Access { put, delete, .. } in operation.possible_accesses() {
                 earliest(self.unanswered.entry((&put.key, &put.value)).or_insert(i64::MAX));
+                earliest(self.writable.entry(&put.key).or_insert(i64::MAX));
                 earliest(self.deletable.entry(&delete.key).or_insert(i64::MAX));
             }
         }
@@ -131,57 +146,91 @@ impl<'a> Store<'a> {
     }
 
     fn wrong_read(&self, range: &Range, answer: &Answer, view: View) -> Option<String> {
+        if range.count_only {
+            return self.wrong_count(range, answer.count, view);
+        }
         let found: BTreeSet<&str> = answer.found().iter().map(|found| found.key.as_str()).collect();
         let cut = if found.len() == range.limit { found.last() } else { None };
         let keys = self.keys.range(range.start.as_str()..).map(|(key, _)| *key);
         let due = keys.take_while(|key| range.covers(key) && cut.is_none_or(|last| key < last));
-        let wrong = answer.found().iter().find_map(|found| self.wrong_value(found, view));
+        let wrong =
+            answer.found().iter().find_map(|found| self.wrong_value(found, range.value_of(found), view));
         wrong.or_else(|| due.filter(|key| !found.contains(key)).find_map(|key| self.missed(key, view)))
     }
 
-    fn wrong_value(&self, KeyValue { key, value, mod_revision }: &KeyValue, view: View) -> Option<String> {
+    fn wrong_count(&self, range: &Range, count: usize, view: View) -> Option<String> {
         let revision = view.revision;
-        let was_sent = !self.is_gap(*mod_revision)
-            || self.lacks_reports
-            || view.may_show(self.unanswered.get(&(key.as_str(), value)));
+        let keys = || {
+            self.keys.range(range.start.as_str()..).map(|(key, _)| *key).take_while(|key| range.covers(key))
+        };
+        let least = keys().filter(|key| self.missed(key, view).is_some()).count();
+        let written = keys().filter(|key| self.last(key, revision).1 != Change::Deleted).count();
+        let is_too_high = written < count && self.gaps(EMPTY, revision) == 0;
+        let expected = if count < least { least } else { written };
+        (count < least || is_too_high).then(|| {
+            format!(
+                "at revision {revision} it counted {count} keys from {}, though {expected} were there",
+                range.start
+            )
+        })
+    }
+
+    /// `value` is `None` if the request asked only for keys.
+    fn wrong_value(
+        &self,
+        KeyValue { key, mod_revision, .. }: &KeyValue,
+        value: Option<&Value>,
+        view: View,
+    ) -> Option<String> {
+        let revision = view.revision;
+        let first_call = match value {
+            Some(value) => self.unanswered.get(&(key.as_str(), value)).copied(),
+            None => self.writable.get(key.as_str()).copied(),
+        };
+        let was_sent =
+            !self.is_gap(*mod_revision) || self.lacks_reports || view.may_show(first_call.as_ref());
         let wrong = match self.last(key, revision) {
-            last if last == (*mod_revision, Some(value)) && was_sent => return None,
+            (at, Change::Written(written))
+                if at == *mod_revision && (value.is_none() || written == value) && was_sent =>
+            {
+                return None;
+            }
             _ if revision < *mod_revision => "came later".to_owned(),
             (at, _) if *mod_revision < at => format!("had been replaced at {at}"),
             _ => "nobody had written by then".to_owned(),
         };
-        Some(format!(
-            "at revision {revision} it read {key} = {:?} of revision {mod_revision}, which {wrong}",
-            value.value
-        ))
+        let value = value.map_or_else(String::new, |value| format!(" = {:?}", value.value));
+        Some(format!("at revision {revision} it read {key}{value} of revision {mod_revision}, which {wrong}"))
     }
 
     /// What is wrong if `key` was not found.
     fn missed(&self, key: &str, view: View) -> Option<String> {
         let revision = view.revision;
-        let (at, value) = self.last(key, revision);
+        let (at, change) = self.last(key, revision);
         let may_be_gone =
             || (self.lacks_reports || view.may_show(self.deletable.get(key))) && 0 < self.gaps(at, revision);
-        let is_there = value.is_some() && !may_be_gone();
+        let is_there = change != Change::Deleted && !may_be_gone();
         is_there.then(|| format!("at revision {revision} it did not find {key}, which was written at {at}"))
     }
 
     /// `None` if it is unknown.
     fn holds(&self, condition: &Condition, view: View) -> Option<bool> {
         let revision = view.revision;
-        let (at, value) = self.last(&condition.key, revision);
+        let (at, change) = self.last(&condition.key, revision);
         match condition.expected_revision {
             _ if condition.expected_version != 0 => None,
-            expected if self.gaps(at, revision) == 0 => Some(expected == value.map_or(0, |_| at)),
+            expected if self.gaps(at, revision) == 0 => {
+                Some(expected == if change == Change::Deleted { 0 } else { at })
+            }
             0 => self.missed(&condition.key, view).map(|_| false),
             expected => (expected < at).then_some(false),
         }
     }
 
     /// The last known change of `key` up to `revision`.
-    fn last(&self, key: &str, revision: i64) -> (i64, Option<&Value>) {
+    fn last(&self, key: &str, revision: i64) -> (i64, Change<'a>) {
         let last = self.keys.get(key).and_then(|changes| changes.range(..=revision).next_back());
-        last.map_or((EMPTY, None), |(at, value)| (*at, *value))
+        last.map_or((EMPTY, Change::Deleted), |(at, change)| (*at, *change))
     }
 
     fn is_gap(&self, revision: i64) -> bool {

@@ -39,4 +39,18 @@ impl History {
     pub fn is_final(&self, operation: &Operation<'_>) -> bool {
         self.origin.finals.contains(&operation.index)
     }
+
+    /// Whether it was read from one of Jepsen's formats.
+    pub(crate) fn is_jepsens(&self) -> bool {
+        self.origin.is_jepsens
+    }
+
+    pub(crate) fn has_versions(&self) -> bool {
+        !self.origin.versions.is_empty()
+    }
+
+    /// The version of its register that `operation` wrote or read.
+    pub(crate) fn version(&self, operation: &Operation<'_>) -> Option<i64> {
+        self.origin.versions.get(&operation.index).copied()
+    }
 }

@@ -2,11 +2,14 @@
 
 mod completion;
 mod custom;
+mod holders;
 mod irregularities;
 mod missing_invocations;
 pub(crate) mod pairs;
 pub(crate) mod part;
+mod refusals;
 pub(super) mod transactions;
+mod versions;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -60,6 +63,8 @@ pub struct Builder {
     clock: Clock,
     /// Whether an answer may contain a part of its call.
     is_incomplete: bool,
+    /// Whether an operation that changes something was answered with another value than its argument.
+    has_own_answers: bool,
     /// Whether a read returned an array.
     reads_array: bool,
     /// Drains that record their dequeues, while one of those is open.
@@ -141,6 +146,7 @@ impl Builder {
             values: Values::default(),
             clock,
             is_incomplete: false,
+            has_own_answers: false,
             reads_array: false,
             draining: HashMap::default(),
             info_values: HashMap::default(),
@@ -155,7 +161,8 @@ impl Builder {
 
     /// The same for Jepsen's formats.
     pub(crate) fn for_jepsen(clock: Clock) -> Self {
-        Self { checks_accesses: true, ..Self::new(clock) }
+        let origin = Origin { is_jepsens: true, ..Origin::default() };
+        Self { checks_accesses: true, origin, ..Self::new(clock) }
     }
 
     /// Records that a process calls an operation. An empty `key` stands for the only object.
@@ -294,8 +301,11 @@ impl Builder {
 
     /// The same, with what the caller knows about `answers`.
     pub(crate) fn finish_with(mut self, answers: Answers) -> History {
-        let mut values = std::mem::take(&mut self.values);
         self.rank();
+        if self.has_own_answers && answers == Answers::Recognised {
+            self.settle_refusals();
+        }
+        let mut values = std::mem::take(&mut self.values);
         let mut has_unknown = false;
         if !self.origin.is_custom && (self.is_incomplete || self.has_other_answers(&values)) {
             let info_values = std::mem::take(&mut self.info_values);
@@ -456,6 +466,7 @@ impl Builder {
             Edge::Ok => {
                 self.is_incomplete |=
                     f.takes_value() || value.is_list() && matches!(f, Function::Dequeue | Function::Pop);
+                self.has_own_answers |= !f.has_answer();
                 self.reads_array |= value.is_list() && f == Function::Read;
             }
             Edge::Info | Edge::Fail if f == Function::Txn && self.completes_accesses(place, value) => {

@@ -1,5 +1,6 @@
 //! The same operations, in the form that a model needs. Operations keep their places, so certificates refer to the recorded history.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hashbrown::HashMap;
@@ -8,6 +9,7 @@ use rustc_hash::FxBuildHasher;
 use super::History;
 use super::builder::transactions::join;
 use super::row::{NO_KEY, StoredOutcome};
+use crate::journal::Index;
 use crate::micro_op::{Kind, MicroOp, key_name};
 use crate::op::{Function, Key};
 use crate::values::{Datum, Item, Symbol};
@@ -101,6 +103,18 @@ impl History {
                 }
                 _ => {}
             }
+        }
+        history
+    }
+
+    /// The same history in which the operations with these `indexes`, which have returned, had no effect.
+    pub(crate) fn with_failures(&self, indexes: &BTreeSet<Index>) -> Self {
+        let mut history = self.clone();
+        let tables = Arc::make_mut(&mut history.tables);
+        let reason = tables.reasons.number("");
+        let failure = StoredOutcome::Fail(tables.failure(reason, None));
+        for row in Arc::make_mut(&mut history.rows).iter_mut().filter(|row| indexes.contains(&row.index)) {
+            row.complete(row.end, failure);
         }
         history
     }

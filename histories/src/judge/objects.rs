@@ -2,11 +2,13 @@
 
 use serde_json::Value;
 
-use super::{Evidence, Judged, Unfit};
+use super::cas_answers::Doubts;
+use super::{Evidence, Judged, Unfit, locks};
 use crate::assumption::Assumption;
 use crate::checker::delivery::AtLeastOnce;
 use crate::checker::eventual::Eventual;
 use crate::checker::sequential::Sequential;
+use crate::checker::versions;
 use crate::promise::{Consistency, Initial, Promise, Subject};
 use crate::proof::Proof;
 use crate::{Checker, Function, History, Key, Limits, Linearizable, ModelName, Report, Verdict};
@@ -22,10 +24,30 @@ pub(super) fn decide(history: &History, promise: &Promise, limits: &Limits<'_>) 
         judged.assumptions.extend(stated.is_none().then_some(Assumption::WritesInsert));
         return Ok(judged);
     }
-    let model = stated.or_else(|| ModelName::of(history)).ok_or(Unfit::NoModel)?;
+    let model =
+        stated.or_else(|| locks::model(history)).or_else(|| ModelName::of(history)).ok_or(Unfit::NoModel)?;
+    if model == ModelName::Counter && promise.consistency.is_none() && history.marks_final_operations() {
+        let eventual = Promise { consistency: Some(Consistency::Eventual), ..promise.clone() };
+        let mut judged = as_model(history, model, &eventual, limits)?;
+        judged.assumptions.push(Assumption::FinalCount);
+        return Ok(judged);
+    }
     let mut judged = as_model(history, model, promise, limits)?;
     if stated.is_none() {
+        locks::rule_out_semaphore(history, &judged.verdict)?;
         judged.assumptions.extend(guessed(model, history, &judged.verdict, limits));
+    }
+    if matches!(judged.verdict, Verdict::Invalid(_))
+        && let Some(Doubts { if_refused, reason }) = Doubts::of(history)
+        && as_model(&if_refused, model, promise, limits)?.verdict == Verdict::Valid
+    {
+        judged.verdict = Verdict::Unknown(reason);
+    }
+    if history.has_versions() {
+        match judged.consistency {
+            Some(Consistency::Linearizable) => judged.overrule(versions::judge(history)),
+            _ => judged.notes.push("versions are checked only for linearizability".to_owned()),
+        }
     }
     Ok(judged)
 }
@@ -101,6 +123,9 @@ fn guessed(
     let reads = |f| matches!(f, Function::Read | Function::Get);
     if history.operations().iter().all(|operation| reads(operation.f)) {
         return Some(Assumption::Model(model));
+    }
+    if model == ModelName::ReentrantLock {
+        return Some(Assumption::ReentrantLock);
     }
     let is_queue = model == ModelName::Queue && *verdict == Verdict::Valid;
     if !is_queue || history.operations().iter().any(|operation| operation.f == Function::Drain) {

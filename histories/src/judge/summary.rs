@@ -2,6 +2,7 @@
 
 use super::{Evidence, Judged, Unfit};
 use crate::bank::{self, Accounts, Invariant};
+use crate::checker::progress::ATTEMPTS_MIN;
 use crate::etcd::{Examined, Reports, Requests};
 use crate::journal::Index;
 use crate::promise::{Consistency, Promise, Subject};
@@ -71,6 +72,9 @@ pub(super) fn etcd(reports: &Reports, promise: &Promise) -> Result<Judged, Unfit
             "request {request}: {sentence}; there are revisions that no request explains, so the report of a client may be missing"
         );
         judged.verdict = judged.verdict.and(Verdict::Unknown(reason));
+    }
+    if let Some(writes) = reports.futile_writes().filter(|writes| ATTEMPTS_MIN <= *writes as u64) {
+        judged.overrule(Verdict::Unknown(format!("vacuous: none of {writes} writes succeeded")));
     }
     Ok(judged)
 }

@@ -88,7 +88,10 @@ fn defects_are_reported_with_their_line() {
         "history.edn line 2: completion of process 1 without its invocation",
     );
     line("{:type :ok, :f :write}", "the field `process` is missing");
-    line("{:type :ok, :f :write, :process -1}", "the field `process` must be an integer or a keyword");
+    line(
+        "{:type :ok, :f :write, :process -1}",
+        "the field `process` must be a non-negative integer, a keyword or a string",
+    );
     line("{:type :ok, :f :read, :process 0}", "process 0 completes a read but invoked a write in line 1");
     line("{:type :ok, :f :write, :process 0 :time}", "a map has a key without a value");
     line("7", "an event must be a map");
@@ -99,10 +102,6 @@ fn defects_are_reported_with_their_line() {
             "history.edn line 1: unknown function `drop`; known are {}",
             histories::Function::ALL.map(histories::Function::name).join(", ")
         ),
-    );
-    check(
-        "{:type :invoke, :f :read, :process 0, :time 5}\n{:type :ok, :f :read, :process 0}",
-        "history.edn line 2: the field `time` is missing",
     );
 }
 
@@ -305,10 +304,7 @@ fn jepsens_events_are_read_from_json() {
 fn a_client_is_not_taken_for_the_nemesis() {
     let text = op(7, ":write", "1", "1");
     assert_eq!(judged(&text.replace(":process 7", ":process \"7\"")), "register: valid, 1 keys");
-    check(
-        &text.replace(":process 7", ":process \"c7\""),
-        "history.edn line 1: the field `process` must be an integer or a keyword",
-    );
+    assert_eq!(judged(&text.replace(":process 7", ":process \"c7\"")), "register: valid, 1 keys");
 }
 
 #[test]

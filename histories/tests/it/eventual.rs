@@ -39,6 +39,13 @@ fn last_read(history: &History) -> Option<Operation<'_>> {
     history.operations().iter().rfind(is_answered)
 }
 
+fn is_changed_after_last_read(history: &History) -> bool {
+    let last = last_read(history).expect("it was read");
+    let is_change =
+        |it: &Operation<'_>| !matches!(it.f, Function::Read | Function::Contains) && it.answer().is_some();
+    history.operations().iter().any(|operation| is_change(&operation) && last.precedes(&operation))
+}
+
 /// Whether the last read of a counter or of a growing set shows all changes that were acknowledged before, and some of the others.
 fn shows_changes(history: &History, last: &Operation<'_>) -> bool {
     let is_possible = |change: &Operation<'_>| {
@@ -68,7 +75,12 @@ fn for_each(sort: Sort, check: impl Fn(&History, bool, [bool; 2])) {
     for seed in 0..asked.unwrap_or(skipped::by_size(HISTORIES / 10, HISTORIES)) {
         let history = random(&mut Rng::with_seed(seed), sort);
         let Some(expected) = expected(&history, sort) else { continue };
-        let is_valid = match Eventual.check(&history, &Limits::default()).verdict {
+        let verdict = Eventual.check(&history, &Limits::default()).verdict;
+        if is_changed_after_last_read(&history) {
+            assert!(matches!(verdict, Verdict::Unknown(_)), "{}", show(&history));
+            continue;
+        }
+        let is_valid = match verdict {
             Verdict::Valid => true,
             Verdict::Invalid(_) => false,
             Verdict::Unknown(reason) => panic!("{sort:?} seed {seed}: {reason}\n{}", show(&history)),

@@ -237,7 +237,7 @@ fn a_log_may_have_blanks_where_it_has_tabs() {
     check("INFO  jepsen.util - 3 :invoke :write 7 8\n", "file line 1: an event has one value");
     check(
         "INFO  jepsen.util - x :invoke :write 7\n",
-        "file line 1: the field `process` must be an integer or a keyword",
+        "file line 1: the field `process` must be a non-negative integer, a keyword or a string",
     );
     check(
         "INFO  jepsen.util - 4 :invoke :write 7\nINFO  jepsen.util - 3 :ok :write 7\n",

@@ -11,6 +11,7 @@ mod explanations;
 mod files;
 mod generate;
 mod hostile;
+mod jepsen_forms;
 mod journal;
 mod judge;
 mod kafka;

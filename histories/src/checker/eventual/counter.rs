@@ -34,7 +34,7 @@ pub(super) fn judge(object: &Object<'_>, read: LastRead<'_>, value: Symbol) -> F
         return Ok(Vec::new());
     }
     let kind = if count < sure { AnomalyKind::LostElement } else { AnomalyKind::Phantom };
-    let sentence = format!("the last read returned {count}; {}", describe_increments(sure, &unsure));
+    let sentence = format!("{} returned {count}; {}", object.name(read), describe_increments(sure, &unsure));
     Ok(vec![object.anomaly(kind, &[read.id], sentence)])
 }
 

@@ -103,7 +103,8 @@ impl Elements<'_> {
             count => format!("{count} acknowledged elements are"),
         };
         let more = if lost.len() > NAMED_MAX { ", ..." } else { "" };
-        let mut sentence = format!("{what} missing from the last read: {}{more}", names.join(", "));
+        let mut sentence =
+            format!("{what} missing from {}: {}{more}", self.object.name(self.read), names.join(", "));
         if self.unnamed.removed.possible > 0 {
             sentence += &format!("; removals of unknown elements explain {}", self.unnamed.removed.possible);
         }
@@ -128,7 +129,7 @@ impl Elements<'_> {
             Datum::Many(values) => values.contains(&element),
         };
         let mut without: Option<LastRead<'_>> = None;
-        for read in self.object.reads().filter(|read| added < read.call) {
+        for read in self.object.reads().filter(|read| added < read.call && read.call <= self.read.call) {
             without = if has(&read) { None } else { without.or(Some(read)) };
         }
         without.filter(|read| read.id != self.read.id)
@@ -139,7 +140,12 @@ impl Elements<'_> {
         let is_repeated =
             |(_, fate): &(&Symbol, &ElementStatus)| self.content == Content::Set && fate.copies > 1;
         let (&element, fate) = self.fates.iter().find(is_repeated)?;
-        let sentence = format!("the last read has {} {} times", self.object.value(element), fate.copies);
+        let sentence = format!(
+            "{} has {} {} times",
+            self.object.name(self.read),
+            self.object.value(element),
+            fate.copies
+        );
         Some(self.object.anomaly(AnomalyKind::DuplicateAppend, &[self.read.id], sentence))
     }
 
@@ -155,7 +161,8 @@ impl Elements<'_> {
             ),
         };
         let comma = if kind == AnomalyKind::DuplicateAppend { "" } else { "," };
-        let sentence = format!("the last read has {}{comma} {why}", self.object.value(element));
+        let sentence =
+            format!("{} has {}{comma} {why}", self.object.name(self.read), self.object.value(element));
         let ops: Vec<OperationId> =
             [fate.added.last_possible(), fate.removed.last_sure(), Some(self.read.id)]
                 .into_iter()

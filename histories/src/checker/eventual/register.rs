@@ -55,8 +55,9 @@ fn replaced(
 ) -> Anomaly {
     let new = written(&object.history.operation(lost)).expect("it is a write");
     let sentence = format!(
-        "write {} was acknowledged, and the last read returned {}, which is older",
+        "write {} was acknowledged, and {} returned {}, which is older",
         object.value(new),
+        object.name(read),
         object.value(value)
     );
     let ops: Vec<OperationId> = older.into_iter().chain([lost, read.id]).collect();
@@ -64,7 +65,7 @@ fn replaced(
 }
 
 fn never_written(object: &Object<'_>, read: LastRead<'_>, value: Symbol) -> Anomaly {
-    let sentence = format!("the last read returned {}, which was never written", object.value(value));
+    let sentence = format!("{} returned {}, which was never written", object.name(read), object.value(value));
     object.anomaly(AnomalyKind::Phantom, &[read.id], sentence)
 }
 
@@ -88,7 +89,8 @@ fn unexplained(object: &Object<'_>, read: LastRead<'_>, value: Symbol) -> Result
     });
     Ok(other.map(|(earlier, other)| {
         let sentence = format!(
-            "the last read returned {}, although an earlier one returned {}; neither was written",
+            "{} returned {}, although an earlier one returned {}; neither was written",
+            object.name(read),
             object.value(value),
             object.value(other)
         );

@@ -200,6 +200,7 @@ impl Events {
                 defect: Defect::NotInvoked(process),
             });
         }
+        builder.settle_versions();
         if let Some(guess) = builder.settle_pairs(self.options.pairs) {
             warnings.push(Warning { file: file.to_owned(), line: guess.line, text: guess.to_string() });
         }
@@ -214,6 +215,7 @@ impl Events {
             builder.assume(Assumption::ConcurrentTies);
         }
         builder.name_clients(self.clients.names);
+        builder.settle_holders();
         Ok(Parsed { history: builder.finish_with(self.options.answers), warnings, header: None })
     }
 }

@@ -12,7 +12,7 @@ use histories::promise::Consistency;
 use histories::{Function, History, plain};
 
 use super::CheckArgs;
-use super::wanted_workload::{LoadedWorkload, WantedWorkload, shipped};
+use super::wanted_workload::{LoadedWorkload, MAELSTROM_NAMES, WantedWorkload, shipped};
 use crate::cli::CliError;
 use crate::cli::history::source::{HistorySource, OTHER_NAMES};
 
@@ -240,6 +240,17 @@ impl Plan {
         ));
         Ok(())
     }
+}
+
+/// The note that the objects of `found` started empty, if it is a run of Maelstrom: that starts new nodes for every test.
+pub(super) fn empty_start(found: &HistorySource) -> Option<String> {
+    let names = JepsenRun::of(&found.recording.path).workload_names();
+    let is_maelstroms =
+        |name: &Setting<String>| MAELSTROM_NAMES.iter().any(|(theirs, _)| *theirs == name.value);
+    let Setting { value, source, .. } = names.into_iter().find(is_maelstroms)?;
+    Some(format!(
+        "the workload is Maelstrom's {value}, according to {source}, so the store starts empty; --initial overrides it"
+    ))
 }
 
 fn load(name: &str) -> Result<LoadedWorkload, CliError> {

@@ -7,6 +7,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use contract::{Delivery, Object};
+use histories::assumption::Assumption;
 use histories::bank::Negative;
 use histories::checker::delivery::Sequence;
 use histories::format::{Pairs, ReadOptions, Ties};
@@ -21,7 +22,7 @@ use trials::workload::criteria::Criteria;
 use trials::workload::custom::CustomWorkload;
 
 use super::CheckArgs;
-use super::plan::Plan;
+use super::plan::{self, Plan};
 use super::result::{Certified, CheckResult};
 use super::wanted_workload::WantedWorkload;
 use crate::cli::CliError;
@@ -39,6 +40,7 @@ pub(super) struct CheckRequest<'a> {
     criteria: Option<Criteria>,
     /// The rest of that run, if the command line leaves its promise as it was.
     run: Option<SourceRun>,
+    notes: Vec<String>,
     warnings: Vec<String>,
 }
 
@@ -61,7 +63,16 @@ impl<'a> CheckRequest<'a> {
             negative: if args.negative_balances { Negative::Allowed } else { Negative::Forbidden },
         };
         let warnings = found.recording.warnings.iter().map(ToString::to_string).collect();
-        let mut request = Self { args, found, plan, promise, criteria: None, run: None, warnings };
+        let mut request = Self {
+            args,
+            found,
+            plan,
+            promise,
+            criteria: None,
+            run: None,
+            notes: plan.notes.clone(),
+            warnings,
+        };
         if let Some(delivery) = args.delivery.or(plan.delivery) {
             request.promise_delivery(delivery);
         }
@@ -145,7 +156,7 @@ impl<'a> CheckRequest<'a> {
             Limits { memory_bytes_max: args.memory, may_go_on: &may_go_on, executor: &Threads::of_machine() };
         let decided = match self.custom_rules()? {
             Some(unjudged) => unjudged,
-            None => decide(recording, &self.promise, &limits).map_err(|unfit| self.found.refusal(unfit))?,
+            None => self.decide(&limits)?,
         };
         let verifying = Instant::now();
         let verified = decided.verified(&limits);
@@ -170,12 +181,30 @@ impl<'a> CheckRequest<'a> {
                 .as_ref()
                 .and_then(|criteria| criteria.own.as_ref())
                 .map(CustomWorkload::name),
-            notes: self.plan.notes.clone(),
+            notes: self.notes,
             warnings: self.warnings,
             judged,
             read,
             took,
         })
+    }
+
+    /// The files of the run are searched for the initial state only if the verdict depends on it, because that takes long in an archive.
+    fn decide(&mut self, limits: &Limits<'_>) -> Result<Judged, CliError> {
+        let found = self.found;
+        let decide = |promise: &Promise| {
+            decide(&found.recording, promise, limits).map_err(|unfit| found.refusal(unfit))
+        };
+        let decided = decide(&self.promise)?;
+        let is_about_start =
+            |it: &Assumption| matches!(it, Assumption::Starts(_) | Assumption::Unwritten { .. });
+        if !decided.assumptions.iter().any(is_about_start) {
+            return Ok(decided);
+        }
+        let Some(note) = plan::empty_start(found) else { return Ok(decided) };
+        self.notes.push(note);
+        self.promise.initial = Some(Initial::default());
+        decide(&self.promise)
     }
 
     /// For a custom workload, whose rules are its only checker: a history that nothing has objected to yet.

@@ -14,7 +14,7 @@ use trials::workload::criteria::Criteria;
 use trials::workload::custom::{CustomWorkload, SHIPPED, Shipped};
 
 /// What Maelstrom calls the built-in workloads.
-const MAELSTROM_NAMES: [(&str, &str); 3] =
+pub(super) const MAELSTROM_NAMES: [(&str, &str); 3] =
     [("lin-kv", "register"), ("txn-list-append", "txn"), ("txn-rw-register", "txn-register")];
 
 #[derive(Debug, Clone)]
