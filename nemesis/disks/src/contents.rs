@@ -5,12 +5,17 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::sync::Arc;
 
 use crate::page::{PAGE, PAGE_BYTES, Page, Piece, bytes_of, pieces, within_page};
 use crate::ranges::Ranges;
 use crate::shared_map::{SharedMap, hash_of};
 
+mod groups;
 mod unsynced;
+
+pub(crate) use groups::Granularity;
+pub(crate) use unsynced::DurablePages;
 
 /// The contents of a file, and which parts of them are durable.
 #[derive(Debug, Clone, Default)]
@@ -20,7 +25,7 @@ pub(crate) struct Contents {
     /// The numbers of the pages that `fallocate` has reserved.
     reserved: Ranges,
     /// The durable versions of the pages that have changed.
-    unsynced: BTreeMap<u64, Old>,
+    unsynced: Arc<BTreeMap<u64, Old>>,
     length_synced: u64,
     /// The deepest unsynced truncation below the durable length.
     truncation: Option<Resize>,
@@ -180,7 +185,7 @@ impl Contents {
 
     /// Makes everything durable, except for pages that a failed fsync has marked clean.
     pub(crate) fn sync(&mut self) {
-        self.unsynced.retain(|_, old| old.state == PageState::Forgotten);
+        Arc::make_mut(&mut self.unsynced).retain(|_, old| old.state == PageState::Forgotten);
         self.sync_resizes();
         self.length_synced = self.length;
     }
@@ -193,14 +198,16 @@ impl Contents {
         self.sync_resizes();
         let numbers = range.start / PAGE..range.end.div_ceil(PAGE);
         for number in self.dirty_pages(numbers.clone()) {
-            self.unsynced.remove(&number);
+            Arc::make_mut(&mut self.unsynced).remove(&number);
         }
         self.length_synced = self.length_synced.max(numbers.end.saturating_mul(PAGE).min(self.length));
     }
 
     /// A sync of this range fails. As on Linux, the pages are marked clean although they were not written.
     pub(crate) fn fail_sync(&mut self, range: Range<u64>) {
-        for (_, old) in self.unsynced.range_mut(range.start / PAGE..range.end.div_ceil(PAGE)) {
+        for (_, old) in
+            Arc::make_mut(&mut self.unsynced).range_mut(range.start / PAGE..range.end.div_ceil(PAGE))
+        {
             if old.is_dirty() {
                 old.state = PageState::Forgotten;
             }
@@ -230,8 +237,8 @@ impl Contents {
         self.length_synced = self.length_set();
         self.extension = None;
         let Some(Resize { length, .. }) = self.truncation.take() else { return };
-        self.unsynced.retain(|_, old| !old.written.is_empty());
-        for (number, old) in self.unsynced.range_mut(length / PAGE..) {
+        Arc::make_mut(&mut self.unsynced).retain(|_, old| !old.written.is_empty());
+        for (number, old) in Arc::make_mut(&mut self.unsynced).range_mut(length / PAGE..) {
             old.page = truncated(old.page.take(), *number, length);
         }
     }
@@ -245,7 +252,7 @@ impl Contents {
             self.zero(piece);
         }
         let mut never_durable = Vec::new();
-        for (number, old) in self.unsynced.range_mut(length / PAGE..) {
+        for (number, old) in Arc::make_mut(&mut self.unsynced).range_mut(length / PAGE..) {
             old.written.end = old.written.end.min(within_page(*number, &beyond).start);
             if old.written.is_empty() {
                 old.state = PageState::Dirty;
@@ -255,7 +262,7 @@ impl Contents {
             }
         }
         for number in never_durable {
-            self.unsynced.remove(&number);
+            Arc::make_mut(&mut self.unsynced).remove(&number);
         }
     }
 
@@ -297,7 +304,7 @@ impl Contents {
 
     /// Saves the durable version of a page, unless it has been saved since the last fsync.
     fn old_version(&mut self, number: u64) -> &mut Old {
-        self.unsynced.entry(number).or_insert_with(|| Old {
+        Arc::make_mut(&mut self.unsynced).entry(number).or_insert_with(|| Old {
             page: self.pages.get(number).cloned(),
             written: 0..0,
             op_number: 0,

@@ -1,14 +1,20 @@
 //! Copies directories of the machine to a disk, and back when the disk is unmounted.
+//!
+//! Both directions keep hard links, symbolic links, holes, permissions, times and extended attributes, as `cp -a` does.
 
 use std::collections::BTreeMap;
-use std::ffi::OsStr;
-use std::fs::{self, File, Metadata, Permissions};
+use std::ffi::{OsStr, OsString};
+use std::fs::{self, File, FileTimes, Metadata, Permissions};
 use std::io;
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt, chown, symlink};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use crate::attributes::{Attributes, Owner};
+use rustix::fs::{SeekFrom, XattrFlags, lgetxattr, llistxattr, lsetxattr, seek};
+use rustix::io::Errno;
+
+use crate::attributes::{Attributes, Owner, Times};
 use crate::volume::{Body, DirEntry, FileId, NewFile, ROOT, Volume};
 
 /// Where [`Volume::export_shown`] puts all directories but the first.
@@ -17,45 +23,119 @@ const OUTSIDE: &str = ".outside";
 /// How many bytes are copied at once.
 const PART_BYTES: usize = 1 << 20;
 
+/// Linux limits both the value of an extended attribute and the list of their names to this.
+const EXTENDED_BYTES_MAX: usize = 1 << 16;
+
+/// The prefix of the extended attributes that programs define.
+const USER_NAMESPACE: &[u8] = b"user.";
+
+/// Copies files of the machine to a volume.
+#[derive(Debug)]
+struct Loader<'a> {
+    volume: &'a mut Volume,
+    /// The copies of the files that have several hard links.
+    linked: BTreeMap<Inode, FileId>,
+}
+
+/// Identifies a file of the machine.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Inode {
+    device: u64,
+    number: u64,
+}
+
 /// Copies the directory at `path` to `place`.
 pub(crate) fn load(volume: &mut Volume, place: DirEntry<'_>, path: &Path) -> io::Result<FileId> {
-    let metadata = path.symlink_metadata()?;
-    let attributes = attributes(&metadata);
-    if metadata.is_symlink() {
-        return Ok(volume.make(place, NewFile::Link(fs::read_link(path)?.into_os_string()), attributes)?);
+    Loader { volume, linked: BTreeMap::new() }.load(place, path)
+}
+
+impl Loader<'_> {
+    fn load(&mut self, place: DirEntry<'_>, path: &Path) -> io::Result<FileId> {
+        let metadata = path.symlink_metadata()?;
+        let inode = Inode { device: metadata.dev(), number: metadata.ino() };
+        if let Some(file) = self.linked.get(&inode) {
+            self.volume.link(*file, place)?;
+            return Ok(*file);
+        }
+        let new = match metadata.mode() & libc::S_IFMT {
+            libc::S_IFREG => NewFile::File,
+            libc::S_IFDIR => NewFile::Folder,
+            libc::S_IFLNK => NewFile::Link(fs::read_link(path)?.into_os_string()),
+            kind => {
+                NewFile::Special { kind, device: u32::try_from(metadata.rdev()).map_err(io::Error::other)? }
+            }
+        };
+        let attributes = attributes(path, &metadata)?;
+        let times = attributes.times;
+        let file = self.volume.make(place, new, attributes)?;
+        if metadata.is_dir() {
+            self.load_entries(file, path)?;
+        } else if 1 < metadata.nlink() {
+            self.linked.insert(inode, file);
+        }
+        if metadata.is_file() {
+            self.load_bytes(file, &File::open(path)?, metadata.len())?;
+            *self.volume.times(file)? = times;
+        }
+        Ok(file)
     }
-    if metadata.is_dir() {
-        let folder = volume.make(place, NewFile::Folder, attributes)?;
+
+    fn load_entries(&mut self, directory: FileId, path: &Path) -> io::Result<()> {
         for entry in fs::read_dir(path)? {
             let entry = entry?;
-            load(volume, DirEntry { folder, name: &entry.file_name() }, &entry.path())?;
+            self.load(DirEntry { folder: directory, name: &entry.file_name() }, &entry.path())?;
         }
-        return Ok(folder);
+        Ok(())
     }
-    let file = volume.make(place, NewFile::File, attributes)?;
-    if metadata.is_file() {
-        load_bytes(volume, file, &File::open(path)?, metadata.len())?;
+
+    fn load_bytes(&mut self, file: FileId, from: &File, length: u64) -> io::Result<()> {
+        let mut part = vec![0; PART_BYTES.min(length as usize)];
+        let mut offset = 0;
+        while offset < length {
+            offset = match seek(from, SeekFrom::Data(offset)) {
+                Ok(data) => data,
+                // The rest is a hole.
+                Err(Errno::NXIO) => break,
+                Err(errno) => return Err(errno.into()),
+            };
+            let hole = seek(from, SeekFrom::Hole(offset))?;
+            while offset < hole {
+                let count = part.len().min((hole - offset) as usize);
+                from.read_exact_at(&mut part[..count], offset)?;
+                self.volume.write(file, offset, &part[..count], SystemTime::UNIX_EPOCH)?;
+                offset += count as u64;
+            }
+        }
+        Ok(self.volume.set_length(file, length, SystemTime::UNIX_EPOCH)?)
     }
-    Ok(file)
 }
 
-fn load_bytes(volume: &mut Volume, file: FileId, from: &File, length: u64) -> io::Result<()> {
-    let mut part = vec![0; PART_BYTES];
-    let mut offset = 0;
-    loop {
-        let count = from.read_at(&mut part, offset)?;
-        if count == 0 {
-            return Ok(volume.set_length(file, length, SystemTime::UNIX_EPOCH)?);
-        }
-        volume.write(file, offset, &part[..count], SystemTime::UNIX_EPOCH)?;
-        offset += count as u64;
-    }
+fn attributes(path: &Path, metadata: &Metadata) -> io::Result<Attributes> {
+    let written = metadata.modified()?;
+    Ok(Attributes {
+        permissions: u16::try_from(metadata.mode() & 0o7777).expect("twelve bits fit"),
+        owner: Owner { user: metadata.uid(), group: metadata.gid() },
+        times: Times { read: metadata.accessed()?, written, changed: written },
+        extended: extended_attributes(path)?,
+    })
 }
 
-fn attributes(metadata: &Metadata) -> Attributes {
-    let permissions = u16::try_from(metadata.mode() & 0o7777).expect("twelve bits fit");
-    let owner = Owner { user: metadata.uid(), group: metadata.gid() };
-    Attributes::new(permissions, owner, metadata.modified().unwrap_or(SystemTime::UNIX_EPOCH))
+/// Those of the `user` namespace. The others are the kernel's, and mean nothing on a disk.
+fn extended_attributes(path: &Path) -> io::Result<BTreeMap<OsString, Vec<u8>>> {
+    let mut names = vec![0; EXTENDED_BYTES_MAX];
+    let length = match llistxattr(path, &mut names[..]) {
+        Ok(length) => length,
+        Err(Errno::NOTSUP) => 0,
+        Err(errno) => return Err(errno.into()),
+    };
+    let mut extended = BTreeMap::new();
+    for name in names[..length].split(|byte| *byte == 0).filter(|name| name.starts_with(USER_NAMESPACE)) {
+        let name = OsStr::from_bytes(name);
+        let mut value = vec![0; EXTENDED_BYTES_MAX];
+        let length = lgetxattr(path, name, &mut value[..])?;
+        extended.insert(name.to_owned(), value[..length].to_vec());
+    }
+    Ok(extended)
 }
 
 impl Volume {
@@ -67,9 +147,12 @@ impl Volume {
     pub fn import(directory: Option<&Path>, bytes_max: u64) -> io::Result<Self> {
         let owner = Owner::of_this_process();
         let mut volume = Self::new(Attributes::new(0o755, owner, SystemTime::UNIX_EPOCH), bytes_max);
-        for entry in directory.map(fs::read_dir).transpose()?.into_iter().flatten() {
-            let entry = entry?;
-            load(&mut volume, DirEntry { folder: ROOT, name: &entry.file_name() }, &entry.path())?;
+        if let Some(directory) = directory {
+            let mut root = attributes(&directory.canonicalize()?, &directory.metadata()?)?;
+            // The original may be write-protected, but the copy is there to be worked in.
+            root.permissions |= 0o700;
+            *volume.attributes_to_change(ROOT)? = Attributes { owner, ..root };
+            Loader { volume: &mut volume, linked: BTreeMap::new() }.load_entries(ROOT, directory)?;
         }
         let mut open = if owner.user == 0 { Vec::new() } else { vec![ROOT] };
         while let Some(file) = open.pop() {
@@ -169,6 +252,15 @@ fn save_bytes(volume: &Volume, file: FileId, to: &File) -> io::Result<()> {
 }
 
 fn adopt(attributes: &Attributes, path: &Path) -> io::Result<()> {
+    let Times { read, written, .. } = attributes.times;
+    // Only the owner may set the times, and the directory that is copied to may be another user's.
+    let _ = File::open(path)?.set_times(FileTimes::new().set_accessed(read).set_modified(written));
+    for (name, value) in
+        attributes.extended.iter().filter(|(name, _)| name.as_bytes().starts_with(USER_NAMESPACE))
+    {
+        // Many file systems have no extended attributes, or only small ones. The copy is useful without them.
+        let _ = lsetxattr(path, name, value, XattrFlags::empty());
+    }
     let Owner { user, group } = attributes.owner;
     // Only root may change the owner of a file.
     let _ = chown(path, Some(user), Some(group));

@@ -7,9 +7,11 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::file_id::FileId;
+use crate::page::PAGE;
 use crate::power_loss::ByteRanges;
 
-/// An unsynced operation. All writes to one page are one operation, with the newest bytes.
+/// An unsynced operation. All writes to one page are one operation, with the newest bytes. See also
+/// [`Volume::unsynced_in_groups`](crate::Volume::unsynced_in_groups).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Operation {
     /// The file that is changed, or that gets or loses a name.
@@ -33,9 +35,9 @@ pub enum OperationKind {
     Truncate { length: u64 },
     /// Extends the file with zeros, as `ftruncate` and `fallocate` do.
     Extend { length: u64 },
-    /// Overwrites a part of one page.
+    /// Overwrites a part of one page, or a group of pages.
     Write { range: Range<u64> },
-    /// Writes a part of one page beyond the end of the file, which grows to the end of the range.
+    /// The same beyond the end of the file, which grows to the end of the range.
     Append { range: Range<u64> },
     /// Gives the file the length that its appends have given it. Appends that are lost leave zeros.
     Grow { length: u64 },
@@ -75,6 +77,13 @@ impl Operation {
     #[must_use]
     pub fn sectors(&self) -> u8 {
         self.sectors
+    }
+
+    /// Whether it stands for several pages.
+    #[must_use]
+    pub fn is_group(&self) -> bool {
+        matches!(&self.kind, OperationKind::Write { range } | OperationKind::Append { range }
+            if range.start / PAGE + 1 < range.end.div_ceil(PAGE))
     }
 
     /// Whether a journaling file system writes it to its journal at once. Data, and the length of appended data, come later.

@@ -127,7 +127,8 @@ impl PowerLoss {
 
 impl FileLoss {
     /// Whether the file is as programs last saw it.
-    pub(crate) fn is_intact(&self) -> bool {
+    #[must_use]
+    pub fn is_intact(&self) -> bool {
         self.lost.is_empty()
             && self.length_before == self.length_after
             && !self.lost_attributes

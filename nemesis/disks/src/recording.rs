@@ -24,8 +24,8 @@ const SNAPSHOTS_MAX: usize = 20_000;
 /// The most [weight](Volume::weight) of all snapshots together, which bounds their memory.
 const WEIGHT_MAX: u64 = 4_000_000;
 
-/// In a sample, the snapshot before a sync is two to the power of this more likely to stay: most can be lost there.
-const SYNC_RANK: u32 = 2;
+/// In a sample, the snapshot before a sync or after output is two to the power of this more likely to stay: most can be lost there.
+const RANK_BONUS: u32 = 2;
 
 /// What a program did to a disk.
 #[derive(Debug)]
@@ -46,6 +46,8 @@ pub struct RecordedCall {
     pub path: String,
     /// How many bytes the program had printed before the call.
     pub output_bytes: usize,
+    /// [`Volume::op_count`] before the call.
+    pub op_count: u64,
 }
 
 /// What a recorded call does.
@@ -222,11 +224,13 @@ impl Recorder {
             Ok(length) => length,
             Err(error) => return self.error = Some(error),
         };
-        if self.rank_min <= rank(number, &kind) {
+        let call =
+            RecordedCall { kind, path: subject.path(volume), output_bytes, op_count: volume.op_count() };
+        self.recording.calls.push(call);
+        if self.rank_min <= rank(&self.recording.calls, number) {
             self.weight += volume.weight();
             self.recording.snapshots.push(Snapshot { calls: number, volume: volume.clone() });
         }
-        self.recording.calls.push(RecordedCall { kind, path: subject.path(volume), output_bytes });
         while SNAPSHOTS_MAX < self.recording.snapshots.len() || WEIGHT_MAX < self.weight {
             self.halve_sample();
         }
@@ -241,16 +245,19 @@ impl Recorder {
     fn halve_sample(&mut self) {
         self.rank_min += 1;
         let Recording { calls, snapshots, .. } = &mut self.recording;
-        snapshots.retain(|snapshot| self.rank_min <= rank(snapshot.calls, &calls[snapshot.calls].kind));
+        snapshots.retain(|snapshot| self.rank_min <= rank(calls, snapshot.calls));
         self.weight = snapshots.iter().map(|snapshot| snapshot.volume.weight()).sum();
     }
 }
 
 /// A pseudorandom number that is `n` or more for one call in two to the power of `n`. A fixed stride could miss a call of a loop every time.
-fn rank(number: usize, kind: &CallKind) -> u32 {
+fn rank(calls: &[RecordedCall], number: usize) -> u32 {
     let mut hasher = DefaultHasher::new();
     number.hash(&mut hasher);
-    let bonus = if kind.is_sync() { SYNC_RANK } else { 0 };
+    let call = &calls[number];
+    let follows_output =
+        calls[..number].last().is_some_and(|previous| previous.output_bytes < call.output_bytes);
+    let bonus = if call.kind.is_sync() || follows_output { RANK_BONUS } else { 0 };
     hasher.finish().trailing_zeros() + bonus
 }
 

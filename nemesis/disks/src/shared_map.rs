@@ -14,7 +14,6 @@ const LEVEL_BITS: u32 = 5;
 #[derive(Debug, Clone)]
 pub(crate) struct SharedMap<V> {
     root: Arc<Node<V>>,
-    len: u64,
 }
 
 /// A leaf has only values, and any other node only children. Only the root may be empty.
@@ -25,6 +24,8 @@ struct Node<V> {
     /// By `key >> shift`.
     children: BTreeMap<u64, Arc<Self>>,
     values: BTreeMap<u64, V>,
+    /// Number of values in the subtree.
+    len: u64,
     hash: OnceLock<u64>,
 }
 
@@ -36,13 +37,13 @@ pub(crate) trait ContentHash {
 
 impl<V> Default for SharedMap<V> {
     fn default() -> Self {
-        Self { root: Arc::new(Node::empty(0)), len: 0 }
+        Self { root: Arc::new(Node::empty(0)) }
     }
 }
 
 impl<V: Clone> SharedMap<V> {
     pub(crate) fn len(&self) -> u64 {
-        self.len
+        self.root.len
     }
 
     pub(crate) fn get(&self, key: u64) -> Option<&V> {
@@ -66,10 +67,19 @@ impl<V: Clone> SharedMap<V> {
         while key >> self.root.shift >> LEVEL_BITS != 0 {
             self.add_level();
         }
-        self.len += u64::from(value.is_some());
-        let before = to_change(&mut self.root).set(key, value);
-        self.len -= u64::from(before.is_some());
-        before
+        to_change(&mut self.root).set(key, value)
+    }
+
+    /// Takes the values of these `keys` from `other`, and removes those that it lacks. Whole subtrees are shared, not copied.
+    pub(crate) fn splice(&mut self, keys: &RangeInclusive<u64>, other: &Self) {
+        let mut other = other.clone();
+        while self.root.shift < other.root.shift {
+            self.add_level();
+        }
+        while other.root.shift < self.root.shift {
+            other.add_level();
+        }
+        to_change(&mut self.root).splice(keys, &other.root);
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (u64, &V)> {
@@ -105,6 +115,7 @@ impl<V: Clone> SharedMap<V> {
         let mut root = Node::empty(self.root.shift + LEVEL_BITS);
         if !self.root.is_empty() {
             root.children.insert(0, Arc::clone(&self.root));
+            root.len = self.root.len;
         }
         self.root = Arc::new(root);
     }
@@ -119,7 +130,7 @@ impl<V: ContentHash> SharedMap<V> {
 
 impl<V> Node<V> {
     const fn empty(shift: u32) -> Self {
-        Self { shift, children: BTreeMap::new(), values: BTreeMap::new(), hash: OnceLock::new() }
+        Self { shift, children: BTreeMap::new(), values: BTreeMap::new(), len: 0, hash: OnceLock::new() }
     }
 
     fn is_empty(&self) -> bool {
@@ -138,20 +149,51 @@ impl<V> Node<V> {
 
 impl<V: Clone> Node<V> {
     fn set(&mut self, key: u64, value: Option<V>) -> Option<V> {
+        self.len += u64::from(value.is_some());
+        let before = match value {
+            _ if 0 < self.shift => self.change_child(key >> self.shift, |child| child.set(key, value)),
+            Some(value) => self.values.insert(key, value),
+            None => self.values.remove(&key),
+        };
+        self.len -= u64::from(before.is_some());
+        before
+    }
+
+    /// `other` is at the same place of another tree.
+    fn splice(&mut self, keys: &RangeInclusive<u64>, other: &Self) {
         if self.shift == 0 {
-            return match value {
-                Some(value) => self.values.insert(key, value),
-                None => self.values.remove(&key),
-            };
+            self.values.retain(|key, _| !keys.contains(key));
+            self.values.extend(other.values.range(keys.clone()).map(|(key, value)| (*key, value.clone())));
+            self.len = self.values.len() as u64;
+            return;
         }
-        let place = key >> self.shift;
+        let affected = keys.start() >> self.shift..=keys.end() >> self.shift;
+        let both = self.children.range(affected.clone()).chain(other.children.range(affected));
+        let places: BTreeSet<u64> = both.map(|(place, _)| *place).collect();
+        let empty = Self::empty(self.shift - LEVEL_BITS);
+        for place in places {
+            let first = place << self.shift;
+            let is_covered = keys.contains(&first) && keys.contains(&(first | ((1 << self.shift) - 1)));
+            match other.children.get(&place) {
+                Some(theirs) if is_covered => drop(self.children.insert(place, Arc::clone(theirs))),
+                None if is_covered => drop(self.children.remove(&place)),
+                theirs => {
+                    self.change_child(place, |child| child.splice(keys, theirs.map_or(&empty, Arc::as_ref)))
+                }
+            }
+        }
+        self.len = self.children.values().map(|child| child.len).sum();
+    }
+
+    /// Creates the child if it is missing, and removes it if it ends up empty.
+    fn change_child<T>(&mut self, place: u64, change: impl FnOnce(&mut Self) -> T) -> T {
         let child =
             self.children.entry(place).or_insert_with(|| Arc::new(Self::empty(self.shift - LEVEL_BITS)));
-        let before = to_change(child).set(key, value);
+        let result = change(to_change(child));
         if child.is_empty() {
             self.children.remove(&place);
         }
-        before
+        result
     }
 }
 
@@ -220,6 +262,32 @@ mod tests {
                 map.range(key / 2..=key).eq(plain.range(key / 2..=key).map(|(key, value)| (*key, value)))
             );
             assert_eq!(map.len(), plain.len() as u64);
+        }
+    }
+
+    #[test]
+    fn a_splice_takes_exactly_its_range_from_the_other_map() {
+        let mut rng = fastrand::Rng::with_seed(1);
+        for _ in 0..200 {
+            let [mut map, other] = [1, 2].map(|value: u8| {
+                let mut map = SharedMap::default();
+                let keys_max = 1 << rng.u32(1..13);
+                for _ in 0..100 {
+                    map.set(rng.u64(..keys_max), Some(value));
+                }
+                map
+            });
+            let start = rng.u64(..200);
+            let keys = start..=if rng.bool() { u64::MAX } else { start + rng.u64(..2_000) };
+            let mut expected = SharedMap::default();
+            for (key, value) in
+                map.iter().filter(|(key, _)| !keys.contains(key)).chain(other.range(keys.clone()))
+            {
+                expected.set(key, Some(*value));
+            }
+            map.splice(&keys, &other);
+            assert!(map.iter().eq(expected.iter()));
+            assert_eq!((map.len(), map.content_hash()), (expected.len(), expected.content_hash()));
         }
     }
 

@@ -15,7 +15,7 @@ use nix::errno::Errno;
 use rand_chacha::ChaCha8Rng;
 
 use crate::attributes::{Attributes, Times};
-use crate::contents::Contents;
+use crate::contents::{Contents, DurablePages};
 pub(crate) use crate::file_id::FileId;
 use crate::operation::{Fate, NameChange, OperationKind};
 use crate::page::PAGE_BYTES;
@@ -23,11 +23,13 @@ use crate::power_loss::PowerLoss;
 use crate::shared_map::SharedMap;
 
 mod compare;
+mod directory;
 mod pending;
 mod sync;
 mod unsynced;
 
 pub use compare::{Difference, DifferenceKind};
+use directory::Directory;
 use pending::Change;
 pub use sync::{Sync, SyncScope};
 pub use unsynced::{Choice, Unsynced};
@@ -46,8 +48,10 @@ pub struct Volume {
     pending: Vec<Arc<Change>>,
     /// Includes all files whose contents or attributes are not durable.
     unsynced_files: BTreeSet<FileId>,
-    /// How often each file is held open. All of these together are one of its references.
-    holds: BTreeMap<FileId, u64>,
+    /// How often each file is held open.
+    holds: SharedMap<u64>,
+    /// Includes all files that exist only because they are held open.
+    orphans: BTreeSet<FileId>,
     /// The paths under which directories appear in descriptions.
     pub(crate) shown_as: BTreeMap<FileId, PathBuf>,
     op_count: u64,
@@ -73,7 +77,7 @@ pub(crate) struct File {
     pub(crate) parent: Option<FileId>,
     /// Its last rename, if its data was not synced then and has not been since.
     renamed: Option<Renamed>,
-    /// Counts current and durable entries, pending changes, and being open. The file is removed when this reaches zero.
+    /// Counts current and durable entries, and pending changes. At zero, the file is removed once it is closed.
     references: u64,
 }
 
@@ -105,12 +109,6 @@ pub(crate) enum Body {
         kind: u32,
         device: u32,
     },
-}
-
-/// The entries of a directory.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Directory {
-    pub(crate) entries: BTreeMap<OsString, FileId>,
 }
 
 /// The kind of file to create.
@@ -156,7 +154,8 @@ impl Volume {
             files,
             pending: Vec::new(),
             unsynced_files: BTreeSet::new(),
-            holds: BTreeMap::new(),
+            holds: SharedMap::default(),
+            orphans: BTreeSet::new(),
             shown_as: BTreeMap::new(),
             op_count: 0,
             journal_committed: 0,
@@ -221,7 +220,7 @@ impl Volume {
         if NAME_BYTES_MAX < place.name.len() {
             return Err(Errno::ENAMETOOLONG);
         }
-        self.folder(place.folder)?.entries.get(place.name).copied().ok_or(Errno::ENOENT)
+        self.folder(place.folder)?.get(place.name).ok_or(Errno::ENOENT)
     }
 
     /// The names in a directory, with their files.
@@ -229,8 +228,8 @@ impl Volume {
     /// # Errors
     /// `ENOTDIR`.
     pub fn entries(&self, folder: FileId) -> Result<Vec<(OsString, FileId)>, Errno> {
-        let entries = &self.folder(folder)?.entries;
-        Ok(entries.iter().map(|(name, file)| (name.clone(), *file)).collect())
+        let entries = self.folder(folder)?.entries();
+        Ok(entries.into_iter().map(|(name, file)| (name.clone(), file)).collect())
     }
 
     /// Creates a file, a directory, a symbolic link or a special file.
@@ -253,6 +252,7 @@ impl Volume {
     pub fn make_nameless(&mut self, attributes: Attributes) -> FileId {
         let id = self.add(NewFile::File, attributes);
         self.hold(id);
+        self.orphans.insert(id);
         id
     }
 
@@ -290,7 +290,7 @@ impl Volume {
     /// `ENOTEMPTY`, and those of [`Volume::find`].
     pub fn remove_folder(&mut self, place: DirEntry<'_>) -> Result<(), Errno> {
         let folder = self.find(place)?;
-        if !self.folder(folder)?.entries.is_empty() {
+        if !self.folder(folder)?.is_empty() {
             return Err(Errno::ENOTEMPTY);
         }
         self.remove(place, folder);
@@ -492,20 +492,18 @@ impl Volume {
 
     /// Takes a reference that keeps a file from being removed.
     pub fn hold(&mut self, file: FileId) {
-        let holds = self.holds.entry(file).or_default();
-        *holds += 1;
-        if *holds == 1 {
-            self.add_reference(file);
-        }
+        let holds = self.holds.get(file.0).copied().unwrap_or(0);
+        self.holds.set(file.0, Some(holds + 1));
     }
 
     /// Drops `count` references to a file.
     pub fn release_many(&mut self, file: FileId, count: u64) {
-        let Some(holds) = self.holds.get_mut(&file) else { return };
+        let Some(holds) = self.holds.get_mut(file.0) else { return };
         *holds = holds.saturating_sub(count);
         if *holds == 0 {
-            self.holds.remove(&file);
-            self.drop_reference(file);
+            self.holds.set(file.0, None);
+            self.orphans.remove(&file);
+            self.remove_if_unused(file);
         }
     }
 
@@ -525,7 +523,7 @@ impl Volume {
     pub(crate) fn weight(&self) -> u64 {
         let unsynced =
             self.unsynced_files.iter().map(|file| self.contents(*file).map_or(1, Contents::weight));
-        (self.pending.len() + self.holds.len()) as u64 + unsynced.sum::<u64>()
+        (self.pending.len() + self.orphans.len()) as u64 + unsynced.sum::<u64>()
     }
 
     pub(crate) fn file(&self, file: FileId) -> Result<&File, Errno> {
@@ -546,9 +544,7 @@ impl Volume {
 
     /// Number of subdirectories.
     pub(crate) fn subfolder_count(&self, folder: FileId) -> Result<u32, Errno> {
-        let entries = self.folder(folder)?.entries.values();
-        let count = entries.filter(|file| self.folder(**file).is_ok()).count();
-        Ok(u32::try_from(count).unwrap_or(u32::MAX))
+        Ok(self.folder(folder)?.subdirectories)
     }
 
     /// All regular files.
@@ -618,8 +614,14 @@ impl Volume {
         Ok(())
     }
 
-    /// Undoes the unsynced changes of a file's contents and attributes, except for those that have `arrived`.
-    fn revert_file(&mut self, id: FileId, arrived: &[(&OperationKind, Fate)]) {
+    /// Undoes the unsynced changes of a file's contents and attributes, except for those that have `arrived`. The caller may have
+    /// computed its `durable` pages already.
+    fn revert_file(
+        &mut self,
+        id: FileId,
+        durable: Option<&DurablePages>,
+        arrived: &[(&OperationKind, Fate)],
+    ) {
         let Ok(file) = self.file_mut(id) else { return };
         file.renamed = None;
         let keeps_attributes = arrived.iter().any(|(kind, _)| **kind == OperationKind::Attributes);
@@ -628,8 +630,10 @@ impl Volume {
         {
             file.attributes = Attributes { times: file.attributes.times, ..synced.attributes };
         }
-        if matches!(file.body, Body::File(_)) {
-            self.count_pages(id, |contents| contents.lose_power(arrived)).expect("it is a regular file");
+        if let Body::File(contents) = &file.body {
+            let durable = durable.cloned().unwrap_or_else(|| contents.durable_pages());
+            self.count_pages(id, |contents| contents.lose_power(durable, arrived))
+                .expect("it is a regular file");
         }
     }
 
@@ -645,7 +649,7 @@ impl Volume {
 
     fn check_replaceable(&self, file: FileId, other: FileId) -> Result<(), Errno> {
         match (&self.file(file)?.body, &self.file(other)?.body) {
-            (Body::Folder(_), Body::Folder(other)) if other.entries.is_empty() => Ok(()),
+            (Body::Folder(_), Body::Folder(other)) if other.is_empty() => Ok(()),
             (Body::Folder(_), Body::Folder(_)) => Err(Errno::ENOTEMPTY),
             (Body::Folder(_), _) => Err(Errno::ENOTDIR),
             (_, Body::Folder(_)) => Err(Errno::EISDIR),
@@ -695,11 +699,20 @@ impl Volume {
         }
     }
 
-    /// Removes the file with its last reference. A directory is empty by then, because its removal depends on that of its entries.
     fn drop_reference(&mut self, id: FileId) {
         let Ok(file) = self.file_mut(id) else { return };
         file.references -= 1;
-        if 0 < file.references {
+        self.remove_if_unused(id);
+    }
+
+    /// Removes a file without references, unless it is open. A directory is empty by then, because its removal depends on that of its
+    /// entries.
+    fn remove_if_unused(&mut self, id: FileId) {
+        if !self.file(id).is_ok_and(|file| file.references == 0) {
+            return;
+        }
+        if self.holds.get(id.0).is_some() {
+            self.orphans.insert(id);
             return;
         }
         self.pages = self.pages.saturating_sub(self.contents(id).map_or(0, Contents::page_count));
@@ -708,8 +721,9 @@ impl Volume {
     }
 
     fn close_all(&mut self) {
-        for file in std::mem::take(&mut self.holds).into_keys() {
-            self.drop_reference(file);
+        self.holds = SharedMap::default();
+        for file in std::mem::take(&mut self.orphans) {
+            self.remove_if_unused(file);
         }
     }
 }

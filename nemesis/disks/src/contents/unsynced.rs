@@ -3,14 +3,27 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::{Contents, Old, PageState, Resize, truncated};
+use super::groups::Group;
+use super::{Contents, Granularity, Old, PageState, Resize, truncated};
 use crate::operation::{Fate, Operation, OperationKind};
 use crate::page::{PAGE, Page, bytes_of, sectors, within_page};
+use crate::ranges::Ranges;
+use crate::shared_map::SharedMap;
 use crate::volume::FileId;
+
+/// The pages that a file has on the disk.
+#[derive(Debug, Clone)]
+pub(crate) struct DurablePages(SharedMap<Page>);
 
 impl Contents {
     /// Adds the unsynced operations on this file to a list. Their dependencies are indices in that list.
-    pub(crate) fn list_operations(&self, file: FileId, path: &Arc<str>, list: &mut Vec<Operation>) {
+    pub(crate) fn list_operations(
+        &self,
+        file: FileId,
+        path: &Arc<str>,
+        granularity: Granularity,
+        list: &mut Vec<Operation>,
+    ) {
         let mut push = |kind: OperationKind, number: u64, sectors: u8, requires: &[Option<usize>]| {
             let requires = requires.iter().flatten().copied().collect();
             list.push(Operation { file, path: Arc::clone(path), kind, number, requires, sectors });
@@ -24,21 +37,29 @@ impl Contents {
             resize = push(OperationKind::Extend { length }, op_number, 0, &[resize]);
         }
         let mut last_append = 0;
-        for (number, old) in self.unsynced.iter().filter(|(_, old)| old.is_dirty()) {
-            let written = written_range(*number, old);
+        for Group { first, last, op_number } in self.groups(granularity) {
+            let written =
+                written_range(first.number, first.old).start..written_range(last.number, last.old).end;
             let overwritten = written.start..written.end.min(self.length_set());
             let appended = written.start.max(self.length_set())..written.end;
-            let changed = self.changed_sectors(old, &overwritten);
+            let is_one_page = first.number == last.number;
+            // A group cannot be torn.
+            let sectors_of = |range| if is_one_page { self.changed_sectors(first.old, range) } else { 0 };
+            let changed = sectors_of(&overwritten);
             let mut overwrite = None;
-            if changed != 0 {
+            if changed != 0 || (!is_one_page && !overwritten.is_empty()) {
                 let requires = if self.length_min() < overwritten.end { resize } else { None };
-                overwrite =
-                    push(OperationKind::Write { range: overwritten }, old.op_number, changed, &[requires]);
+                overwrite = push(
+                    OperationKind::Write { range: overwritten.clone() },
+                    op_number,
+                    changed,
+                    &[requires],
+                );
             }
             if !appended.is_empty() {
-                let changed = self.changed_sectors(old, &appended);
-                push(OperationKind::Append { range: appended }, old.op_number, changed, &[resize, overwrite]);
-                last_append = last_append.max(old.op_number);
+                let changed = sectors_of(&appended);
+                push(OperationKind::Append { range: appended }, op_number, changed, &[resize, overwrite]);
+                last_append = last_append.max(op_number);
             }
         }
         if self.length_set() < self.length {
@@ -53,9 +74,19 @@ impl Contents {
         forgotten.map(|(number, old)| written_range(*number, old))
     }
 
-    /// Loses everything that is not durable, except for these operations.
-    pub(crate) fn lose_power(&mut self, arrived: &[(&OperationKind, Fate)]) {
-        let written = self.pages.clone();
+    pub(crate) fn durable_pages(&self) -> DurablePages {
+        let mut pages = self.pages.clone();
+        let end = self.length_synced.div_ceil(PAGE);
+        pages.splice(&(end..=u64::MAX), &SharedMap::default());
+        for (number, old) in self.unsynced.range(..end) {
+            pages.set(*number, old.page.clone());
+        }
+        DurablePages(pages)
+    }
+
+    /// Loses everything that is not durable, except for these operations. `durable` is the result of [`Contents::durable_pages`].
+    pub(crate) fn lose_power(&mut self, durable: DurablePages, arrived: &[(&OperationKind, Fate)]) {
+        let written = std::mem::replace(&mut self.pages, durable.0);
         let unsynced = std::mem::take(&mut self.unsynced);
         let truncation = self.truncation.take();
         let is_truncated = arrived.iter().any(|(kind, _)| matches!(kind, OperationKind::Truncate { .. }));
@@ -63,20 +94,32 @@ impl Contents {
             Some(truncation) if is_truncated => truncation.length,
             _ => self.length_synced,
         };
-        for (number, old) in unsynced {
-            self.pages.set(number, truncated(old.page, number, self.length));
+        self.pages.splice(&(self.length.div_ceil(PAGE)..=u64::MAX), &SharedMap::default());
+        let last = self.length / PAGE;
+        if let Some(old) = unsynced.get(&last) {
+            self.pages.set(last, truncated(old.page.clone(), last, self.length));
         }
+        let mut whole_pages = Ranges::default();
         for (kind, fate) in arrived {
             match kind {
                 OperationKind::Extend { length } | OperationKind::Grow { length } => {
                     self.length = self.length.max(*length);
                 }
                 OperationKind::Write { range } | OperationKind::Append { range } => {
-                    self.copy_sectors(written.get(range.start / PAGE), range, *fate);
+                    let numbers = range.start / PAGE..range.end.div_ceil(PAGE);
+                    let is_group = numbers.start + 1 < numbers.end;
+                    if *fate == Fate::Kept && (is_group || range.end - range.start == PAGE) {
+                        whole_pages.insert(numbers);
+                    } else {
+                        self.copy_sectors(written.get(numbers.start), range, *fate);
+                    }
                     self.length = self.length.max(range.end);
                 }
                 OperationKind::Name(_) | OperationKind::Truncate { .. } | OperationKind::Attributes => {}
             }
+        }
+        for numbers in whole_pages.to_vec() {
+            self.pages.splice(&(numbers.start..=numbers.end - 1), &written);
         }
         self.extension = None;
         self.length_synced = self.length;
@@ -84,10 +127,6 @@ impl Contents {
 
     fn copy_sectors(&mut self, from: Option<&Page>, range: &Range<u64>, fate: Fate) {
         let number = range.start / PAGE;
-        if fate == Fate::Kept && range.end - range.start == PAGE {
-            self.pages.set(number, from.cloned());
-            return;
-        }
         for (_, part) in sectors(range.clone()).filter(|(index, _)| fate.keeps_sector(*index)) {
             let bytes = within_page(number, &part);
             self.page_mut(number)[bytes.clone()].copy_from_slice(&bytes_of(from)[bytes]);

@@ -44,10 +44,12 @@ impl Volume {
         while let Some((path, ours, theirs)) = open.pop() {
             let (Ok(ours), Ok(theirs)) = (self.file(ours), other.file(theirs)) else { continue };
             if let (Body::Folder(ours), Body::Folder(theirs)) = (&ours.body, &theirs.body) {
-                let names: BTreeSet<&OsString> = ours.entries.keys().chain(theirs.entries.keys()).collect();
+                let ours = ours.entries();
+                let theirs = theirs.entries();
+                let names: BTreeSet<&OsString> = ours.keys().chain(theirs.keys()).copied().collect();
                 for name in names {
                     let path = path.join(name);
-                    match (ours.entries.get(name), theirs.entries.get(name)) {
+                    match (ours.get(name), theirs.get(name)) {
                         (Some(ours), Some(theirs)) => open.push((path, *ours, *theirs)),
                         (Some(_), None) => {
                             differences.push(Difference { path, kind: DifferenceKind::Removed })
@@ -89,7 +91,7 @@ impl ContentHash for Arc<File> {
 fn body_hash(body: &Body) -> u64 {
     match body {
         Body::File(contents) => hash_of(&("file", contents.content_hash())),
-        Body::Folder(folder) => hash_of(&("directory", &folder.entries)),
+        Body::Folder(folder) => hash_of(&("directory", folder.content_hash())),
         Body::Link(target) => hash_of(&("link", target)),
         Body::Special { kind, device } => hash_of(&("special", kind, device)),
     }

@@ -181,11 +181,12 @@ impl Volume {
             place.name.clone_into(&mut file.name);
             file.parent = Some(place.folder);
         }
-        let Ok(folder) = self.folder_mut(place.folder) else { return };
-        let before = match id {
-            Some(id) => folder.entries.insert(place.name.to_owned(), id),
-            None => folder.entries.remove(place.name),
-        };
+        let is_directory = |file: Option<FileId>| file.is_some_and(|file| self.folder(file).is_ok());
+        let added = u32::from(is_directory(id));
+        let removed = u32::from(is_directory(self.find(place).ok()));
+        let Ok(directory) = self.folder_mut(place.folder) else { return };
+        directory.subdirectories = directory.subdirectories + added - removed;
+        let before = directory.set(place.name, id);
         if let Some(before) = before {
             self.drop_name(before, place);
         }
@@ -210,7 +211,7 @@ impl Volume {
     fn any_entry_of(&self, file: FileId) -> Option<(FileId, OsString)> {
         self.files.iter().find_map(|(id, _)| {
             let (name, _) =
-                self.folder(FileId(id)).ok()?.entries.iter().find(|(_, other)| **other == file)?;
+                self.folder(FileId(id)).ok()?.entries().into_iter().find(|(_, other)| *other == file)?;
             Some((FileId(id), name.clone()))
         })
     }

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::{Body, FileId, Volume};
+use crate::contents::{DurablePages, Granularity};
 use crate::operation::{Fate, Operation, OperationKind};
 
 mod describe;
@@ -20,6 +21,8 @@ pub struct Unsynced {
     operations: Vec<Operation>,
     /// For each operation, those that require it.
     required_by: Vec<Vec<usize>>,
+    /// The durable pages of the files with large writes, which all states share.
+    durable: BTreeMap<FileId, DurablePages>,
 }
 
 /// A fate for each operation of an [`Unsynced`]. It always respects their dependencies.
@@ -38,18 +41,35 @@ impl Volume {
     /// The operations that a power loss could lose now. The cost does not depend on the amount of synced data.
     #[must_use]
     pub fn unsynced(&self) -> Unsynced {
+        self.list_unsynced(Granularity::Pages)
+    }
+
+    /// Like [`Volume::unsynced`], but if a file has more than 1,024 dirty pages, most of its operations stand for a group of pages. The
+    /// cost of a [state](Unsynced::state) then does not depend on the size of a write.
+    #[must_use]
+    pub fn unsynced_in_groups(&self) -> Unsynced {
+        self.list_unsynced(Granularity::Groups)
+    }
+
+    fn list_unsynced(&self, granularity: Granularity) -> Unsynced {
         let mut operations = self.name_operations();
+        let mut durable = BTreeMap::new();
         let losing_a_name: BTreeSet<FileId> =
             self.pending.iter().flat_map(|change| change.concerned()).collect();
         for id in &self.unsynced_files {
             let Ok(file) = self.file(*id) else { continue };
+            if let Body::File(contents) = &file.body
+                && contents.is_large_write()
+            {
+                durable.insert(*id, contents.durable_pages());
+            }
             let Some(path) = self.path(*id) else { continue };
             if file.names == 0 && !losing_a_name.contains(id) {
                 continue;
             }
             let path = Arc::from(path);
             if let Body::File(contents) = &file.body {
-                contents.list_operations(*id, &path, &mut operations);
+                contents.list_operations(*id, &path, granularity, &mut operations);
             }
             if let Some(synced) = &file.attributes_synced {
                 let kind = OperationKind::Attributes;
@@ -71,7 +91,7 @@ impl Volume {
                 required_by[*required].push(index);
             }
         }
-        Unsynced { volume: self.clone(), operations, required_by }
+        Unsynced { volume: self.clone(), operations, required_by, durable }
     }
 }
 
@@ -80,6 +100,12 @@ impl Unsynced {
     #[must_use]
     pub fn operations(&self) -> &[Operation] {
         &self.operations
+    }
+
+    /// Whether listing the operations has taken time in proportion to the size of a large write.
+    #[must_use]
+    pub fn has_large_write(&self) -> bool {
+        !self.durable.is_empty()
     }
 
     /// The choice in which only what was synced survives.
@@ -130,7 +156,7 @@ impl Unsynced {
             }
         }
         for file in std::mem::take(&mut volume.unsynced_files) {
-            volume.revert_file(file, arrived.get(&file).map_or(&[], Vec::as_slice));
+            volume.revert_file(file, self.durable.get(&file), arrived.get(&file).map_or(&[], Vec::as_slice));
         }
         volume.revert_names(&names);
         volume.close_all();

@@ -330,3 +330,33 @@ fn states_are_compared_by_path_and_page() {
     machine.volume.lose_power(None);
     assert_eq!(machine.volume.content_hash(), before.content_hash());
 }
+
+#[test]
+fn a_loss_that_only_posix_allows_has_neighbours_on_ext4() {
+    let nearest = |machine: &Machine, lost: &[&str]| -> Vec<String> {
+        let unsynced = machine.volume.unsynced();
+        let mut choice = unsynced.all_kept();
+        for (index, operation) in unsynced.operations().iter().enumerate() {
+            if lost.iter().any(|text| operation.to_string().starts_with(text)) {
+                unsynced.set(&mut choice, index, Fate::Lost);
+            }
+        }
+        assert_ne!(unsynced.ext4(&choice), Ext4::Possible);
+        unsynced
+            .nearest_on_ext4(&choice)
+            .iter()
+            .map(|choice| unsynced.describe(choice).sentences().join(" "))
+            .collect()
+    };
+    let mut replaced = Machine::new();
+    replaced.create("new", b"n");
+    replaced.rename("new", "f");
+    let [zeros] = nearest(&replaced, &["the append", "the growth"]).try_into().unwrap();
+    assert!(zeros.contains("now has zeros in bytes 0-0") && zeros.ends_with(ON_EXT4), "{zeros}");
+
+    let mut reordered = Machine::new();
+    reordered.create("a", b"");
+    reordered.create("b", b"");
+    let both_lost = format!("The creation of `a` was lost. The creation of `b` was lost. {ON_EXT4}");
+    assert_eq!(nearest(&reordered, &["the creation of `a`"]), ["Nothing was lost.", &both_lost]);
+}

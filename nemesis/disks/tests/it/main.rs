@@ -1,6 +1,8 @@
 //! Tests of the pure part.
 #![expect(clippy::unwrap_used, reason = "a test that cannot continue has failed")]
 
+mod groups;
+mod import;
 mod invariants;
 mod losses;
 mod model;

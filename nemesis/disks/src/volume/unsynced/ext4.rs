@@ -31,6 +31,62 @@ impl Unsynced {
         reason.map_or(Ext4::Possible, |reason| Ext4::PosixOnly { reason })
     }
 
+    /// The choices nearest to `choice` that ext4 can produce. Where its journal would be out of order, one has the earlier operations
+    /// arrive and another loses the later ones.
+    #[must_use]
+    pub fn nearest_on_ext4(&self, choice: &Choice) -> Vec<Choice> {
+        let committed = self.volume.journal_committed;
+        let arrived = self
+            .with_fates(choice)
+            .filter(|(operation, fate)| is_journaled(operation) && *fate != Fate::Lost);
+        let newest = arrived.map(|(operation, _)| operation.number).fold(committed, u64::max);
+        let mut nearest = Vec::new();
+        for journal_end in [newest, committed] {
+            let mut ordered = self.with_journal_in_order(choice, journal_end);
+            self.allocate_replacements(&mut ordered);
+            for page_fate in [Fate::Lost, Fate::Kept] {
+                let mut candidate = ordered.clone();
+                for (index, (operation, fate)) in self.with_fates(&ordered).enumerate() {
+                    if is_torn_new_page(operation, fate) {
+                        self.set(&mut candidate, index, page_fate);
+                    }
+                }
+                if !nearest.contains(&candidate) && self.ext4(&candidate) == Ext4::Possible {
+                    nearest.push(candidate);
+                }
+            }
+        }
+        nearest
+    }
+
+    /// Keeps all metadata up to the operation with the number `journal_end`. After the first that is lost then, the journal has nothing.
+    fn with_journal_in_order(&self, choice: &Choice, journal_end: u64) -> Choice {
+        let mut ordered = choice.clone();
+        let mut has_ended = false;
+        for (index, operation) in self.operations.iter().enumerate() {
+            if operation.is_metadata() && operation.number <= journal_end {
+                self.set(&mut ordered, index, Fate::Kept);
+            } else if has_ended && is_journaled(operation) {
+                self.set(&mut ordered, index, Fate::Lost);
+            }
+            has_ended |= operation.is_metadata() && ordered.0[index] == Fate::Lost;
+        }
+        ordered
+    }
+
+    /// Gives each file that has replaced another the length that it had then. Data that is lost reads as zeros.
+    fn allocate_replacements(&self, choice: &mut Choice) {
+        for (index, operation) in self.operations.iter().enumerate() {
+            let renamed = self.volume.file(operation.file).ok().and_then(|file| file.renamed.as_ref());
+            let has_replaced = renamed.is_some_and(|renamed| {
+                renamed.has_replaced && self.keeps_name_change(choice, renamed.op_number)
+            });
+            if has_replaced && matches!(operation.kind, OperationKind::Grow { .. }) {
+                self.set(choice, index, Fate::Kept);
+            }
+        }
+    }
+
     /// The files that do not survive, among those that get or lose a name.
     fn files_without_a_name(&self, choice: &Choice) -> BTreeSet<FileId> {
         let mut names: BTreeMap<FileId, i64> = BTreeMap::new();
@@ -53,7 +109,6 @@ impl Unsynced {
         if lost.number <= self.volume.journal_committed {
             return Some(format!("a later sync would have committed its journal, including {lost}"));
         }
-        let is_journaled = |operation: &Operation| !matches!(operation.kind, OperationKind::Write { .. });
         let (kept, _) = operations.iter().find(|(operation, fate)| {
             lost.number < operation.number && *fate != Fate::Lost && is_journaled(operation)
         })?;
@@ -92,9 +147,16 @@ impl Unsynced {
 }
 
 fn torn_new_page(operations: &[(&Operation, Fate)]) -> Option<String> {
-    let is_new_page = |operation: &Operation| matches!(&operation.kind, OperationKind::Append { range } if range.start % PAGE == 0);
-    let (torn, _) = operations
-        .iter()
-        .find(|(operation, fate)| matches!(fate, Fate::Torn { .. }) && is_new_page(operation))?;
+    let (torn, _) = operations.iter().find(|(operation, fate)| is_torn_new_page(operation, *fate))?;
     Some(format!("a new page becomes visible only when it is complete, so {torn} cannot be torn"))
+}
+
+fn is_torn_new_page(operation: &Operation, fate: Fate) -> bool {
+    matches!(fate, Fate::Torn { .. })
+        && matches!(&operation.kind, OperationKind::Append { range } if range.start % PAGE == 0)
+}
+
+/// Whether it can arrive only with a commit of the journal. An overwrite needs none.
+fn is_journaled(operation: &Operation) -> bool {
+    !matches!(operation.kind, OperationKind::Write { .. })
 }
