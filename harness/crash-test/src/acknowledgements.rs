@@ -5,312 +5,419 @@
 //!
 //! A value that a key gets for the first time counts as in flight from the start. A state holds only bytes that the workload had written,
 //! so if the value is there, its commit had begun. This needs no knowledge of the workload's threads. A repeated value or a deletion could
-//! also be a stale state, so it is in flight only once it is next for its key.
+//! also be a stale state, so it is in flight only once it is next for its key; see also [`NextCommit`].
+//!
+//! Two things follow the check's output without a crash. If that repeats an element of a set, each copy of it must survive. If it has a key
+//! of a map without a value, that is how the check shows a deletion.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod validity;
+
 use std::ops::Range;
 
-use disks::RecordedCall;
+use hashbrown::HashMap;
 use record::counted;
-use record::crash_test::{FailureKind, LineModel, Promise};
+use record::crash_test::{LineModel, Promise};
+use rustc_hash::FxBuildHasher;
 
+use self::validity::{ALWAYS, Counts, Intersection, contains};
+pub(crate) use self::validity::{NextCommit, Validity};
+use crate::printed::{Printed, lines};
 use crate::sandbox::capture::excerpt;
 
-/// Any number of acknowledged lines.
-const ALWAYS: Range<usize> = 0..usize::MAX;
-
-/// The lines that the workload printed, and what they promise.
+/// What the lines of the workload promise.
 #[derive(Debug)]
 pub(crate) struct Acknowledgements {
-    output: Vec<u8>,
-    /// For each line, the length of the output up to its end.
-    ends: Vec<usize>,
-    /// Number of groups of lines without a file operation between them.
-    batches: usize,
     promise: Promise,
     model: LineModel,
-    /// The versions of each key, oldest first.
-    keys: BTreeMap<Vec<u8>, Vec<Version>>,
+    keys: Vec<Key>,
+    /// What each distinct line says. The order is never used.
+    values: HashMap<Vec<u8>, Value, FxBuildHasher>,
+    /// Whether the check prints deleted keys without a value.
+    shows_deletions: bool,
+    /// Whether [`NextCommit`] makes a difference.
+    has_repetitions: bool,
 }
 
-/// For how many acknowledged lines an output of the check keeps the promise. It is much smaller than the output.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Validity {
-    /// The output has something that was never acknowledged.
-    Never,
-    While(Vec<Range<usize>>),
+/// What the commands have printed without a crash.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Outputs<'a> {
+    /// The check, on the directory before the workload.
+    pub(crate) initial: &'a [u8],
+    pub(crate) workload: &'a Printed,
+    /// The check, on the directory after the workload.
+    pub(crate) last: &'a [u8],
 }
 
-/// A value of a key.
+/// How an output of the check breaks the promise.
+#[derive(Debug)]
+pub(crate) struct Violation {
+    pub(crate) sentence: String,
+    /// For a loss: the number of the oldest line that is lost, or zero if it was there from the start.
+    pub(crate) lost_since: Option<usize>,
+}
+
+/// What an output of the check may have of one key.
+#[derive(Debug)]
+pub(crate) struct Expected<'a> {
+    /// The lines that the key ever has, and whether each is allowed now.
+    pub(crate) lines: Vec<(&'a [u8], bool)>,
+    /// How often it must be printed at least, and may be at most.
+    pub(crate) times_min: usize,
+    pub(crate) times_max: usize,
+}
+
+#[derive(Debug)]
+struct Key {
+    name: Vec<u8>,
+    /// Oldest first.
+    versions: Vec<Version>,
+    /// When it may be missing.
+    absent: Counts,
+    /// Whether each of its versions is a further copy of an element.
+    is_counted: bool,
+}
+
 #[derive(Debug)]
 struct Version {
     /// The line that sets it. `None` if the key is absent.
     line: Option<Vec<u8>>,
     /// The number of acknowledged lines from which it is the current one.
     since: usize,
-    /// The numbers of acknowledged lines for which it may be seen.
-    allowed: Range<usize>,
+    /// The number of acknowledged lines from which it is in flight.
+    in_flight: usize,
 }
 
-/// What a line says.
-#[derive(Debug, Clone, Copy)]
-struct Assignment<'a> {
-    key: &'a [u8],
-    /// `None` for a deletion.
-    line: Option<&'a [u8]>,
-}
-
-/// Whether the workload has printed a line before.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Novelty {
-    First,
-    Repeated,
+/// A distinct line.
+#[derive(Debug, Default)]
+struct Value {
+    /// An index into the keys.
+    key: usize,
+    is_deletion: bool,
+    /// How often it was there at the start, or printed by the workload.
+    times: usize,
+    allowed: Counts,
 }
 
 /// An output of the check.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Shown<'a> {
-    lines: BTreeMap<&'a [u8], &'a [u8]>,
+    /// In the order of the keys.
+    keys: Vec<Option<ShownKey<'a>>>,
     /// The lines that were never acknowledged.
     unknown: Vec<&'a [u8]>,
     /// The lines for keys that had one already.
     repeated: Vec<&'a [u8]>,
 }
 
+#[derive(Debug, Clone, Copy)]
+struct ShownKey<'a> {
+    /// The last one.
+    line: &'a [u8],
+    value: &'a Value,
+    times: usize,
+}
+
 impl Acknowledgements {
-    /// `initial` is what the check printed before the workload ran. `marks` has the length of the workload's `output` at each file
-    /// operation, in ascending order.
-    pub(crate) fn new(
-        initial: &[u8],
-        output: &[u8],
-        marks: &[usize],
-        promise: Promise,
-        model: LineModel,
-    ) -> Self {
-        let mut keys: BTreeMap<Vec<u8>, Vec<Version>> = BTreeMap::new();
-        for line in lines(initial) {
-            let Assignment { key, line } = Assignment::of(line, model);
-            keys.entry(key.to_vec()).or_default().push(Version::initial(line));
+    pub(crate) fn new(outputs: Outputs<'_>, promise: Promise, model: LineModel) -> Self {
+        let mut all = Self {
+            promise,
+            model,
+            keys: Vec::new(),
+            values: HashMap::default(),
+            shows_deletions: false,
+            has_repetitions: false,
+        };
+        let mut indices = HashMap::default();
+        for line in lines(outputs.initial) {
+            all.add(&mut indices, line, 0, 0);
         }
-        let mut all = Self { output: output.to_vec(), ends: Vec::new(), batches: 0, promise, model, keys };
-        let mut seen = BTreeSet::new();
-        let mut end = 0;
-        let mut last_mark = None;
+        let batch_ends = outputs.workload.batch_ends();
         let mut batch_start = 0;
-        for line in output.split_inclusive(|byte| *byte == b'\n') {
-            end += line.len();
-            let line = line.trim_ascii();
-            if line.is_empty() {
-                continue;
+        for batch_end in batch_ends {
+            for (since, line) in
+                (batch_start + 1..).zip(lines(outputs.workload.text(batch_start..*batch_end)))
+            {
+                all.add(&mut indices, line, since, batch_start);
             }
-            let mark = Some(marks.partition_point(|mark| *mark < end));
-            if mark != last_mark {
-                last_mark = mark;
-                batch_start = all.ends.len();
-                all.batches += 1;
-            }
-            all.ends.push(end);
-            let is_first = seen.insert(line);
-            all.add(line, if is_first { Novelty::First } else { Novelty::Repeated }, batch_start);
+            batch_start = *batch_end;
         }
+        all.list_allowed(batch_ends);
+        all.follow_the_check(outputs);
         all
-    }
-
-    pub(crate) fn len(&self) -> usize {
-        self.ends.len()
-    }
-
-    pub(crate) fn batches(&self) -> usize {
-        self.batches
     }
 
     pub(crate) fn promise(&self) -> Promise {
         self.promise
     }
 
-    /// Number of lines that were complete before `call`, or at the end.
-    pub(crate) fn count_before(&self, call: Option<&RecordedCall>) -> usize {
-        call.map_or(self.len(), |call| self.count_within(call.output_bytes))
-    }
-
-    fn count_within(&self, bytes: usize) -> usize {
-        self.ends.partition_point(|end| *end <= bytes)
-    }
-
-    /// The output of the workload from after line `range.start` up to line `range.end`.
-    pub(crate) fn text(&self, range: Range<usize>) -> &[u8] {
-        let end_of = |count: usize| count.checked_sub(1).map_or(0, |last| self.ends[last]);
-        &self.output[end_of(range.start)..end_of(range.end)]
-    }
-
     /// Whether some key ever has a value.
     pub(crate) fn has_values(&self) -> bool {
-        self.keys.values().flatten().any(|version| version.line.is_some())
+        self.values.values().any(|value| !value.is_deletion)
+    }
+
+    /// Whether `output` has more lines for a key than the meaning of the lines allows.
+    pub(crate) fn has_duplicates(&self, output: &[u8]) -> bool {
+        !self.read(output).repeated.is_empty()
+    }
+
+    /// Number of lines of the workload that only repeat the current value of their key.
+    pub(crate) fn redundant_lines(&self) -> usize {
+        let pairs = self.keys.iter().filter(|key| !key.is_counted).flat_map(|key| key.versions.windows(2));
+        pairs
+            .filter(|pair| 0 < pair[1].since && pair[1].line.is_some() && pair[0].line == pair[1].line)
+            .count()
     }
 
     /// Judges an output of the check for all moments of the workload at once.
     pub(crate) fn validity(&self, output: &[u8]) -> Validity {
-        let mut valid = vec![ALWAYS];
         if self.promise == Promise::Opens {
-            return Validity::While(valid);
+            return Validity::always();
         }
         let shown = self.read(output);
-        if self.promise == Promise::Exact && !(shown.unknown.is_empty() && shown.repeated.is_empty()) {
+        if self.has_unexpected(&shown) {
             return Validity::Never;
         }
-        for (key, versions) in &self.keys {
-            let allowed = union(shown.matching(key, versions).map(|version| version.allowed.clone()));
-            valid = intersection(&valid, &allowed);
-        }
-        Validity::While(valid)
+        let valid = |next| {
+            let mut valid = Intersection::new();
+            for (key, shown) in self.keys.iter().zip(&shown.keys) {
+                key.with_allowed(shown.as_ref(), next, |ranges| valid.add(ranges));
+            }
+            valid.finish()
+        };
+        let may_have_begun = valid(NextCommit::MayHaveBegun);
+        let not_begun =
+            if self.has_repetitions { valid(NextCommit::NotBegun) } else { may_have_begun.clone() };
+        Validity::While(Counts::new(may_have_begun, not_begun))
     }
 
     /// How `output` breaks the promise when `count` lines were acknowledged. `None` if it does not.
-    pub(crate) fn explain(&self, output: &[u8], count: usize) -> Option<String> {
+    pub(crate) fn explain(&self, output: &[u8], count: usize, next: NextCommit) -> Option<Violation> {
+        if self.promise == Promise::Opens {
+            return None;
+        }
         let shown = self.read(output);
-        if self.validity(output).failure(count)? == FailureKind::UnexpectedData {
-            let others = more(shown.unknown.len() + shown.repeated.len() - 1);
-            return Some(match (shown.unknown.first(), shown.repeated.first()) {
-                (Some(line), _) => {
-                    format!("the check printed `{}`, which the workload never printed{others}", excerpt(line))
-                }
-                (None, line) => format!("the check printed `{}` as a duplicate{others}", excerpt(line?)),
-            });
+        if self.has_unexpected(&shown) {
+            return Some(Violation { sentence: self.explain_unexpected(&shown), lost_since: None });
         }
         let mut wrong = Vec::new();
-        for (key, versions) in &self.keys {
-            if !shown.matching(key, versions).any(|version| version.allowed.contains(&count)) {
-                let current = versions.iter().rfind(|version| version.since <= count)?;
-                wrong.push((current, key));
+        for (key, shown) in self.keys.iter().zip(shown.keys) {
+            if !key.with_allowed(shown.as_ref(), next, |ranges| contains(ranges, count)) {
+                wrong.push((key, shown, key.current(count)));
             }
         }
-        let (current, key) = wrong.iter().min_by_key(|(current, _)| current.since)?;
+        let (key, shown, current) = wrong.iter().min_by_key(|(_, _, current)| current.since)?;
+        let times = if key.is_counted { format!(" {}", times(key.copies(count))) } else { String::new() };
         let expected = match (&current.line, current.since) {
-            (Some(line), 0) => format!("`{}` was there before the workload began", excerpt(line)),
-            (Some(line), _) => format!("`{}` was acknowledged", excerpt(line)),
-            (None, _) => format!("`{}` was deleted", excerpt(key)),
+            (Some(line), 0) => format!("`{}` was there{times} before the workload began", excerpt(line)),
+            (Some(line), _) => format!("`{}` was acknowledged{times}", excerpt(line)),
+            (None, 0) => format!("`{}` had no value yet", excerpt(&key.name)),
+            (None, _) => format!("`{}` was deleted", excerpt(&key.name)),
         };
-        let found = match shown.lines.get(key.as_slice()) {
-            Some(line) => format!("the check printed `{}`", excerpt(line)),
+        let found = match shown {
+            Some(shown) if key.is_counted => {
+                format!("the check printed it only {}", self::times(shown.times))
+            }
+            Some(shown) => format!("the check printed `{}`", excerpt(shown.line)),
             None => "the check did not print it".to_owned(),
         };
-        Some(format!("{expected}, but {found}{}", more(wrong.len() - 1)))
+        let sentence = format!("{expected}, but {found}{}", more(wrong.len() - 1));
+        Some(Violation { sentence, lost_since: Some(current.since) })
     }
 
-    /// Adds the newest line, whose batch follows `batch_start` lines.
-    fn add(&mut self, line: &[u8], novelty: Novelty, batch_start: usize) {
-        let since = self.ends.len();
-        let Assignment { key, line } = Assignment::of(line, self.model);
-        let versions = self.keys.entry(key.to_vec()).or_insert_with(|| vec![Version::initial(None)]);
-        let before_batch = versions.partition_point(|version| version.since <= batch_start) - 1;
-        let is_new = novelty == Novelty::First && line.is_some() && versions[0].line.as_deref() != line;
-        let in_flight = if is_new { 0 } else { versions[before_batch].since };
-        if let Some(previous) = versions.last_mut() {
-            previous.allowed.end = since;
+    /// What an output may have of each key when `count` lines were acknowledged.
+    pub(crate) fn expected(&self, count: usize, next: NextCommit) -> Vec<Expected<'_>> {
+        let expect = |key: &Key| Expected {
+            lines: Vec::new(),
+            times_min: if key.is_counted {
+                key.copies(count)
+            } else {
+                usize::from(!contains(key.absent.ranges(next), count))
+            },
+            times_max: if self.model == LineModel::Set { key.copies(usize::MAX) } else { 1 },
+        };
+        let mut expected: Vec<Expected<'_>> = self.keys.iter().map(expect).collect();
+        for (line, value) in self.values.iter().filter(|(_, value)| !value.is_deletion) {
+            expected[value.key].lines.push((line, contains(value.allowed.ranges(next), count)));
         }
-        versions.push(Version { line: line.map(<[u8]>::to_vec), since, allowed: in_flight..usize::MAX });
+        expected.iter_mut().for_each(|expected| expected.lines.sort_unstable());
+        expected
     }
 
-    fn read<'a>(&self, output: &'a [u8]) -> Shown<'a> {
-        let mut shown = Shown::default();
-        let mut counts: BTreeMap<&[u8], usize> = BTreeMap::new();
+    /// The lines by which the check may show that a key is deleted.
+    pub(crate) fn shown_deletions(&self) -> Vec<&[u8]> {
+        let deletions = self.values.iter().filter(|(_, value)| self.shows_deletions && value.is_deletion);
+        let mut lines: Vec<&[u8]> = deletions.map(|(line, _)| line.as_slice()).collect();
+        lines.sort_unstable();
+        lines
+    }
+
+    /// Adds the line with the number `since`, whose batch follows `batch_start` lines. `indices` has the keys by their names.
+    fn add<'a>(
+        &mut self,
+        indices: &mut HashMap<&'a [u8], usize, FxBuildHasher>,
+        line: &'a [u8],
+        since: usize,
+        batch_start: usize,
+    ) {
+        let name = key_of(line, self.model);
+        let is_deletion = self.model == LineModel::Map && name == line;
+        let key = *indices.entry(name).or_insert(self.keys.len());
+        if key == self.keys.len() {
+            let absent = (0 < since).then_some(Version { line: None, since: 0, in_flight: 0 });
+            let versions = absent.into_iter().collect();
+            self.keys.push(Key {
+                name: name.to_vec(),
+                versions,
+                absent: Counts::default(),
+                is_counted: false,
+            });
+        }
+        let value =
+            self.values.entry_ref(line).or_insert_with(|| Value { key, is_deletion, ..Value::default() });
+        value.times += 1;
+        let is_new = since == 0 || (value.times == 1 && !is_deletion);
+        let in_flight = if is_new { 0 } else { self.keys[key].current(batch_start).since };
+        self.has_repetitions |= 0 < in_flight;
+        self.keys[key].versions.push(Version {
+            line: (!is_deletion).then(|| line.to_vec()),
+            since,
+            in_flight,
+        });
+    }
+
+    /// Collects from the versions when each line may be seen, and when each key may be missing.
+    fn list_allowed(&mut self, batch_ends: &[usize]) {
+        for Key { versions, absent, .. } in &mut self.keys {
+            for Version { line, since, in_flight } in versions.iter() {
+                let next = versions.get(versions.partition_point(|version| version.since <= *since));
+                let end = next.map_or(ALWAYS.end, |next| next.since);
+                let after_its_batch = match in_flight {
+                    0 => 0,
+                    _ => batch_ends[batch_ends.partition_point(|end| end < in_flight)] + 1,
+                };
+                let allowed = match line {
+                    Some(line) => &mut self.values.get_mut(line).expect("every line has a value").allowed,
+                    None => &mut *absent,
+                };
+                allowed.push(NextCommit::MayHaveBegun, *in_flight..end);
+                allowed.push(NextCommit::NotBegun, after_its_batch..end);
+            }
+        }
+    }
+
+    fn follow_the_check(&mut self, Outputs { initial, last, .. }: Outputs<'_>) {
+        let is_deletion = |line| self.values.get(line).is_some_and(|value| value.is_deletion);
+        self.shows_deletions = lines(initial).chain(lines(last)).any(is_deletion);
+        if self.model != LineModel::Set {
+            return;
+        }
+        let shown: Vec<usize> =
+            self.read(last).keys.iter().map(|key| key.map_or(0, |key| key.times)).collect();
+        for (key, times) in self.keys.iter_mut().zip(shown) {
+            let is_added = key.copies(0) < key.copies(usize::MAX);
+            key.is_counted = 1 < times && (key.copies(0) < times || !is_added);
+        }
+    }
+
+    fn read<'a>(&'a self, output: &'a [u8]) -> Shown<'a> {
+        let mut shown =
+            Shown { keys: vec![None; self.keys.len()], unknown: Vec::new(), repeated: Vec::new() };
         for line in lines(output) {
-            let Assignment { key, line: Some(line) } = Assignment::of(line, self.model) else { continue };
-            let versions = self.keys.get(key).map_or(&[][..], Vec::as_slice);
-            let times = versions.iter().filter(|version| version.line.as_deref() == Some(line)).count();
-            if times == 0 {
-                shown.unknown.push(line);
-                continue;
+            match self.values.get(line) {
+                Some(value) if !value.is_deletion => {
+                    let key = &mut shown.keys[value.key];
+                    let times = key.map_or(1, |key| key.times + 1);
+                    // An element that was added twice may be there twice.
+                    let times_max = if self.model == LineModel::Set { value.times } else { 1 };
+                    if times_max < times {
+                        shown.repeated.push(line);
+                    }
+                    *key = Some(ShownKey { line, value, times });
+                }
+                Some(_) if self.shows_deletions => {}
+                Some(_) | None => shown.unknown.push(line),
             }
-            let count = counts.entry(key).or_default();
-            *count += 1;
-            // An element that was added twice may be there twice.
-            let count_max = if self.model == LineModel::Set { times } else { 1 };
-            if count_max < *count {
-                shown.repeated.push(line);
-            }
-            shown.lines.insert(key, line);
         }
         shown
     }
-}
 
-impl Validity {
-    /// How the output breaks the promise when `count` lines were acknowledged.
-    pub(crate) fn failure(&self, count: usize) -> Option<FailureKind> {
-        match self {
-            Self::Never => Some(FailureKind::UnexpectedData),
-            Self::While(ranges) if ranges.iter().any(|range| range.contains(&count)) => None,
-            Self::While(_) => Some(FailureKind::LostWrite),
+    fn has_unexpected(&self, shown: &Shown<'_>) -> bool {
+        self.promise == Promise::Exact && !(shown.unknown.is_empty() && shown.repeated.is_empty())
+    }
+
+    fn explain_unexpected(&self, shown: &Shown<'_>) -> String {
+        let others = more(shown.unknown.len() + shown.repeated.len() - 1);
+        match shown.unknown.first() {
+            Some(line) if self.model == LineModel::Map && key_of(line, self.model) == *line => {
+                format!("the check printed the key `{}` without a value{others}", excerpt(line))
+            }
+            Some(line) => {
+                format!("the check printed `{}`, which the workload never printed{others}", excerpt(line))
+            }
+            None => format!("the check printed `{}` as a duplicate{others}", excerpt(shown.repeated[0])),
         }
     }
 }
 
-impl Version {
-    fn initial(line: Option<&[u8]>) -> Self {
-        Self { line: line.map(<[u8]>::to_vec), since: 0, allowed: ALWAYS }
-    }
-}
-
-impl<'a> Assignment<'a> {
-    fn of(line: &'a [u8], model: LineModel) -> Self {
-        match model {
-            LineModel::Set => Self { key: line, line: Some(line) },
-            LineModel::Register => Self { key: b"", line: Some(line) },
-            LineModel::Map => match line.iter().position(u8::is_ascii_whitespace) {
-                Some(end) => Self { key: &line[..end], line: Some(line) },
-                None => Self { key: line, line: None },
-            },
+impl Key {
+    /// Passes on the numbers of acknowledged lines for which the check may show this of the key.
+    fn with_allowed<T>(
+        &self,
+        shown: Option<&ShownKey<'_>>,
+        next: NextCommit,
+        act: impl FnOnce(&[Range<usize>]) -> T,
+    ) -> T {
+        match shown {
+            None => act(self.absent.ranges(next)),
+            Some(shown) if self.is_counted => {
+                let missing = self.all_copies().get(shown.times);
+                act(std::slice::from_ref(&(0..missing.map_or(ALWAYS.end, |copy| copy.since))))
+            }
+            Some(shown) => act(shown.value.allowed.ranges(next)),
         }
     }
-}
 
-impl Shown<'_> {
-    /// The `versions` of `key` that agree with this output.
-    fn matching<'a>(&'a self, key: &[u8], versions: &'a [Version]) -> impl Iterator<Item = &'a Version> {
-        let line = self.lines.get(key).copied();
-        versions.iter().filter(move |version| version.line.as_deref() == line)
+    /// The current version when `count` lines were acknowledged.
+    fn current(&self, count: usize) -> &Version {
+        &self.versions[self.versions.partition_point(|version| version.since <= count) - 1]
+    }
+
+    /// How often an element of a set has been added when `count` lines were acknowledged.
+    fn copies(&self, count: usize) -> usize {
+        self.all_copies().partition_point(|version| version.since <= count)
+    }
+
+    fn all_copies(&self) -> &[Version] {
+        &self.versions[usize::from(self.versions[0].line.is_none())..]
     }
 }
 
-/// The lines that are not blank, without the white space around them.
-pub(crate) fn lines(text: &[u8]) -> impl DoubleEndedIterator<Item = &[u8]> {
-    text.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii).filter(|line| !line.is_empty())
+fn key_of(line: &[u8], model: LineModel) -> &[u8] {
+    match model {
+        LineModel::Set => line,
+        LineModel::Register => b"",
+        LineModel::Map => &line[..line.iter().position(u8::is_ascii_whitespace).unwrap_or(line.len())],
+    }
 }
 
 fn more(count: usize) -> String {
     if count == 0 { String::new() } else { format!(" (and {})", counted(count as u64, "more line")) }
 }
 
-/// Joins `ranges`, whose starts and ends ascend, where they overlap.
-fn union(ranges: impl Iterator<Item = Range<usize>>) -> Vec<Range<usize>> {
-    let mut joined: Vec<Range<usize>> = Vec::new();
-    for range in ranges {
-        match joined.last_mut() {
-            Some(last) if range.start <= last.end => last.end = last.end.max(range.end),
-            _ => joined.push(range),
-        }
-    }
-    joined
-}
-
-fn intersection(some: &[Range<usize>], others: &[Range<usize>]) -> Vec<Range<usize>> {
-    let overlaps = some
-        .iter()
-        .flat_map(|one| others.iter().map(|other| one.start.max(other.start)..one.end.min(other.end)));
-    overlaps.filter(|overlap| !overlap.is_empty()).collect()
+fn times(count: usize) -> String {
+    if count == 1 { "once".to_owned() } else { format!("{count} times") }
 }
 
 #[cfg(test)]
 mod tests {
     use LineModel::{Map, Register, Set};
+    use record::crash_test::FailureKind;
 
     use super::*;
 
-    /// In `printed`, `;` ends a line and `|` is a file operation.
-    fn acknowledgements(
-        initial: &str,
-        printed: &str,
+    /// In all three outputs, `;` ends a line. In `printed`, `|` is a file operation.
+    fn with_last(
+        [initial, printed, last]: [&str; 3],
         promise: Promise,
         model: LineModel,
     ) -> Acknowledgements {
@@ -321,26 +428,40 @@ mod tests {
             marks.push(output.len());
         }
         marks.pop();
-        Acknowledgements::new(
-            initial.replace(';', "\n").as_bytes(),
-            output.as_bytes(),
-            &marks,
-            promise,
-            model,
-        )
+        let workload = &Printed::new(output.as_bytes(), &marks);
+        let [initial, last] = [initial, last].map(|text| text.replace(';', "\n").into_bytes());
+        Acknowledgements::new(Outputs { initial: &initial, workload, last: &last }, promise, model)
     }
 
-    /// `expected` has a character for each number of acknowledged lines: `.` for valid, `L` for lost and `U` for unexpected.
+    fn acknowledgements(
+        initial: &str,
+        printed: &str,
+        promise: Promise,
+        model: LineModel,
+    ) -> Acknowledgements {
+        with_last([initial, printed, ""], promise, model)
+    }
+
+    /// `expected` has a character for each number of acknowledged lines: `.` for valid, `L` for lost, `U` for unexpected, and `n` for
+    /// valid only if the next commit has begun.
     #[track_caller]
     fn check(all: &Acknowledgements, shown: &str, expected: &str) {
         let shown = shown.replace(';', "\n");
         let validity = all.validity(shown.as_bytes());
         let letter = |count| {
-            let failure = validity.failure(count);
-            assert_eq!(all.explain(shown.as_bytes(), count).is_some(), failure.is_some());
-            failure.map_or('.', |kind| if kind == FailureKind::LostWrite { 'L' } else { 'U' })
+            let failures = [NextCommit::MayHaveBegun, NextCommit::NotBegun].map(|next| {
+                let failure = validity.failure(count, next);
+                assert_eq!(all.explain(shown.as_bytes(), count, next).is_some(), failure.is_some());
+                failure
+            });
+            match failures {
+                [None, None] => '.',
+                [None, Some(_)] => 'n',
+                [Some(FailureKind::LostWrite), _] => 'L',
+                [Some(_), _] => 'U',
+            }
         };
-        assert_eq!((0..=all.len()).map(letter).collect::<String>(), expected, "{shown:?}");
+        assert_eq!((0..expected.len()).map(letter).collect::<String>(), expected, "{shown:?}");
     }
 
     #[test]
@@ -377,23 +498,44 @@ mod tests {
 
     #[test]
     fn a_stale_value_is_not_mistaken_for_its_repetition() {
-        check(&acknowledgements("", "|a;|b;|c;|a;", Promise::Exact, Register), "a", "..L..");
-        check(&acknowledgements("a", "|b;|c;|a;", Promise::Exact, Register), "a", ".L..");
+        check(&acknowledgements("", "|a;|b;|c;|a;", Promise::Exact, Register), "a", "..Ln.");
+        check(&acknowledgements("a", "|b;|c;|a;", Promise::Exact, Register), "a", ".Ln.");
     }
 
     #[test]
     fn a_deletion_excuses_a_missing_key_only_when_it_is_next() {
         let all = acknowledgements("", "|k 1;|k 2;|k;|j 1;", Promise::Exact, Map);
-        check(&all, "j 1", ".L...");
+        check(&all, "j 1", ".Ln..");
         check(&all, "k 2;j 1", "...LL");
-        check(&acknowledgements("", "|k 1;|k 2;k;", Promise::Exact, Map), "", "....");
+        check(&acknowledgements("", "|k 1;|k 2;k;", Promise::Exact, Map), "", ".n..");
     }
 
     #[test]
-    fn a_line_is_acknowledged_once_it_is_complete() {
-        let all = acknowledgements("", "a;;b|b;c", Promise::Exact, Set);
-        assert_eq!([0, 1, 2, 4, 6, 7].map(|bytes| all.count_within(bytes)), [0, 0, 1, 1, 2, 3]);
-        assert_eq!(all.text(0..2), b"a\n\nbb\n");
-        assert_eq!(all.batches(), 2);
+    fn an_alternating_value_is_stale_until_its_next_commit_begins() {
+        check(&acknowledgements("0", "|1;|0;|1;|0;", Promise::Exact, Register), "0", ".n.n.");
+        check(&acknowledgements("", "|k 1;|j 1;|k;", Promise::Exact, Map), "j 1", ".n..");
+    }
+
+    #[test]
+    fn equal_elements_are_counted_if_the_check_repeats_them() {
+        let counted = with_last(["a", "|a;|a;", "a;a;a"], Promise::Exact, Set);
+        check(&counted, "a", ".LL");
+        check(&counted, "a;a", "..L");
+        check(&counted, "a;a;a;a", "UUU");
+        check(&with_last(["a;a", "", "a;a"], Promise::Durable, Set), "a", "L");
+        let once = with_last(["", "|a;|a;", "a"], Promise::Exact, Set);
+        check(&once, "a", "...");
+        assert_eq!((counted.redundant_lines(), once.redundant_lines()), (0, 1));
+    }
+
+    #[test]
+    fn a_key_without_a_value_is_unexpected_unless_the_check_shows_deletions_that_way() {
+        let hidden = acknowledgements("", "|k 1;|k;", Promise::Exact, Map);
+        check(&hidden, "k", "UUU");
+        check(&hidden, "garbage", "UUU");
+        check(&acknowledgements("", "|k 1;", Promise::Durable, Map), "k", ".L");
+        let shown = with_last(["", "|k 1;|k;|j 1;", "k;j 1"], Promise::Exact, Map);
+        check(&shown, "k;j 1", ".n..");
+        check(&shown, "k;j", "UUUU");
     }
 }

@@ -3,12 +3,19 @@
 use disks::{CallKind, NameChange, OperationKind, PowerLoss, RecordedCall};
 use record::crash_test::FailureKind;
 
-use crate::checker::Witness;
+use crate::point::PowerCut;
 
-/// Advice for `witness`, whose last power loss is `loss`.
-pub(crate) fn advice(witness: &Witness, loss: &PowerLoss) -> String {
-    let is_lost_write = witness.kind == FailureKind::LostWrite;
-    let Some((_, first)) = witness.cut.lost().next() else {
+/// Advice for a failure that needs the losses of `cut`, which `loss` describes.
+pub(crate) fn advice(kind: FailureKind, cut: &PowerCut, loss: &PowerLoss) -> String {
+    let is_lost_write = kind == FailureKind::LostWrite;
+    if cut.is_clean_exit() {
+        let rest = "; if the workload removes this on purpose, print the deletion with --lines map, or pass --promise opens";
+        let rest = if is_lost_write { rest } else { "" };
+        return format!(
+            "the workload ended normally and all its writes arrived, so no fsync can fix this{rest}"
+        );
+    }
+    let Some((_, first)) = cut.lost().next() else {
         let rest = if is_lost_write {
             "write and fsync the data before it is acknowledged, and never remove the only copy"
         } else {
@@ -20,8 +27,8 @@ pub(crate) fn advice(witness: &Witness, loss: &PowerLoss) -> String {
     let renamed_from = loss.files.iter().find_map(|file| file.renamed_from.as_ref());
     let syncs_it =
         |call: &RecordedCall| call.kind == CallKind::SyncAll || (call.kind.is_sync() && call.path == **path);
-    let is_being_synced = witness.cut.point.in_flight().is_some_and(syncs_it);
-    let is_never_synced = !witness.cut.point.calls.iter().any(syncs_it);
+    let is_being_synced = cut.point.in_flight().is_some_and(syncs_it);
+    let is_never_synced = !cut.point.calls.iter().any(syncs_it);
     match (&first.kind, renamed_from) {
         (OperationKind::Name(change), _) => {
             let verb = match change {

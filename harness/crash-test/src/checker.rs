@@ -8,38 +8,66 @@ use disks::{Recording, Volume};
 use record::crash_test::FailureKind;
 
 use crate::Settings;
-use crate::acknowledgements::{Acknowledgements, Validity};
+use crate::acknowledgements::{NextCommit, Validity};
+use crate::baseline::Baseline;
 use crate::error::Abort;
 use crate::point::PowerCut;
+use crate::printed::Printed;
 use crate::sandbox::{Execution, Exit, Job, Sandbox};
 
 /// The most memory for outputs that have been judged.
-const OUTPUT_CACHE_BYTES: usize = 256 << 20;
+const OUTPUT_CACHE_BYTES: usize = 64 << 20;
+
+/// [`Timeout::Short`] is this many times as long as the slowest check that has ended, and at least [`SHORT_TIMEOUT_MIN`].
+const SHORT_TIMEOUT_FACTOR: u32 = 3;
+const SHORT_TIMEOUT_MIN: Duration = Duration::from_millis(250);
 
 /// The check command, and what it has shown so far. All threads share it.
 #[derive(Debug)]
 pub(crate) struct Checker<'a> {
     settings: &'a Settings,
-    pub(crate) acknowledgements: Acknowledgements,
-    pub(crate) timeout: Duration,
+    pub(crate) baseline: &'a Baseline,
+    pub(crate) printed: &'a Printed,
     /// A thread holds the lock of a state while it checks it.
     observations: Mutex<BTreeMap<StateId, Arc<Mutex<Option<Observation>>>>>,
-    /// Many states have the same output, which may be long.
-    validities: Mutex<BTreeMap<Vec<u8>, Validity>>,
+    outputs: Mutex<OutputCache>,
     cost: Mutex<Cost>,
+}
+
+/// How long a check may take.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Timeout {
+    Full,
+    /// For states that are likely to hang. Exceeding it proves nothing.
+    Short,
+}
+
+/// The result of the check for one power loss.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Outcome {
+    Passed,
+    Failed(FailureKind),
+    /// It exceeded [`Timeout::Short`].
+    Abandoned,
 }
 
 /// What the checks have cost.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Cost {
-    /// Number of distinct states.
+    /// Number of distinct states that were judged.
     pub(crate) states: u64,
     /// Number of times the check ran. A failure is checked again.
     pub(crate) runs: u64,
+    /// Number of those that were abandoned.
+    pub(crate) abandoned: u64,
     /// The time of the check command itself.
     pub(crate) commands: Duration,
+    /// The part of it that ended in a timeout.
+    pub(crate) timeouts: Duration,
     /// The time that threads have waited for the check of another thread.
     pub(crate) waits: Duration,
+    /// The longest check that ended by itself.
+    slowest: Duration,
 }
 
 /// A power loss, and a run of the check that shows its failure.
@@ -61,63 +89,136 @@ struct StateId {
 #[derive(Debug, Clone)]
 enum Observation {
     Failed(FailureKind),
-    Printed(Validity),
+    Printed(Arc<Validity>),
+    Abandoned,
+}
+
+/// Many states have the same output, which may be long.
+#[derive(Debug, Default)]
+struct OutputCache {
+    /// By the length of the output first, because outputs have long common prefixes.
+    validities: BTreeMap<usize, BTreeMap<Vec<u8>, Arc<Validity>>>,
+    bytes: usize,
 }
 
 impl<'a> Checker<'a> {
-    pub(crate) fn new(settings: &'a Settings, acknowledgements: Acknowledgements, timeout: Duration) -> Self {
+    pub(crate) fn new(settings: &'a Settings, baseline: &'a Baseline, printed: &'a Printed) -> Self {
         Self {
             settings,
-            acknowledgements,
-            timeout,
+            baseline,
+            printed,
             observations: Mutex::default(),
-            validities: Mutex::default(),
-            cost: Mutex::default(),
+            outputs: Mutex::default(),
+            cost: Mutex::new(Cost { slowest: baseline.took, ..Cost::default() }),
         }
     }
 
-    /// How the state after `cut` breaks the promise, if it does.
+    /// Whether the state after `cut` keeps the promise.
     pub(crate) fn judge(
         &self,
         sandbox: &mut Sandbox<'_>,
         cut: &PowerCut,
-    ) -> Result<Option<FailureKind>, Abort> {
-        let state = cut.state();
-        let slot = self.slot(&state, cut);
-        let started = Instant::now();
-        let mut observation = lock(&slot);
-        lock(&self.cost).waits += started.elapsed();
-        if observation.is_none() {
-            let mut execution = self.run(sandbox, self.job(cut), state.clone())?;
-            if matches!(execution.exit, Exit::TimedOut(_)) {
-                // The machine may have stalled.
-                execution = self.run(sandbox, self.job(cut), state)?;
-            }
-            *observation = Some(self.observe(&execution));
-            lock(&self.cost).states += 1;
-        }
-        Ok(observation.as_ref().and_then(|observation| observation.failure(cut.point.acknowledged)))
+        timeout: Timeout,
+    ) -> Result<Outcome, Abort> {
+        let observation = self.observe(sandbox, cut, timeout)?;
+        self.outcome(sandbox, cut, &observation, timeout)
     }
 
     /// Runs the check again on a state that has failed. `None` if it passes this time, and from then on.
     pub(crate) fn repeat(&self, sandbox: &mut Sandbox<'_>, cut: &PowerCut) -> Result<Option<Witness>, Abort> {
         let state = cut.state();
         let slot = self.slot(&state, cut);
-        let execution = self.run(sandbox, self.job(cut), state)?;
-        let observation = self.observe(&execution);
-        let failure = observation.failure(cut.point.acknowledged);
-        *lock(&slot) = Some(observation);
-        Ok(failure.map(|kind| Witness { cut: cut.clone(), kind, execution }))
+        let execution = self.run(sandbox, self.job(cut, Timeout::Full), state)?;
+        let observation = self.observation(&execution);
+        *lock(&slot) = Some(observation.clone());
+        Ok(match self.outcome(sandbox, cut, &observation, Timeout::Full)? {
+            Outcome::Failed(kind) => Some(Witness { cut: cut.clone(), kind, execution }),
+            Outcome::Passed | Outcome::Abandoned => None,
+        })
     }
 
     /// The file operations of the check on the state after `cut`.
     pub(crate) fn record(&self, sandbox: &mut Sandbox<'_>, cut: &PowerCut) -> Result<Recording, Abort> {
-        let execution = self.run(sandbox, Job { is_recorded: true, ..self.job(cut) }, cut.state())?;
+        let execution =
+            self.run(sandbox, Job { is_recorded: true, ..self.job(cut, Timeout::Full) }, cut.state())?;
         Ok(execution.recording.expect("the job is recorded"))
     }
 
     pub(crate) fn cost(&self) -> Cost {
         *lock(&self.cost)
+    }
+
+    fn observe(
+        &self,
+        sandbox: &mut Sandbox<'_>,
+        cut: &PowerCut,
+        timeout: Timeout,
+    ) -> Result<Observation, Abort> {
+        let state = cut.state();
+        let slot = self.slot(&state, cut);
+        let started = Instant::now();
+        let mut known = lock(&slot);
+        lock(&self.cost).waits += started.elapsed();
+        match &*known {
+            Some(Observation::Abandoned) if timeout == Timeout::Full => {}
+            Some(observation) => return Ok(observation.clone()),
+            None => {}
+        }
+        let execution = self.run(sandbox, self.job(cut, timeout), state)?;
+        let observation = match execution.exit {
+            Exit::TimedOut(limit) if limit < self.baseline.timeout => {
+                lock(&self.cost).abandoned += 1;
+                Observation::Abandoned
+            }
+            Exit::Status(_) | Exit::TimedOut(_) | Exit::TooMuchOutput => {
+                lock(&self.cost).states += 1;
+                self.observation(&execution)
+            }
+        };
+        Ok(known.insert(observation).clone())
+    }
+
+    fn outcome(
+        &self,
+        sandbox: &mut Sandbox<'_>,
+        cut: &PowerCut,
+        observation: &Observation,
+        timeout: Timeout,
+    ) -> Result<Outcome, Abort> {
+        let validity = match observation {
+            Observation::Failed(kind) => return Ok(Outcome::Failed(*kind)),
+            Observation::Abandoned => return Ok(Outcome::Abandoned),
+            Observation::Printed(validity) => validity,
+        };
+        let count = cut.point.acknowledged;
+        let next = match validity.failure(count, NextCommit::NotBegun) {
+            Some(_) => self.next_commit(sandbox, cut, timeout)?,
+            None => return Ok(Outcome::Passed),
+        };
+        Ok(validity.failure(count, next).map_or(Outcome::Passed, Outcome::Failed))
+    }
+
+    /// The next commit has not begun if no file operation has followed the last line, and the files show no later value even without a
+    /// loss. A state that shows the next value is then stale, not early.
+    fn next_commit(
+        &self,
+        sandbox: &mut Sandbox<'_>,
+        cut: &PowerCut,
+        timeout: Timeout,
+    ) -> Result<NextCommit, Abort> {
+        if !cut.point.follows_line {
+            return Ok(NextCommit::MayHaveBegun);
+        }
+        Ok(match self.observe(sandbox, &cut.without_loss(), timeout)? {
+            Observation::Printed(validity)
+                if validity.failure(cut.point.acknowledged, NextCommit::NotBegun).is_none() =>
+            {
+                NextCommit::NotBegun
+            }
+            Observation::Printed(_) | Observation::Failed(_) | Observation::Abandoned => {
+                NextCommit::MayHaveBegun
+            }
+        })
     }
 
     fn slot(&self, state: &Volume, cut: &PowerCut) -> Arc<Mutex<Option<Observation>>> {
@@ -126,9 +227,15 @@ impl<'a> Checker<'a> {
         Arc::clone(lock(&self.observations).entry(id).or_default())
     }
 
-    fn job(&self, cut: &PowerCut) -> Job<'_> {
-        let acknowledged = self.acknowledgements.text(0..cut.point.acknowledged);
-        Job { command: &self.settings.check, acknowledged, timeout: self.timeout, is_recorded: false }
+    fn job(&self, cut: &PowerCut, timeout: Timeout) -> Job<'_> {
+        let timeout = match timeout {
+            Timeout::Full => self.baseline.timeout,
+            Timeout::Short => {
+                (SHORT_TIMEOUT_FACTOR * self.cost().slowest).max(SHORT_TIMEOUT_MIN).min(self.baseline.timeout)
+            }
+        };
+        let acknowledged = self.printed.text(0..cut.point.acknowledged);
+        Job { command: &self.settings.check, acknowledged, timeout, is_recorded: false }
     }
 
     fn run(&self, sandbox: &mut Sandbox<'_>, job: Job<'_>, state: Volume) -> Result<Execution, Abort> {
@@ -136,23 +243,15 @@ impl<'a> Checker<'a> {
         let mut cost = lock(&self.cost);
         cost.runs += 1;
         cost.commands += execution.took;
+        if execution.exit.has_ended() {
+            cost.slowest = cost.slowest.max(execution.took);
+        } else {
+            cost.timeouts += execution.took;
+        }
         Ok(execution)
     }
 
-    fn validity(&self, output: &[u8]) -> Validity {
-        if let Some(known) = lock(&self.validities).get(output) {
-            return known.clone();
-        }
-        let validity = self.acknowledgements.validity(output);
-        let mut validities = lock(&self.validities);
-        if OUTPUT_CACHE_BYTES < validities.keys().map(Vec::len).sum() {
-            validities.clear();
-        }
-        validities.insert(output.to_vec(), validity.clone());
-        validity
-    }
-
-    fn observe(&self, execution: &Execution) -> Observation {
+    fn observation(&self, execution: &Execution) -> Observation {
         match execution.exit {
             Exit::Status(status) if status.success() => {
                 Observation::Printed(self.validity(&execution.stdout))
@@ -161,14 +260,28 @@ impl<'a> Checker<'a> {
             Exit::TimedOut(_) | Exit::TooMuchOutput => Observation::Failed(FailureKind::CheckHung),
         }
     }
+
+    fn validity(&self, output: &[u8]) -> Arc<Validity> {
+        if let Some(known) = lock(&self.outputs).get(output) {
+            return known;
+        }
+        let validity = Arc::new(self.baseline.acknowledgements.validity(output));
+        lock(&self.outputs).insert(output, Arc::clone(&validity));
+        validity
+    }
 }
 
-impl Observation {
-    fn failure(&self, acknowledged: usize) -> Option<FailureKind> {
-        match self {
-            Self::Failed(kind) => Some(*kind),
-            Self::Printed(validity) => validity.failure(acknowledged),
+impl OutputCache {
+    fn get(&self, output: &[u8]) -> Option<Arc<Validity>> {
+        self.validities.get(&output.len())?.get(output).cloned()
+    }
+
+    fn insert(&mut self, output: &[u8], validity: Arc<Validity>) {
+        if OUTPUT_CACHE_BYTES < self.bytes {
+            *self = Self::default();
         }
+        self.bytes += output.len();
+        self.validities.entry(output.len()).or_default().insert(output.to_vec(), validity);
     }
 }
 

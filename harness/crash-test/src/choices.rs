@@ -15,6 +15,9 @@ const EXHAUSTIVE_MAX: usize = 5;
 /// Number of random subsets, if there are more.
 const RANDOM_COUNT: u64 = 8;
 
+/// The patterns that find most bugs, the best first.
+pub(crate) const LEADING: [Pattern; 3] = [Pattern::AllLost, Pattern::MetadataOnly, Pattern::AllKept];
+
 /// A way to choose which unsynced operations arrive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Pattern {
@@ -55,6 +58,11 @@ impl Patterns {
         self.first.len() + self.rest.len()
     }
 
+    /// The pattern at `index`, beginning with [`LEADING`].
+    pub(crate) fn nth_leading_first(self, index: usize) -> Pattern {
+        self.first.get(index).copied().unwrap_or_else(|| self.nth(index))
+    }
+
     /// The pattern at `index`, in a random order within each of the two groups.
     pub(crate) fn nth(mut self, index: usize) -> Pattern {
         let (group, index) = match index.checked_sub(self.first.len()) {
@@ -77,7 +85,7 @@ pub(crate) fn patterns(operations: &[Operation], seed: u64) -> Patterns {
     if count == 0 {
         return Patterns { first: vec![Pattern::AllKept], rest: Vec::new(), rng };
     }
-    let mut first = vec![Pattern::AllLost, Pattern::AllKept, Pattern::MetadataOnly];
+    let mut first = LEADING.to_vec();
     let mut rest: Vec<Pattern> = operations.iter().enumerate().flat_map(tears).collect();
     if count <= EXHAUSTIVE_MAX {
         rest.extend((1..(1 << count) - 1).map(Pattern::Subset));

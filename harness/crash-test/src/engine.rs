@@ -9,17 +9,19 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use record::counted;
-use record::crash_test::CrashTest;
+use record::crash_test::{CrashTest, Ext4Search};
 use record::results::{Cause, FORMAT, Results, VerdictKind};
 use record::store::files;
 use record::text::duration::milliseconds;
 use report::progress_bar::{ProgressDisplay, ProgressMode};
 use signal_hook::consts::{SIGINT, SIGTERM};
 
-use crate::baseline::{self, Baseline};
+use crate::baseline::{self, Control, Workload};
 use crate::checker::Checker;
 use crate::error::Abort;
+use crate::findings::Findings;
 use crate::point::CrashPoint;
+use crate::printed::Printed;
 use crate::queue::Plan;
 use crate::sandbox::{Sandbox, View};
 use crate::search::{Search, SearchState};
@@ -67,46 +69,65 @@ impl Engine<'_> {
     /// `Ok` means that the test counts, whether or not it has found failures.
     fn test(&mut self) -> Result<(), Abort> {
         let Self { settings, folder, .. } = *self;
-        let recorded = self.in_sandbox(View::Shared, "recording the workload", |sandbox| {
+        let (recorded, recording) = self.in_sandbox(View::Shared, "recording the workload", |sandbox| {
             workload::record(sandbox, settings, folder)
         })?;
-        self.test.operations = recorded.recording.calls.len() as u64;
+        self.test.operations = recording.calls.len() as u64;
         self.results.durations_ms.load = milliseconds(recorded.took);
-        let Baseline { acknowledgements, timeout, acknowledged_min, notes, gap } =
-            self.in_sandbox(View::Isolated, "checking without a crash", |sandbox| {
-                baseline::establish(sandbox, settings, &recorded, folder)
-            })?;
-        self.results.notes = notes;
-        self.test.promise = acknowledgements.promise();
-        self.test.acknowledged = acknowledgements.len() as u64;
-        files::write(
-            &folder.join("operations.log"),
-            trace::log(&recorded.recording.calls, &acknowledgements),
-        )?;
+        let marks: Vec<usize> = recording.calls.iter().map(|call| call.output_bytes).collect();
+        let printed = Printed::new(&recorded.stdout, &marks);
+        self.test.acknowledged = printed.len() as u64;
+        files::write(&folder.join("operations.log"), trace::log(&recording.calls, &printed))?;
+        let points = CrashPoint::all(recording, None, |call| printed.count_before(call));
 
-        let mut points =
-            CrashPoint::all(recorded.recording, None, |call| acknowledgements.count_before(call));
-        points.retain(|point| acknowledged_min <= point.acknowledged);
-        self.progress.display.show(self.progress.started.elapsed(), || "listing the power losses".to_owned());
-        let plan = Plan::new(points, settings.seed);
+        let workload = Workload { recorded: &recorded, printed: &printed, points: &points };
+        let baseline = self.in_sandbox(View::Isolated, "checking without a crash", |sandbox| {
+            baseline::establish(sandbox, settings, workload, folder)
+        })?;
+        self.results.notes.clone_from(&baseline.notes);
+        self.test.promise = baseline.acknowledgements.promise();
+        if let Control::Fails(control) = &baseline.control {
+            self.test.control = Some(control.clone());
+        }
+        let plan = self.plan(workload, baseline.acknowledged_min);
         self.results.durations_ms.setup = milliseconds(self.progress.started.elapsed() - recorded.took);
 
         heap::adopt_abandoned_memory();
-        let checker = Checker::new(settings, acknowledgements, timeout);
-        let state = self.search(&checker, plan);
-        self.report(&checker, &state)?;
-        match (state.abort, state.findings.flaky, gap) {
+        let checker = Checker::new(settings, &baseline, &printed);
+        let (state, findings) = self.search(&checker, plan);
+        self.report(&checker, &state, &findings)?;
+        match (state.abort, findings.flaky, baseline.control, state.workload.unmet_requirement()) {
             (Some(abort), ..) => Err(abort),
-            (None, flaky @ 1.., _) => Err(Abort::Broken(format!(
+            (None, flaky @ 1.., ..) => Err(Abort::Broken(format!(
                 "on {}, the check failed once and passed when it was repeated",
                 counted(flaky, "state")
             ))),
-            (None, 0, Some(gap)) => Err(Abort::Vacuous(gap)),
-            (None, 0, None) if self.test.states < 2 && self.test.coverage.share() < 1.0 => {
-                Err(Abort::Vacuous("the budget ended before two states were checked".to_owned()))
-            }
-            (None, 0, None) => Ok(()),
+            (None, 0, _, _) if 0 < findings.causes() => Ok(()),
+            (None, 0, Control::Vacuous(reason), _) => Err(Abort::Vacuous(reason)),
+            (None, 0, Control::Fails(_), Some(required)) => Err(Abort::Vacuous(format!(
+                "the sample is too small: the budget ended after {} of the {required} power losses that this workload needs at least; raise --budget, or speed up the check",
+                state.workload.coverage().power_losses_tested
+            ))),
+            (None, 0, Control::Fails(_), None) => Ok(()),
         }
+    }
+
+    /// Plans the crash points with at least `acknowledged_min` lines, and counts the others as skipped.
+    fn plan(&mut self, Workload { printed, points, .. }: Workload<'_>, acknowledged_min: usize) -> Plan {
+        self.progress.display.show(self.progress.started.elapsed(), || "listing the power losses".to_owned());
+        let calls = &points[0].calls;
+        let skipped_count = calls.partition_point(|call| printed.count_before(Some(call)) < acknowledged_min);
+        let (skipped, tested) =
+            points.split_at(points.partition_point(|point| point.completed < skipped_count));
+        self.test.crash_points_skipped = skipped_count as u64;
+        self.test.power_losses_skipped =
+            Plan::new(skipped, skipped_count as u64, self.settings.seed).power_losses();
+        let plan = Plan::new(tested, (calls.len() + 1 - skipped_count) as u64, self.settings.seed);
+        if plan.has_groups {
+            let note = "a file has more than 1,024 unsynced pages, so most of them were lost in groups, and not one by one";
+            self.results.notes.push(note.to_owned());
+        }
+        plan
     }
 
     /// Runs `work` on a thread of its own, which a sandbox needs.
@@ -121,7 +142,7 @@ impl Engine<'_> {
         self.progress.during(1, work, || activity.to_owned()).pop().expect("one thread has run")
     }
 
-    fn search(&mut self, checker: &Checker<'_>, plan: Plan) -> SearchState {
+    fn search(&mut self, checker: &Checker<'_>, plan: Plan) -> (SearchState, Findings) {
         let started = Instant::now();
         let search = Search::new(self.settings, checker, self.interrupted, plan);
         self.progress.during(self.settings.jobs, || search.work(), || search.progress());
@@ -129,19 +150,39 @@ impl Engine<'_> {
         search.finish()
     }
 
-    fn report(&mut self, checker: &Checker<'_>, state: &SearchState) -> io::Result<()> {
+    fn report(&mut self, checker: &Checker<'_>, state: &SearchState, findings: &Findings) -> io::Result<()> {
         let cost = checker.cost();
         let mean = |total: Duration| milliseconds(total) / cost.runs.max(1) as f64;
         self.test.coverage = state.workload.coverage();
+        self.test.coverage.crash_points += self.test.crash_points_skipped;
+        self.test.coverage.power_losses += self.test.power_losses_skipped;
         self.test.recovery_coverage = self.settings.crash_recovery.then(|| state.recovery.coverage());
         self.test.states = cost.states;
         self.test.check_ms = mean(cost.commands);
         self.test.overhead_ms = mean(state.busy.saturating_sub(cost.commands + cost.waits));
-        self.test.ungrouped = state.findings.ungrouped;
-        for (number, group) in (1..).zip(state.findings.sorted()) {
-            let failure =
-                evidence::keep(group, number, self.folder, self.settings, &checker.acknowledgements)?;
-            self.test.failures.push(failure);
+        self.test.ungrouped = findings.ungrouped;
+        if 0 < state.abandoned {
+            self.results.notes.push(format!(
+                "after the check had hung, it was stopped early on {} more of the power losses; they do not count as tested",
+                state.abandoned
+            ));
+        }
+        let has_tried_all =
+            state.is_complete() && cost.abandoned == 0 && findings.ungrouped == 0 && findings.flaky == 0;
+        for (number, group) in (1..).zip(findings.sorted()) {
+            let ext4 = match (findings.is_found_on_ext4(group.example.witness.kind), has_tried_all) {
+                (true, _) => Ext4Search::Found,
+                (false, true) => Ext4Search::NotFound,
+                (false, false) => Ext4Search::Incomplete,
+            };
+            self.test.failures.push(evidence::keep(
+                group,
+                number,
+                ext4,
+                self.folder,
+                self.settings,
+                checker,
+            )?);
         }
         Ok(())
     }
@@ -204,7 +245,7 @@ fn with_verdict(mut results: Results, test: CrashTest, ended: Result<(), Abort>)
         (Some(failure), ended) => {
             results.verdict = VerdictKind::Invalid;
             results.cause = Some(Cause::Violation);
-            results.reason = Some(format!("{}: {}", failure.kind.headline(), failure.sentence));
+            results.reason = Some(format!("{}: {}", failure.headline(), failure.sentence));
             results.notes.extend(ended.err().map(|abort| abort.to_string()));
         }
         (None, Err(abort)) => {

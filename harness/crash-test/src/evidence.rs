@@ -1,19 +1,22 @@
 //! Describes a group of failures, and keeps the state of its example with a script that checks it again.
 
+mod script;
+
 use std::io;
 use std::path::{Path, PathBuf};
 
 use disks::{Call, CallKind, FileLoss, FileOp, ROOT, RecordedCall};
-use record::crash_test::{Crash, Failure};
+use record::crash_test::{Crash, Ext4Search, Failure};
 use record::store::files;
 use record::text::quoting::{plain, shell};
 
-use crate::acknowledgements::Acknowledgements;
+use crate::acknowledgements::NextCommit;
 use crate::advice::advice;
-use crate::findings::Group;
+use crate::checker::Checker;
+use crate::findings::{Example, Group};
 use crate::point::{CrashPoint, PowerCut};
+use crate::printed::Printed;
 use crate::sandbox::capture::excerpt;
-use crate::settings::{ACKNOWLEDGED, DATA, substitute};
 use crate::workload::save_output;
 use crate::{Settings, trace};
 
@@ -24,35 +27,38 @@ const STDERR_LINES_MAX: usize = 10;
 pub(crate) fn keep(
     group: &Group,
     number: usize,
+    ext4: Ext4Search,
     run: &Path,
     settings: &Settings,
-    acknowledgements: &Acknowledgements,
+    checker: &Checker<'_>,
 ) -> io::Result<Failure> {
-    let example = &group.example.witness;
+    let Checker { baseline, printed, .. } = checker;
+    let Example { witness: example, essential, .. } = &group.example;
     let acknowledged = example.cut.point.acknowledged;
+    let explain = |next| baseline.acknowledgements.explain(&example.execution.stdout, acknowledged, next);
+    let needs_strict_reading =
+        example.execution.exit.is_success() && explain(NextCommit::MayHaveBegun).is_none();
+    let next = if needs_strict_reading { NextCommit::NotBegun } else { NextCommit::MayHaveBegun };
+
     let name = PathBuf::from(format!("failure-{number}"));
     let folder = run.join(&name);
     example.cut.state().export(ROOT, &folder.join("data"))?;
-    files::write(&folder.join("acknowledged"), acknowledgements.text(0..acknowledged))?;
-    files::write(&folder.join("check.sh"), script(&settings.check, &std::env::current_dir()?))?;
+    files::write(&folder.join("acknowledged"), printed.text(0..acknowledged))?;
+    script::write(&folder, example, next, settings, baseline)?;
     save_output("check", &example.execution, &folder)?;
 
     let sentence = if example.execution.exit.is_success() {
-        acknowledgements.explain(&example.execution.stdout, acknowledged).expect("its output has failed")
+        explain(next).expect("its output has failed").sentence
     } else {
-        format!("the check {}", example.execution.summary())
+        format!("the check {}", example.execution.summary_beyond(&baseline.usual_stderr))
     };
-    let last = crash(&example.cut, acknowledgements);
-    let mut advice = plain(&advice(example, &last.loss));
-    if acknowledged == 0
-        && 0 < acknowledgements.len()
-        && settings.setup.is_none()
-        && settings.initial.is_none()
-    {
+    let last = crash(&example.cut, essential, printed);
+    let mut advice = plain(&advice(example.kind, essential, last.essential_loss()));
+    if acknowledged == 0 && 0 < printed.len() && settings.setup.is_none() && settings.initial.is_none() {
         advice +=
             ". Nothing had been acknowledged yet: --setup leaves the creation of the files out of the test";
     }
-    let first = example.cut.point.recovers_from.as_deref().map(|cut| crash(cut, acknowledgements));
+    let first = example.cut.point.recovers_from.as_deref().map(|cut| crash(cut, cut, printed));
     let mut stderr: Vec<String> = example
         .execution
         .stderr
@@ -72,13 +78,14 @@ pub(crate) fn keep(
         acknowledged: acknowledged as u64,
         crashes: first.into_iter().chain([last]).collect(),
         is_minimal: group.example.is_minimal,
+        ext4,
         stderr,
         directory: name.join("data"),
         command: format!("sh {}", shell(folder.join("check.sh"))),
     })
 }
 
-fn crash(cut: &PowerCut, acknowledgements: &Acknowledgements) -> Crash {
+fn crash(cut: &PowerCut, essential: &PowerCut, printed: &Printed) -> Crash {
     let mut loss = cut.unsynced.describe(&cut.choice);
     loss.in_flight = cut.point.in_flight().and_then(call).into_iter().collect();
     if cut.lost().next().is_none() {
@@ -89,7 +96,8 @@ fn crash(cut: &PowerCut, acknowledgements: &Acknowledgements) -> Crash {
         in_flight: cut.point.in_flight().map(|call| plain(&call.to_string())),
         lost_operations: cut.lost().count() as u64,
         loss,
-        trace: trace::before(&cut.point, acknowledgements),
+        essential: (essential.choice != cut.choice).then(|| essential.unsynced.describe(&essential.choice)),
+        trace: trace::before(cut, essential, printed),
     }
 }
 
@@ -125,25 +133,4 @@ fn call(RecordedCall { kind, path, .. }: &RecordedCall) -> Option<Call> {
         | CallKind::SetAttributes
         | CallKind::SyncAll => None,
     }
-}
-
-/// Recovery changes the files, so the script works on a copy.
-fn script(check: &str, directory: &Path) -> String {
-    // `shell` may use `$'..'`, which not every sh knows.
-    let quoted = |word: &str| format!("'{}'", word.replace('\'', r"'\''"));
-    let directory = quoted(&directory.to_string_lossy());
-    // The path of the copy goes between the quotes, so that it is expanded also within the check's own quotes.
-    let check = substitute(&quoted(check), DATA, "'\"$copy\"'/data");
-    let check = substitute(&check, ACKNOWLEDGED, "'\"$copy\"'/acknowledged");
-    format!(
-        r#"#!/bin/sh
-# Runs the check on a copy of the state that the power loss left.
-set -e
-copy=$(mktemp -d /tmp/crash-state.XXXXXX)
-cp -a "$(dirname "$0")/data" "$(dirname "$0")/acknowledged" "$copy"
-echo "checking a copy in $copy/data" >&2
-cd {directory}
-exec sh -c {check}
-"#
-    )
 }

@@ -38,6 +38,8 @@ pub(crate) struct Group {
 #[derive(Debug)]
 pub(crate) struct Example {
     pub(crate) witness: Witness,
+    /// The part of its loss that the failure needs.
+    pub(crate) essential: PowerCut,
     /// Whether its reduction was completed.
     pub(crate) is_minimal: bool,
 }
@@ -60,6 +62,7 @@ pub(crate) struct Profile {
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
     is_posix_only: bool,
+    needs_a_crash: bool,
     is_before_first_line: bool,
     lost: usize,
     completed: usize,
@@ -85,7 +88,8 @@ impl Findings {
 
     /// Adds a reduced failure. It absorbs the groups that it explains.
     pub(crate) fn add(&mut self, example: Example) {
-        let profile = Profile::of(&example.witness.cut, example.witness.kind);
+        let Witness { cut, kind, .. } = &example.witness;
+        let profile = Profile { cause: Cause::of(&example.essential, *kind), ..Profile::of(cut, *kind) };
         let stands_for_it = |group: &&mut Group| {
             group.profile.covers(&profile) && !profile.is_better_example_than(&group.profile)
         };
@@ -105,6 +109,15 @@ impl Findings {
         self.groups.len()
     }
 
+    pub(crate) fn has_hang(&self) -> bool {
+        self.groups.iter().any(|group| group.profile.cause.kind == FailureKind::CheckHung)
+    }
+
+    /// Whether ext4 can cause a failure of this kind.
+    pub(crate) fn is_found_on_ext4(&self, kind: FailureKind) -> bool {
+        self.groups.iter().any(|group| group.profile.cause.kind == kind && !group.profile.rank.is_posix_only)
+    }
+
     /// The time since the last new cause. `None` until there is one that ext4 can produce, which is worth searching on for.
     pub(crate) fn quiet_for(&self) -> Option<Duration> {
         if self.groups.iter().all(|group| group.profile.rank.is_posix_only) {
@@ -117,7 +130,8 @@ impl Findings {
     pub(crate) fn sorted(&self) -> Vec<&Group> {
         let mut groups: Vec<&Group> = self.groups.iter().collect();
         groups.sort_by_key(|group| {
-            (group.profile.rank.is_posix_only, group.profile.cause.kind, &group.profile.rank)
+            let Profile { cause, rank } = &group.profile;
+            (rank.is_posix_only, rank.needs_a_crash, cause.kind, rank)
         });
         groups
     }
@@ -127,6 +141,7 @@ impl Profile {
     pub(crate) fn of(cut: &PowerCut, kind: FailureKind) -> Self {
         let rank = Rank {
             is_posix_only: !cut.is_possible_on_ext4(),
+            needs_a_crash: !cut.is_clean_exit(),
             is_before_first_line: cut.point.acknowledged == 0,
             lost: cut.lost().count(),
             completed: cut.point.completed,

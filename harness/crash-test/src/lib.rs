@@ -3,7 +3,8 @@
 //! The workload runs once, on a disk that records a snapshot before each file operation. At each of these crash points, `choices` lists
 //! which unsynced operations may have arrived, and the disk model of `disks` turns a choice into a state. The `checker` mounts each distinct
 //! state in a `sandbox`, runs the check command, and judges what it prints by the `acknowledgements`. The `search` does so on all CPUs
-//! until its budget is spent, reduces failures, and groups them by `cause`.
+//! until its budget is spent, reduces failures, and groups them by `cause`. Before that, the `baseline` shows that the check passes
+//! without a crash, and that it can fail.
 //!
 //! This crate does not decide what a power loss can do to a disk; only `disks` does.
 #![expect(clippy::disallowed_methods, reason = "it runs real programs on all CPUs, within a time budget")]
@@ -16,11 +17,14 @@ mod checker;
 mod choices;
 mod engine;
 mod error;
+mod error_message;
 mod evidence;
 mod findings;
 mod heap;
+mod investigation;
 mod junit;
 mod point;
+mod printed;
 mod queue;
 mod reduction;
 mod runner;

@@ -1,6 +1,6 @@
 //! A moment at which the power can fail, and a power loss at that moment.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use disks::{
     Choice, Ext4, Fate, Operation, OperationKind, RecordedCall, Recording, Snapshot, Unsynced, Volume,
@@ -10,12 +10,16 @@ use disks::{
 #[derive(Debug)]
 pub(crate) struct CrashPoint {
     pub(crate) volume: Volume,
+    /// Kept only if listing them is expensive.
+    unsynced: OnceLock<Arc<Unsynced>>,
     /// All file operations of the program.
     pub(crate) calls: Arc<[RecordedCall]>,
     /// Number of those that have completed.
     pub(crate) completed: usize,
     /// Number of lines that the workload has printed.
     pub(crate) acknowledged: usize,
+    /// Whether it has printed a line since its last file operation.
+    pub(crate) follows_line: bool,
     /// The power loss from which the program is recovering.
     pub(crate) recovers_from: Option<Arc<PowerCut>>,
 }
@@ -34,16 +38,46 @@ impl CrashPoint {
         recording: Recording,
         recovers_from: Option<&Arc<PowerCut>>,
         acknowledged: impl Fn(Option<&RecordedCall>) -> usize,
-    ) -> Vec<Self> {
+    ) -> Vec<Arc<Self>> {
         let calls: Arc<[RecordedCall]> = recording.calls.into();
-        let point = |Snapshot { calls: completed, volume }| Self {
-            volume,
-            calls: Arc::clone(&calls),
-            completed,
-            acknowledged: acknowledged(calls.get(completed)),
-            recovers_from: recovers_from.cloned(),
+        let point = |Snapshot { calls: completed, volume }| {
+            let count = acknowledged(calls.get(completed));
+            Self {
+                volume,
+                unsynced: OnceLock::new(),
+                calls: Arc::clone(&calls),
+                completed,
+                acknowledged: count,
+                follows_line: calls[..completed].last().is_some_and(|last| acknowledged(Some(last)) < count),
+                recovers_from: recovers_from.cloned(),
+            }
         };
-        recording.snapshots.into_iter().map(point).collect()
+        recording.snapshots.into_iter().map(point).map(Arc::new).collect()
+    }
+
+    /// The operations that a power loss can lose here.
+    pub(crate) fn unsynced(&self) -> Arc<Unsynced> {
+        if let Some(unsynced) = self.unsynced.get() {
+            return Arc::clone(unsynced);
+        }
+        let unsynced = Arc::new(self.volume.unsynced_in_groups());
+        if unsynced.has_large_write() {
+            // Another thread may have stored the same.
+            let _ = self.unsynced.set(Arc::clone(&unsynced));
+        }
+        unsynced
+    }
+
+    /// The disk if the program is killed here, and all that it has written arrives.
+    pub(crate) fn all_kept(&self) -> Volume {
+        let unsynced = self.unsynced();
+        unsynced.state(&unsynced.all_kept())
+    }
+
+    /// The disk if only what was synced survives.
+    pub(crate) fn all_lost(&self) -> Volume {
+        let unsynced = self.unsynced();
+        unsynced.state(&unsynced.all_lost())
     }
 
     /// The call that has begun, and has had no effect yet.
@@ -60,6 +94,24 @@ impl PowerCut {
     /// Another choice at the same crash point.
     pub(crate) fn with(&self, choice: Choice) -> Self {
         Self { point: Arc::clone(&self.point), unsynced: Arc::clone(&self.unsynced), choice }
+    }
+
+    /// The same crash point without any loss, as if the program had been killed.
+    pub(crate) fn without_loss(&self) -> Self {
+        self.with(self.unsynced.all_kept())
+    }
+
+    /// Whether the workload has ended, and nothing is lost.
+    pub(crate) fn is_clean_exit(&self) -> bool {
+        self.point.in_flight().is_none()
+            && !self.point.is_in_recovery()
+            && self.choice == self.unsynced.all_kept()
+    }
+
+    /// The most similar power losses that ext4 can produce.
+    pub(crate) fn nearest_on_ext4(&self) -> Vec<Self> {
+        let nearest = self.unsynced.nearest_on_ext4(&self.choice).into_iter().map(|choice| self.with(choice));
+        nearest.filter(Self::is_possible_on_ext4).collect()
     }
 
     /// The disk after the next boot.

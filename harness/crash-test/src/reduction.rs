@@ -1,10 +1,12 @@
 //! Reduces a failing power loss by delta debugging: lets ever smaller groups of its lost operations arrive, as long as it still fails.
 //!
 //! The crash point stays the same. A power loss that ext4 can produce is reduced only to others that it can produce.
+//! Ext4 loses all that follows a lost operation in its journal, so a second reduction finds the operations that matter among those.
 
 use std::time::Instant;
 
 use disks::Fate;
+use record::crash_test::FileSystem;
 
 use crate::error::Abort;
 use crate::point::PowerCut;
@@ -13,17 +15,36 @@ use crate::point::PowerCut;
 #[derive(Debug)]
 pub(crate) struct Reduced {
     pub(crate) cut: PowerCut,
+    /// The part of that loss which the failure needs.
+    pub(crate) essential: PowerCut,
     /// Whether the reduction ended before its deadline.
     pub(crate) is_minimal: bool,
 }
 
 /// Reduces `cut`, for which `fails` holds.
 pub(crate) fn reduce(
-    mut cut: PowerCut,
+    cut: PowerCut,
     deadline: Instant,
     mut fails: impl FnMut(&PowerCut) -> Result<bool, Abort>,
 ) -> Result<Reduced, Abort> {
-    let needs_ext4 = cut.is_possible_on_ext4();
+    if !cut.is_possible_on_ext4() {
+        return reduce_within(FileSystem::Posix, cut, deadline, &mut fails);
+    }
+    let on_ext4 = reduce_within(FileSystem::Ext4, cut, deadline, &mut fails)?;
+    if on_ext4.cut.lost().count() < 2 {
+        return Ok(on_ext4);
+    }
+    let further = reduce_within(FileSystem::Posix, on_ext4.cut.clone(), deadline, &mut fails)?;
+    Ok(Reduced { essential: further.cut, ..on_ext4 })
+}
+
+fn reduce_within(
+    file_system: FileSystem,
+    mut cut: PowerCut,
+    deadline: Instant,
+    fails: &mut impl FnMut(&PowerCut) -> Result<bool, Abort>,
+) -> Result<Reduced, Abort> {
+    let needs_ext4 = file_system == FileSystem::Ext4;
     let mut group_size = usize::MAX;
     loop {
         let lost: Vec<usize> = cut.lost().map(|(index, _)| index).collect();
@@ -31,7 +52,7 @@ pub(crate) fn reduce(
         let mut has_shrunk = false;
         for group in lost.chunks(group_size) {
             if deadline < Instant::now() {
-                return Ok(Reduced { cut, is_minimal: false });
+                return Ok(Reduced { essential: cut.clone(), cut, is_minimal: false });
             }
             let smaller = with_fate(&cut, group, Fate::Kept);
             if smaller.choice == cut.choice || (needs_ext4 && !smaller.is_possible_on_ext4()) {
@@ -55,7 +76,8 @@ pub(crate) fn reduce(
         && untorn.lost().count() == lost.len()
         && (!needs_ext4 || untorn.is_possible_on_ext4());
     let needs_no_tear = is_candidate && fails(&untorn)?;
-    Ok(Reduced { cut: if needs_no_tear { untorn } else { cut }, is_minimal: true })
+    let cut = if needs_no_tear { untorn } else { cut };
+    Ok(Reduced { essential: cut.clone(), cut, is_minimal: true })
 }
 
 fn with_fate(cut: &PowerCut, indices: &[usize], fate: Fate) -> PowerCut {

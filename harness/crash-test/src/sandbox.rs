@@ -8,6 +8,7 @@ pub(crate) mod capture;
 pub(crate) mod init;
 mod process;
 mod syncs;
+mod tmp;
 mod view;
 
 use std::os::unix::process::ExitStatusExt;
@@ -15,19 +16,20 @@ use std::path::Path;
 use std::process::ExitStatus;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
-use std::{fmt, io};
+use std::{fmt, io, thread};
 
 use disks::{Mounted, Recording, Volume};
 use nemesis::lab;
+use nix::errno::Errno;
 use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, unshare};
-use record::crash::error_line;
 
-use self::capture::{STDOUT_BYTES_MAX, excerpt};
+use self::capture::Captured;
+pub(crate) use self::capture::STDOUT_BYTES_MAX;
 use self::process::InitProcess;
-pub(crate) use self::view::View;
-use crate::acknowledgements::lines;
+pub(crate) use self::view::{HIDDEN, View};
 use crate::error::Abort;
+use crate::error_message::error_message;
 use crate::settings::{ACKNOWLEDGED, DATA, mentions, substitute};
 
 /// The directory that a sandbox shares with its commands.
@@ -63,6 +65,8 @@ pub(crate) struct Job<'a> {
 pub(crate) struct Execution {
     pub(crate) exit: Exit,
     pub(crate) stdout: Vec<u8>,
+    /// Whether it printed several lines with one call. Only [`View::Shared`] can tell.
+    pub(crate) has_joined_lines: bool,
     /// The end of its standard error.
     pub(crate) stderr: Vec<u8>,
     pub(crate) took: Duration,
@@ -89,11 +93,20 @@ impl<'a> Sandbox<'a> {
         // A server that the next command starts must find its port free, as after a boot. A read-only /proc/sys keeps the default.
         drop(std::fs::write("/proc/sys/net/ipv4/tcp_max_tw_buckets", "0"));
         let nothing = None::<&str>;
+        // The thread may come from another sandbox, which must not get these mounts.
+        mount(nothing, "/run", nothing, MsFlags::MS_PRIVATE, nothing).or_else(ignore_if_no_mount)?;
         mount(Some("tmpfs"), "/run", Some("tmpfs"), MsFlags::MS_NOSUID, Some("mode=1777"))?;
         // So the disks that are mounted later appear in the mount namespace of the init.
         mount(nothing, "/run", nothing, MsFlags::MS_SHARED, nothing)?;
         fs_err::create_dir_all(DATA_PATH)?;
         Ok(Self { view, init: None, interrupted })
+    }
+
+    /// Runs one `job` in another sandbox, which has the view of a check.
+    pub(crate) fn run_isolated(&self, job: Job<'_>, volume: Volume) -> Result<Execution, Abort> {
+        let interrupted = self.interrupted;
+        let run = || Sandbox::enter(View::Isolated, interrupted)?.run(job, volume);
+        thread::scope(|scope| scope.spawn(run).join()).expect("running a command does not panic")
     }
 
     /// Runs `job` with `volume` as the directory under test. Afterwards none of its processes is left.
@@ -111,22 +124,34 @@ impl<'a> Sandbox<'a> {
         }
         let command = substitute(&substitute(job.command, DATA, DATA_PATH), ACKNOWLEDGED, ACKNOWLEDGED_PATH);
         let ended = init.run(&command, &job, &disk, self.interrupted)?;
-        let (stdout, stderr) = init.capture().take()?;
+        let Captured { stdout, has_joined_lines, stderr } = init.capture().take()?;
         if ended.is_reusable {
             self.init = Some(init);
         }
         let has_used_disk = disk.was_used();
         let (volume, recording) = disk.unmount()?;
-        Ok(Execution { exit: ended.exit, stdout, stderr, took: ended.took, has_used_disk, volume, recording })
+        Ok(Execution {
+            exit: ended.exit,
+            stdout,
+            has_joined_lines,
+            stderr,
+            took: ended.took,
+            has_used_disk,
+            volume,
+            recording,
+        })
     }
 }
 
 impl Execution {
     /// How it ended, and its error message: `exited with code 1: no such table`.
     pub(crate) fn summary(&self) -> String {
-        let last_line = |text| lines(text).next_back().map(excerpt);
-        let error = error_line(&String::from_utf8_lossy(&self.stderr));
-        match error.or_else(|| last_line(&self.stderr)).or_else(|| last_line(&self.stdout)) {
+        self.summary_beyond(&[])
+    }
+
+    /// The same, but it prefers a message that is not in the `usual` output of the command.
+    pub(crate) fn summary_beyond(&self, usual: &[u8]) -> String {
+        match error_message(&self.stderr, &self.stdout, usual) {
             Some(line) if self.exit != Exit::TooMuchOutput => format!("{}: {line}", self.exit),
             Some(_) | None => self.exit.to_string(),
         }
@@ -134,6 +159,11 @@ impl Execution {
 }
 
 impl Exit {
+    /// Whether the command ended by itself.
+    pub(crate) fn has_ended(self) -> bool {
+        matches!(self, Self::Status(_))
+    }
+
     pub(crate) fn is_success(self) -> bool {
         matches!(self, Self::Status(status) if status.success())
     }
@@ -150,4 +180,8 @@ impl fmt::Display for Exit {
             Self::TooMuchOutput => write!(f, "printed more than {} MiB", STDOUT_BYTES_MAX >> 20),
         }
     }
+}
+
+fn ignore_if_no_mount(errno: Errno) -> Result<(), Errno> {
+    if errno == Errno::EINVAL { Ok(()) } else { Err(errno) }
 }

@@ -1,4 +1,7 @@
 //! Tests power losses on several threads, until none is left or the budget is spent.
+//!
+//! Time that checks spend hanging is added to the budget, within a bound. Once a hang has been confirmed, the verdict is settled, so later
+//! checks get a short timeout.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -6,22 +9,25 @@ use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use record::counted;
-use record::crash_test::{Coverage, FailureKind, FileSystem};
+use record::crash_test::{Coverage, FileSystem};
 
-use crate::checker::{Checker, lock};
+use crate::checker::{Checker, Outcome, Timeout, lock};
 use crate::error::Abort;
-use crate::findings::{Attribution, Example, Findings, Profile};
+use crate::findings::Findings;
+use crate::investigation::Investigation;
 use crate::point::{CrashPoint, PowerCut};
 use crate::queue::{Plan, Queue, Task};
-use crate::reduction::{Reduced, reduce};
 use crate::sandbox::{Sandbox, View};
 use crate::{BUDGET_DEFAULT, Settings};
 
 /// Without a budget from the user, a search that has found failures ends after this long without a new cause.
 const QUIET_MAX: Duration = Duration::from_secs(10);
 
-/// A reduction may take this many times the timeout of the check.
-const REDUCTION_TIMEOUTS: u32 = 2;
+/// Without a budget from the user, a search may go on for this long to get a sample of the required size.
+const THIN_SAMPLE_BUDGET: Duration = Duration::from_mins(5);
+
+/// Hanging checks extend the budget by at most itself and this many timeouts.
+const EXTENSION_TIMEOUTS: u32 = 2;
 
 /// The most crash points of recoveries that wait to be tested. Beyond that, they go before those of the workload.
 const RECOVERY_POINTS_MAX: usize = 10_000;
@@ -40,6 +46,8 @@ pub(crate) struct Search<'a> {
     interrupted: &'a AtomicBool,
     started: Instant,
     state: Mutex<SearchState>,
+    /// Nobody locks the state while holding this lock.
+    findings: Mutex<Findings>,
     /// Wakes the threads that wait for a task.
     changed: Condvar,
 }
@@ -49,7 +57,8 @@ pub(crate) struct Search<'a> {
 pub(crate) struct SearchState {
     pub(crate) workload: Queue,
     pub(crate) recovery: Queue,
-    pub(crate) findings: Findings,
+    /// Number of power losses whose check was abandoned.
+    pub(crate) abandoned: u64,
     /// The time that all threads together have spent on tasks.
     pub(crate) busy: Duration,
     pub(crate) abort: Option<Abort>,
@@ -67,10 +76,16 @@ impl<'a> Search<'a> {
         interrupted: &'a AtomicBool,
         plan: Plan,
     ) -> Self {
-        let mut state = SearchState::default();
-        state.workload.add(plan);
-        let state = Mutex::new(state);
-        Self { settings, checker, interrupted, started: Instant::now(), state, changed: Condvar::new() }
+        let state = Mutex::new(SearchState { workload: Queue::with_leaders(plan), ..SearchState::default() });
+        Self {
+            settings,
+            checker,
+            interrupted,
+            started: Instant::now(),
+            state,
+            findings: Mutex::default(),
+            changed: Condvar::new(),
+        }
     }
 
     /// Tests power losses on the calling thread until the search ends.
@@ -86,8 +101,11 @@ impl<'a> Search<'a> {
             state.running -= 1;
             state.busy += started.elapsed();
             match tested {
-                Ok(()) if task.is_in_recovery() => state.recovery.count_tested(&task),
-                Ok(()) => state.workload.count_tested(&task),
+                Ok(Outcome::Abandoned) => state.abandoned += 1,
+                Ok(Outcome::Passed | Outcome::Failed(_)) if task.is_in_recovery() => {
+                    state.recovery.count_tested(&task)
+                }
+                Ok(Outcome::Passed | Outcome::Failed(_)) => state.workload.count_tested(&task),
                 Err(abort) => state.abort = Some(abort),
             }
             self.changed.notify_all();
@@ -104,7 +122,7 @@ impl<'a> Search<'a> {
             ..workload
         };
         let elapsed = self.started.elapsed();
-        let done = both.share().max(elapsed.div_duration_f64(self.budget()));
+        let done = both.share().max(elapsed.div_duration_f64(self.budget(&state)));
         let bar = "#".repeat((done.min(1.0) * BAR_WIDTH as f64) as usize);
         format!(
             "[{bar:-<BAR_WIDTH$}] {} s: {} of {} power losses, {}, {}",
@@ -112,12 +130,13 @@ impl<'a> Search<'a> {
             both.power_losses_tested,
             both.power_losses,
             counted(self.checker.cost().states, "state"),
-            counted(state.findings.causes() as u64, "failure"),
+            counted(lock(&self.findings).causes() as u64, "failure"),
         )
     }
 
-    pub(crate) fn finish(self) -> SearchState {
-        self.state.into_inner().unwrap_or_else(PoisonError::into_inner)
+    pub(crate) fn finish(self) -> (SearchState, Findings) {
+        let state = self.state.into_inner().unwrap_or_else(PoisonError::into_inner);
+        (state, self.findings.into_inner().unwrap_or_else(PoisonError::into_inner))
     }
 
     fn next_task(&self) -> Option<Task> {
@@ -139,63 +158,54 @@ impl<'a> Search<'a> {
     }
 
     fn is_over(&self, state: &SearchState) -> bool {
-        let is_quiet = state.findings.quiet_for().is_some_and(|quiet| QUIET_MAX < quiet);
-        let has_found_enough = (self.settings.fail_fast && 0 < state.findings.causes())
-            || (self.settings.budget.is_none() && is_quiet);
-        state.abort.is_some() || has_found_enough || self.budget() < self.started.elapsed()
+        let causes = lock(&self.findings).causes();
+        let is_quiet = lock(&self.findings).quiet_for().is_some_and(|quiet| QUIET_MAX < quiet);
+        let has_found_enough =
+            (self.settings.fail_fast && 0 < causes) || (self.settings.budget.is_none() && is_quiet);
+        state.abort.is_some() || has_found_enough || self.budget(state) < self.started.elapsed()
     }
 
-    fn budget(&self) -> Duration {
-        self.settings.budget.unwrap_or(BUDGET_DEFAULT)
+    fn budget(&self, state: &SearchState) -> Duration {
+        let is_thin = state.workload.unmet_requirement().is_some() && lock(&self.findings).causes() == 0;
+        let budget =
+            self.settings.budget.unwrap_or(if is_thin { THIN_SAMPLE_BUDGET } else { BUDGET_DEFAULT });
+        let extension_max =
+            budget.saturating_add(self.checker.baseline.timeout.saturating_mul(EXTENSION_TIMEOUTS));
+        budget.saturating_add(self.checker.cost().timeouts.min(extension_max))
     }
 
-    fn test(&self, sandbox: &mut Sandbox<'_>, cut: &PowerCut) -> Result<(), Abort> {
-        if self.settings.file_system == FileSystem::Ext4 && !cut.is_possible_on_ext4() {
-            return Ok(());
+    /// Tests `cut`. If only ext4 is tested and cannot produce it, the nearest power losses that it can produce take its place.
+    fn test(&self, sandbox: &mut Sandbox<'_>, cut: &PowerCut) -> Result<Outcome, Abort> {
+        if self.settings.file_system == FileSystem::Posix || cut.is_possible_on_ext4() {
+            return self.test_exactly(sandbox, cut);
         }
-        match self.checker.judge(sandbox, cut)? {
-            Some(kind) => self.investigate(sandbox, cut, kind),
-            None if self.settings.crash_recovery && !cut.point.is_in_recovery() => {
-                self.plan_recovery(sandbox, cut)
+        let mut nearest = cut.nearest_on_ext4();
+        if nearest.is_empty() {
+            nearest.push(cut.without_loss());
+        }
+        let mut outcome = Outcome::Passed;
+        for cut in &nearest {
+            let its_outcome = self.test_exactly(sandbox, cut)?;
+            if outcome == Outcome::Passed {
+                outcome = its_outcome;
             }
-            None => Ok(()),
         }
+        Ok(outcome)
     }
 
-    /// Counts a failure for its cause. If that is new, confirms and reduces it.
-    fn investigate(&self, sandbox: &mut Sandbox<'_>, cut: &PowerCut, kind: FailureKind) -> Result<(), Abort> {
-        let killed = cut.with(cut.unsynced.all_kept());
-        let needs_no_loss = self.checker.judge(sandbox, &killed)? == Some(kind);
-        let cut = if needs_no_loss { &killed } else { cut };
-        let profile = Profile::of(cut, kind);
-        let attribution = lock(&self.state).findings.attribute(&profile);
-        if attribution == Attribution::Counted {
-            return Ok(());
+    fn test_exactly(&self, sandbox: &mut Sandbox<'_>, cut: &PowerCut) -> Result<Outcome, Abort> {
+        let timeout = if lock(&self.findings).has_hang() { Timeout::Short } else { Timeout::Full };
+        let outcome = self.checker.judge(sandbox, cut, timeout)?;
+        match outcome {
+            Outcome::Failed(kind) => {
+                Investigation { checker: self.checker, sandbox, findings: &self.findings }.run(cut, kind)?
+            }
+            Outcome::Passed if self.settings.crash_recovery && !cut.point.is_in_recovery() => {
+                self.plan_recovery(sandbox, cut)?
+            }
+            Outcome::Passed | Outcome::Abandoned => {}
         }
-        let Some(original) = self.checker.repeat(sandbox, cut)? else {
-            lock(&self.state).findings.flaky += 1;
-            return Ok(());
-        };
-        let example = match self.reduce(sandbox, cut, original.kind) {
-            Ok(Some(reduced)) => reduced,
-            Ok(None) | Err(Abort::Interrupted) => Example { witness: original, is_minimal: false },
-            Err(abort) => return Err(abort),
-        };
-        lock(&self.state).findings.add(example);
-        Ok(())
-    }
-
-    /// The reduced failure. `None` if it does not repeat.
-    fn reduce(
-        &self,
-        sandbox: &mut Sandbox<'_>,
-        cut: &PowerCut,
-        kind: FailureKind,
-    ) -> Result<Option<Example>, Abort> {
-        let deadline = Instant::now() + REDUCTION_TIMEOUTS * self.checker.timeout;
-        let fails = |smaller: &PowerCut| Ok(self.checker.judge(sandbox, smaller)? == Some(kind));
-        let Reduced { cut, is_minimal } = reduce(cut.clone(), deadline, fails)?;
-        Ok(self.checker.repeat(sandbox, &cut)?.map(|witness| Example { witness, is_minimal }))
+        Ok(outcome)
     }
 
     /// Adds the crash points of the recovery from `cut`, unless that state has been seen with as many acknowledged lines.
@@ -209,16 +219,22 @@ impl<'a> Search<'a> {
         state.recovered.insert(hash, acknowledged);
         drop(state);
         let recording = self.checker.record(sandbox, cut)?;
+        let crash_points = recording.calls.len() as u64;
         let mut points = CrashPoint::all(recording, Some(&Arc::new(cut.clone())), |_| acknowledged);
         // Before its first operation, the recovery has changed nothing.
         points.retain(|point| 0 < point.completed);
-        let plan = Plan::new(points, self.settings.seed ^ hash);
+        let plan = Plan::new(&points, crash_points, self.settings.seed ^ hash);
         lock(&self.state).recovery.add(plan);
         Ok(())
     }
 }
 
 impl SearchState {
+    /// Whether every planned power loss has been tested.
+    pub(crate) fn is_complete(&self) -> bool {
+        [&self.workload, &self.recovery].map(Queue::coverage).iter().all(Coverage::is_complete)
+    }
+
     fn pop(&mut self) -> Option<Task> {
         self.is_turn_of_recovery = !self.is_turn_of_recovery || RECOVERY_POINTS_MAX < self.recovery.points();
         if self.is_turn_of_recovery {

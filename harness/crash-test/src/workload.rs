@@ -9,6 +9,7 @@ use record::store::files;
 use record::text::quoting::path;
 
 use crate::Settings;
+use crate::baseline::TIMEOUT_MIN;
 use crate::error::Abort;
 use crate::sandbox::{Execution, Exit, Job, Sandbox};
 use crate::settings::DATA;
@@ -21,10 +22,13 @@ const DISK_BYTES: u64 = 4 << 30;
 pub(crate) struct Recorded {
     /// The disk before it began.
     pub(crate) before: Volume,
+    /// How the check ended on that disk while nothing of the workload existed anywhere.
+    pub(crate) early_check: Execution,
     /// The disk after it ended, with nothing lost.
     pub(crate) after: Volume,
-    pub(crate) recording: Recording,
     pub(crate) stdout: Vec<u8>,
+    /// Whether it printed several lines with one call.
+    pub(crate) has_joined_lines: bool,
     pub(crate) took: Duration,
 }
 
@@ -33,7 +37,7 @@ pub(crate) fn record(
     sandbox: &mut Sandbox<'_>,
     settings: &Settings,
     folder: &Path,
-) -> Result<Recorded, Abort> {
+) -> Result<(Recorded, Recording), Abort> {
     let mut before = Volume::import(settings.initial.as_deref(), DISK_BYTES).map_err(|error| {
         let initial = settings.initial.as_deref().map(path).unwrap_or_default();
         Abort::Broken(format!("cannot copy {initial} to a disk of {} GiB: {error}", DISK_BYTES >> 30))
@@ -47,6 +51,8 @@ pub(crate) fn record(
     }
     // All states share the hashes of what they do not change.
     let _ = before.content_hash();
+    let timeout = settings.check_timeout.unwrap_or(TIMEOUT_MIN);
+    let early_check = sandbox.run_isolated(Job { timeout, ..job(&settings.check) }, before.clone())?;
     let execution = sandbox.run(Job { is_recorded: true, ..job(&settings.workload) }, before.clone())?;
     expect_success("workload", &execution, folder)?;
     let recording = execution.recording.expect("the job is recorded");
@@ -60,7 +66,8 @@ pub(crate) fn record(
         return Err(Abort::Vacuous(format!("the workload changed nothing in {DATA}")));
     }
     let after = after_clean_shutdown(&execution.volume);
-    Ok(Recorded { before, after, recording, stdout: execution.stdout, took: execution.took })
+    let Execution { stdout, has_joined_lines, took, .. } = execution;
+    Ok((Recorded { before, early_check, after, stdout, has_joined_lines, took }, recording))
 }
 
 fn expect_success(name: &str, execution: &Execution, folder: &Path) -> Result<(), Abort> {
@@ -79,6 +86,6 @@ pub(crate) fn save_output(name: &str, execution: &Execution, folder: &Path) -> i
 }
 
 fn after_clean_shutdown(volume: &Volume) -> Volume {
-    let unsynced = volume.unsynced();
+    let unsynced = volume.unsynced_in_groups();
     unsynced.state(&unsynced.all_kept())
 }

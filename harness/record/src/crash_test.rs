@@ -23,7 +23,13 @@ pub struct CrashTest {
     pub operations: u64,
     /// Number of lines that it printed.
     pub acknowledged: u64,
+    /// The state on which the test has shown that it can fail, as a sentence.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub control: Option<String>,
     pub coverage: Coverage,
+    /// How many of those crash points and power losses were left out, because the check needs files that did not exist yet.
+    pub crash_points_skipped: u64,
+    pub power_losses_skipped: u64,
     /// The same for power losses during recovery, if they were tested.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub recovery_coverage: Option<Coverage>,
@@ -112,12 +118,28 @@ pub struct Failure {
     pub crashes: Vec<Crash>,
     /// Whether the failure disappears if any one more operation reaches the disk. Otherwise the reduction ran out of time.
     pub is_minimal: bool,
+    /// Whether a power loss that ext4 can produce has failed in this way, be it this one or another.
+    #[serde(default)]
+    pub ext4: Ext4Search,
     /// The last lines of the check's standard error.
     pub stderr: Vec<String>,
     /// The state before recovery, relative to the directory of the run.
     pub directory: PathBuf,
     /// A shell command that runs the check on a copy of that state.
     pub command: String,
+}
+
+/// The result of testing the power losses that ext4 can produce, for one kind of failure.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Ext4Search {
+    Found,
+    /// All planned ones were tested, and those nearest to each failure.
+    NotFound,
+    /// The search ended first.
+    #[default]
+    Incomplete,
 }
 
 /// How a state breaks the promise.
@@ -145,7 +167,10 @@ pub struct Crash {
     /// Number of completed operations that did not reach the disk, or only in part. A write counts once for each page.
     pub lost_operations: u64,
     pub loss: PowerLoss,
-    /// The last operations and acknowledgements before it.
+    /// The part of that loss which the failure needs, if ext4 would lose more along with it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub essential: Option<PowerLoss>,
+    /// The last operations and acknowledgements before it, preceded by the first lost operations if those are older.
     pub trace: Vec<TraceEntry>,
 }
 
@@ -155,9 +180,31 @@ pub struct TraceEntry {
     /// The number of the operation, from 1. `None` for a line.
     pub operation: Option<u64>,
     pub text: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mark: Option<Mark>,
+}
+
+/// What a power loss did to an operation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, Display)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Mark {
+    #[strum(to_string = "lost")]
+    Lost,
+    #[strum(to_string = "partly lost")]
+    PartlyLost,
+    /// The failure does not need this loss.
+    #[strum(to_string = "also lost")]
+    AlsoLost,
 }
 
 impl Coverage {
+    /// Whether all power losses were tested.
+    #[must_use]
+    pub const fn is_complete(&self) -> bool {
+        self.power_losses <= self.power_losses_tested
+    }
+
     /// The share of the power losses that were tested, from 0 to 1.
     #[must_use]
     pub fn share(&self) -> f64 {
@@ -166,10 +213,53 @@ impl Coverage {
 }
 
 impl Failure {
-    /// Whether ext4 with its default options cannot produce it.
+    /// What happened, in a few words.
+    #[must_use]
+    pub fn headline(&self) -> &'static str {
+        match (self.needs_no_crash(), self.kind) {
+            (false, kind) => kind.headline(),
+            (true, FailureKind::CheckFailed) => "The check fails after the workload, without any crash",
+            (true, FailureKind::CheckHung) => "The check does not end after the workload, without any crash",
+            (true, FailureKind::LostWrite) => "Data is lost without any crash",
+            (true, FailureKind::UnexpectedData) => "The workload leaves data that was never committed",
+        }
+    }
+
+    /// Whether it shows after the workload has ended, with nothing lost.
+    #[must_use]
+    pub fn needs_no_crash(&self) -> bool {
+        matches!(self.crashes.as_slice(), [only] if only.in_flight.is_none() && only.lost_operations == 0 && only.loss.files.iter().all(|file| file.length_before == file.length_after))
+    }
+
+    /// Whether ext4 with its default options cannot produce the power losses of this example.
     #[must_use]
     pub fn is_posix_only(&self) -> bool {
         self.crashes.iter().any(|crash| crash.loss.ext4 != Ext4::Possible)
+    }
+}
+
+impl Crash {
+    /// The rule of ext4 that excludes this exact loss, if there is one.
+    #[must_use]
+    pub fn ext4_rule(&self) -> Option<&str> {
+        match &self.loss.ext4 {
+            Ext4::Possible => None,
+            Ext4::PosixOnly { reason } => Some(reason),
+        }
+    }
+
+    /// The part of the loss that the failure needs.
+    #[must_use]
+    pub fn essential_loss(&self) -> &PowerLoss {
+        self.essential.as_ref().unwrap_or(&self.loss)
+    }
+}
+
+impl TraceEntry {
+    /// Whether the failure needs the loss of this operation.
+    #[must_use]
+    pub const fn causes_failure(&self) -> bool {
+        matches!(self.mark, Some(Mark::Lost | Mark::PartlyLost))
     }
 }
 

@@ -46,7 +46,7 @@ pub struct CrashArgs {
     #[arg(long, value_name = "DIRECTORY")]
     initial: Option<PathBuf>,
     /// What must hold. opens: the check succeeds; durable: it also prints all that was acknowledged; exact: and nothing else but what was
-    /// in flight [default: exact; opens if the workload prints nothing or the check reads {acknowledged}]
+    /// in flight [default: exact; durable if only the check prints lines; opens if neither does, or the check reads {acknowledged}]
     #[arg(long, value_parser = one_of::<Promise>())]
     promise: Option<Promise>,
     /// What the lines mean. set: each is an element; map: `KEY VALUE` sets a key and `KEY` deletes it; register: each replaces the last
@@ -58,7 +58,8 @@ pub struct CrashArgs {
     /// Also lose power at every crash point of the recovery
     #[arg(long)]
     crash_recovery: bool,
-    /// How long to check states; if that is not enough for all, a sample is checked [default: 1m, or 10s after the last new failure]
+    /// How long to check states; if that is not enough for all, a sample is checked [default: 1m; up to 5m for a slow check; 10s after
+    /// the last new failure]
     #[arg(long, value_parser = parse)]
     budget: Option<Duration>,
     /// Stop at the first failure

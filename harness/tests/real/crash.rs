@@ -1,5 +1,8 @@
 //! `tribunal crash`, on small programs whose bugs are known.
 
+pub(crate) mod controls;
+pub(crate) mod reports;
+
 use std::time::Duration;
 
 use rustix::process::Signal;
@@ -239,6 +242,7 @@ fn file_systems(place: &Place) {
     crash(place, workload, check, &[]).exits(1).says(&[
         "The creation of `first` was lost",
         "POSIX allows this",
+        "were tested too, and none fails",
         "--file-system ext4",
     ]);
     expect_complete(crash(place, workload, check, &["--file-system", "ext4"]));
@@ -261,7 +265,11 @@ fn no_verdict(place: &Place) {
         "cat {data}/other",
         &["(broken-program)", "without any crash, the check exited with code 1"],
     );
-    unknown(APPENDS, "head -n 2 {data}/log", &["without any crash, `3` was acknowledged"]);
+    unknown(
+        APPENDS,
+        "head -n 2 {data}/log",
+        &["without any crash, `3` was acknowledged", "either the program has lost it"],
+    );
     unknown(APPENDS, "true {data}", &["(vacuous)", "does not look into"]);
     unknown(&format!("({APPENDS}) | sort"), READS, &["(vacuous)", "seems to be buffered"]);
     crash(place, "touch {data}/a; sleep 60", READS, &["--workload-timeout", "100ms"])
@@ -271,7 +279,8 @@ fn no_verdict(place: &Place) {
     crash(place, APPENDS, READS, &["--initial", "nowhere"]).exits(254).says(&["no such directory"]);
     crash(place, APPENDS, "cat {data}/log | tr -d '\\0'; ls {data}/log >&2", &[])
         .exits(0)
-        .says(&["were not tested"]);
+        .says(&["holds at 5 of 8 crash points", "at 5 of 8 crash points\n", "were not tested"])
+        .omits(&["every crash point", "100%"]);
     place.call("crash-init isolated").exits(255).says(&["cannot be started by hand"]);
 }
 
@@ -282,6 +291,7 @@ boot=/proc/sys/kernel/random/boot_id
 test "$(cat $boot)" = "$(cat $boot)"
 ! grep -qsf $boot "$1/boot" || exit 1
 ! grep -qs '^sleep' /proc/[0-9]*/comm || exit 2
+! grep -qsF '?' "$1/log" || exit 4
 for trace in "$1/trace" $2; do
     ! test -e "$trace" || exit 3
     touch "$trace"
@@ -318,15 +328,26 @@ fn endless_checks(place: &Place) {
 }
 
 fn budget(place: &Place) {
-    let workload = "head -c 400000 /dev/urandom > {data}/big";
-    let check = "ls {data}; sleep 0.1";
-    crash(place, workload, check, &["--budget", "2s", "--jobs", "2"]).exits(0).says(&["holds in a sample"]);
+    let workload = "head -c 400000 /dev/zero | tr '\\0' x > {data}/big";
+    let check = "! grep -qsF '?' {data}/big";
+    crash(place, workload, check, &["--budget", "1ms"])
+        .exits(2)
+        .says(&["(vacuous)", "the sample is too small"]);
+    let ended = crash(place, workload, check, &["--budget", "2s", "--jobs", "2"]);
     let coverage = &results(place)["coverage"];
+    // How far it gets depends on the machine.
+    let is_enough = Some(30) <= coverage["power_losses_tested"].as_u64();
+    ended.exits(if is_enough { 0 } else { 2 }).says(&[if is_enough {
+        "holds in a sample"
+    } else {
+        "too small"
+    }]);
     assert!(coverage["power_losses_tested"].as_u64() < coverage["power_losses"].as_u64(), "{coverage}");
 
-    let earlier = place.latest();
+    let earlier = place.runs();
     let running = start(place, workload, check, &[]);
-    let has_begun = || place.runs().iter().any(|run| *run != earlier && run.join("operations.log").exists());
+    let has_begun =
+        || place.runs().iter().any(|run| !earlier.contains(run) && run.join("operations.log").exists());
     assert!(await_that(Duration::from_mins(1), has_begun));
     running.signal(Signal::INT);
     running.end().exits(2).says(&["UNKNOWN (interrupted)"]);

@@ -27,6 +27,8 @@ const LONG: &[&str] = &[
     "a_series_and_a_campaign_simulate_a_system_with_a_manifest",
     "a_simulated_power_loss_takes_only_what_was_not_synced",
     "a_simulated_power_loss_is_silent_changes_the_boot_id_and_is_described",
+    "crash_finds_other_failures_although_the_check_hangs",
+    "crash_loses_a_large_write_in_groups",
     "a_full_disk_has_room_again_while_the_server_runs",
     "the_power_nemesis_aims_at_a_rare_fsync",
     "all_simulated_clocks_and_file_times_of_a_node_agree",
@@ -86,6 +88,7 @@ pub(crate) fn run() -> ExitCode {
         .chain(of_users)
         .chain(of_failures)
         .chain([traced::TESTS, crate::machines::TESTS, crate::crash::TESTS])
+        .chain([crate::crash::controls::TESTS, crate::crash::reports::TESTS])
         .flatten()
         .map(|(name, test)| beside_others(name, test));
     let everywhere = deaths::TESTS.iter().map(alone).chain(confined).chain(whole);

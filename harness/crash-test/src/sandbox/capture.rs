@@ -1,4 +1,7 @@
 //! Collects the output of commands through named pipes. Unlike a file, a pipe survives `> /dev/stdout`.
+//!
+//! The workload writes its standard output in packet mode (see pipe(2)), so each read returns one of its writes. That tells flushed lines
+//! from buffered ones.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -7,6 +10,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use nix::errno::Errno;
+use nix::fcntl::{FcntlArg, fcntl};
 use nix::sys::stat::Mode;
 use nix::unistd::mkfifo;
 use record::text::quoting::plain;
@@ -15,13 +19,19 @@ pub(super) const STDOUT_PATH: &str = "/run/tribunal/stdout";
 pub(super) const STDERR_PATH: &str = "/run/tribunal/stderr";
 
 /// The most that a command may print.
-pub(super) const STDOUT_BYTES_MAX: usize = 64 << 20;
+pub(crate) const STDOUT_BYTES_MAX: usize = 64 << 20;
 
 /// How much of the end of standard error is kept at least.
 const STDERR_BYTES_KEPT: usize = 64 << 10;
 
 /// The most that is read from a pipe at once, which is also the most that a pipe holds.
-const READ_BYTES_MAX: u64 = 1 << 20;
+const READ_BYTES_MAX: usize = 1 << 20;
+
+/// The capacity of a pipe.
+const PIPE_BYTES: i32 = 256 << 10;
+
+/// The size of one read. It must hold a packet, whose rest would be discarded.
+const BUFFER_BYTES: usize = 64 << 10;
 
 /// The most characters of a line that a report shows.
 const EXCERPT_CHARS_MAX: usize = 240;
@@ -32,7 +42,18 @@ pub(super) struct Capture {
     stdout_pipe: File,
     stderr_pipe: File,
     stdout: Arc<Mutex<Vec<u8>>>,
+    has_joined_lines: bool,
     stderr: Vec<u8>,
+    buffer: Vec<u8>,
+}
+
+/// The output of a command that has ended.
+#[derive(Debug)]
+pub(super) struct Captured {
+    pub(super) stdout: Vec<u8>,
+    /// Whether one read has returned several lines.
+    pub(super) has_joined_lines: bool,
+    pub(super) stderr: Vec<u8>,
 }
 
 /// Tells a recording how much the command has printed: what has been read, and what is still in the pipe.
@@ -45,7 +66,9 @@ impl Capture {
             stdout_pipe: open_pipe(STDOUT_PATH)?,
             stderr_pipe: open_pipe(STDERR_PATH)?,
             stdout: Arc::default(),
+            has_joined_lines: false,
             stderr: Vec::new(),
+            buffer: vec![0; BUFFER_BYTES],
         })
     }
 
@@ -63,18 +86,27 @@ impl Capture {
 
     /// Reads what is in the pipes.
     pub(super) fn read(&mut self) -> io::Result<()> {
-        read_available(&self.stdout_pipe, &mut lock(&self.stdout))?;
-        read_available(&self.stderr_pipe, &mut self.stderr)?;
+        let mut stdout = lock(&self.stdout);
+        read_available(&self.stdout_pipe, &mut self.buffer, |bytes| {
+            self.has_joined_lines |= bytes.trim_ascii().contains(&b'\n');
+            stdout.extend_from_slice(bytes);
+        })?;
+        drop(stdout);
+        read_available(&self.stderr_pipe, &mut self.buffer, |bytes| self.stderr.extend_from_slice(bytes))?;
         if 2 * STDERR_BYTES_KEPT < self.stderr.len() {
             self.stderr.drain(..self.stderr.len() - STDERR_BYTES_KEPT);
         }
         Ok(())
     }
 
-    /// The standard output and standard error of the command, which has ended.
-    pub(super) fn take(&mut self) -> io::Result<(Vec<u8>, Vec<u8>)> {
+    /// The output of the command, which has ended.
+    pub(super) fn take(&mut self) -> io::Result<Captured> {
         self.read()?;
-        Ok((std::mem::take(&mut lock(&self.stdout)), std::mem::take(&mut self.stderr)))
+        Ok(Captured {
+            stdout: std::mem::take(&mut lock(&self.stdout)),
+            has_joined_lines: std::mem::take(&mut self.has_joined_lines),
+            stderr: std::mem::take(&mut self.stderr),
+        })
     }
 }
 
@@ -103,14 +135,26 @@ fn open_pipe(path: &str) -> io::Result<File> {
         Ok(()) | Err(Errno::EEXIST) => {}
         Err(errno) => return Err(errno.into()),
     }
-    File::options().read(true).write(true).custom_flags(libc::O_NONBLOCK).open(path)
+    let pipe = File::options().read(true).write(true).custom_flags(libc::O_NONBLOCK).open(path)?;
+    // Each packet takes a page of the capacity. If the user's quota forbids more, writers only wait more often.
+    let _ = fcntl(&pipe, FcntlArg::F_SETPIPE_SZ(PIPE_BYTES));
+    Ok(pipe)
 }
 
-fn read_available(pipe: &File, into: &mut Vec<u8>) -> io::Result<()> {
-    match pipe.take(READ_BYTES_MAX).read_to_end(into) {
-        Err(error) if error.kind() != io::ErrorKind::WouldBlock => Err(error),
-        Ok(_) | Err(_) => Ok(()),
+fn read_available(mut pipe: &File, buffer: &mut [u8], mut receive: impl FnMut(&[u8])) -> io::Result<()> {
+    let mut total = 0;
+    while total < READ_BYTES_MAX {
+        match pipe.read(buffer) {
+            Ok(0) => break,
+            Ok(length) => {
+                receive(&buffer[..length]);
+                total += length;
+            }
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
+            Err(error) => return Err(error),
+        }
     }
+    Ok(())
 }
 
 fn lock(bytes: &Mutex<Vec<u8>>) -> MutexGuard<'_, Vec<u8>> {

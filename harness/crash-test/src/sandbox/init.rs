@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use fs_err::File;
 use nix::errno::Errno;
+use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::sched::{CloneFlags, unshare};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -46,7 +47,7 @@ pub(crate) fn run(view: &OsStr) -> io::Result<()> {
         unshare(CloneFlags::CLONE_NEWIPC)?;
         view::change_boot_id()?;
         let started = Instant::now();
-        let status = execute(&command)?;
+        let status = execute(&command, view)?;
         let took = started.elapsed();
         kill_the_rest()?;
         let reply = Reply { status, took, has_left_files: view.free_inodes()? != clean };
@@ -56,12 +57,17 @@ pub(crate) fn run(view: &OsStr) -> io::Result<()> {
 }
 
 /// Runs `command`, reaps orphans meanwhile, and returns its status.
-fn execute(command: &str) -> io::Result<i32> {
+fn execute(command: &str, view: View) -> io::Result<i32> {
     let pipe = |path| File::options().write(true).open(path).map(|file| file.into_parts().0);
+    let stdout = pipe(STDOUT_PATH)?;
+    if view == View::Shared {
+        // Packet mode.
+        fcntl(&stdout, FcntlArg::F_SETFL(OFlag::O_DIRECT))?;
+    }
     let shell = Command::new("/bin/sh")
         .args(["-c", command])
         .stdin(Stdio::null())
-        .stdout(pipe(STDOUT_PATH)?)
+        .stdout(stdout)
         .stderr(pipe(STDERR_PATH)?)
         .spawn()?;
     loop {

@@ -13,14 +13,13 @@ use nix::sched::{CloneFlags, unshare};
 use nix::sys::statvfs::statvfs;
 
 use super::SHARED;
+use super::tmp::{self, TMP_LOWER};
 
 /// The writable file systems of an isolated view. Its `/tmp` keeps its changes in `/run`.
 const SCRATCH: [&str; 4] = ["/tmp", "/var/tmp", "/run", "/dev"];
 
-/// The layers of `/tmp`: the directory of the machine, the changes, and the working directory of overlayfs.
-const TMP_LOWER: &str = "/run/tribunal/tmp-lower";
-const TMP_UPPER: &str = "/run/tmp-upper";
-const TMP_WORK: &str = "/run/tmp-work";
+/// The directories that an isolated view hides, except for the current directory.
+pub(crate) const HIDDEN: [&str; 3] = ["/var/tmp", "/run", "/dev/shm"];
 
 /// The process ids of checks begin here, so that a pid file of the workload names no process of theirs.
 const CHECK_PIDS_FROM: &str = "20000";
@@ -102,11 +101,7 @@ fn isolate() -> io::Result<()> {
         folders.push(read_only(&here, "."));
     }
     Files::Isolated(folders).apply(&mut Command::new("sh"))?;
-    fs_err::create_dir(TMP_UPPER)?;
-    fs_err::create_dir(TMP_WORK)?;
-    let layers = format!("lowerdir={TMP_LOWER},upperdir={TMP_UPPER},workdir={TMP_WORK},userxattr");
-    // Where overlayfs is not available, /tmp has only the working directory, as for a node.
-    let _ = mount(Some("overlay"), "/tmp", Some("overlay"), MsFlags::MS_NOSUID, Some(layers.as_str()));
+    tmp::show()?;
     umount2(TMP_LOWER, MntFlags::MNT_DETACH)?;
     env::set_current_dir(here)
 }

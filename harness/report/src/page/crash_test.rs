@@ -1,11 +1,12 @@
 //! `report.html` of a crash test. It needs no script.
 
-use record::crash_test::{Crash, Failure, TraceEntry};
+use record::crash_test::{Failure, TraceEntry};
 use record::results::Results;
 
 use super::{definitions, escaped, head, with_code};
 use crate::crash_test::{
-    Fact, crash_heading, facts, failure_facts, finding, headline, last_trace_line, loss_sentences,
+    Fact, TraceRow, crash_heading, facts, failure_facts, finding, headline, last_trace_line, loss_sentences,
+    trace_rows,
 };
 
 /// How many entries of a trace are visible at first.
@@ -43,8 +44,7 @@ pub fn crash_test_page(results: &Results) -> String {
 
 fn section(number: usize, failure: &Failure, all: &[Failure]) -> String {
     let class = if number == 1 { "" } else { " class=\"further\"" };
-    let mut html =
-        format!("<section id=\"failure-{number}\"{class}>\n<h1>{}</h1>\n", failure.kind.headline());
+    let mut html = format!("<section id=\"failure-{number}\"{class}>\n<h1>{}</h1>\n", failure.headline());
     html += &format!(
         "<p class=\"cause\">{}</p>\n<dl>\n{}",
         with_code(&finding(failure)),
@@ -56,14 +56,12 @@ fn section(number: usize, failure: &Failure, all: &[Failure]) -> String {
     );
     if number == 1 {
         for (other, failure) in (1..).zip(all).skip(1) {
-            html += &format!(
-                "<dt>Also</dt><dd><a href=\"#failure-{other}\">{}</a></dd>\n",
-                failure.kind.headline()
-            );
+            html +=
+                &format!("<dt>Also</dt><dd><a href=\"#failure-{other}\">{}</a></dd>\n", failure.headline());
         }
     }
     html += "</dl>\n";
-    html.extend(failure.crashes.iter().enumerate().map(|(index, crash)| power_loss(index, crash)));
+    html.extend((0..failure.crashes.len()).map(|index| power_loss(failure, index)));
     if !failure.stderr.is_empty() {
         let lines: String = failure.stderr.iter().map(|line| escaped(line) + "\n").collect();
         html += &format!("<h2>The end of the check's standard error</h2>\n<pre>{lines}</pre>\n");
@@ -71,29 +69,38 @@ fn section(number: usize, failure: &Failure, all: &[Failure]) -> String {
     html + "</section>\n"
 }
 
-fn power_loss(index: usize, crash: &Crash) -> String {
+fn power_loss(failure: &Failure, index: usize) -> String {
+    let crash = &failure.crashes[index];
     let sentences: String =
-        loss_sentences(crash).iter().map(|text| format!("<li>{}</li>\n", with_code(text))).collect();
-    let (earlier, recent) = crash.trace.split_at(crash.trace.len().saturating_sub(TRACE_SHOWN_MAX));
-    let mut html = format!("<h2>{}</h2>\n<ul>\n{sentences}</ul>\n", crash_heading(index, crash));
+        loss_sentences(failure, crash).iter().map(|text| format!("<li>{}</li>\n", with_code(text))).collect();
+    let earlier = &crash.trace[..crash.trace.len().saturating_sub(TRACE_SHOWN_MAX)];
+    let mut html = format!("<h2>{}</h2>\n<ul>\n{sentences}</ul>\n", crash_heading(failure, index));
     if !earlier.is_empty() {
         html += &format!(
             "<details><summary>Earlier operations</summary><table class=\"trace\">\n{}</table></details>\n",
-            trace_rows(earlier)
+            table_rows(earlier, earlier.len())
         );
     }
-    let last = format!("<tr class=\"stuck\"><td></td><td>{}</td></tr>\n", with_code(&last_trace_line(crash)));
-    html + &format!("<table class=\"trace\">\n{}{last}</table>\n", trace_rows(recent))
+    let last = format!(
+        "<tr class=\"stuck\"><td></td><td>{}</td></tr>\n",
+        with_code(&last_trace_line(failure, crash))
+    );
+    html + &format!("<table class=\"trace\">\n{}{last}</table>\n", table_rows(&crash.trace, TRACE_SHOWN_MAX))
 }
 
-fn trace_rows(entries: &[TraceEntry]) -> String {
-    let row = |TraceEntry { operation, text }: &TraceEntry| match operation {
-        Some(number) => format!("<tr><td>{number}</td><td>{}</td></tr>\n", with_code(text)),
-        None => {
+fn table_rows(trace: &[TraceEntry], recent_max: usize) -> String {
+    let row = |row| match row {
+        TraceRow::Gap => "<tr><td>&hellip;</td><td></td></tr>\n".to_owned(),
+        TraceRow::Entry(entry @ TraceEntry { operation: Some(number), text, mark }) => {
+            let class = if entry.causes_failure() { " class=\"lost\"" } else { "" };
+            let mark = mark.map_or_else(String::new, |mark| format!(" <em>{mark}</em>"));
+            format!("<tr{class}><td>{number}</td><td>{}{mark}</td></tr>\n", with_code(text))
+        }
+        TraceRow::Entry(TraceEntry { operation: None, text, .. }) => {
             format!("<tr class=\"chosen\"><td>printed</td><td><code>{}</code></td></tr>\n", escaped(text))
         }
     };
-    entries.iter().map(row).collect()
+    trace_rows(trace, recent_max).into_iter().map(row).collect()
 }
 
 fn rows(facts: &[Fact]) -> String {

@@ -1,0 +1,120 @@
+//! The control of a crash test: a state that has lost everything, on which the check must fail.
+//!
+//! If the workload's lines are compared, it is the directory before the workload, judged as if they had been acknowledged. Otherwise the
+//! directory is damaged in several ways, and the check must notice one.
+
+use std::collections::BTreeMap;
+
+use disks::Volume;
+use record::crash_test::Promise;
+
+use super::Probe;
+use super::damage::Damage;
+use crate::acknowledgements::NextCommit;
+use crate::error::Abort;
+use crate::printed::lines;
+use crate::sandbox::capture::excerpt;
+use crate::settings::DATA;
+
+/// A check that reads the acknowledged lines runs on the control state with up to this many different numbers of them.
+const COUNTS_MAX: usize = 8;
+
+/// Whether the test can fail.
+#[derive(Debug)]
+pub(crate) enum Control {
+    /// It does on the state that this sentence describes.
+    Fails(String),
+    /// Why it is not valid even without a failure.
+    Vacuous(String),
+}
+
+/// Refuses a test whose check finds lines of the workload in the directory as it was before: they come from somewhere else.
+pub(super) fn expect_data_inside(probe: &Probe<'_, '_>) -> Result<(), Abort> {
+    let early = &probe.workload.recorded.early_check;
+    let is_comparable = probe.acknowledgements.promise() != Promise::Opens && probe.before.exit.is_success();
+    if !is_comparable || !early.exit.has_ended() {
+        return Ok(());
+    }
+    let mut added: BTreeMap<&[u8], i64> = BTreeMap::new();
+    lines(&probe.before.stdout).for_each(|line| *added.entry(line).or_default() += 1);
+    lines(&early.stdout).for_each(|line| *added.entry(line).or_default() -= 1);
+    match lines(&probe.workload.recorded.stdout).find(|line| added.get(line).is_some_and(|times| 0 < *times))
+    {
+        None => Ok(()),
+        Some(line) => Err(Abort::Vacuous(format!(
+            "the check prints `{}` even if nothing that the workload did in {DATA} arrives; keep all data in {DATA}, and not behind a symbolic link that leaves it",
+            excerpt(line)
+        ))),
+    }
+}
+
+/// Runs the check on the control states until one fails.
+pub(super) fn run(probe: &mut Probe<'_, '_>) -> Result<Control, Abort> {
+    if probe.compares_lines() { lose_acknowledged(probe) } else { damage_directory(probe) }
+}
+
+/// A warning about lines whose loss no check could notice.
+pub(super) fn redundancy(probe: &Probe<'_, '_>) -> Option<String> {
+    let redundant = probe.acknowledgements.redundant_lines();
+    let count = probe.workload.printed.len();
+    (probe.acknowledgements.promise() != Promise::Opens && 0 < redundant).then(|| {
+        format!(
+            "equal lines count once, so the loss of {redundant} of the {count} lines could not have been noticed; give each commit a value of its own"
+        )
+    })
+}
+
+fn lose_acknowledged(probe: &mut Probe<'_, '_>) -> Result<Control, Abort> {
+    let batch_ends = probe.workload.printed.batch_ends();
+    // A check that needs the workload's files fails without them, whatever it does with their contents.
+    let (state, counts, lost) = match (probe.before.exit.is_success(), batch_ends) {
+        (false, [first, later @ ..]) if !later.is_empty() => {
+            (probe.first_point_with(*first).all_kept(), later, "all commits but the first are lost")
+        }
+        _ => (probe.workload.recorded.before.clone(), batch_ends, "all that was acknowledged is lost"),
+    };
+    let is_noticed = fails_for_some_count(probe, &state, counts)?;
+    if is_noticed {
+        return Ok(Control::Fails(format!("the test fails if {lost}")));
+    }
+    let advice = if probe.acknowledgements.promise() == Promise::Opens {
+        "it must exit with an error if a line is missing; a pipeline has the exit code of its last command"
+            .to_owned()
+    } else {
+        format!("keep all data in {DATA}, and give each commit a value of its own")
+    };
+    Ok(Control::Vacuous(format!(
+        "the check passes even if {lost}, so the test could not have failed; {advice}"
+    )))
+}
+
+fn fails_for_some_count(probe: &mut Probe<'_, '_>, state: &Volume, counts: &[usize]) -> Result<bool, Abort> {
+    if !probe.settings.check_reads_acknowledged() {
+        let execution = probe.run(state.clone(), 0)?;
+        let validity = probe.acknowledgements.validity(&execution.stdout);
+        let fails = |count: &usize| validity.failure(*count, NextCommit::NotBegun).is_some();
+        return Ok(!execution.exit.is_success() || counts.iter().any(fails));
+    }
+    // The last value may equal the initial one, so the last count alone could pass.
+    let (earlier, last) = counts.split_at(counts.len() - 1);
+    for count in last.iter().chain(earlier).take(COUNTS_MAX) {
+        let passes = probe.passes(state.clone(), *count)?;
+        if !passes {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+fn damage_directory(probe: &mut Probe<'_, '_>) -> Result<Control, Abort> {
+    let after = &probe.workload.recorded.after;
+    for damage in Damage::all(after) {
+        let passes = probe.passes(damage.apply(after.clone())?, probe.workload.printed.len())?;
+        if !passes {
+            return Ok(Control::Fails(format!("the test fails if {}", damage.describe())));
+        }
+    }
+    Ok(Control::Vacuous(format!(
+        "the check passes even if all files in {DATA} are missing, empty or garbage, so the test could not have failed; let it exit with an error for damaged data, or print a line for each commit"
+    )))
+}

@@ -1,0 +1,89 @@
+//! Damages a directory on purpose, for a control.
+
+use std::ffi::OsString;
+use std::io;
+use std::time::SystemTime;
+
+use disks::{DirEntry, FileId, PAGE_BYTES, ROOT, Volume};
+use record::text::quoting::plain;
+
+/// Up to this many entries of the directory are removed, one at a time.
+const REMOVALS_MAX: usize = 8;
+
+/// The capacity of an empty control state.
+const EMPTY_DISK_BYTES: u64 = 1 << 30;
+
+/// A way to damage a directory.
+#[derive(Debug, Clone)]
+pub(super) enum Damage {
+    Garbage,
+    EmptyDirectory,
+    EmptyFiles,
+    Removal(OsString),
+}
+
+impl Damage {
+    /// The ways to damage `volume`, the most severe first.
+    pub(super) fn all(volume: &Volume) -> Vec<Self> {
+        let entries = volume.entries(ROOT).unwrap_or_default();
+        let removals = entries.into_iter().take(REMOVALS_MAX).map(|(name, _)| Self::Removal(name));
+        [Self::EmptyDirectory, Self::Garbage, Self::EmptyFiles].into_iter().chain(removals).collect()
+    }
+
+    pub(super) fn apply(&self, mut volume: Volume) -> io::Result<Volume> {
+        let now = SystemTime::UNIX_EPOCH;
+        match self {
+            Self::EmptyDirectory => volume = Volume::new(volume.attributes(ROOT)?.clone(), EMPTY_DISK_BYTES),
+            Self::Garbage | Self::EmptyFiles => {
+                for file in regular_files(&volume) {
+                    let length = volume.length(file)?.clamp(1, PAGE_BYTES as u64) as usize;
+                    volume.set_length(file, 0, now)?;
+                    if matches!(self, Self::Garbage) {
+                        volume.write(file, 0, &[b'?'; PAGE_BYTES][..length], now)?;
+                    }
+                }
+            }
+            Self::Removal(name) => remove(&mut volume, DirEntry { folder: ROOT, name })?,
+        }
+        volume.sync_all();
+        Ok(volume)
+    }
+
+    pub(super) fn describe(&self) -> String {
+        match self {
+            Self::EmptyDirectory => "all files are lost".to_owned(),
+            Self::Garbage => "all files hold garbage".to_owned(),
+            Self::EmptyFiles => "all files are empty".to_owned(),
+            Self::Removal(name) => format!("`{}` is lost", plain(&name.to_string_lossy())),
+        }
+    }
+}
+
+fn regular_files(volume: &Volume) -> Vec<FileId> {
+    let mut files = Vec::new();
+    let mut open = vec![ROOT];
+    while let Some(file) = open.pop() {
+        open.extend(volume.entries(file).unwrap_or_default().into_iter().map(|(_, file)| file));
+        if volume.length(file).is_ok() {
+            files.push(file);
+        }
+    }
+    files
+}
+
+/// Removes a file, or a directory with all that is in it.
+fn remove(volume: &mut Volume, entry: DirEntry<'_>) -> io::Result<()> {
+    let mut found = vec![(entry.folder, entry.name.to_owned(), volume.find(entry)?)];
+    let mut next = 0;
+    while let Some((_, _, parent)) = found.get(next).cloned() {
+        found.extend(
+            volume.entries(parent).unwrap_or_default().into_iter().map(|(name, file)| (parent, name, file)),
+        );
+        next += 1;
+    }
+    for (folder, name, _) in found.iter().rev() {
+        let entry = DirEntry { folder: *folder, name };
+        volume.unlink(entry).or_else(|_| volume.remove_folder(entry))?;
+    }
+    Ok(())
+}

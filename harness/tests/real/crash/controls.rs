@@ -1,0 +1,159 @@
+//! `tribunal crash` is valid only if it could have failed.
+
+use serde_json::json;
+
+use super::{APPENDS, EMPTY_LOG, READS, crash, expect_complete, results, with_fuse};
+use crate::program::Place;
+use crate::runner::Test;
+
+pub(crate) const TESTS: &[Test] = &[
+    ("crash_has_no_verdict_if_the_check_cannot_fail", || with_fuse(blind_checks)),
+    ("crash_has_no_verdict_on_data_outside_of_its_directory", || with_fuse(data_outside)),
+    ("crash_counts_equal_lines_or_warns_that_it_cannot", || with_fuse(equal_lines)),
+    ("crash_tells_a_stale_value_from_the_next_one", || with_fuse(alternating_values)),
+    ("crash_finds_a_key_without_its_value", || with_fuse(empty_value)),
+    ("crash_tells_one_commit_from_buffered_output", || with_fuse(one_commit)),
+    ("crash_keeps_what_was_there_before_a_silent_workload", || with_fuse(silent_workloads)),
+    ("crash_reports_a_loss_without_any_crash", || with_fuse(loss_at_exit)),
+    ("crash_begins_by_losing_everything_after_the_last_line", || with_fuse(first_state)),
+    ("crash_finds_other_failures_although_the_check_hangs", || with_fuse(hang_and_loss)),
+    ("crash_loses_a_large_write_in_groups", || with_fuse(large_write)),
+];
+
+const REGISTER: [&str; 4] = ["--lines", "register", "--setup", "echo off > {data}/value"];
+
+fn blind_checks(place: &Place) {
+    let blind = |workload: &str, check: &str, options: &[&str], reason: &str| {
+        crash(place, workload, check, options).exits(2).says(&["(vacuous)", reason, "could not have failed"]);
+    };
+    let unsynced = "echo a >> {data}/log; echo a; echo b >> {data}/log; echo b";
+    blind(unsynced, "cmp {acknowledged} {data}/log | cat", &EMPTY_LOG, "all that was acknowledged is lost");
+    blind(
+        unsynced,
+        "test -f {data}/log && cat {acknowledged}",
+        &["--file-system", "ext4", "--setup", "touch {data}/log"],
+        "is lost",
+    );
+    blind(APPENDS, "test -f {data}/log && cat {acknowledged}", &[], "all commits but the first are lost");
+    blind("echo a > {data}/log", "cat {data}/log; true", &[], "missing, empty or garbage");
+    blind("echo off > {data}/other; echo off", "cat {data}/value", &REGISTER, "a value of its own");
+    expect_complete(crash(place, APPENDS, READS, &EMPTY_LOG));
+    assert_eq!(results(place)["control"], "the test fails if all that was acknowledged is lost");
+}
+
+fn data_outside(place: &Place) {
+    let outside = |workload: &str, check: &str, lines: &str| {
+        let setup = "echo 0 > outside; ln -s \"$PWD/outside\" {data}/link; touch {data}/log";
+        crash(place, workload, check, &["--setup", setup, "--lines", lines])
+            .exits(2)
+            .says(&["(vacuous)", "even if nothing that the workload did in {data} arrives"]);
+    };
+    outside(&format!("{APPENDS}; echo 4 >> {{data}}/link; echo 4"), "cat {data}/log {data}/link", "set");
+    outside(
+        "for n in 1 2; do echo $n | tee {data}/log > {data}/link; echo $n; done",
+        "cat {data}/link",
+        "register",
+    );
+}
+
+fn equal_lines(place: &Place) {
+    let workload =
+        |sync: &str| format!("cd {{data}}; echo 7 >> log; sync log; echo 7; echo 7 >> log; {sync} echo 7");
+    crash(place, &workload(""), READS, &EMPTY_LOG)
+        .exits(1)
+        .says(&["2 times, but the check printed it only once"]);
+    expect_complete(crash(place, &workload("sync log;"), READS, &EMPTY_LOG).omits(&["warning"]));
+    let distinct = "tr -d '\\0' < {data}/log | uniq";
+    crash(place, &workload(""), distinct, &EMPTY_LOG)
+        .exits(0)
+        .says(&["the loss of 1 of the 2 lines could not"]);
+}
+
+fn alternating_values(place: &Place) {
+    let toggles = |flags: &str| {
+        format!(
+            "for value in on. off; do echo $value | dd of={{data}}/value conv={flags} status=none; echo $value; done"
+        )
+    };
+    crash(place, &toggles("notrunc"), "cat {data}/value", &REGISTER)
+        .exits(1)
+        .says(&["`on.` was acknowledged, but the check printed `off`"]);
+    expect_complete(crash(place, &toggles("notrunc,fsync"), "cat {data}/value", &REGISTER));
+    let put_and_delete = "cd {data}; mkdir k; echo k 1; rmdir k; sync .; echo k";
+    crash(place, put_and_delete, "ls {data} | sed 's/$/ 1/'", &["--lines", "map"])
+        .exits(1)
+        .says(&["`k 1` was acknowledged"]);
+}
+
+fn empty_value(place: &Place) {
+    let check = "cd {data}; for key in $(ls); do echo $key $(tr -d '\\0' < $key); done";
+    crash(place, "echo red > {data}/hue; sync {data}/hue; echo hue red", check, &["--lines", "map"])
+        .exits(1)
+        .says(&["the key `hue` without a value"]);
+}
+
+fn one_commit(place: &Place) {
+    let two_writes = "cd {data}; echo 1 >> log; echo 2 >> log; sync log";
+    expect_complete(crash(place, &format!("{two_writes}; echo 1; echo 2"), READS, &EMPTY_LOG));
+    expect_complete(crash(place, "seq 2 >> {data}/log; sync {data}/log; seq 2", READS, &EMPTY_LOG));
+    for late in [format!("{two_writes}; seq 2"), format!("({APPENDS}) > /dev/null; echo 1; echo 2; echo 3")] {
+        crash(place, &late, READS, &EMPTY_LOG).exits(2).says(&["seems to be buffered"]);
+    }
+}
+
+fn silent_workloads(place: &Place) {
+    let rows = ["--setup", "seq 2 > {data}/log"];
+    for promise in [&[][..], &["--promise", "exact"]] {
+        crash(place, "seq 2 > {data}/log", READS, &[&rows[..], promise].concat())
+            .exits(1)
+            .says(&["`1` was there before the workload began"]);
+    }
+    let replaces = |last: u8| format!("cd {{data}}; seq {last} > new; sync new; mv new log");
+    expect_complete(crash(place, &replaces(3), READS, &rows));
+    crash(place, &replaces(1), READS, &rows)
+        .exits(1)
+        .says(&["Data is lost without any crash", "`2` was there"]);
+}
+
+fn loss_at_exit(place: &Place) {
+    let workload = format!("{APPENDS}; truncate -s 4 {{data}}/log");
+    crash(place, &workload, READS, &[&EMPTY_LOG[..], &["--fail-fast"]].concat()).exits(1).says(&[
+        "Data is lost without any crash",
+        "`3` was acknowledged",
+        "normal exit",
+    ]);
+    let own = "! grep -qvxFf {data}/log {acknowledged}";
+    crash(place, &workload, own, &[&EMPTY_LOG[..], &["--fail-fast"]].concat())
+        .exits(1)
+        .says(&["The check fails after the workload, without any crash"]);
+    crash(place, APPENDS, "tail -n 1 {data}/log", &EMPTY_LOG)
+        .exits(2)
+        .says(&["they agree with --lines register"]);
+}
+
+fn first_state(place: &Place) {
+    let workload = "cd {data}; echo 1 >> log; touch a b c d e f g h; echo 1";
+    crash(place, workload, READS, &[&EMPTY_LOG[..], &["--fail-fast", "--jobs", "1"]].concat()).exits(1);
+    assert_eq!(results(place)["coverage"]["power_losses_tested"], 1);
+}
+
+/// The first state hangs for longer than the budget, and the lost write shows only in others.
+fn hang_and_loss(place: &Place) {
+    let workload = "cd {data}; echo 1 >> log; echo 1; sync log; mkdir lock; sync .; rmdir lock";
+    let check = format!("! test -d {{data}}/lock || sleep 600; {READS}");
+    let options = ["--budget", "3s", "--check-timeout", "3s", "--jobs", "1"];
+    crash(place, workload, &check, &[&EMPTY_LOG[..], &options].concat())
+        .exits(1)
+        .says(&["did not end within 3.0 s", "`1` was acknowledged"]);
+}
+
+fn large_write(place: &Place) {
+    let workload = "cd {data}; head -c 8M /dev/zero | tr '\\0' x | dd of=new bs=8M iflag=fullblock status=none; mv new file";
+    let check = "cd {data}; test \"$(tr -d x < file | wc -c)\" = 0";
+    crash(place, workload, check, &["--setup", "echo -n x > {data}/file", "--fail-fast"]).exits(1).says(&[
+        "were lost in groups",
+        "<-- partly lost",
+        "before renaming it",
+    ]);
+    assert_eq!(results(place)["failures"][0]["crashes"][0]["lost_operations"], json!(1));
+}
