@@ -116,6 +116,8 @@ struct Findings {
     reported: BTreeSet<(AnomalyKind, Symbol)>,
     /// Tokens that some read lacks; they are reported for one read only.
     missed: BTreeSet<Symbol>,
+    /// The same for tokens that are wrong in themselves.
+    defective: BTreeSet<Symbol>,
 }
 
 impl Findings {
@@ -142,6 +144,9 @@ impl Findings {
         let odd = deadline.limit(&appends.reads).filter(|read| !reference.tokens.starts_with(read.tokens));
         for &read in odd.take(ODD_READS_MAX) {
             self.defects(appends, read);
+            if self.is_full() {
+                return;
+            }
             let parting = read.tokens.iter().zip(reference.tokens).find(|(mine, theirs)| mine != theirs);
             if let Some((anomaly, (&token, _))) = appends.diverged(read, reference).zip(parting) {
                 self.add(token, anomaly);
@@ -149,12 +154,15 @@ impl Findings {
         }
     }
 
-    fn defects(&mut self, appends: &AppendIndex<'_>, read: Read<'_>) {
-        for (token, defect) in appends.defects(read) {
+    fn defects<'a>(&mut self, appends: &AppendIndex<'a>, read: Read<'a>) {
+        for token in appends.defective_tokens(read) {
             if self.is_full() {
                 return;
             }
-            self.add(token, defect);
+            let is_new = self.defective.insert(token);
+            if is_new {
+                self.add(token, appends.defect(read, token));
+            }
         }
     }
 
@@ -166,6 +174,9 @@ impl Findings {
         let there =
             appends.order().iter().enumerate().filter(is_first).filter_map(|(_, &token)| appends.add(token));
         for append in deadline.limit(there.chain(appends.unseen())) {
+            if self.is_full() {
+                return;
+            }
             if let Some(other) = latest.filter(|other| append.ret < other.call) {
                 self.add(append.token, appends.overtaken(append, other));
             }

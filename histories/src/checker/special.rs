@@ -2,6 +2,7 @@
 //! Each takes O(n log n), while the search may take exponential time.
 
 pub(super) mod bags;
+mod counter_bounds;
 pub(super) mod counters;
 mod earliest;
 pub(super) mod lists;

@@ -1,6 +1,7 @@
 //! The additions to one list or set, and the reads of all its elements.
 
 mod defects;
+mod earliest;
 mod evidence;
 pub(super) mod sweep;
 

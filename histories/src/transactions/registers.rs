@@ -4,6 +4,7 @@ pub(crate) mod accesses;
 pub(crate) mod check;
 mod commit_order;
 mod guess;
+mod lost_update;
 mod start_commit_graph;
 mod sweep;
 mod vector_clocks;

@@ -12,7 +12,7 @@ use histories::op::{Function, Outcome};
 use histories::{Checker, ExactlyOnce, Limits, Linearizable, ModelName, ProtectedCounter, Verdict};
 use serde_json::json;
 
-/// Additions of random even amounts, all with unknown outcomes, and then a read of an odd number.
+/// Additions of random even amounts, all with unknown outcomes, and then a read of an odd number below their sum.
 fn hard() -> History {
     let mut rng = Rng::with_seed(7);
     let mut builder = History::builder();
@@ -23,7 +23,7 @@ fn hard() -> History {
             .expect("a well-formed history");
     }
     builder.ask(Time(900), 1000, Function::Read, "k1", json!(null)).expect("a well-formed history");
-    builder.answer(Time(901), 1000, Outcome::Ok(json!(77_777_777))).expect("a well-formed history");
+    builder.answer(Time(901), 1000, Outcome::Ok(json!(27_777_777))).expect("a well-formed history");
     builder.finish()
 }
 

@@ -25,6 +25,7 @@ mod mutations;
 mod oracle;
 mod own_model;
 mod own_model_sequential;
+mod proofs;
 mod queues;
 mod recorded_forms;
 mod script;

@@ -38,21 +38,23 @@ pub(super) fn decide(
     let from = |start, decided| {
         Decided::Started(vec![(name.clone(), case.history.values().get(start))], Box::new(decided))
     };
-    for (number, start) in candidates(case, ids).into_iter().enumerate() {
+    let seen = seen_early(case, ids);
+    let is_null_first = seen.first().is_some_and(|(_, value)| *value == Symbol::NULL);
+    for (number, start) in candidates(case, ids, &seen).into_iter().enumerate() {
         let decided = decide(start)?;
         match decided {
             Decided::Order(_) => return Ok(from(start, decided)),
             Decided::Unknown(_) => best = decided,
-            // The proof from a value that was read shows more than the one from null, which was never there.
-            Decided::Broken(_) if number == 0 => best = from(start, decided),
+            // If no initial value explains the history, the proof assumes the one that was seen first.
+            Decided::Broken(_) if number == 0 && !is_null_first => best = from(start, decided),
             Decided::Broken(_) | Decided::Started(..) => {}
         }
     }
     Ok(best)
 }
 
-/// The values that were seen early enough, those that were seen first at the beginning.
-fn candidates(case: Case<'_>, ids: &[OperationId]) -> Vec<Symbol> {
+/// The values that were seen early enough, each with the return of the operation that saw it, in that order.
+fn seen_early(case: Case<'_>, ids: &[OperationId]) -> Vec<(u32, Symbol)> {
     let operations = || ids.iter().map(|&id| case.history.operation(id));
     let acknowledged = operations().filter(|write| written(write).is_some() && write.answer().is_some());
     let until = acknowledged.map(|write| write.order.ret).min().unwrap_or(u32::MAX);
@@ -61,9 +63,15 @@ fn candidates(case: Case<'_>, ids: &[OperationId]) -> Vec<Symbol> {
         .filter_map(|operation| Some((operation.order.ret, seen(&operation)?)))
         .collect();
     seen.sort_unstable();
-    let early = Written::of(operations().map(|write| (write.order.call, written(&write))));
+    seen
+}
+
+/// The values other than null among those `seen` that can have been there at the start.
+fn candidates(case: Case<'_>, ids: &[OperationId], seen: &[(u32, Symbol)]) -> Vec<Symbol> {
+    let operations = ids.iter().map(|&id| case.history.operation(id));
+    let early = Written::of(operations.map(|write| (write.order.call, written(&write))));
     let mut candidates = Vec::new();
-    for (ret, value) in seen {
+    for &(ret, value) in seen {
         if value != Symbol::NULL && !candidates.contains(&value) && early.may_start_as(&value, ret) {
             candidates.push(value);
         }

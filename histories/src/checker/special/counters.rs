@@ -8,8 +8,8 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use super::Special;
 use super::earliest::Earliest;
+use super::{Special, counter_bounds};
 use crate::checker::deadline::Deadline;
 use crate::checker::narrator::{Narrator, Proof};
 use crate::checker::span::Span;
@@ -29,7 +29,7 @@ enum BadRead {
     TooFew(Place, i64),
 }
 
-/// Decides a counter if all increments are by one.
+/// Decides a counter if all increments are by one. Of any other, it only compares the reads with their bounds.
 pub(in crate::checker) fn decide(
     spans: &[Span<CounterOp>],
     narrator: Narrator<'_>,
@@ -37,7 +37,7 @@ pub(in crate::checker) fn decide(
 ) -> Special {
     let is_unit = |span: &Span<CounterOp>| matches!(span.op, CounterOp::Inc(1) | CounterOp::Read(_));
     if !spans.iter().all(is_unit) {
-        return Special::NotApplicable;
+        return counter_bounds::refute(spans, narrator, deadline);
     }
     let mut count = Count { spans, steps: Earliest::new(spans), waiting: BinaryHeap::new(), value: 0 };
     match count.run(deadline) {

@@ -21,7 +21,7 @@ pub(in crate::checker) fn decide(appends: &AppendIndex<'_>, deadline: &Deadline<
 
 fn sorted(appends: &AppendIndex<'_>, deadline: &Deadline<'_>) -> Result<Vec<OperationId>, Anomaly> {
     if let Some(reference) = appends.reference.map(|place| appends.reads[place])
-        && let Some((_, defect)) = appends.defects(reference).next()
+        && let Some(defect) = appends.first_defect(reference)
     {
         return Err(defect);
     }

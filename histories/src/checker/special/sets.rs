@@ -61,8 +61,8 @@ impl<'a> Growth<'a> {
                 last_in[place].replace(read.id) != Some(read.id)
             };
             let Some(place) = place.filter(|&place| is_new(place, &mut self.last_in)) else {
-                let defect = self.appends.defects(read).next();
-                return Err(defect.expect("a value is there twice, or was not added").1);
+                let defect = self.appends.first_defect(read);
+                return Err(defect.expect("a value is there twice, or was not added"));
             };
             if !self.seen[place] {
                 self.seen[place] = true;

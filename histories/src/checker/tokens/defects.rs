@@ -1,6 +1,6 @@
 //! Defects of one read of a list, and contradictions between two reads.
 
-use super::{AppendIndex, Kind, Read};
+use super::{Added, AppendIndex, Kind, Read};
 use crate::checker::narrator::{Narrator, Proof};
 use crate::history::OperationId;
 use crate::values::Symbol;
@@ -28,63 +28,71 @@ pub(in crate::checker) enum Lacking {
     Second,
 }
 
-impl AppendIndex<'_> {
-    /// The tokens of `read` that appear twice, were never appended, appended only in part, or refused; each with its sentence.
-    pub(in crate::checker) fn defects(&self, read: Read<'_>) -> impl Iterator<Item = (Symbol, Anomaly)> {
+impl<'a> AppendIndex<'a> {
+    /// The first token of `read` that is wrong in itself, as an anomaly.
+    pub(in crate::checker) fn first_defect(&self, read: Read<'a>) -> Option<Anomaly> {
+        self.defective_tokens(read).first().map(|&token| self.defect(read, token))
+    }
+
+    /// The tokens of `read` that appear twice, were never appended, appended only in part, or refused.
+    pub(in crate::checker) fn defective_tokens(&self, read: Read<'_>) -> Vec<Symbol> {
         let mut sorted: Vec<(Symbol, usize)> = read.tokens.iter().copied().zip(0..).collect();
         sorted.sort_unstable();
-        let mut defects: Vec<(usize, Symbol, usize)> = Vec::new();
+        let mut defects: Vec<(usize, Symbol)> = Vec::new();
         for same in sorted.chunk_by(|a, b| a.0 == b.0) {
             let (token, position) = same[0];
             if self.add(token).is_none() || same.len() > 1 {
-                defects.push((position, token, same.len()));
+                defects.push((position, token));
             }
         }
         defects.sort_unstable();
-        // There may be many, and finding the reason for one can take a while.
-        defects.into_iter().filter_map(move |(_, token, times)| {
-            let defect = match self.add(token) {
-                None => self.origin(read, token)?,
-                Some(_) => self.duplicate(read, token, times),
-            };
-            Some((token, defect))
-        })
+        defects.into_iter().map(|(_, token)| token).collect()
     }
 
-    fn duplicate(&self, read: Read<'_>, token: Symbol, times: usize) -> Anomaly {
-        let append = self.add(token).map(|add| add.id);
-        let sentence = format!(
-            "append {} was called once; {} contains it {times} times",
-            self.narrator.value(token),
-            self.narrator.describe(read.id)
-        );
-        self.anomaly(AnomalyKind::DuplicateAppend, &[append, Some(read.id)], sentence)
-    }
-
-    /// The defect in the origin of a token, if there is one.
-    fn origin(&self, read: Read<'_>, token: Symbol) -> Option<Anomaly> {
-        let known = self.token(token);
-        if known.add.is_some() {
-            return None;
+    /// What is wrong with one of these tokens of `read`, as the first read shows it. This looks at all reads.
+    pub(in crate::checker) fn defect(&self, read: Read<'a>, token: Symbol) -> Anomaly {
+        match self.add(token) {
+            Some(append) => self.duplicate(self.first_read(read, |read| 1 < count(read, token)), append),
+            None => self.origin(self.first_read(read, |read| read.tokens.contains(&token)), token),
         }
-        let reader = self.narrator.describe(read.id);
+    }
+
+    fn duplicate(&self, read: Read<'_>, append: Added) -> Anomaly {
+        let sentence = format!(
+            "append {} was called once; {} contains it {} times",
+            self.narrator.value(append.token),
+            self.describe_at(read, append.token),
+            count(&read, append.token)
+        );
+        self.anomaly(AnomalyKind::DuplicateAppend, &[Some(append.id), Some(read.id)], sentence)
+    }
+
+    /// The `read`, with the part of its list that has `token`.
+    fn describe_at(&self, read: Read<'_>, token: Symbol) -> String {
+        self.narrator.focused(read.tokens.iter().rposition(|other| *other == token)).describe(read.id)
+    }
+
+    /// Where a token comes from that no append may have added.
+    fn origin(&self, read: Read<'_>, token: Symbol) -> Anomaly {
+        let known = self.token(token);
+        let reader = self.describe_at(read, token);
         let name = self.narrator.value(token);
         if let Some(refused) = known.refused {
             let sentence = format!(
                 "{} must not take effect, but {reader} contains {name}",
                 self.narrator.describe(refused)
             );
-            return Some(self.anomaly(AnomalyKind::Resurrected, &[Some(refused), Some(read.id)], sentence));
+            return self.anomaly(AnomalyKind::Resurrected, &[Some(refused), Some(read.id)], sentence);
         }
         if let Some(whole) = self.whole_of(token) {
             let append = self.add(whole).map(|add| add.id);
             let whole = self.narrator.value(whole);
             let sentence = format!("{reader} contains {name}, which is only a part of append {whole}");
-            return Some(self.anomaly(AnomalyKind::PartlyApplied, &[append, Some(read.id)], sentence));
+            return self.anomaly(AnomalyKind::PartlyApplied, &[append, Some(read.id)], sentence);
         }
         let added = if self.kind == Kind::List { "appended" } else { "added" };
         let sentence = format!("{reader} contains {name}, which was never {added}");
-        Some(self.anomaly(AnomalyKind::Phantom, &[Some(read.id)], sentence))
+        self.anomaly(AnomalyKind::Phantom, &[Some(read.id)], sentence)
     }
 
     /// The shortest appended token that begins or ends with `part`.
@@ -115,13 +123,20 @@ impl AppendIndex<'_> {
         })
     }
 
-    /// The sentence for two such reads.
-    pub(in crate::checker) fn diverged(&self, first: Read<'_>, second: Read<'_>) -> Option<Anomaly> {
+    /// The sentence for two such reads. The `longest` is replaced with the first read that differs from the other one in the same way.
+    pub(in crate::checker) fn diverged(&self, first: Read<'a>, longest: Read<'a>) -> Option<Anomaly> {
         let value = |token| self.narrator.value(token);
-        let parting = first.tokens.iter().zip(second.tokens).position(|(mine, theirs)| mine != theirs);
-        let narrator = self.narrator.focused(parting);
-        match self.divergence(first, second)? {
-            Divergence::Defect => self.defects(second).chain(self.defects(first)).map(|(_, it)| it).next(),
+        let parting = first.tokens.iter().zip(longest.tokens).position(|(mine, theirs)| mine != theirs)?;
+        let narrator = self.narrator.focused(Some(parting));
+        let divergence = self.divergence(first, longest)?;
+        let order = |read: &Read<'_>| [read.ret < first.call, first.ret < read.call];
+        let second = self.first_read(longest, |read| {
+            order(read) == order(&longest)
+                && read.tokens.get(parting) == longest.tokens.get(parting)
+                && self.divergence(first, *read) == Some(divergence)
+        });
+        match divergence {
+            Divergence::Defect => self.first_defect(second).or_else(|| self.first_defect(first)),
             Divergence::Order(mine, theirs) => {
                 let sentence = format!(
                     "{} has {} before {}, and {} has them in the other order",
@@ -182,4 +197,8 @@ impl AppendIndex<'_> {
         let ops: Vec<OperationId> = ops.iter().copied().flatten().collect();
         self.narrator.anomaly(Proof { kind, ops: &ops }, sentence)
     }
+}
+
+fn count(read: &Read<'_>, token: Symbol) -> usize {
+    read.tokens.iter().filter(|other| **other == token).count()
 }

@@ -4,9 +4,9 @@ use super::sweep::{OutOfOrder, Step};
 use super::{Added, AppendIndex, Kind, Read};
 use crate::verdict::{Anomaly, AnomalyKind};
 
-impl AppendIndex<'_> {
+impl<'a> AppendIndex<'a> {
     /// The first step returned before the second was called, although the second must have come first.
-    pub(in crate::checker) fn out_of_order(&self, (later, earlier): OutOfOrder<'_>) -> Anomaly {
+    pub(in crate::checker) fn out_of_order(&self, (later, earlier): OutOfOrder<'a>) -> Anomaly {
         match (later, earlier) {
             (Step::Add(add), Step::Read(read)) => self.missing(add, read),
             (Step::Read(before), Step::Read(read)) => self.vanished(before, read),
@@ -16,7 +16,8 @@ impl AppendIndex<'_> {
     }
 
     /// A read that was called after the addition was acknowledged lacks it.
-    pub(in crate::checker) fn missing(&self, add: Added, read: Read<'_>) -> Anomaly {
+    pub(in crate::checker) fn missing(&self, add: Added, read: Read<'a>) -> Anomaly {
+        let read = self.first_lacking(add.token, add.ret, read);
         let [acknowledged, called] = self.narrator.returned_called(add.id, read.id);
         let seen_after = self.seen_after(add, read);
         let sentence = format!(
@@ -29,12 +30,13 @@ impl AppendIndex<'_> {
     }
 
     /// A read lacks a token that an earlier one contained.
-    pub(in crate::checker) fn vanished(&self, before: Read<'_>, read: Read<'_>) -> Anomaly {
+    pub(in crate::checker) fn vanished(&self, before: Read<'a>, read: Read<'a>) -> Anomaly {
         let vanished = match self.kind {
             Kind::List => before.tokens.get(read.tokens.len()),
             Kind::Set => before.tokens.iter().find(|token| !read.tokens.contains(token)),
         };
         let token = *vanished.expect("the earlier read is longer");
+        let read = self.first_lacking(token, before.ret, read);
         let add = self.add(token);
         let [returned, called] = self.narrator.returned_called(before.id, read.id);
         let seen_after = add.and_then(|add| self.seen_after(add, read));
@@ -69,9 +71,20 @@ impl AppendIndex<'_> {
             self.narrator.describe_call(other.id)
         );
         if self.kind == Kind::List && self.token(add.token).position.is_some() {
-            let ops = [Some(add.id), Some(other.id), self.reference.map(|place| self.reads[place].id)];
+            let position = |read: &Read<'_>, token| read.tokens.iter().position(|other| *other == token);
+            let is_reordered = |read: &Read<'_>| {
+                position(read, other.token)
+                    .zip(position(read, add.token))
+                    .is_some_and(|(other, own)| other < own)
+            };
+            let read = self.reference.map(|place| self.first_read(self.reads[place], is_reordered).id);
+            let ops = [Some(add.id), Some(other.id), read];
             let sentence = format!("{began}, yet {other_token} comes before {token}");
             return self.anomaly(AnomalyKind::Reordered, &ops, sentence);
+        }
+        let lacks_it = |read: &&Read<'_>| add.ret < read.call && !read.tokens.contains(&add.token);
+        if let Some(read) = self.reads.iter().find(lacks_it) {
+            return self.missing(add, *read);
         }
         let has_other =
             |read: &&Read<'_>| read.tokens.contains(&other.token) && !read.tokens.contains(&add.token);

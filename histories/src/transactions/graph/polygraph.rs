@@ -41,13 +41,31 @@ pub(crate) fn decide(
         return positions(node_count, &arcs)
             .map_or_else(|| Solution::Cyclic(Reason::Arcs(arcs)), Solution::Acyclic);
     }
-    if PAIRS_MAX < pair_count {
+    // Each reader of a version has an arc to every other writer of its key, in the solver and again in the evidence.
+    let rw_arcs_of = |same: &UnorderedWrites| {
+        same.writers.len() * same.writers.iter().map(|writer| writer.readers.len()).sum::<usize>()
+    };
+    let rw_arcs = subgraph.unordered.iter().map(rw_arcs_of).sum();
+    if PAIRS_MAX < pair_count || budget.allow::<[Arc; 8]>(rw_arcs).is_err() {
         return Solution::Undecided;
     }
     let ordered = |first, second| implied_arcs(subgraph, class, first, second);
     let choice = |(_, one, other)| Choice { arcs: [ordered(one, other), ordered(other, one)] };
     let choices: Vec<Choice> = pairs(subgraph).map(choice).collect();
     solve(node_count, &arcs, &choices, budget)
+}
+
+/// The evidence that every version order has a cycle of this class, if the solver finds that.
+pub(crate) fn refute(
+    subgraph: &CyclicSubgraph,
+    class: CycleClass,
+    reach: Reach,
+    budget: &Budget<'_>,
+) -> Option<Finding> {
+    match decide(subgraph, class, reach, budget) {
+        Solution::Cyclic(reason) => Some(finding(subgraph, class, reach, reason)),
+        Solution::Acyclic(_) | Solution::Undecided => None,
+    }
 }
 
 /// The evidence that every version order has a cycle of this class.

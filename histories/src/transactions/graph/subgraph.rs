@@ -8,7 +8,7 @@ use crate::transactions::finding::{Dependency, Step};
 use crate::transactions::graph::components::{Components, components};
 use crate::transactions::graph::cycle_class::CycleClass;
 use crate::transactions::graph::dependencies::{DependencyGraph, Edge, EdgeKind, ExtraEdges};
-use crate::transactions::history::{Key, TxnId, id};
+use crate::transactions::history::{Key, TxnId, Version, id};
 use crate::transactions::phenomenon::Reach;
 use crate::transactions::version_order::NONE;
 
@@ -100,6 +100,26 @@ impl CyclicSubgraph {
         }
         let edges = edges.into_iter().map(|sourced| sourced.edge).collect();
         Self { nodes, txns, edges, edge_starts, unordered: Vec::new() }
+    }
+
+    /// The subgraph of two unordered writers of a key that each read it without the write of the other, if there are two. It proves a lost
+    /// update, however large this subgraph is.
+    pub(crate) fn first_lost_update(&self) -> Option<Self> {
+        self.unordered.iter().find_map(|&UnorderedWrites { key, ref writers }| {
+            let is_rw_on_key = |edge: &Edge| edge.is_rw() && edge.kind.dependency().key() == Some(key);
+            let mut readers =
+                writers.iter().filter(|writer| self.edges(writer.node).iter().any(is_rw_on_key));
+            let nodes = [readers.next()?, readers.next()?].map(|writer| self.nodes[writer.node as usize]);
+            let rw = EdgeKind::Data(Dependency::Missed(key, Version::INITIAL));
+            let mut pair = Self::new(
+                nodes.into(),
+                self.txns,
+                vec![SourcedEdge::new(0, 1, rw), SourcedEdge::new(1, 0, rw)],
+            );
+            let writers = [0, 1].map(|node| Writer { node, readers: Vec::new() }).into();
+            pair.unordered = vec![UnorderedWrites { key, writers }];
+            Some(pair)
+        })
     }
 
     pub(crate) fn len(&self) -> usize {

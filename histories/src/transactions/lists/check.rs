@@ -96,7 +96,16 @@ fn find_cycles(subgraph: &CyclicSubgraph, clock: Clock, budget: &Budget<'_>) -> 
             }
             match polygraph::decide(subgraph, class, reach, budget) {
                 Solution::Acyclic(_) => {}
-                Solution::Undecided => cycles.undecided.extend(class.undecided_levels(reach)),
+                Solution::Undecided => {
+                    let pair = subgraph.first_lost_update();
+                    match pair.and_then(|pair| polygraph::refute(&pair, class, reach, budget)) {
+                        Some(finding) => {
+                            reported.push(class);
+                            cycles.found.push(finding);
+                        }
+                        None => cycles.undecided.extend(class.undecided_levels(reach)),
+                    }
+                }
                 Solution::Cyclic(reason) => {
                     reported.push(class);
                     cycles.found.push(polygraph::finding(subgraph, class, reach, reason));

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::transactions::finding::{Proof, ReadFindings};
 use crate::transactions::history::{Access, History, Key, Start, Status, TxnId, Version, id};
+use crate::transactions::lists::earliest::{self, Longest};
 use crate::transactions::phenomenon::Phenomenon;
 use crate::transactions::version_order::{NONE, VersionOrder};
 
@@ -80,6 +81,8 @@ impl<'a> Lists<'a> {
         let Placed { reads, unread } = lists.place_accesses();
         lists.order.index_readers(&reads);
         lists.find_unobserved(unread);
+        let longest = Longest { lists: &lists.longest, readers: &lists.readers };
+        earliest::anchor(history, longest, &mut lists.findings.all);
         Ok(lists)
     }
 
@@ -322,7 +325,7 @@ impl<'a> Lists<'a> {
 }
 
 /// Whether `list` is a prefix of `longest`. Usually they share their memory.
-fn is_prefix(list: &[Version], longest: &[Version]) -> bool {
+pub(super) fn is_prefix(list: &[Version], longest: &[Version]) -> bool {
     let same = longest.get(..list.len());
     same.is_some_and(|same| std::ptr::eq(same, list) || same == list)
 }

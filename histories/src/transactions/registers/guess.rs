@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::transactions::budget::Budget;
+use crate::transactions::budget::{Budget, Exhausted};
 use crate::transactions::finding::{Dependency, Finding};
 use crate::transactions::graph::components::{Components, components};
 use crate::transactions::graph::cycle_class::CycleClass;
@@ -15,11 +15,17 @@ use crate::transactions::graph::{polygraph, shortest_cycle};
 use crate::transactions::history::{Access, Clock, Key, TxnId, Version, id};
 use crate::transactions::phenomenon::Reach;
 use crate::transactions::registers::accesses::Registers;
+use crate::transactions::registers::lost_update;
 use crate::transactions::registers::sweep::{Stuck, sweep};
 use crate::transactions::version_order::{NONE, VersionOrder};
 
 /// The largest set of transactions whose polygraph is solved.
 const INVOLVED_MAX: usize = 12_000;
+
+/// If this many transactions lie on cycles, the first few are tried alone. A system that is often wrong is usually wrong early, and
+/// repairing the whole guess takes quadratic time on a hot key.
+const MANY_CONTRADICTIONS_MIN: usize = 1_000;
+const FIRST_TRIED_MAX: usize = 32;
 
 /// The result for one level.
 #[derive(Debug)]
@@ -61,8 +67,22 @@ impl<'a> Guess<'a> {
         if !self.budget.has_time() {
             return LevelResult::Undecided;
         }
-        if self.contradictions(class, reach).is_empty() {
+        let mut contradictions = self.contradictions(class, reach);
+        if contradictions.is_empty() {
             return LevelResult::Kept;
+        }
+        if let Some(finding) =
+            lost_update::first(self.registers).and_then(|txns| self.refute(&txns, class, reach))
+        {
+            return LevelResult::Broken(finding);
+        }
+        if MANY_CONTRADICTIONS_MIN <= contradictions.len() {
+            contradictions.sort_unstable();
+            let mut first: BTreeSet<u32> = contradictions.into_iter().take(FIRST_TRIED_MAX).collect();
+            self.add_sources(&mut first);
+            if let Some(finding) = self.refute(&first, class, reach) {
+                return LevelResult::Broken(finding);
+            }
         }
         match self.swept(class, reach) {
             Ok(ranks) => self.ranks = ranks,
@@ -107,9 +127,16 @@ impl<'a> Guess<'a> {
         }
     }
 
+    /// The proof that `txns` have a cycle in every version order, if they do. Leaves the guess as it is.
+    fn refute(&self, txns: &BTreeSet<u32>, class: CycleClass, reach: Reach) -> Option<Finding> {
+        let subgraph = self.subgraph(txns, reach).ok()?;
+        shortest_cycle::finding(&subgraph, class, reach)
+            .or_else(|| polygraph::refute(&subgraph, class, reach, self.budget))
+    }
+
     /// Solves the polygraph of the `involved` transactions. If it is acyclic, updates the guess and returns `None`.
     fn examine(&mut self, involved: &BTreeSet<u32>, class: CycleClass, reach: Reach) -> Option<LevelResult> {
-        let subgraph = self.subgraph(involved, reach);
+        let Ok(subgraph) = self.subgraph(involved, reach) else { return Some(LevelResult::Undecided) };
         if let Some(finding) = shortest_cycle::finding(&subgraph, class, reach) {
             return Some(LevelResult::Broken(finding));
         }
@@ -233,7 +260,7 @@ impl<'a> Guess<'a> {
     }
 
     /// The edges among the `involved` transactions that hold in every version order.
-    fn subgraph(&self, involved: &BTreeSet<u32>, reach: Reach) -> CyclicSubgraph {
+    fn subgraph(&self, involved: &BTreeSet<u32>, reach: Reach) -> Result<CyclicSubgraph, Exhausted> {
         let registers = self.registers;
         let txns = self.registers.history.len();
         let mut nodes: Vec<u32> = involved.iter().copied().collect();
@@ -251,6 +278,11 @@ impl<'a> Guess<'a> {
                 .collect();
             unordered.push(UnorderedWrites { key, writers });
         }
+        // A read of an initial version has an rw edge to every writer of its key. Building and searching the graph copies each edge.
+        let reads = involved.iter().flat_map(|txn| registers.reads(TxnId(*txn)));
+        let initial_reads = reads.filter(|read| read.writer == NONE);
+        let rw_edges = initial_reads.map(|read| unordered[read.key.0 as usize].writers.len()).sum();
+        self.budget.allow::<[SourcedEdge; 4]>(rw_edges)?;
         for txn in involved.iter().copied() {
             let node = position(txn).expect("it is involved");
             for read in registers.reads(TxnId(txn)) {
@@ -271,7 +303,7 @@ impl<'a> Guess<'a> {
         unordered.retain(|same| 1 < same.writers.len());
         let mut subgraph = CyclicSubgraph::new(nodes, txns, edges);
         subgraph.unordered = unordered;
-        subgraph
+        Ok(subgraph)
     }
 
     /// Adds the session and real-time edges among `txns`.
