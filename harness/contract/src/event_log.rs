@@ -9,6 +9,9 @@ use nemesis::safe_open;
 /// At most this much is read at a time.
 const READ_BYTES_MAX: u64 = 64 << 20;
 
+/// The bytes of a [`Batch`]. Short lines take many times as much memory.
+const BATCH_BYTES_MAX: u64 = 256 << 10;
+
 /// The longest line of an event log, in bytes.
 const LINE_BYTES_MAX: usize = 16 << 20;
 
@@ -23,6 +26,22 @@ pub struct EventLog {
     partial: Vec<u8>,
 }
 
+/// The next complete lines of a file.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Batch {
+    pub lines: Vec<String>,
+    /// Whether reading has reached the end of the file.
+    pub is_last: bool,
+}
+
+/// No lines, and no more to read.
+impl Default for Batch {
+    fn default() -> Self {
+        Self { lines: Vec::new(), is_last: true }
+    }
+}
+
 impl EventLog {
     /// Opens the file at `path` as soon as it exists.
     #[must_use]
@@ -30,7 +49,7 @@ impl EventLog {
         Self { path, file: None, start: 0, line_bytes_max: LINE_BYTES_MAX, partial: Vec::new() }
     }
 
-    /// Begins at the current end of the file at `path`. An incomplete line is dropped when it is longer than `line_bytes_max`.
+    /// Begins at the current end of the file at `path`. An incomplete line counts as complete when it is longer than `line_bytes_max`.
     #[must_use]
     pub fn at_end(path: PathBuf, line_bytes_max: usize) -> Self {
         let start = fs::metadata(&path).map_or(0, |file| file.len());
@@ -43,7 +62,7 @@ impl EventLog {
         Self { start, line_bytes_max, ..Self::new(path) }
     }
 
-    /// The offset of the first byte that has been neither returned nor dropped.
+    /// The offset of the first byte that has not been returned.
     #[must_use]
     pub fn offset(&self) -> u64 {
         self.position().saturating_sub(self.partial.len() as u64)
@@ -73,7 +92,14 @@ impl EventLog {
         mut consume: impl FnMut(Vec<String>) -> io::Result<()>,
     ) -> io::Result<()> {
         let length = fs::metadata(&self.path).map_or(0, |file| file.len());
-        (0..length.div_ceil(READ_BYTES_MAX)).try_for_each(|_| consume(self.fresh_lines()?))
+        for _ in 0..length.div_ceil(BATCH_BYTES_MAX) {
+            let Batch { lines, is_last } = self.next_batch()?;
+            consume(lines)?;
+            if is_last {
+                break;
+            }
+        }
+        Ok(())
     }
 
     /// What has been read of a line that has no newline yet.
@@ -87,11 +113,23 @@ impl EventLog {
     /// # Errors
     /// When the file exists and cannot be read.
     pub fn fresh_lines(&mut self) -> io::Result<Vec<String>> {
+        Ok(self.read(READ_BYTES_MAX)?.lines)
+    }
+
+    /// The first of them, for a file that may have millions.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn next_batch(&mut self) -> io::Result<Batch> {
+        self.read(BATCH_BYTES_MAX)
+    }
+
+    fn read(&mut self, bytes_max: u64) -> io::Result<Batch> {
         let file = match &mut self.file {
             Some(file) => file,
             None => {
                 let mut file = match safe_open::open_with(&self.path, OpenOptions::new().read(true)) {
-                    Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+                    Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Batch::default()),
                     opened => opened?,
                 };
                 file.seek(SeekFrom::Start(self.start))?;
@@ -103,16 +141,18 @@ impl EventLog {
             file.rewind()?;
             self.partial.clear();
         }
-        if file.take(READ_BYTES_MAX).read_to_end(&mut self.partial)? == 0 {
-            return Ok(Vec::new());
+        let read = file.take(bytes_max).read_to_end(&mut self.partial)?;
+        if read == 0 {
+            return Ok(Batch::default());
         }
         let end = self.partial.iter().rposition(|&byte| byte == b'\n').map_or(0, |end| end + 1);
-        let lines = String::from_utf8_lossy(&self.partial[..end]).lines().map(str::to_owned).collect();
-        self.partial = self.partial.split_off(end);
+        let mut lines: Vec<String> =
+            String::from_utf8_lossy(&self.partial[..end]).lines().map(str::to_owned).collect();
+        self.partial.drain(..end);
         if self.line_bytes_max < self.partial.len() {
-            self.partial.clear();
+            lines.extend(self.take_rest());
         }
-        Ok(lines)
+        Ok(Batch { lines, is_last: (read as u64) < bytes_max })
     }
 }
 
@@ -137,5 +177,20 @@ mod tests {
         assert_eq!(tail.fresh_lines().unwrap(), ["cc"]);
         fs::write(&path, "d\n").expect("it is written");
         assert_eq!(tail.fresh_lines().unwrap(), ["d"], "the log was emptied");
+    }
+
+    #[test]
+    fn a_long_log_is_read_in_batches_and_no_part_of_a_long_line_is_dropped() {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        let text = format!("{}PANIC{}\nend\n", "a\n".repeat(200_000), "x".repeat(600_000));
+        fs::write(&file, &text).expect("it is written");
+        let mut batches = Vec::new();
+        let keep = |lines: Vec<String>| {
+            batches.push(lines.concat());
+            Ok(())
+        };
+        EventLog::at(file.path().to_owned(), 0, 1_000).drain(keep).expect("it can be read");
+        assert!(batches.iter().all(|batch| batch.len() as u64 <= BATCH_BYTES_MAX));
+        assert!(batches.concat() == text.replace('\n', ""));
     }
 }

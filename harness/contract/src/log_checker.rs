@@ -39,6 +39,11 @@ pub trait LogChecker: Debug {
         Vec::new()
     }
 
+    /// Sentences about what nodes wrote that could not be read, and may show a violation. With any, the run is not valid.
+    fn unread_evidence(&self) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Reads a line of the event log of `node`. Lines of different nodes may come in any order.
     fn read(&mut self, node: NodeId, line: &str);
 

@@ -3,8 +3,11 @@
 //! An SDK declares the assertions that it knows of, and then writes the first true and the first false evaluation of each in a process.
 //! Its other lines, about its version, guidance and events, are skipped.
 
+use std::borrow::Cow;
 use std::fmt;
+use std::sync::LazyLock;
 
+use regex_lite::{Captures, Regex};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -65,6 +68,15 @@ pub enum Outcome {
     Failed,
 }
 
+/// Text that cannot be read as the lines of an SDK.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Malformed {
+    /// It has an assertion, which may have failed.
+    PossibleFailure,
+    /// It has no assertion, or enough of one to see that it has not failed.
+    NoFailure,
+}
+
 #[derive(Deserialize)]
 struct Line {
     antithesis_assert: Option<Entry>,
@@ -75,7 +87,8 @@ struct Entry {
     assert_type: AssertType,
     must_hit: bool,
     hit: bool,
-    condition: bool,
+    /// The SDK for Python writes what the program passed, of any type.
+    condition: Value,
     message: String,
     #[serde(default)]
     location: Value,
@@ -93,9 +106,65 @@ enum AssertType {
 
 /// The evaluations in `line`, and an error for the rest if that is malformed. Some SDKs write the newline separately, so threads can put
 /// several objects on one line.
-pub(crate) fn parse(line: &str) -> impl Iterator<Item = serde_json::Result<Evaluation>> {
-    let lines = serde_json::Deserializer::from_str(line).into_iter::<Line>();
-    lines.filter_map(|line| line.map(|line| line.antithesis_assert.map(Entry::evaluation)).transpose())
+pub(crate) fn parse(line: &str) -> Vec<Result<Evaluation, Malformed>> {
+    let line = with_finite_numbers(line);
+    let mut objects = serde_json::Deserializer::from_str(&line).into_iter::<Line>();
+    let mut parsed = Vec::new();
+    loop {
+        let rest = &line[objects.byte_offset()..];
+        match objects.next() {
+            Some(Ok(object)) => parsed.extend(object.antithesis_assert.map(|entry| Ok(entry.evaluation()))),
+            Some(Err(_)) => {
+                parsed.push(Err(Malformed::of(rest)));
+                return parsed;
+            }
+            None => return parsed,
+        }
+    }
+}
+
+/// `line` with strings for `NaN` and `Infinity`, which Python writes although they are not JSON.
+fn with_finite_numbers(line: &str) -> Cow<'_, str> {
+    static STRING_OR_NUMBER: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r#""(?:[^"\\]|\\.)*"|(-?Infinity|NaN)"#).expect("it is a regular expression")
+    });
+    if !line.contains("NaN") && !line.contains("Infinity") {
+        return Cow::Borrowed(line);
+    }
+    STRING_OR_NUMBER.replace_all(line, |found: &Captures<'_>| match found.get(1) {
+        Some(number) => format!("\"{}\"", number.as_str()),
+        None => found[0].to_owned(),
+    })
+}
+
+impl Malformed {
+    fn of(text: &str) -> Self {
+        let text: String = text.split_whitespace().collect();
+        let has_not_failed = |entry: &str| {
+            // The details are the program's, and may have fields of any name.
+            let fields = entry.split("\"details\"").next().unwrap_or_default();
+            fields.contains(r#""hit":false"#)
+                || fields.contains(r#""assert_type":"sometimes""#)
+                || (fields.contains(r#""assert_type":"always""#) && fields.contains(r#""condition":true"#))
+        };
+        if text.split("antithesis_assert").skip(1).all(has_not_failed) {
+            Self::NoFailure
+        } else {
+            Self::PossibleFailure
+        }
+    }
+}
+
+/// Whether Python takes `value` as true.
+fn is_truthy(value: &Value) -> bool {
+    match value {
+        Value::Null => false,
+        Value::Bool(is_true) => *is_true,
+        Value::Number(number) => number.as_f64() != Some(0.0),
+        Value::String(text) => !text.is_empty(),
+        Value::Array(items) => !items.is_empty(),
+        Value::Object(fields) => !fields.is_empty(),
+    }
 }
 
 impl Entry {
@@ -129,11 +198,11 @@ impl Entry {
         }
     }
 
-    const fn outcome(&self) -> Outcome {
+    fn outcome(&self) -> Outcome {
         if !self.hit {
             return Outcome::Declared;
         }
-        match (self.kind(), self.condition) {
+        match (self.kind(), is_truthy(&self.condition)) {
             (AssertionKind::Unreachable, _)
             | (AssertionKind::Always | AssertionKind::AlwaysOrUnreachable, false) => Outcome::Failed,
             (AssertionKind::Sometimes, false) => Outcome::NotYet,
@@ -192,8 +261,26 @@ pub(crate) mod tests {
     fn other_lines_of_an_sdk_are_skipped_and_two_objects_may_share_a_line() {
         let assertion = line(AssertionKind::Always, "a", Some(true));
         let text = format!(r#"{{"antithesis_sdk": {{"sdk_version": "0.4.0"}}}}{assertion}{assertion}"#);
-        assert_eq!(parse(&text).map(Result::unwrap).count(), 2);
-        assert!(parse(r#"{"antithesis_assert": {"hit": true}}"#).all(|parsed| parsed.is_err()));
+        assert_eq!(parse(&text).into_iter().map(Result::unwrap).count(), 2);
+        assert_eq!(parse(r#"{"antithesis_assert": {"hit": true}}"#), [Err(Malformed::PossibleFailure)]);
+    }
+
+    #[test]
+    fn a_condition_of_any_type_counts_by_its_truth_in_python() {
+        let outcome = |condition: &str| {
+            let text = line(AssertionKind::Always, "NaN \" Infinity", Some(true))
+                .replace(r#""condition":true"#, &format!(r#""condition": {condition}"#))
+                .replace(r#""index":7"#, r#""low": -Infinity, "high": Infinity, "mean": NaN"#);
+            let evaluation = parse(&text).remove(0).unwrap();
+            assert_eq!(evaluation.assertion.message, "NaN \" Infinity");
+            evaluation.outcome
+        };
+        for condition in ["false", "null", "0", "0.0", "-0.0", "\"\"", "[]", "{}"] {
+            assert_eq!(outcome(condition), Outcome::Failed, "{condition}");
+        }
+        for condition in ["true", "3", "NaN", "\"no\"", "[0]", "{\"a\": 0}"] {
+            assert_eq!(outcome(condition), Outcome::Passed, "{condition}");
+        }
     }
 
     #[test]
@@ -203,9 +290,9 @@ pub(crate) mod tests {
         for _ in 0..2_000 {
             let mut damaged = whole.clone();
             damaged[rng.random_range(0..whole.len())] = rng.random();
-            assert!(parse(&String::from_utf8_lossy(&damaged)).count() <= 2);
+            assert!(parse(&String::from_utf8_lossy(&damaged)).len() <= 2);
             let cut = String::from_utf8_lossy(&whole[..rng.random_range(0..whole.len())]).into_owned();
-            assert!(parse(&cut).all(|parsed| parsed.is_err()), "{cut}");
+            assert!(parse(&cut).iter().all(Result::is_err), "{cut}");
         }
     }
 }

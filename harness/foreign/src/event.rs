@@ -23,7 +23,7 @@ use crate::report::{Report, VALUE_CHARS_MAX};
 const _: () = assert!(nemesis::lab::MACHINE_CLOCK == replication::server::MACHINE_CLOCK);
 
 /// The most reports of one incarnation.
-const REPORTS_MAX: usize = 200_000;
+pub(crate) const REPORTS_MAX: usize = 200_000;
 
 /// The events of an external node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,8 +45,10 @@ pub enum Event {
     Assertion(Evaluation),
     /// An assertion of its program failed.
     AssertionFailed(Evaluation),
-    /// Some of its values or assertions could not be read.
+    /// Some of its values or assertions were skipped. No failed assertion is among them.
     Warning(String),
+    /// Some of its assertions could not be read, and may have failed.
+    UnreadAssertions(String),
     /// It logged a line that matches an alarm pattern of its manifest.
     Alarm(String),
     /// It logged another line. Of a burst of lines only the first are kept.
@@ -100,8 +102,11 @@ impl EventLog {
     /// The same for an `event` that happened when the monotonic clock showed `t`.
     pub(crate) fn write_change_at(&mut self, t: u64, event: Event) -> io::Result<()> {
         let event = if let Event::Reported(report) = event { self.within_limits(report) } else { event };
-        if event == self.role || matches!(&event, Event::Warning(text) if !self.warnings.insert(text.clone()))
-        {
+        let is_repeated = match &event {
+            Event::Warning(text) | Event::UnreadAssertions(text) => !self.warnings.insert(text.clone()),
+            other => *other == self.role,
+        };
+        if is_repeated {
             return Ok(());
         }
         if matches!(event, Event::BecamePrimary | Event::LostPrimary) {
@@ -112,9 +117,7 @@ impl EventLog {
 
     /// The event of `report`, or a warning instead.
     fn within_limits(&mut self, report: Report) -> Event {
-        if let Some((name, _)) =
-            report.values.iter().find(|(_, value)| VALUE_CHARS_MAX < value.chars().count())
-        {
+        if let Some(name) = report.too_long() {
             return Event::Warning(format!(
                 "a report was skipped: its {name} has more than {VALUE_CHARS_MAX} characters"
             ));

@@ -24,6 +24,7 @@ pub mod manifest;
 pub mod node;
 pub mod observer;
 pub mod package;
+mod printed;
 mod reply;
 pub mod report;
 pub mod scaffold;

@@ -42,6 +42,7 @@ pub(crate) struct ExternalLogChecker {
     findings: Vec<Finding>,
     assertions: Assertions,
     warnings: BTreeSet<String>,
+    unread_assertions: BTreeSet<String>,
 }
 
 /// The first alarm of a node, and the number of its alarms.
@@ -69,6 +70,7 @@ impl ExternalLogChecker {
             findings: Vec::new(),
             assertions: Assertions::default(),
             warnings: BTreeSet::new(),
+            unread_assertions: BTreeSet::new(),
         }
     }
 }
@@ -115,6 +117,10 @@ impl LogChecker for ExternalLogChecker {
         self.excused.iter().map(warning).chain(self.warnings.iter().cloned()).chain(of_invariants).collect()
     }
 
+    fn unread_evidence(&self) -> Vec<String> {
+        self.unread_assertions.iter().cloned().collect()
+    }
+
     fn read(&mut self, node: NodeId, line: &str) {
         // A line is incomplete if its writer was killed.
         let Ok(line) = serde_json::from_str::<EventLine<Event>>(line) else { return };
@@ -142,6 +148,10 @@ impl LogChecker for ExternalLogChecker {
                 self.assertions.note(node, line.t, evaluation)
             }
             Event::Warning(text) => drop(self.warnings.insert(format!("{node}: {}", plain(&text)))),
+            Event::UnreadAssertions(why) => {
+                self.unread_assertions
+                    .insert(format!("an assertion of {node} may have failed: {}", plain(&why)));
+            }
             Event::Version(text) => self.version = Some(text),
             Event::Started
             | Event::Ready

@@ -102,6 +102,7 @@ impl EventObserver for ExternalObserver {
             Event::Assertion(_)
             | Event::AssertionFailed(_)
             | Event::Warning(_)
+            | Event::UnreadAssertions(_)
             | Event::Alarm(_)
             | Event::Said(_)
             | Event::Version(_)

@@ -6,6 +6,7 @@ use regex_lite::Captures;
 use serde::{Deserialize, Serialize};
 
 use crate::manifest::Pattern;
+use crate::printed::Printed;
 
 /// The longest value. A longer one is not cut, because different values would become equal.
 pub(crate) const VALUE_CHARS_MAX: usize = 200;
@@ -38,28 +39,40 @@ impl Report {
     /// What `patterns` find in a complete log `line`. If several have a value of the same name, the first counts.
     pub(crate) fn of_line<'a>(
         patterns: impl Iterator<Item = &'a Pattern>,
-        line: &str,
+        line: &Printed<'_>,
         source: Source,
         number: u64,
     ) -> Option<Self> {
         let mut values = BTreeMap::new();
-        let mut start = line.len();
+        let visible = line.visible();
+        let mut start = visible.len();
         for pattern in patterns {
-            let Some(captures) = pattern.0.captures(line) else { continue };
+            let Some(captures) = line.captures(pattern) else { continue };
             start = captures.get(0).map_or(start, |found| found.start().min(start));
             for (name, value) in named(pattern, &captures) {
                 values.entry(name).or_insert(value);
             }
         }
-        let text = if line.len() <= TEXT_CHARS_MAX { line } else { &line[start..] };
+        let text = if visible.len() <= TEXT_CHARS_MAX {
+            visible
+        } else {
+            &visible[visible.floor_char_boundary(start)..]
+        };
         (!values.is_empty()).then(|| Self { values, text: excerpt(text), source, number })
+    }
+
+    /// The name of a value that has more than [`VALUE_CHARS_MAX`] characters.
+    pub(crate) fn too_long(&self) -> Option<&str> {
+        let (name, _) = self.values.iter().find(|(_, value)| VALUE_CHARS_MAX < value.chars().count())?;
+        Some(name)
     }
 
     /// A report for each match of `pattern` in the `output` of a command, numbered from `first`.
     pub(crate) fn of_output(pattern: &Pattern, output: &str, source: Source, first: u64) -> Vec<Self> {
+        let output = Printed::new(output);
         let matches = pattern
             .0
-            .captures_iter(output)
+            .captures_iter(output.text_for(pattern))
             .map(|captures| (named(pattern, &captures), excerpt(&captures[0])));
         let matches = matches.filter(|(values, _)| !values.is_empty());
         matches.zip(first..).map(|((values, text), number)| Self { values, text, source, number }).collect()
@@ -102,7 +115,7 @@ mod tests {
     #[test]
     fn all_patterns_add_to_the_report_of_a_line() {
         let patterns = [r"term (?<term>\d+)( of (?<shard>\w*))?", r"became (?<role>\w+)"].map(pattern);
-        let of = |line: &str| Report::of_line(patterns.iter(), line, Source::Stdout, 1);
+        let of = |line: &str| Report::of_line(patterns.iter(), &Printed::new(line), Source::Stdout, 1);
         assert_eq!(values(&of("became leader at term 7 of ").unwrap()), "role=leader term=7");
         assert_eq!(of("nothing"), None);
         let long = of(&format!("{} term 8 {}", "é".repeat(1_000), "é".repeat(1_000))).unwrap();
@@ -115,6 +128,9 @@ mod tests {
         let reports =
             Report::of_output(&pattern, "shard:a\r\ncommit:1\r\nshard:b\r\ncommit:2", Source::Command(1), 5);
         assert_eq!(Vec::from_iter(reports.iter().map(values)), ["commit=1 shard=a", "commit=2 shard=b"]);
+        let coloured =
+            Report::of_output(&pattern, "\u{1b}[1mshard:\u{1b}[0ma commit:1", Source::Command(1), 1);
+        assert_eq!(Vec::from_iter(coloured.iter().map(values)), ["commit=1 shard=a"]);
         assert_eq!((reports[1].number, reports[1].text.as_str()), (6, "shard:b commit:2"));
     }
 }

@@ -10,6 +10,7 @@ pub(crate) const TESTS: &[Test] = &[
     ("an_unsynced_term_survives_a_kill_but_not_a_power_loss_and_both_wait_for_log_lines", unsynced),
     ("try_shows_the_values_of_logs_and_commands_and_what_they_violate", tried),
     ("a_failed_assertion_outlasts_a_restart_that_empties_the_file", asserted),
+    ("an_assertion_that_cannot_be_read_makes_the_run_unknown", unreadable),
 ];
 
 const CLIENT: &str = r#"client = """while read -r line; do echo '{"ok": 1}'; done""""#;
@@ -98,4 +99,18 @@ fn asserted() {
     assert_eq!(statuses(&place), ["violated", "held", "not-exercised"]);
     assert_eq!(results(&place.latest())["not_exercised"][0]["situation"], "assertion `sometimes: snapshot`");
     assert!(place.read("store/latest/report.html").contains("<td>always: &lt;no holes&gt;</td>"));
+}
+
+fn unreadable() {
+    let place = place(
+        "nodes = 1\nrun = 'cat line > $ANTITHESIS_SDK_LOCAL_OUTPUT; touch started; exec sleep 1000'\nready = 'test -e started'",
+    );
+    place.write(
+        "line",
+        r#"{"antithesis_assert": {"assert_type": "always", "hit": true, "condition": <Voters>}}"#,
+    );
+    let run = place.run("--system kv.toml --workload echo.toml -c 1 -r 50 --time-limit 500ms");
+    run.exits(2).says(&["assertion of n1 may have failed"]);
+    assert_eq!(results(&place.latest())["cause"], "broken-program");
+    place.call("check store/latest").exits(2).says(&["may have failed"]);
 }

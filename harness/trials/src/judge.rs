@@ -164,6 +164,7 @@ fn analyze_run(
         ));
     }
     checks.extend(checkers::of_oracles(log, &mut results));
+    checks.extend(log.unread_evidence.iter().map(|why| Check::unknown(Cause::BrokenProgram, why)));
     checks.push(validity::progress(facts, &mut results));
     checks.extend(validity::no_fault(observations));
     checks.extend(validity::faults_without_effect(observations));

@@ -97,7 +97,7 @@ mod tests {
     fn evaluated(kind: AssertionKind, conditions: &[bool]) -> Assertions {
         let mut assertions = Assertions::default();
         for (index, condition) in conditions.iter().copied().map(Some).chain([None]).enumerate() {
-            let evaluation = parse(&line(kind, "no holes", condition)).next().unwrap().unwrap();
+            let evaluation = parse(&line(kind, "no holes", condition)).remove(0).unwrap();
             assertions.note(NodeId::replica(index + 1), (9 - index as u64) * 1_000_000_000, evaluation);
         }
         assertions

@@ -5,6 +5,7 @@ use histories::History;
 use nemesis::{Action, Failure, Loss};
 
 use super::*;
+use crate::printed::Printed;
 use crate::report::Report;
 
 const VALUES: &str =
@@ -33,8 +34,9 @@ fn examine(invariant: &str, script: &str) -> (ExternalLogChecker, Vec<String>) {
                 continue;
             }
         };
-        let event =
-            Event::Reported(Report::of_line(manifest.value_patterns(), words[2], source, number).unwrap());
+        let event = Event::Reported(
+            Report::of_line(manifest.value_patterns(), &Printed::new(words[2]), source, number).unwrap(),
+        );
         let line = EventLine { t, wall: 0, node, incarnation: Incarnation(*incarnation), event };
         log_checker.read(node, &serde_json::to_string(&line).unwrap());
     }

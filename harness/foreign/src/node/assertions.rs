@@ -11,7 +11,7 @@ use contract::event_log::EventLog as Tail;
 use nemesis::lab::safe_open;
 use replication::replica::Incarnation;
 
-use crate::antithesis::{self, Assertion, Outcome};
+use crate::antithesis::{self, Assertion, Malformed, Outcome};
 use crate::event::Event;
 
 /// The directory in a node's home with the files.
@@ -19,9 +19,6 @@ pub(crate) const FOLDER: &str = "assertions";
 
 /// Reading ends when this much of a file has been read. From then on the file is truncated.
 const FILE_BYTES_MAX: u64 = 64 << 20;
-
-/// A longer line may be dropped.
-const LINE_BYTES_MAX: usize = 1 << 20;
 
 /// The most events of one incarnation. Failures have a limit of their own, so that nothing else can hide them.
 const EVENTS_MAX: usize = 20_000;
@@ -46,7 +43,7 @@ impl Assertions {
     /// Follows that file from `offset` on.
     pub(super) fn at(home: &Path, incarnation: Incarnation, offset: u64) -> Self {
         let path = Self::path(home, incarnation);
-        let tail = Tail::at(path.clone(), offset, LINE_BYTES_MAX);
+        let tail = Tail::at(path.clone(), offset, FILE_BYTES_MAX as usize);
         Self { path, tail, is_too_long: FILE_BYTES_MAX <= offset, seen: BTreeSet::new(), failures: 0 }
     }
 
@@ -71,7 +68,7 @@ impl Assertions {
         if FILE_BYTES_MAX <= self.tail.position() {
             self.is_too_long = true;
             let mib = FILE_BYTES_MAX >> 20;
-            events.push(Event::Warning(format!("its assertions were not read beyond {mib} MiB")));
+            events.push(Event::UnreadAssertions(format!("their file was not read beyond {mib} MiB")));
         }
         events
     }
@@ -79,11 +76,16 @@ impl Assertions {
     /// The same for a server that has ended. Its last line may lack the newline, or be cut short.
     pub(super) fn drain(&mut self) -> Vec<Event> {
         let mut events = self.read();
+        if self.is_too_long {
+            return events;
+        }
         let rest = self.tail.take_rest().unwrap_or_default();
-        events.extend(antithesis::parse(&rest).flatten().filter_map(|evaluation| self.event(evaluation)));
-        if self.path.symlink_metadata().is_ok_and(|found| !found.is_file()) {
-            events
-                .push(Event::Warning("its assertions were not read: it has replaced their file".to_owned()));
+        self.parse(&rest, &mut events);
+        let is_replaced = self.path.symlink_metadata().is_ok_and(|found| !found.is_file());
+        if is_replaced {
+            events.push(Event::UnreadAssertions("the node has replaced their file".to_owned()));
+        } else if let Err(error) = self.tail.fresh_lines() {
+            events.push(Event::UnreadAssertions(format!("their file cannot be read: {error}")));
         }
         events
     }
@@ -92,9 +94,12 @@ impl Assertions {
         for parsed in antithesis::parse(line) {
             let event = match parsed {
                 Ok(evaluation) => self.event(evaluation),
-                Err(_) => {
-                    Some(Event::Warning(format!("a malformed line in its directory `{FOLDER}` was skipped")))
+                Err(Malformed::PossibleFailure) => {
+                    Some(Event::UnreadAssertions(format!("a line in its directory `{FOLDER}` is malformed")))
                 }
+                Err(Malformed::NoFailure) => Some(Event::Warning(format!(
+                    "a malformed line in its directory `{FOLDER}` was skipped; it is not a failed assertion"
+                ))),
             };
             events.extend(event.filter(|event| events.last() != Some(event)));
         }
@@ -140,13 +145,27 @@ mod tests {
     }
 
     #[test]
-    fn an_outcome_is_logged_once_and_only_a_cut_last_line_is_skipped_without_a_warning() {
-        let [passed, failed] = [true, false].map(|condition| line(Always, "a", Some(condition)));
-        let (events, _) =
-            read(|path| fs::write(path, format!("{passed}\n{passed}\n{}", &failed[..40])).unwrap());
+    fn an_outcome_is_logged_once() {
+        let passed = line(Always, "a", Some(true));
+        let (events, _) = read(|path| fs::write(path, format!("{passed}\n{passed}\n")).unwrap());
         assert!(matches!(events[..], [Event::Assertion(_)]), "{events:?}");
-        let (events, _) = read(|path| fs::write(path, format!("{{\n[\n{failed}")).unwrap());
-        assert!(matches!(events[..], [Event::Warning(_), Event::AssertionFailed(_)]), "{events:?}");
+    }
+
+    #[test]
+    fn a_line_that_may_be_a_failure_is_never_skipped() {
+        let events = |text: String| read(|path| fs::write(path, text).unwrap()).0;
+        let [passed, failed] = [true, false].map(|condition| line(Always, "a", Some(condition)));
+        let long = failed.replace("7", &format!("\"{}\"", "x".repeat(2 << 20)));
+        assert!(matches!(events(long)[..], [Event::AssertionFailed(_)]));
+        assert!(matches!(
+            events(format!("{{\n[\n{failed}"))[..],
+            [Event::Warning(_), Event::AssertionFailed(_)]
+        ));
+        for ending in ["", "\n"] {
+            let cut = |line: &str| format!("{}{ending}", &line[..line.len() - 9]);
+            assert!(matches!(events(cut(&failed))[..], [Event::UnreadAssertions(_)]));
+            assert!(matches!(events(cut(&passed))[..], [Event::Warning(_)]));
+        }
     }
 
     #[test]
@@ -161,11 +180,11 @@ mod tests {
     fn a_file_that_is_too_long_is_emptied_and_a_link_is_not_followed() {
         let (events, bytes) =
             read(|path| fs::File::create(path).unwrap().set_len(4 * FILE_BYTES_MAX).unwrap());
-        assert!(matches!((&events[..], bytes), ([Event::Warning(_)], 0)), "{events:?}");
+        assert!(matches!((&events[..], bytes), ([Event::UnreadAssertions(_)], 0)), "{events:?}");
         let (events, _) = read(|path| {
             fs::write(path.with_file_name("other"), line(Always, "a", Some(false))).unwrap();
             symlink("other", path).unwrap();
         });
-        assert!(matches!(events[..], [Event::Warning(_)]), "{events:?}");
+        assert!(matches!(events[..], [Event::UnreadAssertions(_)]), "{events:?}");
     }
 }

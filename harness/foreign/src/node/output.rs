@@ -7,7 +7,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use contract::event_log::EventLog as Tail;
+use contract::event_log::{Batch, EventLog as Tail};
 use replication::NodeId;
 use replication::replica::Incarnation;
 use serde::{Deserialize, Serialize};
@@ -15,8 +15,9 @@ use serde::{Deserialize, Serialize};
 use super::assertions::{self, Assertions};
 use super::wakeup::{POLL_INTERVAL, Wakeup};
 use crate::Manifest;
-use crate::event::{Event, EventLog, machine_ns};
+use crate::event::{Event, EventLog, REPORTS_MAX, machine_ns};
 use crate::manifest::Primary;
+use crate::printed::Printed;
 use crate::report::{Report, Source};
 use crate::state_file::StateFile;
 
@@ -29,7 +30,10 @@ const CURSOR: &str = "cursor.json";
 /// How long a line for which a fault may wait stays unread at most.
 const TRIGGER_SPACING: Duration = Duration::from_millis(2);
 
-/// The longest line of a server that is kept, in bytes.
+/// The most batches of a log that are read at a time, so that a flood does not keep the supervisor from its other work.
+const BATCHES_MAX: usize = 64;
+
+/// A longer line of a server may be split, in bytes.
 const LINE_BYTES_MAX: usize = 64 << 10;
 
 /// Of the lines that a server logs at once, so many are written to the event log, each up to this length.
@@ -82,6 +86,7 @@ struct Cursor {
 struct Reader<'a> {
     manifest: &'a Manifest,
     alarms: usize,
+    reports: usize,
 }
 
 impl<'a> Output<'a> {
@@ -104,7 +109,7 @@ impl<'a> Output<'a> {
             streams,
             assertions: Assertions::at(home, log.incarnation(), 0),
             cursor: StateFile::open(&records.join(CURSOR))?,
-            reader: Reader { manifest, alarms: 0 },
+            reader: Reader::new(manifest),
             wakeup: Wakeup::new(&watched, if has_triggers { TRIGGER_SPACING } else { POLL_INTERVAL })?,
         };
         output.save_cursor(log)?;
@@ -120,9 +125,14 @@ impl<'a> Output<'a> {
     pub(super) fn read(&mut self, log: &mut EventLog) -> io::Result<()> {
         let mut write = |events: Vec<Event>| events.into_iter().try_for_each(|event| log.write_change(event));
         for Stream { tail, lines: count } in &mut self.streams {
-            // Without a free file descriptor, the lines are read later.
-            let lines = tail.fresh_lines().unwrap_or_default();
-            write(self.reader.complete_lines(&lines, count))?;
+            for _ in 0..BATCHES_MAX {
+                // Without a free file descriptor, the lines are read later.
+                let Batch { lines, is_last, .. } = tail.next_batch().unwrap_or_default();
+                write(self.reader.complete_lines(&lines, count))?;
+                if is_last {
+                    break;
+                }
+            }
         }
         write(self.assertions.read())?;
         self.save_cursor(log)
@@ -154,7 +164,7 @@ impl<'a> Output<'a> {
 pub(crate) fn catch_up(manifest: &Manifest, node: NodeId, events: &Path) -> io::Result<()> {
     let Some(cursor) = StateFile::read::<Cursor>(&events.with_file_name(CURSOR)) else { return Ok(()) };
     let home = events.parent().unwrap_or(events);
-    let mut reader = Reader { manifest, alarms: 0 };
+    let mut reader = Reader::new(manifest);
     let mut evidence = Assertions::at(home, cursor.incarnation, cursor.assertions).drain();
     if !manifest.alarms.is_empty() || manifest.value_patterns().next().is_some() {
         for (index, (name, source)) in LOGS.into_iter().enumerate() {
@@ -192,13 +202,23 @@ impl Stream {
     }
 }
 
-impl Reader<'_> {
+impl<'a> Reader<'a> {
+    const fn new(manifest: &'a Manifest) -> Self {
+        Self { manifest, alarms: 0, reports: 0 }
+    }
+
     /// The events of complete `lines` that were printed at once, with their values.
     fn complete_lines(&mut self, lines: &[String], count: &mut LineCount) -> Vec<Event> {
         let mut events = self.events(lines);
         for line in lines {
             count.read += 1;
-            let report = Report::of_line(self.manifest.value_patterns(), line, count.source, count.read);
+            // The one report beyond the limit becomes the warning.
+            if REPORTS_MAX < self.reports {
+                continue;
+            }
+            let patterns = self.manifest.value_patterns();
+            let report = Report::of_line(patterns, &Printed::new(line), count.source, count.read);
+            self.reports += usize::from(report.as_ref().is_some_and(|report| report.too_long().is_none()));
             events.extend(report.map(Event::Reported));
         }
         events
@@ -209,27 +229,28 @@ impl Reader<'_> {
         let mut events = Vec::new();
         let alarms_max = ALARMS_MAX.max(self.alarms + 1);
         for (index, line) in lines.iter().enumerate() {
-            if self.manifest.election.as_ref().is_some_and(|election| election.0.is_match(line)) {
+            let line = Printed::new(line);
+            if self.manifest.election.as_ref().is_some_and(|election| line.matches(election)) {
                 events.push(Event::StoodForElection);
             }
-            events.extend(self.role(line));
-            if self.manifest.alarms.iter().any(|alarm| alarm.0.is_match(line)) {
+            events.extend(self.role(&line));
+            if self.manifest.alarms.iter().any(|alarm| line.matches(alarm)) {
                 if self.alarms < alarms_max {
                     self.alarms += 1;
-                    events.push(Event::Alarm(line.chars().take(ALARM_CHARS_MAX).collect()));
+                    events.push(Event::Alarm(line.visible().chars().take(ALARM_CHARS_MAX).collect()));
                 }
-            } else if index < SAID_LINES_MAX && !line.trim().is_empty() {
-                events.push(Event::Said(shortened(line)));
+            } else if index < SAID_LINES_MAX && !line.visible().trim().is_empty() {
+                events.push(Event::Said(shortened(line.visible())));
             }
         }
         events
     }
 
-    fn role(&self, line: &str) -> Option<Event> {
+    fn role(&self, line: &Printed<'_>) -> Option<Event> {
         let Some(Primary::Log(roles)) = &self.manifest.primary else { return None };
-        if roles.gained.0.is_match(line) {
+        if line.matches(&roles.gained) {
             Some(Event::BecamePrimary)
-        } else if roles.lost.0.is_match(line) {
+        } else if line.matches(&roles.lost) {
             Some(Event::LostPrimary)
         } else {
             None
@@ -334,9 +355,47 @@ mod tests {
     }
 
     #[test]
+    fn patterns_match_coloured_lines_and_may_spell_out_the_colours() {
+        let manifest = r"run = 'a'
+            client = 'b'
+            alarms = ['^ERROR disk', '\x1b\[35m']
+            primary = { gained = 'is leader', lost = 'is follower' }
+            values = ['term=(?<term>\S+)']";
+        let manifest = Manifest::parse("x.toml", manifest).unwrap();
+        let lines = [
+            "\u{1b}[1;31mERROR\u{1b}[0m disk",
+            "\u{1b}[35mmagenta",
+            "is \u{1b}[1mleader\u{1b}[0m \u{1b}[3mterm\u{1b}[0m=7\u{1b}[0m",
+        ];
+        let mut count = LineCount { source: Source::Stdout, read: 0 };
+        let events = Reader::new(&manifest).complete_lines(&lines.map(str::to_owned), &mut count);
+        let [
+            Event::Alarm(first),
+            Event::Alarm(second),
+            Event::BecamePrimary,
+            Event::Said(_),
+            Event::Reported(report),
+        ] = &events[..]
+        else {
+            panic!("{events:?}");
+        };
+        assert_eq!([first, second, &report.values["term"]], ["ERROR disk", "magenta", "7"]);
+    }
+
+    #[test]
+    fn no_reports_are_built_beyond_the_limit() {
+        let manifest = Manifest::parse("x.toml", &format!("{MANIFEST}\nvalues = ['(?<n>1)']")).unwrap();
+        let mut reader = Reader { reports: REPORTS_MAX - 2, ..Reader::new(&manifest) };
+        let mut count = LineCount { source: Source::Stdout, read: 0 };
+        let events = reader.complete_lines(&vec!["1".to_owned(); 100], &mut count);
+        assert_eq!(events.iter().filter(|event| matches!(event, Event::Reported(_))).count(), 3);
+        assert_eq!(count.read, 100);
+    }
+
+    #[test]
     fn a_flood_of_alarms_is_thinned_out() {
         let manifest = Manifest::parse("x.toml", MANIFEST).unwrap();
-        let mut reader = Reader { manifest: &manifest, alarms: 0 };
+        let mut reader = Reader::new(&manifest);
         let flood = vec!["PANIC".to_owned(); 2 * ALARMS_MAX];
         assert_eq!(reader.events(&flood).len(), ALARMS_MAX);
         assert_eq!(reader.events(&flood).len(), 1);

@@ -37,6 +37,9 @@ pub struct RunLog {
     pub oracles: Option<LogReport>,
     /// How long that took; 0 in a simulation.
     pub oracles_ms: f64,
+    /// What the oracles could not read, although it may show a violation.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) unread_evidence: Vec<String>,
 }
 
 /// What the judge needs to know of the system.
@@ -83,6 +86,7 @@ impl RunLog {
             observations,
             oracles,
             oracles_ms: stopwatch.ms(),
+            unread_evidence: artifacts.unread_evidence(),
         }
     }
 

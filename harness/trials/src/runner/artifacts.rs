@@ -16,6 +16,11 @@ pub(crate) trait NodeArtifacts {
     /// What the oracles find, given the time in which no fault was active. `None` if the system has none.
     fn examine(&self, history: &History, quiet: Option<Window>) -> Option<LogReport>;
 
+    /// What [`NodeArtifacts::examine`] could not read, although it may show a violation.
+    fn unread_evidence(&self) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Adds what only this world has measured to the `results` of the judge.
     fn add_measurements(&self, _history: &History, _results: &mut Results) {}
 
