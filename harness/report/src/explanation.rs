@@ -23,16 +23,19 @@ struct Edge {
 }
 
 impl Explanation {
-    /// How far the answers about `key` can be explained; `None` when the judge cannot say.
-    pub(crate) fn of(history: &History, model: ModelName, key: &str) -> Option<Self> {
+    /// How far the answers about `key` can be explained; `None` when the judge cannot say within `limits`.
+    pub(crate) fn of(history: &History, model: ModelName, key: &str, limits: &Limits<'_>) -> Option<Self> {
         let edges = edges(history, key);
         // Linearizability is prefix-closed, so a binary search works.
         let mut good = 0;
         let mut bad = edges.len() + 1;
         let mut order = Vec::new();
         while good + 1 < bad {
+            if !(limits.may_go_on)() {
+                return None;
+            }
             let middle = usize::midpoint(good, bad);
-            match explain(history, model, key, &edges[..middle])? {
+            match explain(history, model, key, &edges[..middle], limits)? {
                 Some(found) => (good, order) = (middle, found),
                 None => bad = middle,
             }
@@ -60,6 +63,7 @@ fn explain(
     model: ModelName,
     key: &str,
     edges: &[Edge],
+    limits: &Limits<'_>,
 ) -> Option<Option<Vec<OperationId>>> {
     let mut builder = History::builder();
     let mut ids = Vec::new();
@@ -75,7 +79,7 @@ fn explain(
             ids.push(id);
         }
     }
-    let report = Linearizable::new(model).judge(&builder.finish(), &Limits::default()).ok()?;
+    let report = Linearizable::new(model).judge(&builder.finish(), limits).ok()?;
     match report.verdict {
         Verdict::Invalid(_) => Some(None),
         Verdict::Unknown(_) => None,
@@ -112,9 +116,11 @@ mod tests {
 {"t":8,"type":"ok","process":1,"f":"read","key":"k","value":1}
 "#;
         let history = History::parse(journal.as_bytes(), "journal").unwrap().history;
-        let explained = Explanation::of(&history, ModelName::Register, "k").unwrap();
+        let explained = Explanation::of(&history, ModelName::Register, "k", &Limits::default()).unwrap();
         let [write, read, stale] = [0, 1, 2].map(OperationId);
         assert_eq!(explained.stuck, Some(stale));
         assert!(explained.order.starts_with(&[write, read]), "{:?}", explained.order);
+        let exhausted = Limits { may_go_on: &|| false, ..Limits::default() };
+        assert_eq!(Explanation::of(&history, ModelName::Register, "k", &exhausted), None);
     }
 }

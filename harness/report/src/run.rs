@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use histories::history::{Operation, OperationId};
 use histories::journal::{Header, Index};
@@ -34,6 +36,8 @@ pub struct Run {
     pub stderr: BTreeMap<String, String>,
     /// Whether it is known to be still running.
     pub(crate) goes_on: bool,
+    /// Ends the searches that its page needs.
+    interrupted: Arc<AtomicBool>,
 }
 
 impl Run {
@@ -80,7 +84,17 @@ impl Run {
         logs.sort_by_key(|log| numbered(&log.name));
         let title = title(&results);
         let clients = clients(concurrency, &history);
-        Self { title, results, history, clients, logs, messages, stderr, goes_on: false }
+        Self {
+            title,
+            results,
+            history,
+            clients,
+            logs,
+            messages,
+            stderr,
+            goes_on: false,
+            interrupted: Arc::default(),
+        }
     }
 
     /// A recorded history that has been judged, from wherever it is.
@@ -94,6 +108,16 @@ impl Run {
         }
         results.count(&history);
         Self { title: title.to_owned(), ..Self::new(results, history, 0, NodeOutput::default()) }
+    }
+
+    /// The same run, whose page omits what would need a search once `interrupted` is set.
+    #[must_use]
+    pub fn interrupted_by(self, interrupted: Arc<AtomicBool>) -> Self {
+        Self { interrupted, ..self }
+    }
+
+    pub(crate) fn is_interrupted(&self) -> bool {
+        self.interrupted.load(Ordering::Relaxed)
     }
 
     /// The same run, marked as still running. Its files do not show that.

@@ -27,6 +27,7 @@ pub(crate) mod stored_run;
 pub mod traced;
 
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use contract::observations::Observations;
@@ -59,13 +60,13 @@ pub(crate) fn finish(
     observations: Observations,
     record: RunRecord,
     artifacts: &mut impl NodeArtifacts,
-    interrupted: &AtomicBool,
+    interrupted: &Arc<AtomicBool>,
 ) -> AnalyzedRun {
     let log = RunLog::of(&case.test, &record.history, observations, artifacts);
     let recorded = Recorded::Run { test: &case.test.named(), log: &log };
     let mut results = analyze(recorded, &record.history, &Checking::after_run(interrupted));
     artifacts.add_measurements(&record.history, &mut results);
-    let mut analyzed = AnalyzedRun::new(case, record, results);
+    let mut analyzed = AnalyzedRun::new(case, record, results).interrupted_by(interrupted);
     analyzed.log = Some(log);
     if let Some(traces) = artifacts.traces() {
         analyzed.explain(traces, |times| artifacts.messages(times));

@@ -1,12 +1,13 @@
 //! The data of the page, as JSON. Operations are stored in columns, so that 100,000 of them take about 3 MB.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicU64, Ordering};
 
-use histories::ModelName;
 use histories::history::{Ending, History, Operation, OperationId};
 use histories::journal::Index;
 use histories::op::Function;
 use histories::values::{Datum, Symbol};
+use histories::{Limits, ModelName};
 use record::Moment;
 use record::fault::FaultRecord;
 use record::message::Message;
@@ -24,6 +25,9 @@ const OPERATIONS_MAX: usize = 120_000;
 
 /// Maximum number of keys with findings that get an explanation.
 const EXPLAINED_MAX: usize = 12;
+
+/// How many times the checker may ask whether to continue, for all explanations together. It asks some thousand times a second.
+const EXPLANATION_STEPS_MAX: u64 = 10_000;
 
 /// Number of positions that are drawn for each node; the charts have fewer points.
 const POSITIONS_MAX: usize = 200;
@@ -273,13 +277,21 @@ fn sample(run: &Run) -> Vec<OperationId> {
 fn explanations<'a>(run: &'a Run, story: &Story, shown: &[OperationId]) -> BTreeMap<&'a str, Explained> {
     let Some(model) = ModelName::of(&run.history) else { return BTreeMap::new() };
     let place = |id: &OperationId| shown.binary_search(id).ok();
+    let steps = AtomicU64::new(0);
+    let should_continue =
+        || steps.fetch_add(1, Ordering::Relaxed) < EXPLANATION_STEPS_MAX && !run.is_interrupted();
+    let limits = Limits { may_go_on: &should_continue, ..Limits::default() };
+    let mut tried = BTreeSet::new();
     let mut explanations = BTreeMap::new();
     let text = story.findings.iter().filter_map(|finding| run.operation(*finding.ops.last()?)?.key);
     let others = run.results.anomalies.iter().filter_map(|anomaly| anomaly.key.as_deref());
     for key in text.map(|key| &*key.0).chain(others) {
-        if explanations.len() < EXPLAINED_MAX
-            && !explanations.contains_key(key)
-            && let Some(Explanation { order, stuck }) = Explanation::of(&run.history, model, key)
+        if EXPLAINED_MAX <= tried.len() {
+            break;
+        }
+        let is_new = tried.insert(key);
+        if is_new
+            && let Some(Explanation { order, stuck }) = Explanation::of(&run.history, model, key, &limits)
         {
             let order = order.iter().filter_map(place).collect();
             explanations.insert(key, Explained { order, stuck: stuck.as_ref().and_then(place) });

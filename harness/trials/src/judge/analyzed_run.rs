@@ -2,6 +2,8 @@
 
 use std::io;
 use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use contract::message::HELLO;
@@ -24,7 +26,7 @@ use worlds::NotSimulated;
 
 use crate::config::case::Case;
 use crate::judge::run_log::RunLog;
-use crate::judge::transactions;
+use crate::judge::{Budget, transactions};
 
 /// If nothing went wrong, the page of a program written for Maelstrom shows the first messages of this time.
 const FIRST_MESSAGES_NS: RangeInclusive<i64> = i64::MIN..=3_000_000_000;
@@ -53,6 +55,8 @@ pub struct AnalyzedRun {
     pub results: Results,
     /// The same for reports, with what the nodes left behind; see [`AnalyzedRun::explain`].
     run: Option<Run>,
+    /// Ends the searches for evidence that follow the verdict.
+    interrupted: Arc<AtomicBool>,
 }
 
 impl Default for RunRecord {
@@ -102,7 +106,18 @@ impl AnalyzedRun {
             record,
             log: None,
             run: None,
+            interrupted: Arc::default(),
         }
+    }
+
+    /// The same, with a flag that ends the searches for cycles, certificates and the orders on its page.
+    pub(crate) fn interrupted_by(self, interrupted: &Arc<AtomicBool>) -> Self {
+        Self { interrupted: Arc::clone(interrupted), ..self }
+    }
+
+    /// A search for evidence has the budget of a checker.
+    fn budget(&self) -> Budget<'_> {
+        Budget::of(self.case.test.world, &self.interrupted)
     }
 
     /// Adds to the results what people look for: latencies, and what went wrong as the `traces` of the nodes show it. `messages` finds those
@@ -120,7 +135,8 @@ impl AnalyzedRun {
         if self.results.verdict == VerdictKind::Invalid
             && let Some(level) = self.case.test.level()
         {
-            self.results.cycles = transactions::cycles_in(&self.record.history, level);
+            let budget = self.budget();
+            self.results.cycles = transactions::cycles_while(&self.record.history, level, &|| budget.lasts());
         }
         let mut run = self.for_reports(traces);
         let mut times = Vec::new();
@@ -156,6 +172,7 @@ impl AnalyzedRun {
 
     fn for_reports(&self, traces: NodeOutput) -> Run {
         Run::new(self.results.clone(), self.record.history.clone(), self.case.test.concurrency.get(), traces)
+            .interrupted_by(Arc::clone(&self.interrupted))
     }
 
     /// Writes the run log and everything that is derived from the journal to `folder`: results, page, messages, certificates, and the history in Jepsen's
@@ -187,9 +204,11 @@ impl AnalyzedRun {
                 )
             })?;
         }
+        let budget = self.budget();
         if self.results.verdict == VerdictKind::Valid
             && let Some(level) = self.case.test.level()
-            && let Some(certificate) = transactions::certificate_of(&self.record.history, level)
+            && let Some(certificate) =
+                transactions::certificate_while(&self.record.history, level, &|| budget.lasts())
         {
             files::write_with(&folder.certificate(), |out| certificate.write(out))?;
         }

@@ -61,8 +61,20 @@ pub fn certificate(
 /// The certificate of the transactions of a valid run.
 #[must_use]
 pub fn certificate_of(history: &History, level: Level) -> Option<Certificate> {
+    certificate_while(history, level, &|| true)
+}
+
+/// The same, or `None` if `should_continue` ends the search.
+pub(crate) fn certificate_while(
+    history: &History,
+    level: Level,
+    should_continue: &dyn Fn() -> bool,
+) -> Option<Certificate> {
     let history = of_history(history, Start::Empty).ok()?;
-    let analyzed = transactions::judge_to(&history, level).ok()?;
+    let analyzed = transactions::judge_while(&history, level, should_continue).ok()?;
+    if !should_continue() {
+        return None;
+    }
     certificate(&history, &analyzed, level).ok().flatten()
 }
 
@@ -78,8 +90,17 @@ const DRAWN_MAX: usize = 3;
 /// The cycles that prove that the transactions of a run break `level`.
 #[must_use]
 pub fn cycles_in(history: &History, level: Level) -> Vec<Cycle> {
+    cycles_while(history, level, &|| true)
+}
+
+/// Those of them that are found until `should_continue` ends the search.
+pub(crate) fn cycles_while(
+    history: &History,
+    level: Level,
+    should_continue: &dyn Fn() -> bool,
+) -> Vec<Cycle> {
     let Ok(history) = of_history(history, Start::Empty) else { return Vec::new() };
-    transactions::judge_to(&history, level)
+    transactions::judge_while(&history, level, should_continue)
         .map(|analyzed| cycles(&history, &analyzed, level))
         .unwrap_or_default()
 }
@@ -135,6 +156,15 @@ mod tests {
 
     use super::*;
     use crate::config::consistency::Consistency;
+
+    #[test]
+    fn no_certificate_is_searched_for_beyond_the_limit() {
+        let write = json!([["w", "k", 1]]);
+        let history =
+            crate::fixtures::history([([0, 1], 0, Function::Txn, "k", write.clone(), Outcome::Ok(write))]);
+        assert!(certificate_while(&history, Level::Serializable, &|| true).is_some());
+        assert!(certificate_while(&history, Level::Serializable, &|| false).is_none());
+    }
 
     #[test]
     fn the_store_of_a_run_has_no_value_that_nobody_wrote() {

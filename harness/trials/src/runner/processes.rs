@@ -2,6 +2,7 @@
 
 use std::cell::OnceCell;
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::{io, mem};
 
@@ -50,7 +51,7 @@ pub(super) fn judge(
     folder: &RunFolder,
     observations: &Observations,
     ended: Ended<'_>,
-    interrupted: &AtomicBool,
+    interrupted: &Arc<AtomicBool>,
 ) -> io::Result<AnalyzedRun> {
     let mut case = case.clone();
     if let Some(schedule) = &observations.drawn {
@@ -99,6 +100,10 @@ impl NodeArtifacts for Artifacts<'_> {
         let log_report = log_checker.examine(&RunFacts { history, began_ns, clients, quiet, traffic: None });
         self.log_checker.get_or_init(|| log_checker);
         Some(log_report)
+    }
+
+    fn unread_evidence(&self) -> Vec<String> {
+        self.log_checker.get().map(|log_checker| log_checker.unread_evidence()).unwrap_or_default()
     }
 
     fn add_measurements(&self, history: &History, results: &mut Results) {

@@ -142,7 +142,7 @@ fn attempt(
         disk_states: world.disk_states(),
         totals: test.system.message_totals(&test.roster(), folder.path()),
     };
-    let mut analyzed = processes::judge(case, folder, &observations, ended, &*interrupted()?)?;
+    let mut analyzed = processes::judge(case, folder, &observations, ended, &interrupted()?)?;
     let is_valid = analyzed.results.verdict == VerdictKind::Valid;
     if !is_valid {
         world.export_data(folder.path())?;
