@@ -8,7 +8,7 @@ use record::results::{DeliveryCounts, Gap, OpCounts, Property, Results, VerdictK
 use record::store::RunFolder;
 use record::text::quoting::path;
 use record::{Moment, counted};
-use report::terminal::{self, banner, coloured, print};
+use report::terminal::{self, REPORT_LINES_MAX, banner, coloured, print};
 use trials::Test;
 use trials::config::test::Execution;
 use trials::generator::Load;
@@ -16,6 +16,9 @@ use trials::generator::Load;
 mod shortfall;
 
 use shortfall::{refusals, shortfall};
+
+/// The most warnings, and the most functions whose latency is shown.
+const ROWS_MAX: usize = 6;
 
 /// Prints the verdict on a run of `test` and its evidence. `folder` has its files, if they could be written; `next` is the proposed
 /// command.
@@ -28,16 +31,18 @@ pub fn verdict(
     folder: Option<&RunFolder>,
     next: Option<&str>,
 ) -> io::Result<()> {
+    let mut facts = format!("{}\n", what_was_done(test, results));
+    if let Some(folder) = folder {
+        facts.extend([row("record", path(folder.path())), row("report", path(&folder.report()))]);
+    }
+    facts.extend(next.map(|next| row("next", next) + "\n"));
+    // Two lines are empty.
+    let room = REPORT_LINES_MAX.saturating_sub(facts.lines().count() + 2);
     let head = match &results.story {
-        Some(story) => terminal::story(results.verdict, story),
+        Some(story) => terminal::story_within(results.verdict, story, room),
         None => head(results),
     };
-    let mut text = format!("\n{head}\n{}\n", what_was_done(test, results));
-    if let Some(folder) = folder {
-        text.extend([row("record", path(folder.path())), row("report", path(&folder.report()))]);
-    }
-    text.extend(next.map(|next| row("next", next) + "\n"));
-    print(&text)
+    print(&format!("\n{head}\n{facts}"))
 }
 
 fn head(results: &Results) -> String {
@@ -51,7 +56,7 @@ fn what_was_done(test: &Test, results: &Results) -> String {
     text += &row("workload", format!("{}: {}", test.workload_name(), operations(test, results)));
     let warnings = [refusals(results).or_else(|| shortfall(test, results)), hidden_flaw(test, results)];
     let warnings = warnings.iter().flatten().chain(&results.notes);
-    text.extend(
+    text += &first_rows(
         warnings.map(|warning| format!("  {}   {warning}\n", coloured(VerdictKind::Unknown, "warning"))),
     );
     if let Some(gaps) = Gap::list(results.gaps()) {
@@ -69,7 +74,8 @@ fn what_was_done(test: &Test, results: &Results) -> String {
     }
     // Traced programs compute in no time, so their latencies say nothing about a real machine.
     if test.execution() != Execution::Traced {
-        text.extend(results.latency.iter().map(|(f, latency)| row("latency", format!("{f}: {latency}"))));
+        text +=
+            &first_rows(results.latency.iter().map(|(f, latency)| row("latency", format!("{f}: {latency}"))));
     }
     text.extend(results.net.map(|net| row("messages", net)));
     text.extend(results.stable_latencies.map(|latencies| row("stable", format!("latencies: {latencies}"))));
@@ -163,4 +169,14 @@ fn time(results: &Results, execution: Execution) -> String {
 
 fn row(name: &str, message: impl Display) -> String {
     format!("  {name:<9} {message}\n")
+}
+
+/// The first of `rows`, and the number of the others.
+fn first_rows(rows: impl Iterator<Item = String>) -> String {
+    let mut rows: Vec<String> = rows.collect();
+    if ROWS_MAX < rows.len() {
+        let more = rows.drain(ROWS_MAX - 1..).len();
+        rows.push(row("", format!("and {more} more; see results.json")));
+    }
+    rows.concat()
 }

@@ -95,10 +95,18 @@ impl NodeLog {
 
     /// The role and the view of the node at `moment`, according to its events since its last start.
     pub(crate) fn position(&self, moment: Moment) -> Option<Position> {
-        let mut events =
-            self.until(moment).iter().rev().take(LOOK_BACK_MAX).map_while(|line| self.parse(line));
-        let tells = |event: &Event| event.name == "started" || event.position(&self.name).is_some();
-        events.find(tells)?.position(&self.name)
+        let events = self.until(moment).iter().rev().take(LOOK_BACK_MAX).map_while(|line| self.parse(line));
+        // An external node can take a role before it is ready.
+        let mut if_no_role = None;
+        for event in events {
+            let position = event.position(&self.name);
+            if event.name == "ready" {
+                if_no_role = if_no_role.or(position);
+            } else if position.is_some() || event.name == "started" {
+                return position.or(if_no_role);
+            }
+        }
+        if_no_role
     }
 
     /// Whether the node considered itself primary at `moment`.
@@ -178,4 +186,24 @@ fn name_of(event: &[u8]) -> Option<&[u8]> {
     let named = event.strip_prefix(b"{\"event\":").or_else(|| event.strip_prefix(b"{")).unwrap_or(event);
     let name = named.strip_prefix(b"\"")?;
     Some(&name[..memchr(b'"', name)?])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_that_becomes_ready_keeps_the_role_that_it_took_since_its_start() {
+        let role = |events: &[&str]| {
+            let line = |event: &&str| {
+                format!("{{\"t\":1,\"node\":\"n1\",\"incarnation\":1,\"event\":\"{event}\"}}\n")
+            };
+            let log =
+                NodeLog::new("n1".to_owned(), events.iter().map(line).collect::<String>().into_bytes(), 0);
+            log.position(Moment(1)).and_then(|position| position.role)
+        };
+        assert_eq!(role(&["started", "became-primary", "ready"]).as_deref(), Some("primary"));
+        assert_eq!(role(&["became-primary", "started", "ready"]).as_deref(), Some("ready"));
+        assert_eq!(role(&["ready", "started"]), None);
+    }
 }

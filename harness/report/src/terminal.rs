@@ -1,5 +1,6 @@
 //! Text for a terminal: colours for verdicts and evidence, and the only functions that write to standard output.
 
+mod abridged;
 mod sanitize;
 
 use std::io;
@@ -14,6 +15,12 @@ use record::store::files;
 use serde::Serialize;
 
 use self::sanitize::sanitize;
+
+/// The lines of two screens. The report of a verdict has no more.
+pub const REPORT_LINES_MAX: usize = 80;
+
+/// The most events that are listed by their numbers for one anomaly.
+const EVENTS_LISTED_MAX: usize = 12;
 
 /// Prints `text` for people on standard output, without colours if it is not a terminal.
 ///
@@ -70,6 +77,17 @@ pub fn story(verdict: VerdictKind, story: &Story) -> String {
     story.with_others().map(|story| one_story(verdict, story)).collect::<Vec<_>>().join("\n")
 }
 
+/// The same in at most `lines_max` lines. If anything is left out, the last line says so.
+#[must_use]
+pub fn story_within(verdict: VerdictKind, whole: &Story, lines_max: usize) -> String {
+    match abridged::story(whole, lines_max.saturating_sub(1)) {
+        Some(abridged) => {
+            story(verdict, &abridged) + "  (abridged: `tribunal inspect` and the report show the rest)\n"
+        }
+        None => story(verdict, whole),
+    }
+}
+
 fn one_story(verdict: VerdictKind, story: &Story) -> String {
     let text = with_bold_headings(&story.above_drawing().to_string());
     format!("{}  {text}{}", banner(verdict), story.drawing.iter().map(drawn).collect::<String>())
@@ -90,10 +108,15 @@ pub(crate) fn with_bold_headings(text: &str) -> String {
 pub fn evidence(anomaly: &Anomaly, scene: Option<&Scene>) -> String {
     let mut text = format!("  {anomaly}\n");
     if !anomaly.ops.is_empty() {
-        let events: Vec<String> = anomaly.ops.iter().map(|index| index.0.to_string()).collect();
+        let mut events: Vec<String> = anomaly.ops.iter().map(|index| index.0.to_string()).collect();
+        if EVENTS_LISTED_MAX < events.len() {
+            let hidden = EVENTS_LISTED_MAX / 2..events.len() - EVENTS_LISTED_MAX / 2;
+            let note = format!("({} more)", hidden.len());
+            events.splice(hidden, [note]);
+        }
         text += &format!("    journal events {}\n", events.join(", "));
     }
-    text.extend(scene.map(draw).iter().flatten().map(drawn));
+    text.extend(scene.map(draw).map(abridged::drawing).iter().flatten().map(drawn));
     text
 }
 
