@@ -16,6 +16,7 @@ use record::counted;
 use record::exit_code::{HARNESS_FAILURE, UNKNOWN, worse};
 use record::results::{Cause, Results};
 use record::store::file_list::FileList;
+use record::store::files::optional;
 use record::store::{RunFolder, Store};
 use record::text::quantity::Count;
 use record::text::quoting::shell;
@@ -117,6 +118,9 @@ impl ReplayArgs {
     fn take_current_system(&self, case: &mut Case, registry: &Registry) -> Result<(), CliError> {
         let Some(origin) = case.test.origin.clone() else { return Ok(()) };
         let which = if self.recorded {
+            if case.test.system.manifest().as_ref() == Some(&origin) {
+                return Err(CliError::arguments("--recorded: the case has no copy of its system"));
+            }
             "the copy that the run has kept".to_owned()
         } else if origin.is_file() {
             case.test.take_system(registry.installed(&origin.as_path().into()).map_err(CliError::arguments)?);
@@ -161,18 +165,20 @@ impl ReplayArgs {
     }
 
     fn real(&self, folder: &RunFolder, mut case: Case) -> Result<u8, CliError> {
-        let before = Results::read(&folder.results())?;
+        let before = optional(Results::read(&folder.results()))?;
+        let anomalies = before.iter().flat_map(|before| &before.anomalies);
         case.test.fail_fast = match (self.fail_fast, self.no_fail_fast) {
             (true, _) => FailFast::Any,
             (false, true) => FailFast::Never,
-            (false, false) => FailFast::AllOf(before.anomalies.iter().map(|anomaly| anomaly.kind).collect()),
+            (false, false) => FailFast::AllOf(anomalies.map(|anomaly| anomaly.kind).collect()),
         };
         if !self.no_fail_fast
-            && let Some(stop) = before.stopped_early_ns.map(Duration::from_nanos)
+            && let Some(stop) =
+                before.as_ref().and_then(|before| before.stopped_early_ns).map(Duration::from_nanos)
         {
             case.test.time_limit = case.test.time_limit.min(stop.max(case.schedule.ends()) + AFTER_STOP);
         }
-        let mut endings = Outcomes::new(Some(&before));
+        let mut endings = Outcomes::new(before.as_ref());
         for _ in 0..self.times.get() {
             let results = trials::run(&case, &Store::at(&self.store), self.engine)?.results;
             endings.count(&results);

@@ -21,6 +21,7 @@ use record::counted;
 use record::exit_code::{INVALID, UNKNOWN};
 use record::fault::{FINAL_KILL, FaultRecord};
 use record::results::Results;
+use record::store::files::optional;
 use record::store::tidy::remove_store;
 use record::store::{RunFolder, Store};
 use record::text::quantity::Count;
@@ -91,7 +92,10 @@ impl ShrinkArgs {
         let folder = RunFolder::open(fs_err::canonicalize(find(&self.store, &self.run)?.path())?);
         let case = Case::load(&folder, registry).map_err(CliError::arguments)?;
         case.test.system.check_installed().map_err(CliError::arguments)?;
-        let results = Results::read(&folder.results())?;
+        let StoredRun { folder, results } = match optional(Results::read(&folder.results()))? {
+            Some(results) => StoredRun { folder, results },
+            None => self.run_until_failure(&case)?,
+        };
         let goal = Goal::of(&results, case.test.execution(), self.anomaly.as_deref())?;
         if case.test.execution() == Execution::InProcess && self.jobs.is_some() {
             return Err(CliError::arguments(
@@ -116,6 +120,23 @@ impl ShrinkArgs {
         let code = self.real(&original, results, scratch.clone());
         remove_store(&scratch)?;
         Ok(code?)
+    }
+
+    /// Runs a `case` that has no results yet. A real one gets several attempts to fail.
+    fn run_until_failure(&self, case: &Case) -> Result<StoredRun, CliError> {
+        terminal::print("the case has no results, so it is run first\n")?;
+        if case.test.execution().has_processes() {
+            real::check(slice::from_ref(case), RunOptions::SILENT)?;
+        }
+        let attempts = if case.test.execution() == Execution::Lab { self.repetitions.get() } else { 1 };
+        let store = Store::at(&self.store);
+        let mut run = trials::run(case, &store, RunOptions::SILENT)?;
+        for _ in 1..attempts {
+            if run.results.cause.is_none() {
+                run = trials::run(case, &store, RunOptions::SILENT)?;
+            }
+        }
+        Ok(run)
     }
 
     fn simulated(&self, original: &Original, scratch: Store) -> io::Result<u8> {

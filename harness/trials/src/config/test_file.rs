@@ -83,7 +83,15 @@ impl TestFile {
     #[cfg(feature = "processes")]
     pub(crate) fn load(self, registry: &Registry) -> io::Result<Test> {
         let Self { test, source } = self;
-        let system = registry.look_up(&source.system(&test.system));
+        let mut name = source.system(&test.system);
+        // Of a case, only the settings and the schedule may have been kept.
+        if let Some(origin) = &test.origin
+            && name.manifest().is_some_and(|copy| !copy.exists())
+            && origin.is_file()
+        {
+            name = origin.as_path().into();
+        }
+        let system = registry.look_up(&name);
         let system = system.map_err(|error| source.error(source.place_of("system"), &error))?;
         let custom = test.own.as_deref().map(|path| CustomWorkload::load(&source.workload(path))).transpose();
         let custom = custom.map_err(|error| source.error(source.place_of("workload-file"), &error))?;
