@@ -6,6 +6,9 @@ use std::{env, fs, io};
 /// Symbolic links to the directories that hold pages. `cargo package` copies their contents into this package.
 const DIRECTORIES: [&str; 3] = ["docs", "more-docs/histories", "more-docs/systems"];
 
+/// Those of pages, of manifests and schedules, and of the programs that these manifests start.
+const EXTENSIONS: [&str; 3] = ["md", "toml", "py"];
+
 fn main() -> io::Result<()> {
     println!("cargo::rerun-if-changed=build.rs");
     let mut pages = String::new();
@@ -31,7 +34,8 @@ fn collect(directory: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
         let path = entry?.path();
         if path.is_dir() {
             collect(&path, files)?;
-        } else if path.extension().is_some_and(|extension| extension == "md" || extension == "toml") {
+        } else if path.extension().is_some_and(|extension| EXTENSIONS.iter().any(|known| extension == *known))
+        {
             files.push(path);
         }
     }

@@ -89,6 +89,17 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_programs_that_an_example_manifest_starts_are_pages_too() {
+        let examples = ALL.iter().filter(|page| page.path.ends_with(".toml"));
+        let words = examples.flat_map(|page| page.text.split([' ', '"', '\'', '\n']));
+        let programs: Vec<&str> = words.filter(|word| word.ends_with(".py")).collect();
+        assert!(programs.contains(&"redis-waitaof.py"), "{programs:?}");
+        for program in programs {
+            assert!(Page::named(program).is_some(), "{program}");
+        }
+    }
+
+    #[test]
     fn links_become_commands_or_words() {
         let check = |text: &str, expected: &str| assert_eq!(with_commands(text), expected);
         check(
