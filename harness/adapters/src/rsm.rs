@@ -63,9 +63,7 @@ impl BuiltinSystem for Rsm {
     }
 
     fn flaws() -> Vec<(&'static Description, Option<FlawSettings>)> {
-        // A run replaces each client that gives up, so it seldom shows that one of them is stuck.
-        let is_shown = |flaw: &Flaw| *flaw != Flaw::MembersExhausted;
-        Flaw::ALL.into_iter().filter(is_shown).map(|flaw| (flaw.description(), trial(flaw))).collect()
+        Flaw::ALL.into_iter().map(|flaw| (flaw.description(), trial(flaw))).collect()
     }
 
     fn config(roster: &Roster) -> Config {
