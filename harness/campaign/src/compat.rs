@@ -1,5 +1,10 @@
 //! Deprecated aliases for the public names of earlier releases that have moved or changed.
 
+use record::aggregate::shard::Group;
+
+use crate::plan::Cell;
+use crate::summary::{Compared, Status};
+
 /// Re-exported by `campaign`.
 pub(crate) mod in_root {
     #[doc(hidden)]
@@ -41,5 +46,26 @@ pub(crate) mod in_file {
         let is_part = |char: char| char.is_alphanumeric() || matches!(char, '-' | '_');
         line.match_indices(word)
             .any(|(at, _)| !line[..at].ends_with(is_part) && !line[at + word.len()..].starts_with(is_part))
+    }
+}
+
+impl crate::Summary {
+    /// Marks new failures as old if the first run of each of their signatures fails with the `base`, too.
+    #[doc(hidden)]
+    #[deprecated(note = "use `Summary::compare_with`, which compares every anomaly of a failure")]
+    pub fn compare(&mut self, mut base: impl FnMut(&Group, &Cell) -> Compared) {
+        for failure in self.failures.iter_mut().filter(|failure| failure.status == Status::New) {
+            let mut all = Compared::default();
+            let is_old = failure.groups.iter().all(|group| {
+                let Compared { runs, failed } = base(group, &self.plan.goals.cells[group.first().cell]);
+                all = Compared { runs: all.runs + runs, failed: all.failed + failed };
+                0 < failed
+            });
+            failure.base = Some(all);
+            if is_old {
+                failure.status = Status::Old;
+            }
+        }
+        self.judge();
     }
 }

@@ -154,7 +154,7 @@ impl CampaignFile {
         Ok(file)
     }
 
-    /// What the campaign is to do, with the systems of `registry`. A file without cells means all of them.
+    /// What the campaign is to do, with the systems of `registry`. A file that lists nothing to run means all of them.
     ///
     /// # Errors
     /// When a cell names something unknown; the message names the line.
@@ -185,6 +185,12 @@ impl CampaignFile {
                     .filter_map(|system| Some((String::from(system.clone()), system.build()?))),
             );
         }
+        for (number, canary) in self.canaries.iter().enumerate() {
+            canary.check(registry).map_err(|error| self.refuse_in("canaries", number, &error))?;
+        }
+        for (number, known) in self.known.iter().enumerate() {
+            known.check(&goals.cells).map_err(|error| self.refuse_in("known", number, &error))?;
+        }
         Ok(goals)
     }
 
@@ -209,13 +215,19 @@ impl CampaignFile {
     }
 
     fn entries(&self) -> Vec<CellEntry> {
-        if self.cells.is_empty() { vec![CellEntry::default()] } else { self.cells.clone() }
+        let lists_nothing = self.cells.is_empty() && self.canaries.is_empty() && self.regressions.is_none();
+        if lists_nothing { vec![CellEntry::default()] } else { self.cells.clone() }
     }
 
-    /// The sentence for an `error` in the entry with this `number`.
+    /// The sentence for an `error` in the cell with this `number`.
     fn refuse(&self, number: usize, error: &SettingsError) -> String {
+        self.refuse_in("cells", number, error)
+    }
+
+    /// The same for an entry of any `list`.
+    fn refuse_in(&self, list: &str, number: usize, error: &SettingsError) -> String {
         match &self.source {
-            Some(source) => source.in_cell(number, &error.option, &error.to_string()),
+            Some(source) => source.in_entry(list, number, &error.option, &error.to_string()),
             None => error.to_string(),
         }
     }

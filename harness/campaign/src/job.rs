@@ -1,5 +1,6 @@
 //! What a worker process is asked to do, and what it answers. Each is a line of JSON.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -19,7 +20,7 @@ use crate::plan::Candidates;
 pub(crate) struct Setup {
     pub cells: Vec<Settings>,
     /// The signatures that do not count as failures.
-    pub known: Vec<Signature>,
+    pub known: BTreeSet<Signature>,
     /// Directory in which runs are kept.
     pub store: PathBuf,
 }
@@ -102,7 +103,7 @@ mod tests {
     #[test]
     fn a_long_run_is_planned_to_take_long() {
         let settings = Settings { time_limit: Some(Duration::from_mins(40)), ..Settings::default() };
-        let setup = Setup { cells: vec![settings], known: Vec::new(), store: PathBuf::new() };
+        let setup = Setup { cells: vec![settings], known: BTreeSet::new(), store: PathBuf::new() };
         let run = Job::Run { cell: 0, seeds: Candidates { first: 1, count: 1 } };
         assert_eq!(run.planned(&setup), Duration::from_mins(120));
         let folder = tempfile::tempdir().expect("there is room for temporary files");

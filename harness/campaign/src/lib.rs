@@ -6,9 +6,11 @@
 //!
 //! The runs are done by worker processes. A [`series`] uses the same [`pool`] for one cell, with one seed after another.
 
+pub mod base;
 mod cause;
 mod compat;
 pub mod event;
+mod excuse;
 pub mod expected_flaw;
 pub mod file;
 mod flaw_stats;

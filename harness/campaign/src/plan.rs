@@ -1,7 +1,7 @@
 //! The plan of a campaign. It is written once, when the campaign begins, and never changes, so that every machine finds the same runs in
 //! it, however often it starts again.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
@@ -138,6 +138,11 @@ impl Goals {
     pub(crate) fn known(&self, signature: &Signature) -> Option<&Known> {
         self.known.iter().find(|known| known.signature == *signature && !known.is_over())
     }
+
+    /// The known signatures whose last day has not passed.
+    pub(crate) fn known_signatures(&self) -> BTreeSet<Signature> {
+        self.known.iter().filter(|known| !known.is_over()).map(|known| known.signature.clone()).collect()
+    }
 }
 
 impl Plan {
@@ -153,6 +158,11 @@ impl Plan {
         let number = index * self.shards + shard;
         let count = if number.is_multiple_of(FRESH_ONE_IN) { 1 } else { CANDIDATES };
         Candidates { first: self.first_seed.wrapping_add(number * CANDIDATES), count }
+    }
+
+    /// The search for `expected`, whose seeds count from the first one of the campaign.
+    pub(crate) fn search(&self, expected: &ExpectedFlaw) -> ExpectedFlaw {
+        ExpectedFlaw { start: self.first_seed.wrapping_add(expected.start), ..expected.clone() }
     }
 
     /// Number of runs of `cell` that belong to `shard`; `None` without a limit.
@@ -238,8 +248,6 @@ impl Program {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
     use super::*;
 
     fn plan(shards: u64) -> Plan {

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use record::aggregate::outcome::Outcome;
-use record::aggregate::shard::{Counts, Group, Shard, Shrunk};
+use record::aggregate::shard::{Counts, Group, Shard, Shrunk, Symptoms};
 use record::aggregate::signature::Signature;
 use record::aggregate::tally::{Tally, Thresholds};
 use record::counted;
@@ -16,10 +16,12 @@ use record::results::{Cause, VerdictKind};
 use record::text::quoting::{path, shell};
 use serde::Serialize;
 
+use crate::base::{Base, Comparison};
 use crate::cause::by_cause;
+use crate::excuse::unexcused;
 use crate::flaw_stats::FlawStats;
 use crate::folder::CampaignFolder;
-use crate::plan::{Cell, Plan};
+use crate::plan::Plan;
 use crate::table::Table;
 
 /// The result of a campaign.
@@ -58,6 +60,9 @@ pub struct Failure {
     /// How it ended with what the campaign is compared with.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub base: Option<Compared>,
+    /// The anomalies that make it new although it was compared with a base.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub not_on_base: BTreeSet<Signature>,
     pub runs: u64,
     /// The cells it was found in.
     pub cells: Vec<String>,
@@ -123,7 +128,7 @@ impl Summary {
         Ok(Self::new(plan, total, unfinished))
     }
 
-    fn new(plan: Plan, total: Shard, unfinished: Vec<u64>) -> Self {
+    pub(crate) fn new(plan: Plan, total: Shard, unfinished: Vec<u64>) -> Self {
         // A known failure must not hide a new one, so it is never put together with others.
         let (new, rest): (Vec<&Group>, Vec<&Group>) =
             total.failures.values().partition(|group| Status::of(group, &plan) == Status::New);
@@ -149,24 +154,23 @@ impl Summary {
         summary
     }
 
-    /// Marks new failures as old if the first run of each of their signatures fails with the `base`, too.
-    pub fn compare(&mut self, mut base: impl FnMut(&Group, &Cell) -> Compared) {
+    /// Marks new failures as old if the `base` of their system shows all of their anomalies, too.
+    pub fn compare_with(&mut self, base: &dyn Base) {
         for failure in self.failures.iter_mut().filter(|failure| failure.status == Status::New) {
-            let mut all = Compared::default();
-            let is_old = failure.groups.iter().all(|group| {
-                let Compared { runs, failed } = base(group, &self.plan.goals.cells[group.first().cell]);
-                all = Compared { runs: all.runs + runs, failed: all.failed + failed };
-                0 < failed
-            });
-            failure.base = Some(all);
-            if is_old {
+            let Comparison { repetitions, new } = Comparison::of(&failure.groups, &self.plan.goals, base);
+            if repetitions.runs == 0 {
+                continue;
+            }
+            failure.base = Some(repetitions);
+            if new.is_empty() {
                 failure.status = Status::Old;
             }
+            failure.not_on_base = new;
         }
         self.judge();
     }
 
-    fn judge(&mut self) {
+    pub(crate) fn judge(&mut self) {
         let cells = (0..self.total.cells.len())
             .map(|cell| self.tally(cell).conclusion(Thresholds::CAMPAIGN).exit_code());
         let checks = self.regressions.iter().chain(&self.canaries).map(|check| check.exit_code);
@@ -227,7 +231,14 @@ impl Summary {
         let Counts { runs, valid, unknown, invalid, cpu_s, .. } = self.total.sum();
         let seconds = self.total.seconds;
         if self.total.cells.is_empty() {
-            return format!("{} in {seconds:.0} s", counted(FlawStats::count(&self.bugs).all as u64, "flaw"));
+            let cases = counted(self.regressions.len() as u64, "recorded case");
+            let flaws = counted(FlawStats::count(&self.bugs).all as u64, "flaw");
+            let seed = self.first_seed;
+            return match (self.regressions.len(), self.bugs.len()) {
+                (0, _) => format!("{flaws} in {seconds:.0} s, from seed {seed}"),
+                (_, 0) => format!("{cases} in {seconds:.0} s"),
+                (_, _) => format!("{cases} and {flaws} in {seconds:.0} s, from seed {seed}"),
+            };
         }
         let rate = runs as f64 / seconds.max(1e-9);
         let runs = counted(runs, "run");
@@ -259,6 +270,7 @@ impl Failure {
             also: groups[1..].iter().map(|group| group.red.signature.clone()).collect(),
             status: Status::of(group, plan),
             base: None,
+            not_on_base: BTreeSet::new(),
             runs: groups.iter().map(|group| group.count()).sum(),
             cells: cells.into_iter().map(|cell| plan.goals.cells[cell].name()).collect(),
             seed: first.seed,
@@ -297,7 +309,12 @@ impl Failure {
             facts.push(("shows too", Vec::from_iter(others).join(", ")));
         }
         if let Some(Compared { runs, failed }) = self.base {
-            facts.push(("base", format!("{failed} of {} failed on the base", counted(runs, "run"))));
+            let mut fact = format!("{failed} of {} failed on the base", counted(runs, "run"));
+            if 0 < failed && !self.not_on_base.is_empty() {
+                let kinds: Vec<&str> = self.not_on_base.iter().map(Signature::failure).collect();
+                fact += &format!(", but none with {}", kinds.join(", "));
+            }
+            facts.push(("base", fact));
         }
         if let Some(shrunk) = &self.shrunk {
             facts.push(("smallest", shrunk.size.clone()));
@@ -314,7 +331,13 @@ impl Failure {
 
 impl Status {
     fn of(group: &Group, plan: &Plan) -> Self {
-        match (plan.goals.known(&group.red.signature), group.red.cause) {
+        let signature = &group.red.signature;
+        // The workers have applied the same rule, but an excuse may have expired since.
+        let excuses = plan.goals.known_signatures();
+        let is_excused = |symptoms: &Symptoms| unexcused(signature, &symptoms.shows, &excuses).is_empty();
+        let known =
+            if group.symptom_sets().iter().all(is_excused) { plan.goals.known(signature) } else { None };
+        match (known, group.red.cause) {
             (Some(known), _) => Self::Known { issue: known.issue.clone(), until: known.until.to_string() },
             (None, Cause::Harness) => Self::Harness,
             (None, _) if group.is_invalid() => Self::New,

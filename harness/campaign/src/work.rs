@@ -86,8 +86,7 @@ impl Work<'_> {
     /// Whether all phases came to their end.
     fn all_phases(&mut self, workers: usize, interrupted: &AtomicBool) -> io::Result<bool> {
         let cells = self.plan.goals.cells.iter().map(|cell| cell.settings.clone()).collect();
-        let known = self.plan.goals.known.iter().filter(|known| !known.is_over());
-        let known = known.map(|known| known.signature.clone()).collect();
+        let known = self.plan.goals.known_signatures();
         let setup = &Setup { cells, known, store: self.folder.runs(self.number) };
         let real = self.plan.goals.real_runs.unwrap_or(workers * REAL_RUNS_PER_PROCESSOR);
         Ok(pool::run(workers, setup, interrupted, &mut Checks::new(self))? == End::Done

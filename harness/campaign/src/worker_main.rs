@@ -1,5 +1,6 @@
 //! `tribunal worker`: does the jobs that come in on standard input, one line each, until there are no more.
 
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::time::Duration;
 
@@ -23,9 +24,9 @@ use trials::shrink::{Attempts, Shrinker};
 use trials::{Case, Registry, RunOptions, Settings, StoredRun};
 use worlds::real::machine_time;
 
+use crate::excuse::beyond;
 use crate::expected_flaw::ExpectedFlaw;
 use crate::job::{Answer, Job, Setup};
-use crate::known::beyond;
 use crate::plan::Candidates;
 
 /// The most smaller cases that are tried for a failure.
@@ -44,7 +45,7 @@ const FLAW_TIME_LIMIT: Duration = Duration::from_secs(10);
 struct Worker<'a> {
     registry: &'a Registry,
     cells: Vec<Cell>,
-    known: Vec<Signature>,
+    known: BTreeSet<Signature>,
     store: Store,
 }
 

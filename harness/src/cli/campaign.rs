@@ -1,5 +1,6 @@
 //! `tribunal campaign`: thousands of runs within a budget, and one verdict. Its parts `plan`, `work` and `merge` are for several machines.
 
+mod base;
 mod results;
 #[cfg(feature = "schedulers")]
 mod scheduler;
@@ -142,7 +143,8 @@ impl CampaignArgs {
             Some(Step::Plan(args)) => args.execute(registry),
             Some(Step::Work(args)) => args.execute(registry),
             Some(Step::Merge { folder, results }) => {
-                Ok(results.conclude(&CampaignFolder::at(folder), registry)?.exit_code)
+                let folder = CampaignFolder::at(folder);
+                Ok(results.check_planned(&folder, registry)?.conclude(&folder)?.exit_code)
             }
             #[cfg(feature = "schedulers")]
             Some(Step::Submit(args)) => args.submit(registry),
@@ -152,9 +154,13 @@ impl CampaignArgs {
     }
 
     fn whole(self, registry: &Registry) -> Result<u8, CliError> {
-        let (folder, plan) = self.unfinished(registry)?.map_or_else(|| self.begin(registry), Ok)?;
+        let goals = self.what.goals(registry)?;
+        // The JUnit file may be meant to go into the store.
+        fs_err::create_dir_all(&self.store)?;
+        let output = self.results.check(&goals, registry)?;
+        let (folder, plan) = self.unfinished(&goals)?.map_or_else(|| self.begin(registry), Ok)?;
         let is_finished = self.how.work(&folder, &plan, 0)?;
-        let summary = self.results.conclude(&folder, registry)?;
+        let summary = output.conclude(&folder)?;
         if is_finished {
             history::add(&self.store, &folder, &summary)?;
         }
@@ -173,13 +179,12 @@ impl CampaignArgs {
     }
 
     /// The last campaign, if it was planned in the same way by the same program, and interrupted.
-    fn unfinished(&self, registry: &Registry) -> Result<Option<(CampaignFolder, Plan)>, CliError> {
-        let goals = self.what.goals(registry)?;
+    fn unfinished(&self, goals: &Goals) -> Result<Option<(CampaignFolder, Plan)>, CliError> {
         let Some(folder) = CampaignFolder::latest_in(&self.store) else { return Ok(None) };
         // A directory without a plan was never begun.
         let Some(plan) = folder.plan().ok() else { return Ok(None) };
         let shard = folder.shard(0)?.unwrap_or_default();
-        let is_same = Goals { builds: goals.builds.clone(), ..plan.goals.clone() } == goals
+        let is_same = Goals { builds: goals.builds.clone(), ..plan.goals.clone() } == *goals
             && plan.program == Program::this()?
             && self.what.seed.is_none_or(|seed| seed == plan.first_seed);
         if !is_same || shard.finished {

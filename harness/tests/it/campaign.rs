@@ -220,14 +220,82 @@ fn a_mistake_is_told_in_a_sentence_and_nothing_is_begun() {
         ("known = [{ signature = \"pb/x\", until = \"soon\" }]\n", "soon"),
         ("regressions = \"nowhere\"\n", "nowhere"),
         ("format = 2\n", "format 2"),
+        ("\n[[canaries]]\nsystem = 'pb'\nflaw = 'pb-nothing'\n", "bad.toml, line 4: pb has no flaw"),
+        ("canaries = [{ system = 'pbb', flaw = 'x' }]\n", "unknown system"),
+        (
+            "cells = [{ system = 'lists.toml,v2/lists.toml', workload = 'append' }]\n\
+             known = [{ signature = 'lists/alarm', until = '2999-01-01' }]\n",
+            "line 2: lists/alarm would excuse",
+        ),
     ];
     home.write("lists.toml", "run = 'server'\nclient = 'client'\noffers = ['read', 'append']\n");
+    home.write("v2/lists.toml", &home.read("lists.toml"));
     for (text, place) in files {
         home.write("bad.toml", text);
         home.run("campaign bad.toml").expect_sentence(254, &[place]);
         assert!(!home.path().join(LATEST).exists(), "{text} was begun");
     }
     home.run("campaign work nowhere --shard 0").complains(254, &[]);
+}
+
+#[test]
+fn options_for_the_results_are_checked_before_the_first_run() {
+    let manifest = "run = 'server'\nclient = 'client'\n";
+    let home = Home::with(
+        &["cache.toml", "ledger.toml", "main.toml", "old/cache.toml"].map(|name| (name, manifest)),
+    );
+    let tribunal = env!("CARGO_BIN_EXE_tribunal");
+    let mistakes = [
+        ("pb --base no-such-program", "--base no-such-program: "),
+        ("pb --base no-such.toml", "--base no-such.toml: "),
+        ("pb --junit no/such/junit.xml", "--junit: cannot write"),
+        ("pb --base main.toml", "tests no manifest"),
+        ("cache.toml,ledger.toml --base main.toml", "must have the file name"),
+        ("cache.toml,old/cache.toml --base cache.toml", "several manifests called cache"),
+        ("cache.toml --base main.toml --base old/cache.toml", "has a base already"),
+    ];
+    for (options, expected) in mistakes {
+        home.run(&format!("campaign --budget 1h --systems {options}")).expect_sentence(254, &[expected]);
+    }
+    home.call(&["campaign", "--systems", "cache.toml", "--base", tribunal])
+        .complains(254, &["no built-in system"]);
+    home.write("empty.toml", "regressions = 'regressions'");
+    home.run("campaign empty.toml").complains(254, &["would test nothing"]);
+    home.run("campaign --flaws --systems cache.toml").complains(254, &["would test nothing"]);
+    assert!(!home.path().join(LATEST).exists());
+}
+
+#[test]
+fn a_file_with_only_canaries_runs_no_cell() {
+    let home = Home::with(&[("ci.toml", "canaries = [{ system = 'pb', flaw = 'pb-get-local-read' }]")]);
+    home.run("campaign ci.toml --seed 1").prints(0, &["1 flaw in ", "from seed 1\n"]);
+    assert_eq!(runs(&home, LATEST).cells, []);
+}
+
+#[test]
+fn the_search_for_a_flaw_begins_at_the_seed_of_the_campaign() {
+    let home = Home::new();
+    let found = |canary: &str, seed: u64| {
+        home.write("ci.toml", &format!("[[canaries]]\nsystem = 'pb'\nflaw = 'vs-volatile'\n{canary}"));
+        home.run(&format!("campaign ci.toml --seed {seed}")).prints(0, &[]);
+        let total = home.json(&format!("{LATEST}/summary.json"))["total"].take();
+        total["canaries"]["0"]["found"]["runs"].as_u64().expect("it was found")
+    };
+    let runs: Vec<u64> = (1..=3).map(|seed| found("", seed)).collect();
+    assert!(runs.iter().any(|other| *other != runs[0]), "{runs:?}");
+    assert_eq!(found("start = 2", 1), runs[2]);
+}
+
+#[test]
+fn a_case_without_results_can_be_shrunk() {
+    let home = Home::new();
+    let line = "run --world sim --system pb --workload register --nemesis primaries --flaw pb-get-local-read";
+    home.run(&format!("{line} --time-limit 4s --rate 30 --seed 1 --test-count 20 --fail-fast"))
+        .prints(1, &[]);
+    for file in ["test.toml", "schedule.toml"] {
+        home.write(&format!("case/{file}"), &home.read(&format!("store/latest/{file}")));
+    }
+    home.run("shrink case --tries 3").prints(1, &["no results, so it is run first", "cases tried"]);
 }
 
 #[test]

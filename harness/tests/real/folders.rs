@@ -15,6 +15,7 @@ pub(crate) const TESTS: &[Test] = &[
     ("tidy_removes_a_whole_run_of_a_manifest_but_no_added_file", tidied),
     ("shrink_leaves_the_store_as_it_was_but_for_the_smallest_run", shrunk),
     ("a_known_anomaly_hides_no_alarm_and_the_base_may_have_any_name", known),
+    ("a_base_excuses_no_other_system_and_a_case_needs_no_results", base_of_another_system),
 ];
 
 /// A server that writes a file and raises an alarm on demand.
@@ -113,4 +114,32 @@ fn known() {
         format!("{cell}[[known]]\nsignature = {}\nuntil = '2999-12-31'\n", failure["signature"]),
     );
     place.call("campaign ci.toml").exits(1).says(&["1 new signature", "in addition to a known failure: "]);
+}
+
+fn base_of_another_system() {
+    let place = place("PANIC", 1);
+    fs::create_dir(place.path("base")).expect("it is ours");
+    for copy in ["two.toml", "base/one.toml"] {
+        place.write(copy, place.read("one.toml"));
+    }
+    place.write(
+        "ci.toml",
+        "shrink = '1ms'\n[[cells]]\nsystem = 'one.toml,two.toml'\nworkload = 'echo.toml'\nnemesis = 'none'\nruns = 1\n\
+         concurrency = 1\nrate = 50\ntime-limit = '1s'\n",
+    );
+    place
+        .call("campaign ci.toml --base base/one.toml")
+        .exits(1)
+        .says(&["one/alarm (old)", "two/alarm (new)"]);
+
+    // A case needs neither results nor a copy of its system.
+    let summary = place.json("store/campaigns/latest/summary.json");
+    let record = summary["failures"][0]["record"].as_str().expect("it is kept");
+    fs::create_dir(place.path("case")).expect("it is ours");
+    for file in ["test.toml", "schedule.toml"] {
+        place.write(&format!("case/{file}"), place.read(&format!("{record}/{file}")));
+    }
+    fs::rename(place.path(&format!("{record}/workload")), place.path("case/workload"))
+        .expect("both are ours");
+    place.call("replay case").exits(1).says(&["alarm"]);
 }

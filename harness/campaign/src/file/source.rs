@@ -17,10 +17,10 @@ impl Source {
         self.at(|table| Some(table.get(key)?.span()), sentence)
     }
 
-    /// `sentence` with the line of `key` in the entry of `cells` with this `number`, or else with the first line of that entry.
-    pub(super) fn in_cell(&self, number: usize, key: &str, sentence: &str) -> String {
+    /// `sentence` with the line of `key` in the entry of `list` with this `number`, or else with the first line of that entry.
+    pub(super) fn in_entry(&self, list: &str, number: usize, key: &str, sentence: &str) -> String {
         let place = |table: &DeTable<'_>| {
-            let entry = table.get("cells")?.get_ref().get(number)?;
+            let entry = table.get(list)?.get_ref().get(number)?;
             Some(entry.get_ref().get(key).unwrap_or(entry).span())
         };
         self.at(place, sentence)

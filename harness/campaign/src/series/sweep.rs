@@ -1,6 +1,6 @@
 //! Simulated runs on all CPUs. The last run and some of each kind of failure are kept in directories.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 
 use record::aggregate::outcome::{FailureInfo, Outcome};
@@ -35,7 +35,7 @@ struct Sweep<'a> {
 pub(super) fn run(series: &Series, totals: &mut Totals, reporter: &mut dyn Reporter) -> io::Result<()> {
     let setup = Setup {
         cells: vec![series.settings.clone()],
-        known: Vec::new(),
+        known: BTreeSet::new(),
         store: series.store.root().to_owned(),
     };
     let finished = ReorderBuffer::starting_at(0);

@@ -30,7 +30,8 @@ impl<'a, 'b> Checks<'a, 'b> {
             (Check::Regression(name.clone()), Job::Replay { case })
         });
         let canaries = plan.goals.canaries.iter().enumerate();
-        let canaries = canaries.map(|(place, expected)| (Check::Canary(place), Job::Find(expected.clone())));
+        let canaries =
+            canaries.map(|(place, expected)| (Check::Canary(place), Job::Find(plan.search(expected))));
         // Each shard does its part of them. The part must not depend on what is done already.
         let mine = regressions.chain(canaries).skip(work.number as usize).step_by(plan.shards as usize);
         let to_do = mine.filter(|(check, _)| match check {

@@ -83,8 +83,20 @@ pub struct Group {
     /// Those that any of them shows.
     #[serde(default)]
     pub ever: BTreeSet<Signature>,
+    /// Each different set of them that a run shows. Empty in the files of earlier versions; see [`Group::symptom_sets`].
+    #[serde(default)]
+    pub symptoms: Vec<Symptoms>,
     /// The smallest case that fails in the same way, and its size in words.
     pub shrunk: Option<Shrunk>,
+}
+
+/// The signatures of the anomalies that some runs show together.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Symptoms {
+    /// The first of these runs.
+    pub run: FailingRun,
+    pub shows: BTreeSet<Signature>,
 }
 
 /// A run by its cell and seed.
@@ -230,7 +242,18 @@ impl Group {
         let runs = BTreeMap::from([(found.cell, 1)]);
         let seeds = BTreeSet::from([found]);
         let always = failure.shows.clone();
-        Self { runs, seeds, verdict, red: failure, ever: always.clone(), always, shrunk: None }
+        let symptoms = vec![Symptoms { run: found, shows: always.clone() }];
+        Self { runs, seeds, verdict, red: failure, ever: always.clone(), always, symptoms, shrunk: None }
+    }
+
+    /// Each different set of anomalies, in the order of the runs. If they were not recorded, the first run stands for all anomalies.
+    #[must_use]
+    pub fn symptom_sets(&self) -> Vec<Symptoms> {
+        if self.symptoms.is_empty() {
+            vec![Symptoms { run: self.first(), shows: self.ever.clone() }]
+        } else {
+            self.symptoms.clone()
+        }
     }
 
     /// Number of runs of all cells.
@@ -258,18 +281,27 @@ impl Group {
     /// group with invalid ones.
     fn and(self, other: Self) -> Self {
         let rank = |group: &Self| (Reverse(group.verdict), group.first());
-        let (mut text, rest) = if rank(&other) < rank(&self) { (other, self) } else { (self, other) };
+        let (mut first, rest) = if rank(&other) < rank(&self) { (other, self) } else { (self, other) };
+        if first.verdict == rest.verdict {
+            first.symptoms = first_of_each([first.symptom_sets(), rest.symptom_sets()].concat());
+            first.seeds = first.seeds.union(&rest.seeds).copied().take(SEEDS_MAX).collect();
+            first.always.retain(|signature| rest.always.contains(signature));
+            first.shrunk = first.shrunk.or(rest.shrunk);
+        }
         for (cell, runs) in rest.runs {
-            *text.runs.entry(cell).or_default() += runs;
+            *first.runs.entry(cell).or_default() += runs;
         }
-        text.ever.extend(rest.ever);
-        if text.verdict == rest.verdict {
-            text.seeds = text.seeds.union(&rest.seeds).copied().take(SEEDS_MAX).collect();
-            text.always.retain(|signature| rest.always.contains(signature));
-            text.shrunk = text.shrunk.or(rest.shrunk);
-        }
-        text
+        first.ever.extend(rest.ever);
+        first
     }
+}
+
+/// Keeps the first run of each set of anomalies.
+fn first_of_each(mut all: Vec<Symptoms>) -> Vec<Symptoms> {
+    all.sort();
+    let mut seen = BTreeSet::new();
+    all.retain(|symptoms| seen.insert(symptoms.shows.clone()));
+    all
 }
 
 #[cfg(test)]

@@ -38,6 +38,12 @@ impl Signature {
         Self::new(system, symptom(kind))
     }
 
+    /// The system that failed.
+    #[must_use]
+    pub fn system(&self) -> &str {
+        self.0.rsplit_once('/').map_or("", |(system, _)| system)
+    }
+
     /// How the run failed, without the system: `stale-read`.
     #[must_use]
     pub fn failure(&self) -> &str {

@@ -38,6 +38,19 @@ pub fn write_with(path: &Path, fill: impl FnOnce(&mut BufWriter<&File>) -> io::R
         .map_err(|error| io::Error::new(error.kind(), format!("failed to write {}: {error}", path.display())))
 }
 
+/// Checks that [`write`] can create the file at `path`, without touching an existing one.
+///
+/// # Errors
+/// When it cannot.
+pub fn check_writable(path: &Path) -> io::Result<()> {
+    let checked = match path.metadata() {
+        Ok(found) if found.is_dir() => Err(io::ErrorKind::IsADirectory.into()),
+        Ok(found) if !found.is_file() => Ok(()),
+        Ok(_) | Err(_) => create_beside(path).and_then(|(fresh, _)| fs::remove_file(fresh)),
+    };
+    checked.map_err(|error| io::Error::new(error.kind(), format!("cannot write {}: {error}", path.display())))
+}
+
 fn replace(path: &Path, fill: impl FnOnce(&File) -> io::Result<()>) -> io::Result<()> {
     let (fresh, file) = create_beside(path)?;
     // Without the fsync, a crash of the machine could leave the new name with an empty file.

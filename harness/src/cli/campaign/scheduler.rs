@@ -82,8 +82,10 @@ impl SchedulerArgs {
     pub(super) fn submit(&self, registry: &Registry) -> Result<u8, CliError> {
         let (path, shards) = self.campaign()?;
         self.check(shards)?;
+        let folder = CampaignFolder::at(&path);
+        let output = self.results.check_planned(&folder, registry)?;
         for _ in 0..ROUNDS_MAX {
-            let unfinished = Summary::of(&CampaignFolder::at(&path))?.unfinished;
+            let unfinished = Summary::of(&folder)?.unfinished;
             if unfinished.is_empty() {
                 break;
             }
@@ -95,7 +97,7 @@ impl SchedulerArgs {
             // It also fails if only one task did. What counts is which shards are finished.
             Command::new("bash").args(["-c", &round]).status()?;
         }
-        Ok(self.results.conclude(&CampaignFolder::at(path), registry)?.exit_code)
+        Ok(output.conclude(&folder)?.exit_code)
     }
 
     /// Refuses at once what the scheduler would refuse each time.

@@ -178,6 +178,14 @@ impl Selection {
             }
             None => Vec::new(),
         };
+        if goals.cells.is_empty() && goals.canaries.is_empty() && regressions.is_empty() {
+            let reason = if self.flaws {
+                "these systems have no flaws"
+            } else {
+                "it has no cell, canary or recorded case"
+            };
+            return Err(CliError::arguments(format!("the campaign would test nothing: {reason}")));
+        }
         let shards = match machines {
             Machines::This => 1,
             Machines::Others { shards } => {

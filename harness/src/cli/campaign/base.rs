@@ -1,0 +1,183 @@
+//! `--base`: the other builds that the failures of a campaign are compared with. Each belongs to certain systems, and excuses no others.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use campaign::Summary;
+use campaign::base::Base;
+use campaign::plan::{Cell, Goals};
+use record::counted;
+use record::results::Results;
+use record::store::RunFolder;
+use report::terminal;
+use trials::config::test::WorldKind;
+use trials::{Registry, Settings, SystemName};
+
+use crate::cli::CliError;
+
+/// How often a run of processes is repeated with another build of its system: it may fail only sometimes.
+const REPLAYS: u64 = 3;
+
+const THIS_PROGRAM: &str = "/proc/self/exe";
+
+/// The base of each system that has one, by the name of the system.
+#[derive(Debug, Default)]
+pub(super) struct Bases(BTreeMap<String, Build>);
+
+#[derive(Debug, Clone)]
+enum Build {
+    /// Another build of this program, for the systems that are part of it.
+    Program(PathBuf),
+    /// The manifest of another build of an external system.
+    Manifest(SystemName),
+}
+
+/// [`Bases`], with the directory in which their runs are kept.
+pub(super) struct Repeater<'a> {
+    pub(super) bases: &'a Bases,
+    pub(super) store: PathBuf,
+}
+
+impl Bases {
+    /// Assigns each of `paths` to its systems among those of `goals`.
+    ///
+    /// # Errors
+    /// When a base cannot be started, or it is not clear which system it is a build of.
+    pub(super) fn of(paths: &[PathBuf], goals: &Goals, registry: &Registry) -> Result<Self, CliError> {
+        let is_built_in = |cell: &&Cell| {
+            cell.settings.system.manifest().is_none()
+                && registry.systems().iter().any(|system| system.name() == cell.system)
+        };
+        let (built_in, external): (Vec<&Cell>, Vec<&Cell>) = goals.cells.iter().partition(is_built_in);
+        let mut bases = Self::default();
+        for path in paths {
+            let assigned = if foreign::is_manifest(path) {
+                bases.add_manifest(path, &external, registry)
+            } else {
+                bases.add_program(path, &built_in)
+            };
+            assigned.map_err(|reason| CliError::arguments(format!("--base {}: {reason}", path.display())))?;
+        }
+        Ok(bases)
+    }
+
+    /// A manifest is the base of the only external system, or else of the one with its name.
+    fn add_manifest(&mut self, path: &Path, external: &[&Cell], registry: &Registry) -> Result<(), String> {
+        let base = registry.installed(&path.into()).map_err(|error| error.to_string())?;
+        let systems: BTreeMap<String, &str> =
+            external.iter().map(|cell| (cell.settings.system.to_string(), cell.system.as_str())).collect();
+        let names: Vec<&str> = systems.into_values().collect();
+        let namesakes = names.iter().filter(|name| **name == base.name()).count();
+        let system = match (&names[..], namesakes) {
+            ([], _) => {
+                return Err("the campaign tests no manifest; the base of a built-in system is another build of tribunal".to_owned());
+            }
+            ([only], _) => only,
+            (_, 0) => {
+                return Err(format!(
+                    "the campaign tests {}, so a base must have the file name of its system's manifest",
+                    names.join(", ")
+                ));
+            }
+            (_, 1) => base.name(),
+            (_, _) => {
+                return Err(format!(
+                    "the campaign tests several manifests called {}; rename them",
+                    base.name()
+                ));
+            }
+        };
+        self.add(system, Build::Manifest(SystemName::of(&*base)))
+    }
+
+    fn add_program(&mut self, path: &Path, built_in: &[&Cell]) -> Result<(), String> {
+        let version = Command::new(path).arg("--version").output().map_err(|error| error.to_string())?;
+        if !version.status.success() {
+            return Err("it is not a build of tribunal".to_owned());
+        }
+        if built_in.is_empty() {
+            return Err(
+                "the campaign tests no built-in system; the base of an external system is a manifest"
+                    .to_owned(),
+            );
+        }
+        let systems: BTreeSet<&str> = built_in.iter().map(|cell| cell.system.as_str()).collect();
+        systems.into_iter().try_for_each(|system| self.add(system, Build::Program(path.to_owned())))
+    }
+
+    fn add(&mut self, system: &str, build: Build) -> Result<(), String> {
+        match self.0.insert(system.to_owned(), build) {
+            Some(_) => Err(format!("{system} has a base already")),
+            None => Ok(()),
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+}
+
+impl Repeater<'_> {
+    /// Says how long the comparison takes, because the budget does not cover it.
+    pub(super) fn announce(&self, summary: &Summary) -> io::Result<()> {
+        let cells = &summary.plan.goals.cells;
+        let groups = summary.new_failures().flat_map(|failure| &failure.groups);
+        let examples = groups.flat_map(|group| group.symptom_sets());
+        let runs: u64 = examples.map(|symptoms| self.repetitions(&cells[symptoms.run.cell])).sum();
+        if runs == 0 {
+            return Ok(());
+        }
+        let real = cells.iter().zip(&summary.total.cells);
+        let real = real.filter(|(cell, counts)| cell.settings.world == WorldKind::Real && 0 < counts.runs);
+        let longest_s = real.map(|(_, counts)| counts.length_s / counts.runs as f64).fold(0.0, f64::max);
+        terminal::print(&format!(
+            "compares {} with the base: at most {}, {:.0} s\n",
+            counted(summary.new_failures().count() as u64, "signature"),
+            counted(runs, "run"),
+            (runs as f64 * longest_s).max(1.0)
+        ))
+    }
+
+    /// The results of the run with these `settings` by `program`.
+    fn run(&self, program: &Path, settings: &Settings, seed: u64) -> Option<Results> {
+        let mut command = Command::new(program);
+        command.arg("run").args(settings.arguments()).args(["--seed", &seed.to_string()]);
+        let output = command.arg("--store").arg(&self.store).arg("--json").output().ok()?;
+        serde_json::from_slice(&output.stdout).ok()
+    }
+
+    /// The results of the run in the directory `record` when it is repeated with `system`.
+    fn replay(&self, record: &Path, system: &SystemName) -> Option<Results> {
+        let latest = || std::fs::read_link(self.store.join("latest")).ok();
+        let before = latest();
+        let mut command = Command::new(THIS_PROGRAM);
+        command.arg("replay").arg(record).args(["--system", &system.to_string()]);
+        command.arg("--store").arg(&self.store).output().ok()?;
+        // A replay that could not start leaves the link at the run before.
+        let run = latest().filter(|run| Some(run) != before.as_ref())?;
+        Results::read(&RunFolder::open(self.store.join(run)).results()).ok()
+    }
+}
+
+impl Base for Repeater<'_> {
+    fn repetitions(&self, cell: &Cell) -> u64 {
+        match self.bases.0.get(&cell.system) {
+            None => 0,
+            Some(Build::Program(_)) => 1,
+            Some(Build::Manifest(_)) => REPLAYS,
+        }
+    }
+
+    fn repeat(&self, cell: &Cell, seed: u64, record: Option<&Path>) -> Option<Results> {
+        match (self.bases.0.get(&cell.system)?, record) {
+            (Build::Program(program), _) => self.run(program, &cell.settings, seed),
+            (Build::Manifest(system), Some(record)) => self.replay(record, system),
+            (Build::Manifest(system), None) => {
+                let settings = Settings { system: system.clone(), ..cell.settings.clone() };
+                self.run(Path::new(THIS_PROGRAM), &settings, seed)
+            }
+        }
+    }
+}
