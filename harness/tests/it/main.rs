@@ -9,6 +9,7 @@ mod formats;
 mod home;
 mod hostile_plans;
 mod interruption;
+mod jepsen_runs;
 mod layering;
 mod load;
 mod pages;
