@@ -39,6 +39,8 @@ fn the_names_of_operations_choose_a_shipped_workload() {
     ]);
     let note = "the workload is broadcast, according to the names of the operations";
     home.run("check kept.edn --consistency eventual").prints(0, &["of the workload broadcast", note]);
+    home.run("convert kept.edn --rename broadcast=add --to jsonl")
+        .complains(0, &[":final? marks are not converted"]);
     home.run("check lost.edn").prints(1, &["lacks 1 of 1 acknowledged values"]);
     home.run("check kept.edn --consistency linearizable").complains(254, &["its own rules", "--rename"]);
     home.run("check kept.edn --rename broadcast=add").prints(1, &["as set"]);
@@ -48,6 +50,19 @@ fn the_names_of_operations_choose_a_shipped_workload() {
     );
     home.run("check echo.edn").prints(0, &["of the workload echo"]);
     home.run("check garbled.edn").prints(1, &["instead of"]);
+}
+
+#[test]
+fn a_kafka_history_shows_the_anomalies_of_its_logs() {
+    let send = |process, call, answer| (process, "txn", call, answer);
+    let history = edn(&[
+        send(0, "[[:send \"a\" 1]]", "[[:send \"a\" [0 1]]]"),
+        send(1, "[[:send \"a\" 2]]", "[[:send \"a\" [0 2]]]"),
+        (2, "poll", "[[:poll]]", "[[:poll {\"a\" [[0 2]]}]]"),
+    ]);
+    let home = Home::with(&[("h.edn", &history)]);
+    home.run("check h.edn").prints(1, &["of the workload kafka", "inconsistent-offsets"]);
+    home.run("check h.edn --json").prints(1, &["inconsistent-offsets"]);
 }
 
 #[test]

@@ -24,11 +24,13 @@ pub(super) fn reason(history: &History) -> Option<String> {
     for operation in history.operations() {
         let is_ok = operation.answer().is_some();
         if is_write(&operation, values) {
-            writes.count(is_ok);
+            writes.invoked += 1;
+            writes.succeeded += u64::from(is_ok);
         }
         if is_read(&operation, values) {
             let is_refused = matches!(operation.ending, Ending::Fail { error: PRECONDITION_FAILED, .. });
-            reads.count(is_ok || is_refused);
+            reads.invoked += 1;
+            reads.succeeded += u64::from(is_ok || is_refused);
         }
         if 0 < writes.succeeded && 0 < reads.succeeded {
             return None;
@@ -44,11 +46,6 @@ pub(super) fn reason(history: &History) -> Option<String> {
 }
 
 impl Attempts {
-    fn count(&mut self, has_succeeded: bool) {
-        self.invoked += 1;
-        self.succeeded += u64::from(has_succeeded);
-    }
-
     const fn are_vacuous(&self) -> bool {
         self.succeeded == 0 && ATTEMPTS_MIN <= self.invoked
     }

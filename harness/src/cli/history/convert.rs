@@ -41,7 +41,9 @@ impl ConvertArgs {
         let found = source::read(&self.history, self.read.settings(), &AtomicBool::new(false))?;
         let history = found.history()?;
         let ignored = found.recording.warnings.iter().map(ToString::to_string);
-        for warning in ignored.chain(history.assumptions().iter().map(ToString::to_string)) {
+        let assumed = history.assumptions().iter().map(ToString::to_string);
+        let lost = history.marks_final_operations().then(|| "the :final? marks are not converted".to_owned());
+        for warning in ignored.chain(assumed).chain(lost) {
             // If standard error is closed, the history is still converted.
             drop(writeln!(io::stderr(), "warning: {}", plain(&warning)));
         }

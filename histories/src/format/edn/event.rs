@@ -116,18 +116,20 @@ impl<'a> Raw<'a> {
     }
 
     /// The name of the operation, unless the event is one of the nemesis.
-    pub(super) fn operation_name(&self) -> Option<String> {
-        if self.process.is_some_and(|process| name(&process.text()) == NEMESIS) {
-            return None;
-        }
-        Some(name(&self.f?.text()).to_owned())
+    pub(super) fn operation_name(&self) -> Option<&'a str> {
+        let word = |form: &'a Form<'a>| match form {
+            Form::Keyword(word) | Form::Symbol(word) => Some(*word),
+            Form::Text(word) => Some(name(word)),
+            _ => None,
+        };
+        if self.process.and_then(word) == Some(NEMESIS) { None } else { self.f.and_then(word) }
     }
 
     /// Whether the operation has one of these `names`, or is a transaction whose first micro-operation has.
     pub(super) fn is_among(&self, names: &BTreeSet<String>) -> bool {
         let Some(f) = self.operation_name() else { return false };
         if f != Function::Txn.name() {
-            return names.contains(&f);
+            return names.contains(f);
         }
         let Some(Form::Sequence(micro_ops)) = self.value else { return false };
         let Some(Form::Sequence(first)) = micro_ops.first() else { return false };

@@ -89,7 +89,7 @@ impl Events {
         let place =
             self.place(Stamp { index, time, is_timeless, is_transaction: raw.is_transaction() }, line)?;
         let builder = self.builder.as_mut().expect("it is there from the first event on");
-        let treatment = raw.operation_name().and_then(|name| self.names.treat(&name, line));
+        let treatment = raw.operation_name().and_then(|name| self.names.treat(name, line));
         let new_name;
         match treatment {
             Some(Treatment::Skip) => return Ok(()),

@@ -10,6 +10,14 @@ use crate::values::{Datum, Item, Symbol};
 /// The name that the missing version of a call gets if it is taken for a key.
 const NIL_KEY: &str = "null";
 
+/// Whether the registers have keys.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Layout {
+    Keyed,
+    /// The nil in a call was taken for a key.
+    Keyless,
+}
+
 /// An operation without its version.
 #[derive(Debug, Clone, Copy)]
 struct Plain {
@@ -23,9 +31,10 @@ impl Builder {
     /// Takes the versions out of the values, if all operations have this form.
     pub(crate) fn settle_versions(&mut self) {
         let is_keyless = self.tables.keys.len() == 1 && self.tables.keys.find(NIL_KEY).is_some();
+        let layout = if is_keyless { Layout::Keyless } else { Layout::Keyed };
         let mut plain = Vec::new();
         for place in 0..self.rows.len() {
-            let Some(operation) = self.without_version(self.rows[place], is_keyless) else { return };
+            let Some(operation) = self.without_version(self.rows[place], layout) else { return };
             plain.push(operation);
         }
         // Reads that are called with nil may as well return pairs that an earlier test has written.
@@ -51,11 +60,11 @@ impl Builder {
         self.assume(Assumption::VersionedRegisters);
     }
 
-    /// `None` if the operation has another form. Without a key, the nil in its call was taken for one.
-    fn without_version(&mut self, row: Row, is_keyless: bool) -> Option<Plain> {
+    /// `None` if the operation has another form.
+    fn without_version(&mut self, row: Row, layout: Layout) -> Option<Plain> {
         let argument = match (row.f, self.values.datum(row.value)) {
             (Function::Read, Datum::NULL | Datum::Many(&[Symbol::NULL, Symbol::NULL])) => Symbol::NULL,
-            (Function::Write | Function::Cas, _) if is_keyless && row.key != NO_KEY => {
+            (Function::Write | Function::Cas, _) if layout == Layout::Keyless && row.key != NO_KEY => {
                 self.values.symbol_of(row.value)
             }
             (Function::Write | Function::Cas, Datum::Many(&[Symbol::NULL, argument])) => argument,

@@ -1,5 +1,6 @@
 //! The value of `--workload`: a built-in workload, a shipped one, or a file.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 use std::str::FromStr;
@@ -56,17 +57,19 @@ impl FromStr for WantedWorkload {
                 _directory: None,
             }));
         }
-        if let Some(shipped) = shipped(name) {
-            return Ok(Self::Custom(LoadedWorkload::of_shipped(shipped)?));
-        }
         let maelstroms = MAELSTROM_NAMES.into_iter().find(|(theirs, _)| *theirs == name);
         let built_in_name = maelstroms.map_or(name, |(_, ours)| ours);
-        let built_in = Workload::ALL.iter().copied().find(|workload| workload.to_string() == built_in_name);
-        built_in.map(Self::BuiltIn).ok_or_else(|| {
+        // As for `run`, the name `log` means the built-in workload.
+        if let Some(built_in) = Workload::ALL.iter().find(|workload| workload.to_string() == built_in_name) {
+            return Ok(Self::BuiltIn(*built_in));
+        }
+        let Some(shipped) = shipped(name) else {
             let shipped = SHIPPED.iter().map(|shipped| shipped.name.to_owned());
-            let known = shipped.chain(Workload::ALL.iter().map(ToString::to_string));
-            UnknownName::new("workload", name, known).into()
-        })
+            let known: BTreeSet<String> =
+                shipped.chain(Workload::ALL.iter().map(ToString::to_string)).collect();
+            return Err(UnknownName::new("workload", name, known).into());
+        };
+        Ok(Self::Custom(LoadedWorkload::of_shipped(shipped)?))
     }
 }
 
