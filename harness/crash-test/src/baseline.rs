@@ -110,6 +110,8 @@ pub(crate) fn establish(
     };
     control::expect_data_inside(&probe)?;
     clean_exit::expect_pass_or_finding(&mut probe)?;
+    control::expect_changing_output(&mut probe)?;
+    notes.extend(control::link_warning(&probe));
     let control = match buffering::find(&mut probe)? {
         Some(reason) => Control::Vacuous(reason),
         None => control::run(&mut probe)?,

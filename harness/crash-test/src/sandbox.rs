@@ -36,7 +36,7 @@ use crate::settings::{ACKNOWLEDGED, DATA, mentions, substitute};
 const SHARED: &str = "/run/tribunal";
 
 /// What [`DATA`] stands for. It is the same for all commands, because engines store absolute paths.
-const DATA_PATH: &str = "/run/tribunal/data";
+pub(crate) const DATA_PATH: &str = "/run/tribunal/data";
 
 /// What [`ACKNOWLEDGED`] stands for.
 const ACKNOWLEDGED_PATH: &str = "/run/tribunal/acknowledged";

@@ -83,6 +83,11 @@ impl Settings {
         }
     }
 
+    /// Whether only the exit code of the check counts, whatever the workload prints.
+    pub(crate) fn ignores_output_of_check(&self) -> bool {
+        self.promise.map_or_else(|| self.check_reads_acknowledged(), |promise| promise == Promise::Opens)
+    }
+
     /// Whether the result of the check may depend on what was acknowledged.
     pub(crate) fn check_reads_acknowledged(&self) -> bool {
         mentions(&self.check, ACKNOWLEDGED)

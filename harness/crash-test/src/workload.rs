@@ -22,8 +22,8 @@ const DISK_BYTES: u64 = 4 << 30;
 pub(crate) struct Recorded {
     /// The disk before it began.
     pub(crate) before: Volume,
-    /// How the check ended on that disk while nothing of the workload existed anywhere.
-    pub(crate) early_check: Execution,
+    /// How the check ended on that disk while nothing of the workload existed anywhere. `None` if its output is not judged.
+    pub(crate) early_check: Option<Execution>,
     /// The disk after it ended, with nothing lost.
     pub(crate) after: Volume,
     pub(crate) stdout: Vec<u8>,
@@ -52,7 +52,11 @@ pub(crate) fn record(
     // All states share the hashes of what they do not change.
     let _ = before.content_hash();
     let timeout = settings.check_timeout.unwrap_or(TIMEOUT_MIN);
-    let early_check = sandbox.run_isolated(Job { timeout, ..job(&settings.check) }, before.clone())?;
+    let early_check = if settings.ignores_output_of_check() {
+        None
+    } else {
+        Some(sandbox.run_isolated(Job { timeout, ..job(&settings.check) }, before.clone())?)
+    };
     let execution = sandbox.run(Job { is_recorded: true, ..job(&settings.workload) }, before.clone())?;
     expect_success("workload", &execution, folder)?;
     let recording = execution.recording.expect("the job is recorded");

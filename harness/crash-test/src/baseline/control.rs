@@ -7,16 +7,17 @@ use std::collections::BTreeMap;
 
 use disks::Volume;
 use record::crash_test::Promise;
+use record::text::quoting::plain;
 
 use super::Probe;
-use super::damage::Damage;
+use super::damage::{Damage, outward_link};
 use crate::acknowledgements::NextCommit;
 use crate::error::Abort;
 use crate::printed::lines;
 use crate::sandbox::capture::excerpt;
 use crate::settings::DATA;
 
-/// A check that reads the acknowledged lines runs on the control state with up to this many different numbers of them.
+/// The most moments of the workload for which a control runs the check.
 const COUNTS_MAX: usize = 8;
 
 /// Whether the test can fail.
@@ -30,7 +31,7 @@ pub(crate) enum Control {
 
 /// Refuses a test whose check finds lines of the workload in the directory as it was before: they come from somewhere else.
 pub(super) fn expect_data_inside(probe: &Probe<'_, '_>) -> Result<(), Abort> {
-    let early = &probe.workload.recorded.early_check;
+    let Some(early) = &probe.workload.recorded.early_check else { return Ok(()) };
     let is_comparable = probe.acknowledgements.promise() != Promise::Opens && probe.before.exit.is_success();
     if !is_comparable || !early.exit.has_ended() {
         return Ok(());
@@ -48,9 +49,44 @@ pub(super) fn expect_data_inside(probe: &Probe<'_, '_>) -> Result<(), Abort> {
     }
 }
 
+/// Refuses a test whose check prints the same throughout the workload. If values are overwritten, that would look like a loss.
+pub(super) fn expect_changing_output(probe: &mut Probe<'_, '_>) -> Result<(), Abort> {
+    let Probe { before, after, .. } = *probe;
+    let is_compared = probe.compares_lines() && probe.acknowledgements.promise() != Promise::Opens;
+    if !(is_compared && before.exit.is_success() && after.exit.is_success() && before.stdout == after.stdout)
+    {
+        return Ok(());
+    }
+    let validity = probe.acknowledgements.validity(&before.stdout);
+    let is_wrong = |count: &usize| validity.failure(*count, NextCommit::NotBegun).is_some();
+    let Some(count) = probe.workload.printed.batch_ends().iter().copied().find(is_wrong) else {
+        return Ok(());
+    };
+    let points = probe.workload.points;
+    let others = points.iter().step_by(points.len().div_ceil(COUNTS_MAX)).cloned();
+    for point in [probe.first_point_with(count)].into_iter().chain(others) {
+        let execution = probe.run(point.all_kept(), point.acknowledged)?;
+        if !execution.exit.is_success() || execution.stdout != before.stdout {
+            return Ok(());
+        }
+    }
+    Err(Abort::Vacuous(format!(
+        "the check prints the same before, during and after the workload; let it print what is in {DATA}"
+    )))
+}
+
 /// Runs the check on the control states until one fails.
 pub(super) fn run(probe: &mut Probe<'_, '_>) -> Result<Control, Abort> {
     if probe.compares_lines() { lose_acknowledged(probe) } else { damage_directory(probe) }
+}
+
+/// A warning about data that may be outside of the directory.
+pub(super) fn link_warning(probe: &Probe<'_, '_>) -> Option<String> {
+    let link = outward_link(&probe.workload.recorded.after)?;
+    Some(format!(
+        "the symbolic link `{}` leaves {DATA}, so what is behind it never loses power",
+        plain(&link)
+    ))
 }
 
 /// A warning about lines whose loss no check could notice.

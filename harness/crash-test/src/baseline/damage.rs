@@ -2,10 +2,13 @@
 
 use std::ffi::OsString;
 use std::io;
+use std::path::{Component, Path, PathBuf};
 use std::time::SystemTime;
 
 use disks::{DirEntry, FileId, PAGE_BYTES, ROOT, Volume};
 use record::text::quoting::plain;
+
+use crate::sandbox::DATA_PATH;
 
 /// Up to this many entries of the directory are removed, one at a time.
 const REMOVALS_MAX: usize = 8;
@@ -25,6 +28,10 @@ pub(super) enum Damage {
 impl Damage {
     /// The ways to damage `volume`, the most severe first.
     pub(super) fn all(volume: &Volume) -> Vec<Self> {
+        if outward_link(volume).is_some() {
+            // A check would notice the loss of the link, even if all its data is behind it.
+            return vec![Self::Garbage, Self::EmptyFiles];
+        }
         let entries = volume.entries(ROOT).unwrap_or_default();
         let removals = entries.into_iter().take(REMOVALS_MAX).map(|(name, _)| Self::Removal(name));
         [Self::EmptyDirectory, Self::Garbage, Self::EmptyFiles].into_iter().chain(removals).collect()
@@ -35,8 +42,9 @@ impl Damage {
         match self {
             Self::EmptyDirectory => volume = Volume::new(volume.attributes(ROOT)?.clone(), EMPTY_DISK_BYTES),
             Self::Garbage | Self::EmptyFiles => {
-                for file in regular_files(&volume) {
-                    let length = volume.length(file)?.clamp(1, PAGE_BYTES as u64) as usize;
+                for file in all_files(&volume) {
+                    let Ok(length) = volume.length(file) else { continue };
+                    let length = length.clamp(1, PAGE_BYTES as u64) as usize;
                     volume.set_length(file, 0, now)?;
                     if matches!(self, Self::Garbage) {
                         volume.write(file, 0, &[b'?'; PAGE_BYTES][..length], now)?;
@@ -59,14 +67,29 @@ impl Damage {
     }
 }
 
-fn regular_files(volume: &Volume) -> Vec<FileId> {
+/// The path of a symbolic link whose target is outside of the directory.
+pub(super) fn outward_link(volume: &Volume) -> Option<String> {
+    all_files(volume).into_iter().find_map(|file| {
+        let target = volume.target(file).ok()?;
+        let path = volume.path(file)?;
+        let mut resolved = PathBuf::new();
+        for component in Path::new(DATA_PATH).join(&path).with_file_name("").join(target).components() {
+            if component == Component::ParentDir {
+                resolved.pop();
+            } else {
+                resolved.push(component);
+            }
+        }
+        (!resolved.starts_with(DATA_PATH)).then_some(path)
+    })
+}
+
+fn all_files(volume: &Volume) -> Vec<FileId> {
     let mut files = Vec::new();
     let mut open = vec![ROOT];
     while let Some(file) = open.pop() {
         open.extend(volume.entries(file).unwrap_or_default().into_iter().map(|(_, file)| file));
-        if volume.length(file).is_ok() {
-            files.push(file);
-        }
+        files.push(file);
     }
     files
 }

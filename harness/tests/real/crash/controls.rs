@@ -37,6 +37,16 @@ fn blind_checks(place: &Place) {
     blind(APPENDS, "test -f {data}/log && cat {acknowledged}", &[], "all commits but the first are lost");
     blind("echo a > {data}/log", "cat {data}/log; true", &[], "missing, empty or garbage");
     blind("echo off > {data}/other; echo off", "cat {data}/value", &REGISTER, "a value of its own");
+    crash(place, APPENDS, "ls {data} > /dev/null; echo 3", &REGISTER[..2])
+        .exits(2)
+        .says(&["prints the same before, during and after"]);
+    let linked = ["--setup", "seq 2 > rows; ln -s \"$PWD/rows\" {data}/log"];
+    blind(
+        "seq 2 | tee {data}/copy > {data}/log",
+        "cat {data}/log",
+        &linked,
+        "the symbolic link `log` leaves",
+    );
     expect_complete(crash(place, APPENDS, READS, &EMPTY_LOG));
     assert_eq!(results(place)["control"], "the test fails if all that was acknowledged is lost");
 }
