@@ -3,11 +3,13 @@
 //! Programs have written them, so symbolic links are copied and never followed.
 
 use std::fs::{self, File};
-use std::io::{self, Read};
+use std::io;
 use std::os::unix::fs::{FileExt, symlink};
 use std::path::Path;
 
 use procsim::Simulation;
+use rustix::fs::{SeekFrom, seek};
+use rustix::io::Errno;
 
 use super::hosts::{DATA, HOSTS_FILE, Hosts, SYSTEM};
 
@@ -58,25 +60,46 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
         fs::read_dir(from)?
             .try_for_each(|entry| entry.and_then(|entry| copy(&entry.path(), &to.join(entry.file_name()))))
     } else if kind.is_file() {
-        copy_sparse(File::open(from)?, &File::create_new(to)?)
+        copy_sparse(&File::open(from)?, &File::create_new(to)?)
     } else {
         Ok(())
     }
 }
 
-/// Databases preallocate large logs that stay nearly empty.
-fn copy_sparse(mut from: File, to: &File) -> io::Result<()> {
+/// Databases preallocate large logs that stay nearly empty, and may have holes of terabytes.
+fn copy_sparse(from: &File, to: &File) -> io::Result<()> {
     let zeros = vec![0; CHUNK_BYTES];
     let mut chunk = zeros.clone();
     let mut offset = 0;
     loop {
-        let length = from.read(&mut chunk)?;
+        offset = match seek(from, SeekFrom::Data(offset)) {
+            Err(Errno::NXIO) => break,
+            data => data?,
+        };
+        let length = from.read_at(&mut chunk, offset)?;
         if length == 0 {
-            return to.set_len(offset);
+            break;
         }
         if chunk[..length] != zeros[..length] {
             to.write_all_at(&chunk[..length], offset)?;
         }
         offset += length as u64;
+    }
+    to.set_len(from.metadata()?.len())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_holes_of_a_file_are_not_read() {
+        let [from, to] = [(); 2].map(|()| tempfile::tempfile().unwrap());
+        from.write_all_at(b"middle", 1 << 40).unwrap();
+        from.set_len(2 << 40).unwrap();
+        copy_sparse(&from, &to).unwrap();
+        let mut bytes = [0; 6];
+        to.read_exact_at(&mut bytes, 1 << 40).unwrap();
+        assert_eq!((&bytes, to.metadata().unwrap().len()), (b"middle", 2 << 40));
     }
 }
