@@ -96,6 +96,7 @@ impl Step<'_> {
             sysinfo | getrusage | times | sched_getaffinity | getcpu | adjtimex | clock_adjtime => {
                 self.describe_machine(call)
             }
+            sched_setscheduler | sched_setparam => self.set_scheduling(call),
             getpriority => Ok(Outcome::Return(machine::DEFAULT_PRIORITY)),
 
             // These would only change the real machine's speed.
@@ -134,8 +135,9 @@ impl Step<'_> {
             | mseal => Err(Errno::ENOSYS.into()),
             // Programs then copy the bytes themselves.
             sendfile | splice | tee | vmsplice => Err(Errno::EINVAL.into()),
-            sched_setscheduler | sched_setparam | clock_settime | settimeofday | ptrace | unshare | setns
-            | mount | umount2 | chroot => Err(Errno::EPERM.into()),
+            clock_settime | settimeofday | ptrace | unshare | setns | mount | umount2 | chroot => {
+                Err(Errno::EPERM.into())
+            }
 
             // These neither block nor depend on anything but the history. They are trapped because they may wake a thread, or because
             // they are too rare to matter.

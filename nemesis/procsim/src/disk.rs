@@ -4,11 +4,13 @@
 //! comparing the file. After a power loss, the directories are written anew from what has survived.
 
 mod mirror;
+mod open_sync;
 mod restore;
 mod verify;
 
 use std::io;
 use std::ops::Range;
+use std::os::fd::OwnedFd;
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
@@ -20,11 +22,15 @@ use crate::descriptor::Inode;
 use crate::error::StepError;
 use crate::time::Time;
 use mirror::Mirror;
+use open_sync::OpenSyncs;
+
+pub(crate) use open_sync::OpenSync;
 
 #[derive(Debug)]
 pub(crate) struct Disk {
     directories: Vec<PathBuf>,
     mirror: Mirror,
+    open_syncs: OpenSyncs,
     failures: Vec<Failure>,
     /// What was durable when the disk began to forget.
     old_state: Option<Volume>,
@@ -43,7 +49,14 @@ impl Disk {
     /// Covers these directories. What is in them is durable.
     pub(crate) fn new(directories: Vec<PathBuf>) -> io::Result<Self> {
         let mirror = Mirror::of(&directories)?;
-        Ok(Self { directories, mirror, failures: Vec::new(), old_state: None, has_activity: false })
+        Ok(Self {
+            directories,
+            mirror,
+            open_syncs: OpenSyncs::default(),
+            failures: Vec::new(),
+            old_state: None,
+            has_activity: false,
+        })
     }
 
     pub(crate) fn has(&self, inode: Inode) -> bool {
@@ -133,7 +146,20 @@ impl Disk {
     }
 
     pub(crate) fn note_write(&mut self, inode: Inode, range: Range<u64>, now: Time) -> io::Result<()> {
+        if let Some(file) = self.mirror.id_of(inode) {
+            self.open_syncs.note_write(&self.mirror.volume, file, &range)?;
+        }
         self.mirror.copy(inode, range, now)
+    }
+
+    /// inotify names a file by the name under which it was opened, and that may be gone.
+    pub(crate) fn note_length(&mut self, inode: Inode, now: Time) -> io::Result<()> {
+        self.mirror.id_of(inode).map_or(Ok(()), |file| self.mirror.refresh(file, now))
+    }
+
+    /// Follows a file that was opened with `O_TMPFILE`, and may get a name later.
+    pub(crate) fn add_nameless(&mut self, file: &OwnedFd, now: Time) -> io::Result<()> {
+        self.mirror.add_nameless(file, now)
     }
 
     pub(crate) fn note_hole(&mut self, inode: Inode, range: Range<u64>, now: Time) -> io::Result<()> {
@@ -158,49 +184,53 @@ impl Disk {
         }
     }
 
-    pub(crate) fn sync(&mut self, inode: Inode, extent: Sync, now: Time) -> Result<(), StepError> {
+    /// Notes what a sync of the file has to persist. That includes what has been stored in its shared mappings so far.
+    pub(crate) fn begin_sync(&mut self, inode: Inode, now: Time) -> io::Result<Option<OpenSync>> {
+        self.mirror.compare_if_mapped(inode, now)?;
+        Ok(self.mirror.id_of(inode).and_then(|file| self.open_syncs.begin(&self.mirror.volume, file)))
+    }
+
+    /// Ends an `fsync` or `fdatasync`. `open` is what [`Disk::begin_sync`] has returned.
+    pub(crate) fn sync(&mut self, inode: Inode, extent: Sync, open: Option<&OpenSync>) -> Result<(), Errno> {
         let Some(file) = self.mirror.id_of(inode) else { return Ok(()) };
-        self.mirror.compare_if_mapped(inode, now)?;
-        Ok(self.mirror.volume.try_sync(&SyncScope::File(file, extent), &self.failures)?)
+        let sync = |volume: &mut Volume| volume.try_sync(&SyncScope::File(file, extent), &self.failures);
+        match open {
+            Some(open) => self.open_syncs.finish(open, &mut self.mirror.volume, sync),
+            None => sync(&mut self.mirror.volume),
+        }
     }
 
-    /// `msync`.
-    pub(crate) fn sync_mapped_range(
-        &mut self,
-        inode: Inode,
-        range: Range<u64>,
-        now: Time,
-    ) -> Result<(), StepError> {
-        self.mirror.compare_if_mapped(inode, now)?;
-        Ok(self.sync_range(inode, range)?)
-    }
-
+    /// Ends an `msync`, or a write with `O_DSYNC`.
     pub(crate) fn sync_range(&mut self, inode: Inode, range: Range<u64>) -> Result<(), Errno> {
         let Some(file) = self.mirror.id_of(inode) else { return Ok(()) };
+        self.open_syncs.overtake(Some(file));
         self.mirror.volume.try_sync(&SyncScope::Range(file, range), &self.failures)
     }
 
     /// A program's `sync` or `syncfs`.
     pub(crate) fn sync_as_program(&mut self, now: Time) -> Result<(), StepError> {
         self.mirror.compare_mapped_files(now)?;
+        self.open_syncs.overtake(None);
         Ok(self.mirror.volume.try_sync(&SyncScope::Disk, &self.failures)?)
     }
 
     pub(crate) fn sync_all(&mut self, now: Time) -> io::Result<()> {
         self.mirror.compare_mapped_files(now)?;
+        self.open_syncs.overtake(None);
         self.mirror.volume.sync_all();
         Ok(())
     }
 
-    /// No program of the host may run.
-    pub(crate) fn lose_power(
-        &mut self,
-        loss: Loss,
-        in_flight: Vec<disks::Call>,
-        now: Time,
-    ) -> io::Result<PowerCut> {
+    /// Describes something that programs have done to the files, and that the volume does not have. A power loss would take it even if it
+    /// was synced.
+    pub(crate) fn missed_change(&mut self, now: Time) -> io::Result<Option<String>> {
         self.mirror.read_events(now)?;
         self.mirror.compare_mapped_files(now)?;
+        self.mirror.missed_change()
+    }
+
+    /// No program of the host may run, and [`Disk::missed_change`] must have brought the volume up to date.
+    pub(crate) fn lose_power(&mut self, loss: Loss, in_flight: Vec<disks::Call>) -> io::Result<PowerCut> {
         let loss = loss.apply(&mut self.mirror.volume);
         self.mirror.restore(&self.directories)?;
         Ok(PowerCut { evidence: self.shows_volume().into(), loss: PowerLoss { in_flight, ..loss } })

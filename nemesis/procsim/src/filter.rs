@@ -51,7 +51,7 @@ const UNTRAPPED_FCNTL: [i32; 5] =
     [libc::F_DUPFD, libc::F_DUPFD_CLOEXEC, libc::F_GETFD, libc::F_SETFD, libc::F_GETFL];
 
 /// The requests of `ioctl` that do the same.
-const UNTRAPPED_IOCTL: [libc::Ioctl; 4] = [libc::FIOCLEX, libc::FIONREAD, libc::TCGETS, libc::TIOCGWINSZ];
+const UNTRAPPED_IOCTL: [libc::Ioctl; 3] = [libc::FIOCLEX, libc::TCGETS, libc::TIOCGWINSZ];
 
 const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
 

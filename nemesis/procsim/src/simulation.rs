@@ -23,7 +23,9 @@ use crate::sys::Ticker;
 use crate::time::Time;
 use crate::trace::Trace;
 use crate::tracee::WATCHDOG_PERIOD;
-use crate::{CallLog, Error, Event, HostConfig, HostId, Input, LinkConditions, Program, Summary, Traffic};
+use crate::{
+    CallLog, Error, Event, HostConfig, HostId, Input, LinkConditions, Obstacle, Program, Summary, Traffic,
+};
 
 /// How to set up a simulation.
 #[derive(Debug, Clone)]
@@ -235,14 +237,20 @@ impl Simulation {
     ///
     /// # Errors
     /// When it has no disk, or its files cannot be written.
+    /// If the disk has missed a change of its files, the error contains an [`Error::Program`].
     pub fn lose_power(&mut self, host: HostId, loss: Loss) -> io::Result<PowerCut> {
         let in_flight =
             self.host(host).threads.values().filter_map(|thread| thread.progress.on_disk.clone()).collect();
-        self.network.switch_off(host);
+        self.network.switch_off(self.now, host);
         self.kill(host)?;
         self.host_at_present(host).power_losses += 1;
         let now = self.now;
-        self.disk(host)?.lose_power(loss, in_flight, now)
+        if let Some(change) = self.disk(host)?.missed_change(now)? {
+            let host = self.host(host).name.clone();
+            let obstacle = Obstacle::Unsupported(change);
+            return Err(io::Error::other(Error::Program { host, program: "a program".to_owned(), obstacle }));
+        }
+        self.disk(host)?.lose_power(loss, in_flight)
     }
 
     /// Replaces everything that the disk of a host does wrong. The evidence is missing if a rollback or a truncation ends without effect.

@@ -41,6 +41,8 @@ struct State {
     flags: u64,
     /// In the order of [`GENERAL_REGISTERS`].
     registers: [u64; 16],
+    x87_registers: [u32; 32],
+    sse_registers: [u32; 64],
     /// The beginning of its operand in memory, if it has one.
     operand: [u8; 8],
 }
@@ -198,7 +200,15 @@ fn state(tracee: &Tracee) -> Result<Option<State>, StepError> {
         tracee.read_some(address, &mut operand);
     }
     let flags = regs.eflags & ARITHMETIC_FLAGS;
-    Ok(Some(State { instruction_pointer: regs.rip, flags, registers: general_registers(&regs), operand }))
+    let floating_point = tracee.floating_point_registers()?;
+    Ok(Some(State {
+        instruction_pointer: regs.rip,
+        flags,
+        registers: general_registers(&regs),
+        x87_registers: floating_point.st_space,
+        sse_registers: floating_point.xmm_space,
+        operand,
+    }))
 }
 
 fn operand_address(instruction: &Instruction, regs: &user_regs_struct) -> Option<u64> {

@@ -148,6 +148,10 @@ impl Tracee {
         Ok(ptrace::getregs(self.tid)?)
     }
 
+    pub(crate) fn floating_point_registers(&self) -> io::Result<libc::user_fpregs_struct> {
+        Ok(ptrace::getregset::<ptrace::regset::NT_PRFPREG>(self.tid)?)
+    }
+
     pub(crate) fn set_registers(&self, regs: user_regs_struct) -> io::Result<()> {
         Ok(ptrace::setregs(self.tid, regs)?)
     }

@@ -305,7 +305,8 @@ impl Machine for TracedCluster {
 
     fn lose_power(&mut self, id: FaultId, nodes: &BTreeSet<NodeId>, loss: Loss) -> io::Result<()> {
         for node in nodes {
-            let cut = self.simulation.lose_power(self.hosts.id(*node), loss)?;
+            let cut = self.simulation.lose_power(self.hosts.id(*node), loss);
+            let cut = cut.map_err(|error| error.downcast().map_or_else(|error| error, super::io_error))?;
             self.disk_states.note_loss(id, *node, cut);
             self.observer.note_death(*node);
         }

@@ -118,6 +118,9 @@ impl Step<'_> {
         if let Some(disk) = self.disk_with(descriptor.inode) {
             disk.allow(Change::InPlace)?;
         }
+        if call.kind() == Some(Sysno::ftruncate) && self.disk_with(descriptor.inode).is_some() {
+            return self.set_length(call, descriptor.inode);
+        }
         if call.kind() != Some(Sysno::fallocate) {
             return Ok(Outcome::Pass);
         }
@@ -132,7 +135,7 @@ impl Step<'_> {
         match call.int(1) {
             // A tmpfs would take memory for the whole range, which is often a log of 64 MiB that stays nearly empty.
             0 if (fstat(&descriptor.file)?.st_size as u64) < end => {
-                self.execute(Call::new(Sysno::ftruncate, &[call.args[0], end])).map(Outcome::Return)
+                self.set_length(Call::new(Sysno::ftruncate, &[call.args[0], end]), descriptor.inode)
             }
             0 | libc::FALLOC_FL_KEEP_SIZE => SUCCESS,
             _ => {
@@ -144,6 +147,15 @@ impl Step<'_> {
                 Ok(Outcome::Return(result))
             }
         }
+    }
+
+    fn set_length(&mut self, ftruncate: Call, inode: Inode) -> Handled {
+        let result = self.execute(ftruncate)?;
+        let now = self.host.now;
+        if let Some(disk) = self.disk_with(inode) {
+            disk.note_length(inode, now)?;
+        }
+        Ok(Outcome::Return(result))
     }
 
     pub(super) fn read_file(&mut self, call: Call, descriptor: &Descriptor) -> Handled {
@@ -265,6 +277,9 @@ impl Step<'_> {
                 return Ok(wait);
             }
         }
+        if self.thread.progress.deadline.is_none() {
+            self.begin_sync(call, &target)?;
+        }
         if let Some(wait) = self.wait_for_sync()? {
             return Ok(wait);
         }
@@ -272,8 +287,10 @@ impl Step<'_> {
         let now = self.host.now;
         let Some(disk) = &mut self.host.disk else { return SUCCESS };
         match target {
-            SyncTarget::File(inode, extent) => disk.sync(inode, extent, now)?,
-            SyncTarget::Mapped(inode, range) => disk.sync_mapped_range(inode, range, now)?,
+            SyncTarget::File(inode, extent) => {
+                disk.sync(inode, extent, self.thread.progress.open_sync.as_ref())?
+            }
+            SyncTarget::Mapped(inode, range) => disk.sync_range(inode, range)?,
             SyncTarget::Disk => match disk.sync_as_program(now) {
                 // `sync` reports no errors.
                 Err(StepError::Errno(_)) if call.kind() == Some(Sysno::sync) => {}
@@ -281,6 +298,29 @@ impl Step<'_> {
             },
         }
         SUCCESS
+    }
+
+    fn begin_sync(&mut self, call: Call, target: &SyncTarget) -> Result<(), StepError> {
+        let now = self.host.now;
+        match *target {
+            SyncTarget::File(inode, _) => {
+                let descriptor = self.descriptor(call.int(0))?;
+                let is_nameless = descriptor.flags(self.host.flags_version)?.contains(OFlags::TMPFILE);
+                let Some(disk) = &mut self.host.disk else { return Ok(()) };
+                if is_nameless {
+                    disk.add_nameless(&descriptor.file, now)?;
+                }
+                self.thread.progress.open_sync = disk.begin_sync(inode, now)?;
+            }
+            SyncTarget::Mapped(inode, _) => {
+                let Some(disk) = &mut self.host.disk else { return Ok(()) };
+                // `mprotect` is not trapped, and may have made the mapping writable.
+                disk.note_mapping(inode);
+                disk.begin_sync(inode, now)?;
+            }
+            SyncTarget::Disk => {}
+        }
+        Ok(())
     }
 
     fn note_in_flight(&mut self, op: FileOp, inode: Inode, range: Option<Range<u64>>) {

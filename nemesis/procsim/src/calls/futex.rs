@@ -61,6 +61,18 @@ impl Host {
         }
     }
 
+    /// The kernel has released the robust mutexes of a thread that has exited, and has woken nobody. Those who wait for one do so without
+    /// `FUTEX_PRIVATE_FLAG`, even in private memory.
+    pub(crate) fn wake_robust_futexes(&mut self) {
+        let may_be_robust = |waiter: &mut Waiter| {
+            let call = self.threads.get(&waiter.thread).and_then(|thread| thread.tracee.pending_call());
+            call.is_some_and(|call| call.int(1) & libc::FUTEX_PRIVATE_FLAG == 0)
+        };
+        for waiter in self.futexes.0.extract_if(.., may_be_robust) {
+            self.scheduler.wake(waiter.thread);
+        }
+    }
+
     /// Returns how many threads were woken.
     fn wake_futex(&mut self, key: Key, bits: u32, count: usize) -> usize {
         let waiters = self.futexes.0.extract_if(.., |waiter| waiter.key == key && waiter.bits & bits != 0);

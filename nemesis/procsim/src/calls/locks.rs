@@ -14,7 +14,7 @@ use crate::tracee::Call;
 use crate::vdso::SCRATCH_ADDRESS;
 
 /// The time between two attempts.
-pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(2);
+const RETRY_INTERVAL: Duration = Duration::from_millis(2);
 
 /// The offset of the flags in a `sembuf`.
 const SEMAPHORE_FLAGS: usize = 4;

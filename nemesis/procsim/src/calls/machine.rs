@@ -1,5 +1,6 @@
 //! What programs learn about the machine: it has one CPU, 4 GiB of memory, and random bytes that come from the seed.
 
+use nix::errno::Errno;
 use rand::Rng;
 use syscalls::Sysno;
 
@@ -29,6 +30,15 @@ const NAME_BYTES_MAX: u64 = 255;
 const TIMEX_TIME: usize = 9;
 
 impl Step<'_> {
+    /// As for an ordinary user, priority 0 is allowed and real-time priorities are not. The policy has no effect.
+    pub(super) fn set_scheduling(&mut self, call: Call) -> Handled {
+        let parameters = call.args[if call.kind() == Some(Sysno::sched_setparam) { 1 } else { 2 }];
+        match self.thread.tracee.read_u32(parameters)? {
+            0 => SUCCESS,
+            _ => Err(Errno::EPERM.into()),
+        }
+    }
+
     pub(super) fn getrandom(&mut self, call: Call) -> Handled {
         self.give_random_bytes(Buffer { address: call.args[0], length: call.args[1] as usize })
     }

@@ -54,19 +54,23 @@ impl Host {
 
     /// Returns whether the process reads this signal from a signalfd.
     pub(crate) fn divert_to_signalfd(&mut self, process: ProcessId, signal: i32, sender: ProcessId) -> bool {
-        let Some(signalfd) = self.processes.get(&process).and_then(|process| process.signalfd.as_ref())
-        else {
-            return false;
-        };
-        if !signalfd.signals.contains(signal) {
-            return false;
-        }
+        let Some(process) = self.processes.get_mut(&process) else { return false };
         let mut record = [0; SIGNALFD_RECORD_BYTES];
         record[..4].copy_from_slice(&signal.to_ne_bytes());
         record[SIGNALFD_SENDER..][..4].copy_from_slice(&sender.0.to_ne_bytes());
-        self.scheduler.note_descriptors_changed();
-        // If the socket is full, the signal is pending already.
-        send(&signalfd.our_end, &record, SendFlags::NOSIGNAL) != Err(rustix::io::Errno::PIPE)
+        while let Some(index) =
+            process.signalfds.iter().position(|signalfd| signalfd.signals.contains(signal))
+        {
+            // If the socket is full, the signal is pending already.
+            let sent = send(&process.signalfds[index].our_end, &record, SendFlags::NOSIGNAL);
+            if sent != Err(rustix::io::Errno::PIPE) {
+                self.scheduler.note_descriptors_changed();
+                return true;
+            }
+            // The program has closed it.
+            process.signalfds.remove(index);
+        }
+        false
     }
 }
 
@@ -175,12 +179,15 @@ impl Step<'_> {
         let [signals] = self.thread.tracee.read_words(call.args[1])?;
         let signals = SignalSet(signals);
         if call.int(0) != -1 {
-            self.process().signalfd.as_mut().ok_or(Errno::EINVAL)?.signals = signals;
+            let inode = self.descriptor(call.int(0))?.inode;
+            let signalfd = self.process().signalfds.iter_mut().find(|signalfd| signalfd.inode == inode);
+            signalfd.ok_or(Errno::EINVAL)?.signals = signals;
             return Ok(Outcome::Return(call.int(0).into()));
         }
         let flags = if call.kind() == Some(Sysno::signalfd4) { call.int(3) } else { 0 };
         let (number, our_end) = self.create_socket_pair(flags)?;
-        self.process().signalfd = Some(SignalFd { signals, our_end });
+        let inode = self.descriptor(number)?.inode;
+        self.process().signalfds.push(SignalFd { signals, our_end, inode });
         Ok(Outcome::Return(number.into()))
     }
 

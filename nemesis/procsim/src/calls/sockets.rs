@@ -92,6 +92,7 @@ impl Step<'_> {
             Some(Sysno::getsockname) => {
                 self.write_address(call.args[1], call.args[2], socket.family(), socket.name())?
             }
+            Some(Sysno::getpeername) if socket.is_connecting() => return Err(Errno::ENOTCONN.into()),
             Some(Sysno::getpeername) => {
                 let peer = socket.peer().ok_or(Errno::ENOTCONN)?;
                 self.write_address(call.args[1], call.args[2], socket.family(), peer)?;
@@ -113,6 +114,13 @@ impl Step<'_> {
         } else if u64::from(request) == libc::FIOASYNC {
             // The kernel would send signals that the simulation does not know of.
             return SUCCESS;
+        } else if u64::from(request) == libc::FIONREAD {
+            if let Kind::Internet(socket) = &self.descriptor(call.int(0))?.kind
+                && let Some(bytes) = socket.next_datagram_bytes()
+            {
+                self.thread.tracee.write(call.args[2], &(bytes as u32).to_ne_bytes())?;
+                return SUCCESS;
+            }
         } else if INTERFACE_REQUESTS.contains(&request) {
             // Only a real Internet socket answers them. It exists for this call alone.
             let socket = self

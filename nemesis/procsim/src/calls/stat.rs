@@ -1,5 +1,6 @@
 //! Removes from the results of `stat` what differs between runs: the times of new files, and numbers that count the whole machine.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::os::fd::OwnedFd;
 
@@ -36,13 +37,20 @@ const TIME_BYTES: usize = 16;
 
 /// The devices whose numbers and times differ between runs.
 #[derive(Debug, Default)]
-pub(crate) struct Devices(Vec<(u64, Inodes)>);
+pub(crate) struct Devices {
+    devices: Vec<(u64, Inodes)>,
+    /// The numbers that programs have been given for [`Inodes::Renumbered`].
+    numbers: BTreeMap<Inode, u64>,
+}
 
 /// Whether the inode numbers of a device repeat.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Inodes {
     Repeat,
-    Differ,
+    /// They differ between runs, so programs get numbers in the order in which they ask.
+    Renumbered,
+    /// They can even change during a run, so all are 1.
+    Hidden,
 }
 
 impl Devices {
@@ -57,21 +65,26 @@ impl Devices {
             memfd_create("sample", MemfdFlags::CLOEXEC)?,
         ];
         for sample in samples {
-            devices.push((fstat(sample)?.st_dev, Inodes::Differ));
+            devices.push((fstat(sample)?.st_dev, Inodes::Renumbered));
         }
         for mount in procfs::memory_file_systems(&pid.to_string())? {
             let (device, kind) = &mount;
             if !of_machine.contains(&mount) {
-                devices.push((*device, if kind == "proc" { Inodes::Differ } else { Inodes::Repeat }));
+                devices.push((*device, if kind == "proc" { Inodes::Hidden } else { Inodes::Repeat }));
             }
         }
-        Ok(Self(devices))
+        Ok(Self { devices, numbers: BTreeMap::new() })
     }
 
     /// The number that programs see for a device of the host.
     fn find(&self, device: u64) -> Option<(u32, Inodes)> {
-        let index = self.0.iter().position(|(known, _)| *known == device)?;
-        Some((FIRST_MINOR + index as u32, self.0[index].1))
+        let index = self.devices.iter().position(|(known, _)| *known == device)?;
+        Some((FIRST_MINOR + index as u32, self.devices[index].1))
+    }
+
+    fn number_of(&mut self, inode: Inode) -> u64 {
+        let next = self.numbers.len() as u64 + 1;
+        *self.numbers.entry(inode).or_insert(next)
     }
 }
 
@@ -106,8 +119,10 @@ impl Step<'_> {
             } else {
                 put(0, libc::makedev(0, minor));
             }
-            if inodes == Inodes::Differ {
-                put(layout.inode, 1);
+            match inodes {
+                Inodes::Repeat => {}
+                Inodes::Renumbered => put(layout.inode, self.host.devices.number_of(inode)),
+                Inodes::Hidden => put(layout.inode, 1),
             }
             put(layout.modified, modified.as_secs());
             put(layout.modified + 8, modified.subsec_nanos().into());

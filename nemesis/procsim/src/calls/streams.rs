@@ -5,11 +5,12 @@ use std::rc::Rc;
 use nix::errno::Errno;
 use rustix::event::PollFlags;
 use rustix::fs::OFlags;
-use rustix::net::sockopt::{Timeout, socket_timeout};
+use rustix::io::ioctl_fionread;
+use rustix::net::SocketType;
+use rustix::net::sockopt::{Timeout, socket_timeout, socket_type};
 use syscalls::Sysno;
 
 use super::Handled;
-use super::locks::RETRY_INTERVAL;
 use crate::descriptor::{Descriptor, Kind};
 use crate::error::StepError;
 use crate::host::{Event, Outcome, Step, Wait};
@@ -41,6 +42,15 @@ impl Step<'_> {
             Kind::Internet(socket) if socket.is_udp() => {
                 return self.receive_datagram(call, &descriptor, socket);
             }
+            // What arrived before the reset is read first.
+            Kind::Internet(socket)
+                if socket.has_unreported_reset() && ioctl_fionread(&descriptor.file)? == 0 =>
+            {
+                return match self.thread.progress.bytes_transferred {
+                    0 => Err(socket.report_reset().into()),
+                    read => Ok(Outcome::Return(read as i64)),
+                };
+            }
             Kind::Internet(socket) if socket.has_backlog() => self.host.network.note_activity(),
             Kind::Internet(_) | Kind::Pipe | Kind::Socket | Kind::Timer(_) | Kind::Anonymous => {}
         }
@@ -50,16 +60,40 @@ impl Step<'_> {
         if call.kind() == Some(Sysno::recvmmsg) {
             return Err(StepError::unsupported("a blocking recvmmsg on a stream"));
         }
+        let flags = message_flags(call);
+        let waits_for_all = flags & libc::MSG_WAITALL != 0 && is_stream(&descriptor)?;
+        if waits_for_all && flags & libc::MSG_PEEK == 0 {
+            return self.read_in_parts(call, descriptor);
+        }
         if !descriptor.is_ready(PollFlags::IN)? {
             return self.wait_for_descriptor(descriptor, PollFlags::IN);
         }
-        if message_flags(call) & libc::MSG_WAITALL != 0 && !descriptor.is_ready(PollFlags::RDHUP)? {
-            let available = rustix::io::ioctl_fionread(&descriptor.file)? as usize;
-            if available < total_length(&self.buffers(call)?) {
-                return self.wait_unless_interrupted(Wait::until(self.host.now + RETRY_INTERVAL));
-            }
+        if waits_for_all
+            && !descriptor.is_ready(PollFlags::RDHUP)?
+            && (ioctl_fionread(&descriptor.file)? as usize) < total_length(&self.buffers(call)?)
+        {
+            return Err(StepError::unsupported("a read that has to wait with both MSG_WAITALL and MSG_PEEK"));
         }
         Ok(Outcome::Pass)
+    }
+
+    /// A read with `MSG_WAITALL` may ask for more than the socket can hold. So it is made without blocking, and continued when there is more.
+    fn read_in_parts(&mut self, call: Call, descriptor: Rc<Descriptor>) -> Handled {
+        let buffers = self.buffers(call)?;
+        loop {
+            let read = self.thread.progress.bytes_transferred;
+            let Some(rest) = rest_of(&buffers, read) else { return Ok(Outcome::Return(read as i64)) };
+            let next = Call::new(Sysno::recvfrom, &[call.args[0], rest.address, rest.length as u64, 0, 0, 0]);
+            match descriptor.without_blocking(|| self.execute(if read == 0 { call } else { next }))? {
+                Ok(0) => return Ok(Outcome::Return(read as i64)),
+                Ok(count) if count < 0 => return Ok(Outcome::Return(count)),
+                Ok(count) => self.thread.progress.bytes_transferred += count as usize,
+                Err(StepError::Errno(Errno::EAGAIN)) => break,
+                Err(StepError::Errno(_)) if 0 < read => return Ok(Outcome::Return(read as i64)),
+                Err(error) => return Err(error),
+            }
+        }
+        self.wait_for_next_part(descriptor, PollFlags::IN)
     }
 
     pub(super) fn write(&mut self, call: Call) -> Handled {
@@ -70,6 +104,11 @@ impl Step<'_> {
         match &descriptor.kind {
             Kind::File | Kind::Random => return self.write_file(call, &descriptor),
             Kind::Internet(socket) if socket.is_udp() => return self.send_datagram(call, socket),
+            Kind::Internet(socket)
+                if socket.has_unreported_reset() && self.thread.progress.bytes_transferred == 0 =>
+            {
+                return Err(socket.report_reset().into());
+            }
             Kind::Internet(_) => self.host.network.note_activity(),
             Kind::Timer(_) | Kind::Anonymous => return Ok(Outcome::Pass),
             Kind::Pipe | Kind::Socket => {}
@@ -116,7 +155,7 @@ impl Step<'_> {
     /// A blocking write returns only when all is written. So it is made without blocking, and continued when there is room.
     fn write_in_parts(&mut self, call: Call, descriptor: Rc<Descriptor>, buffers: &[Buffer]) -> Handled {
         loop {
-            let written = self.thread.progress.bytes_written;
+            let written = self.thread.progress.bytes_transferred;
             let Some(rest) = rest_of(buffers, written) else { return Ok(Outcome::Return(written as i64)) };
             let flags = message_flags(call) as u64;
             let part = match descriptor.kind {
@@ -126,20 +165,25 @@ impl Step<'_> {
             };
             match descriptor.without_blocking(|| self.execute(part))? {
                 Ok(count) if count < 0 => return Ok(Outcome::Return(count)),
-                Ok(count) => self.thread.progress.bytes_written += count as usize,
+                Ok(count) => self.thread.progress.bytes_transferred += count as usize,
                 Err(StepError::Errno(Errno::EAGAIN)) => break,
                 Err(StepError::Errno(_)) if 0 < written => return Ok(Outcome::Return(written as i64)),
                 Err(error) => return Err(error),
             }
         }
-        let deadline = self.socket_deadline(&descriptor, PollFlags::OUT)?;
+        self.wait_for_next_part(descriptor, PollFlags::OUT)
+    }
+
+    /// A timeout or a signal ends the call with the bytes that it has transferred so far.
+    fn wait_for_next_part(&mut self, descriptor: Rc<Descriptor>, events: PollFlags) -> Handled {
+        let deadline = self.socket_deadline(&descriptor, events)?;
         let is_over = deadline <= self.host.now;
-        let wait = Wait { deadline, descriptors: vec![(descriptor, PollFlags::OUT)] };
-        let written = self.thread.progress.bytes_written;
-        match written {
+        let wait = Wait { deadline, descriptors: vec![(descriptor, events)] };
+        let transferred = self.thread.progress.bytes_transferred;
+        match transferred {
             0 if is_over => Err(Errno::EAGAIN.into()),
             0 => self.wait_for_restart(wait),
-            _ if is_over || self.is_interrupted(None)? => Ok(Outcome::Return(written as i64)),
+            _ if is_over || self.is_interrupted(None)? => Ok(Outcome::Return(transferred as i64)),
             _ => Ok(Outcome::Wait(wait)),
         }
     }
@@ -194,6 +238,11 @@ impl Step<'_> {
         };
         Ok(bytes.as_chunks().0.as_chunks().0.iter().map(buffer).collect())
     }
+}
+
+fn is_stream(descriptor: &Descriptor) -> Result<bool, StepError> {
+    let is_socket = matches!(descriptor.kind, Kind::Internet(_) | Kind::Socket);
+    Ok(is_socket && socket_type(&descriptor.file)? == SocketType::STREAM)
 }
 
 pub(super) fn message_flags(call: Call) -> i32 {

@@ -14,7 +14,7 @@ use std::time::SystemTime;
 
 use disks::{Attributes, DirEntry, FileId, NewFile, Owner, PAGE_BYTES, ROOT, RenameMode, Volume};
 use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
-use rustix::fs::{FileType, Mode, OFlags, SeekFrom, fstat, lstat, open, seek};
+use rustix::fs::{FileType, Mode, OFlags, SeekFrom, flistxattr, fstat, lstat, open, seek};
 use rustix::io::Errno;
 
 use crate::clock::Clock;
@@ -24,6 +24,9 @@ use crate::time::Time;
 
 /// Files are copied and compared in chunks of this size.
 const CHUNK_BYTES: u64 = 256 << 10;
+
+/// Linux's limit for the list of a file's extended attributes.
+const ATTRIBUTE_NAMES_BYTES_MAX: usize = 64 << 10;
 
 #[derive(Debug)]
 pub(super) struct Mirror {
@@ -173,6 +176,23 @@ impl Mirror {
     pub(super) fn attach(&mut self, id: FileId, path: &Path) -> io::Result<()> {
         let flags = OFlags::RDONLY | OFlags::CLOEXEC | OFlags::NOFOLLOW | OFlags::NONBLOCK;
         let handle = File::from(open(path, flags, Mode::empty())?);
+        self.attach_handle(id, handle, path.file_name().unwrap_or_default().to_owned())
+    }
+
+    /// Adds an open file that has no name, unless it is known.
+    pub(super) fn add_nameless(&mut self, file: &OwnedFd, now: Time) -> io::Result<()> {
+        let stat = fstat(file)?;
+        if self.id_of(Inode::of(&stat)).is_some() {
+            return Ok(());
+        }
+        let id = self.volume.make_nameless(attributes(stat.st_mode, self.file_time(now)));
+        // A handle of its own does not share the program's offset.
+        self.attach_handle(id, File::open(path_of(file))?, OsString::new())?;
+        self.refresh(id, now)?;
+        self.compare(id, now)
+    }
+
+    fn attach_handle(&mut self, id: FileId, handle: File, name: OsString) -> io::Result<()> {
         let stat = fstat(&handle)?;
         if FileType::from_raw_mode(stat.st_mode) == FileType::Directory {
             let events = WatchFlags::CREATE
@@ -183,7 +203,6 @@ impl Mirror {
             self.directories.insert(inotify::add_watch(&self.inotify, path_of(&handle), events)?, id);
         }
         let inode = Inode::of(&stat);
-        let name = path.file_name().unwrap_or_default().to_owned();
         self.volume.hold(id);
         self.ids.insert(inode, id);
         self.files.insert(id, Mirrored { handle, inode, name, is_mapped: false });
@@ -254,7 +273,7 @@ impl Mirror {
     }
 
     /// Follows the length and the permissions of a file.
-    fn refresh(&mut self, id: FileId, now: Time) -> io::Result<()> {
+    pub(super) fn refresh(&mut self, id: FileId, now: Time) -> io::Result<()> {
         let Some(file) = self.files.get(&id) else { return Ok(()) };
         let stat = fstat(&file.handle)?;
         if self.volume.length(id).is_ok_and(|length| length != stat.st_size as u64) {
@@ -267,13 +286,38 @@ impl Mirror {
         Ok(())
     }
 
-    /// Copies the pages of a file that differ. Holes are skipped.
+    /// Copies the pages of a file that differ.
     fn compare(&mut self, id: FileId, now: Time) -> io::Result<()> {
+        let inode = self.files[&id].inode;
+        self.differing_pages(id)?.into_iter().try_for_each(|page| self.copy(inode, page, now))
+    }
+
+    /// Describes the first file whose contents differ from those in the volume, or that has extended attributes, which a volume lacks.
+    pub(super) fn missed_change(&self) -> io::Result<Option<String>> {
+        for (id, file) in &self.files {
+            let Some(path) = self.volume.path(*id) else { continue };
+            let mut names = [0; ATTRIBUTE_NAMES_BYTES_MAX];
+            let length = flistxattr(&file.handle, &mut names[..]).unwrap_or(0);
+            if names[..length].split(|byte| *byte == 0).any(|name| name.starts_with(b"user.")) {
+                return Ok(Some(format!("setxattr on `{path}` before a power loss")));
+            }
+            if self.volume.length(*id).is_ok() && !self.differing_pages(*id)?.is_empty() {
+                return Ok(Some(format!(
+                    "mprotect, or another way to change `{path}` that the disk does not see"
+                )));
+            }
+        }
+        Ok(None)
+    }
+
+    /// The pages of a regular file that differ from those in the volume. Holes are skipped.
+    fn differing_pages(&self, id: FileId) -> io::Result<Vec<Range<u64>>> {
         let handle = &self.files[&id].handle;
+        let mut differing = Vec::new();
         let mut end = 0;
         loop {
             let start = match seek(handle, SeekFrom::Data(end)) {
-                Err(Errno::NXIO) => return Ok(()),
+                Err(Errno::NXIO) => return Ok(differing),
                 start => start?,
             };
             end = seek(handle, SeekFrom::Hole(start))?;
@@ -284,7 +328,7 @@ impl Mirror {
                 let pages = actual.chunks(PAGE_BYTES).zip(known.chunks(PAGE_BYTES));
                 for (page_offset, (actual, known)) in (offset..).step_by(PAGE_BYTES).zip(pages) {
                     if actual != known {
-                        self.volume.write(id, page_offset, actual, self.file_time(now))?;
+                        differing.push(page_offset..page_offset + actual.len() as u64);
                     }
                 }
             }
@@ -312,7 +356,7 @@ fn attributes(mode: u32, created: SystemTime) -> Attributes {
     Attributes::new((mode & 0o777) as u16, Owner::of_this_process(), created)
 }
 
-fn path_of(handle: &File) -> PathBuf {
+fn path_of(handle: &impl AsRawFd) -> PathBuf {
     format!("/proc/self/fd/{}", handle.as_raw_fd()).into()
 }
 

@@ -34,7 +34,7 @@ impl Step<'_> {
         self.thread.exit_futex = 0;
         let process = self.process();
         process.descriptors.clear();
-        process.signalfd = None;
+        process.signalfds.clear();
         let timers = std::mem::take(&mut process.posix_timers);
         if let Some(parent) = process.vfork_parent.take() {
             self.host.scheduler.end_vfork(parent);

@@ -26,6 +26,7 @@ impl Host {
                 let exit_futex = self.threads[&id].exit_futex;
                 self.forget_thread(id);
                 self.wake_exit_futex(process, exit_futex);
+                self.wake_robust_futexes();
                 if self.threads.values().any(|other| other.process == process) {
                     return;
                 }

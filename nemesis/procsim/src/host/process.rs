@@ -9,7 +9,8 @@ use nix::unistd::Pid;
 use rustix::process::{PidfdFlags, pidfd_open};
 
 use super::TimerId;
-use crate::descriptor::Descriptor;
+use crate::descriptor::{Descriptor, Inode};
+use crate::disk::OpenSync;
 use crate::procfs::SignalSet;
 use crate::spin::Spin;
 use crate::time::Time;
@@ -36,7 +37,7 @@ pub(crate) struct Process {
     pub(crate) dies_with_parent: bool,
     /// The thread that waits in `vfork` until this process calls `execve` or ends.
     pub(crate) vfork_parent: Option<ThreadId>,
-    pub(crate) signalfd: Option<SignalFd>,
+    pub(crate) signalfds: Vec<SignalFd>,
     /// The timer of `alarm` and `setitimer`.
     pub(crate) alarm: Option<TimerId>,
     /// By the ids that `timer_create` has returned.
@@ -50,6 +51,8 @@ pub(crate) struct Process {
 pub(crate) struct SignalFd {
     pub(crate) signals: SignalSet,
     pub(crate) our_end: OwnedFd,
+    /// Of the program's end.
+    pub(crate) inode: Inode,
 }
 
 #[derive(Debug)]
@@ -72,11 +75,12 @@ pub(crate) struct Thread {
 pub(crate) struct Progress {
     pub(crate) has_waited: bool,
     pub(crate) deadline: Option<Time>,
-    pub(crate) bytes_written: usize,
+    pub(crate) bytes_transferred: usize,
     /// Whether [`Event::AboutTo`](crate::Event::AboutTo) has been raised.
     pub(crate) is_announced: bool,
     /// The call, if it waits for the disk. A power loss describes it as in flight.
     pub(crate) on_disk: Option<disks::Call>,
+    pub(crate) open_sync: Option<OpenSync>,
 }
 
 impl ProcessId {
@@ -101,7 +105,7 @@ impl Process {
             is_stopped: false,
             dies_with_parent: false,
             vfork_parent: None,
-            signalfd: None,
+            signalfds: Vec::new(),
             alarm: None,
             posix_timers: BTreeMap::new(),
             auxv: Rc::new([]),

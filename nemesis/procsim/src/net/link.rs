@@ -69,7 +69,7 @@ pub(crate) struct Network {
     /// By sender, then by receiver.
     links: Vec<Vec<Link>>,
     /// For each host, the packets on their way to it.
-    inboxes: Vec<BTreeMap<Arrival, Body>>,
+    inboxes: Vec<BTreeMap<Arrival, InFlight>>,
     has_power: Vec<bool>,
 }
 
@@ -84,6 +84,13 @@ struct Link {
     last_arrival: Time,
     packets: u64,
     traffic: Traffic,
+}
+
+#[derive(Debug, Clone)]
+struct InFlight {
+    body: Body,
+    /// When it leaves its sender, if it has to wait there for a queue or a retransmission.
+    waits_until: Option<Time>,
 }
 
 /// Orders the packets for one host.
@@ -130,8 +137,9 @@ impl Network {
     /// The next packet that has arrived at `host`, with its sender.
     pub(crate) fn receive(&mut self, now: Time, host: HostId) -> Option<(HostId, Body)> {
         while self.next_arrival(host) <= now {
-            let (Arrival { from, .. }, body) = self.inboxes[usize::from(host.0)].pop_first()?;
-            if !self.is_blocked(from, host) {
+            let (Arrival { from, .. }, InFlight { body, .. }) =
+                self.inboxes[usize::from(host.0)].pop_first()?;
+            if self.can_arrive(from, host) {
                 return Some((from, body));
             }
             self.block(from, host, body);
@@ -160,9 +168,14 @@ impl Network {
         self.release(now, from, to);
     }
 
-    /// A host without power is silent.
-    pub(crate) fn switch_off(&mut self, host: HostId) {
+    /// A host without power is silent, but the packets that have left it still arrive.
+    pub(crate) fn switch_off(&mut self, now: Time, host: HostId) {
         self.has_power[usize::from(host.0)] = false;
+        for inbox in &mut self.inboxes {
+            inbox.retain(|arrival, packet| {
+                arrival.from != host || packet.waits_until.is_none_or(|time| time <= now)
+            });
+        }
     }
 
     /// A host that had no power retransmits nothing, so its peers notice only when they send something.
@@ -170,7 +183,7 @@ impl Network {
         let had_power = std::mem::replace(&mut self.has_power[usize::from(host.0)], true);
         if !had_power {
             self.links[usize::from(host.0)].iter_mut().for_each(|link| link.held.clear());
-            self.inboxes.iter_mut().for_each(|inbox| inbox.retain(|arrival, _| arrival.from != host));
+            self.inboxes[usize::from(host.0)].retain(|arrival, _| arrival.from != host);
         }
         for other in (0..).map(HostId).take(self.links.len()) {
             self.release(now, host, other);
@@ -199,24 +212,32 @@ impl Network {
             return self.block(from, to, body);
         }
         let link = &mut self.links[usize::from(from.0)][usize::from(to.0)];
-        let arrivals =
-            if from == to { [Some(now + LOOPBACK_LATENCY), None] } else { link.arrivals(now, &body) };
-        let mut arrive = |time, body| {
+        let departure = if from == to { Some(now) } else { link.departure(now, &body) };
+        let Some(departure) = departure else { return };
+        let (time, duplicate) =
+            if from == to { (now + LOOPBACK_LATENCY, None) } else { link.arrivals(now, departure, &body) };
+        let packet = InFlight { body, waits_until: (now < departure).then_some(departure) };
+        let mut arrive = |time, packet| {
             link.packets += 1;
-            self.inboxes[usize::from(to.0)].insert(Arrival { time, from, number: link.packets }, body);
+            self.inboxes[usize::from(to.0)].insert(Arrival { time, from, number: link.packets }, packet);
         };
-        if let [_, Some(duplicate)] = arrivals {
-            arrive(duplicate, body.clone());
+        if let Some(duplicate) = duplicate {
+            arrive(duplicate, packet.clone());
         }
-        if let [Some(time), _] = arrivals {
-            arrive(time, body);
-        }
+        arrive(time, packet);
     }
 
     fn is_blocked(&self, from: HostId, to: HostId) -> bool {
+        !self.has_power(from) || !self.can_arrive(from, to)
+    }
+
+    /// Whether a packet that has left its sender gets through.
+    fn can_arrive(&self, from: HostId, to: HostId) -> bool {
         let link = self.link(from, to);
-        let has_power = self.has_power[usize::from(from.0)] && self.has_power[usize::from(to.0)];
-        link.is_cut || !has_power || link.conditions.hold.is_some() || MILLION <= link.conditions.loss_ppm
+        self.has_power(to)
+            && !link.is_cut
+            && link.conditions.hold.is_none()
+            && link.conditions.loss_ppm < MILLION
     }
 
     fn block(&mut self, from: HostId, to: HostId, body: Body) {
@@ -245,9 +266,8 @@ impl Network {
 
 impl Link {
     /// When a packet arrives, and when its duplicate does.
-    fn arrivals(&mut self, now: Time, body: &Body) -> [Option<Time>; 2] {
+    fn arrivals(&mut self, now: Time, sent: Time, body: &Body) -> (Time, Option<Time>) {
         let conditions = self.conditions;
-        let Some(sent) = self.departure(now, body) else { return [None, None] };
         let latency = LATENCY_MIN + self.up_to(LATENCY_MAX - LATENCY_MIN);
         // Without a fault, packets keep their order.
         self.last_arrival = self.last_arrival.max(now + latency);
@@ -256,7 +276,7 @@ impl Link {
             time += self.up_to(conditions.spread);
         }
         let is_duplicated = !body.is_tcp() && self.happens(conditions.duplicate_ppm);
-        [Some(time), is_duplicated.then(|| time + self.up_to(conditions.spread))]
+        (time, is_duplicated.then(|| time + self.up_to(conditions.spread)))
     }
 
     /// When a packet gets through, after its queue and its retransmissions. `None` if it is lost.

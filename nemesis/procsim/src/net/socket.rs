@@ -54,7 +54,7 @@ pub(super) struct Socket {
     pub(super) attachment: Option<Attachment>,
     /// It is reported once.
     pub(super) error: Option<Errno>,
-    /// Options have no effect, except for those that decide which addresses can be bound.
+    /// Options have no effect, except for those that decide which addresses can be bound, and `SO_LINGER`.
     options: BTreeMap<SocketOption, Vec<u8>>,
 }
 
@@ -126,6 +126,29 @@ impl SocketRef {
     /// Whether bytes have arrived for which the program's end had no room.
     pub(crate) fn has_backlog(&self) -> bool {
         matches!(&self.get().state, State::Stream(stream) if stream.has_backlog())
+    }
+
+    pub(crate) fn is_connecting(&self) -> bool {
+        matches!(&self.get().state, State::Stream(stream) if stream.is_connecting())
+    }
+
+    /// Whether the peer has aborted the connection, and no call has reported that yet.
+    pub(crate) fn has_unreported_reset(&self) -> bool {
+        self.get().error == Some(Errno::ECONNRESET)
+    }
+
+    /// The error of the call that reports the reset.
+    pub(crate) fn report_reset(&self) -> Errno {
+        self.get_mut().error = None;
+        Errno::ECONNRESET
+    }
+
+    /// The size of the next datagram, or 0. `None` for a socket of TCP.
+    pub(crate) fn next_datagram_bytes(&self) -> Option<usize> {
+        match &self.get().state {
+            State::Datagrams(datagrams) => Some(datagrams.front().map_or(0, |datagram| datagram.bytes.len())),
+            State::Unconnected | State::Listening(_) | State::Stream(_) | State::Closed => None,
+        }
     }
 
     /// What `getsockname` returns.
@@ -239,6 +262,14 @@ impl Socket {
         self.options
             .get(&SocketOption { level, name })
             .is_some_and(|value| value.iter().any(|byte| *byte != 0))
+    }
+
+    /// Whether `SO_LINGER` is on with a time of zero, so that closing the socket aborts its connection.
+    pub(super) fn has_zero_linger(&self) -> bool {
+        let value = self.options.get(&SocketOption { level: libc::SOL_SOCKET, name: libc::SO_LINGER });
+        value.is_some_and(
+            |value| matches!(value.as_chunks::<4>().0, [is_on, [0, 0, 0, 0]] if *is_on != [0; 4]),
+        )
     }
 
     /// Makes the program's end readable, with a byte that the program never gets.

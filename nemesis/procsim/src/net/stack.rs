@@ -232,14 +232,20 @@ impl Stack {
                     stream.receive((number, segment), our_end, &mut self.buffer, &mut self.outbox)?;
                 }
                 None if matches!(segment, Segment::Fin | Segment::Window(_)) => {}
+                // The client has given up. Linux would never have shown this connection to the server, so it must not see an error.
+                None if matches!(segment, Segment::SynAck) => {
+                    let body = Body::Segment { to: to.other(), number: 0, segment: Segment::Fin };
+                    self.outbox.push(Packet { to: from, body });
+                }
                 None => self.outbox.push(Packet { to: from, body: Body::Reset { to: to.other() } }),
             },
             Body::Reset { to } => {
                 if let Some(socket) = self.streams.get(&to).cloned() {
-                    let was_connecting =
-                        matches!(&socket.get().state, State::Stream(stream) if stream.is_connecting());
-                    socket.get_mut().error =
-                        Some(if was_connecting { Errno::ECONNREFUSED } else { Errno::ECONNRESET });
+                    let error = match &socket.get().state {
+                        State::Stream(stream) => stream.error_of_reset(),
+                        _ => unreachable!("only streams have endpoints"),
+                    };
+                    socket.get_mut().error = Some(error);
                     // `accept` names the peer of a connection that was reset while it waited in the queue.
                     if socket.get().attachment.is_some() {
                         socket.get_mut().peer = None;
@@ -264,15 +270,27 @@ impl Stack {
         let is_closed = events.intersects(EventFlags::HUP | EventFlags::ERR);
         {
             let socket = &mut *socket.get_mut();
+            let has_zero_linger = socket.has_zero_linger();
             if let (State::Stream(stream), Some(Attachment { our_end, .. })) =
                 (&mut socket.state, &socket.attachment)
             {
+                // The kernel reports an error if the program has closed its end with data unread. TCP then aborts (RFC 2525, 2.17).
+                let has_unread_data = events.contains(EventFlags::ERR) || stream.has_backlog();
+                // After the peer's FIN, a mere `shutdown` looks like a close.
+                let lingers_for_no_time = has_zero_linger && !stream.has_delivered_fin();
+                let is_aborted =
+                    is_closed && !stream.is_connecting() && (has_unread_data || lingers_for_no_time);
                 let has_ended = is_closed || events.contains(EventFlags::RDHUP);
-                if has_ended || events.contains(EventFlags::IN) {
-                    let extent = if has_ended { Extent::Everything } else { Extent::Window };
-                    stream.send_written(our_end, extent, &mut self.buffer, &mut self.outbox)?;
+                if is_aborted {
+                    stream.send_written(our_end, Extent::BeforeReset, &mut self.buffer, &mut self.outbox)?;
+                    self.outbox.push(stream.reset());
+                } else {
+                    if has_ended || events.contains(EventFlags::IN) {
+                        let extent = if has_ended { Extent::Everything } else { Extent::Window };
+                        stream.send_written(our_end, extent, &mut self.buffer, &mut self.outbox)?;
+                    }
+                    stream.deliver(our_end, &mut self.outbox)?;
                 }
-                stream.deliver(our_end, &mut self.outbox)?;
             }
         }
         if is_closed {

@@ -34,6 +34,8 @@ pub(super) struct Stream {
     /// Bytes that the program's end has not taken yet.
     backlog: VecDeque<u8>,
     has_received_fin: bool,
+    /// Whether the program's end has been shut down because of that FIN.
+    has_delivered_fin: bool,
     /// Bytes that the program's end has taken since the last report of free room.
     unreported: usize,
 }
@@ -44,6 +46,8 @@ pub(super) enum Extent {
     Window,
     /// The program will write no more.
     Everything,
+    /// The same, but a reset follows in place of the FIN.
+    BeforeReset,
 }
 
 impl Stream {
@@ -69,6 +73,7 @@ impl Stream {
             early: BTreeMap::new(),
             backlog: VecDeque::new(),
             has_received_fin: false,
+            has_delivered_fin: false,
             unreported: 0,
         }
     }
@@ -77,8 +82,23 @@ impl Stream {
         self.filler_bytes.is_some()
     }
 
+    pub(super) const fn has_delivered_fin(&self) -> bool {
+        self.has_delivered_fin
+    }
+
     pub(super) fn has_backlog(&self) -> bool {
         !self.backlog.is_empty()
+    }
+
+    /// The error of a socket whose connection is reset now.
+    pub(super) const fn error_of_reset(&self) -> nix::errno::Errno {
+        if self.is_connecting() {
+            nix::errno::Errno::ECONNREFUSED
+        } else if self.has_delivered_fin {
+            nix::errno::Errno::EPIPE
+        } else {
+            nix::errno::Errno::ECONNRESET
+        }
     }
 
     pub(super) fn reset(&self) -> Packet {
@@ -127,9 +147,9 @@ impl Stream {
         buffer: &mut [u8],
         outbox: &mut Vec<Packet>,
     ) -> io::Result<()> {
-        while !self.is_connecting() && !self.has_sent_fin && (0 < self.window || extent == Extent::Everything)
-        {
+        while !self.is_connecting() && !self.has_sent_fin && (0 < self.window || extent != Extent::Window) {
             match recv(our_end, &mut *buffer, RecvFlags::empty()) {
+                Ok((0, _)) | Err(Errno::CONNRESET) if extent == Extent::BeforeReset => break,
                 // The second means that the program has closed its end without reading everything.
                 Ok((0, _)) | Err(Errno::CONNRESET) => {
                     self.has_sent_fin = true;
@@ -166,7 +186,8 @@ impl Stream {
             let free = std::mem::take(&mut self.unreported);
             self.send(Segment::Window(free), outbox);
         }
-        if !self.has_backlog() && std::mem::take(&mut self.has_received_fin) {
+        if !self.has_backlog() && self.has_received_fin && !self.has_delivered_fin {
+            self.has_delivered_fin = true;
             shutdown(our_end, Shutdown::Write)?;
         }
         Ok(())

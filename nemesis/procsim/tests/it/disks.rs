@@ -3,7 +3,7 @@
 use std::fs;
 
 use disks::{Evidence, Failure, Loss};
-use procsim::Preemption;
+use procsim::{Error, Obstacle, Preemption};
 
 use crate::cluster::{A, Cluster, config};
 
@@ -79,4 +79,39 @@ fn o_dsync_and_msync_sync_their_range_only_and_the_loss_names_the_call_in_flight
         cut.loss.sentences()[..2],
         ["The power failed during an fsync of `db`.", "`db` lost bytes 8192-8195."]
     );
+}
+
+#[test]
+fn an_fsync_persists_only_what_was_written_before_it_began() {
+    let Some(mut cluster) = with_disk() else { return };
+    cluster.probe(A, "write_during_sync");
+    cluster.run_until(0.5);
+    cluster.simulation.set_disk_failures(A, vec![Failure::SlowSync { ms: 1000 }]).expect("it has a disk");
+    cluster.run_until(3.0);
+    assert_eq!(files(&cluster), ["log: Early late"]);
+    cluster.simulation.lose_power(A, Loss::Whole).expect("it has a disk");
+    assert_eq!(files(&cluster), ["log: early"]);
+}
+
+#[test]
+fn synced_data_survives_o_tmpfile_a_removed_first_name_and_mprotect() {
+    let Some(mut cluster) = with_disk() else { return };
+    cluster.probe(A, "unusual_syncs");
+    cluster.run_until(1.0);
+    cluster.simulation.lose_power(A, Loss::Whole).expect("it has a disk");
+    assert_eq!(files(&cluster), ["linked: kept", "protected: kept", "second: kept"]);
+}
+
+#[test]
+fn a_change_that_the_disk_has_missed_ends_the_simulation_instead_of_being_lost() {
+    let Some(mut cluster) = with_disk() else { return };
+    cluster.probe(A, "unnoticed_store");
+    cluster.run_until(1.0);
+    let error = cluster.simulation.lose_power(A, Loss::Whole).expect_err("the store was missed");
+    match error.downcast() {
+        Ok(Error::Program { obstacle: Obstacle::Unsupported(what), .. }) => {
+            assert!(what.contains("`protected`"), "{what}")
+        }
+        other => panic!("{other:?}"),
+    }
 }

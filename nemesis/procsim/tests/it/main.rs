@@ -4,5 +4,6 @@ mod cluster;
 mod disks;
 mod echo;
 mod linux;
+mod native;
 mod network;
 mod obstacles;

@@ -38,6 +38,22 @@ fn datagrams_are_lost_on_a_cut_link_and_can_be_duplicated() {
 }
 
 #[test]
+fn a_packet_that_has_left_survives_the_power_loss_of_its_sender() {
+    let Some(mut cluster) = Cluster::new(&config(1, Preemption::Seeded)) else { return };
+    let data = cluster.simulation.storage(B).join("data");
+    std::fs::create_dir(&data).expect("the storage is writable");
+    cluster.simulation.add_disk(B, vec![data]).expect("the directory exists");
+    let slow = LinkConditions { delay: Duration::from_millis(800), ..LinkConditions::default() };
+    cluster.simulation.set_conditions(B, A, slow);
+    cluster.probe(A, "udp_receiver");
+    cluster.probe(B, "udp_sender");
+    cluster.run_until(1.5);
+    cluster.simulation.lose_power(B, disks::Loss::Whole).expect("it has a disk");
+    cluster.run_until(4.0);
+    assert_eq!(cluster.output(A), "a from 10.0.0.2\n");
+}
+
+#[test]
 fn only_the_hosts_of_the_simulation_can_be_reached() {
     let Some(errors) = probe("connections", 1) else { return };
     assert_eq!(errors, "Connection refused\nConnection refused\nNetwork is unreachable\n");

@@ -251,6 +251,56 @@ static void spin_and_count(void) {
     say("raised\n");
 }
 
+static int create_durably(const char *path) {
+    int file = open(path, O_CREAT | O_RDWR, 0644);
+    fsync(open("data", O_RDONLY));
+    return file;
+}
+
+static void *sync_file(void *file) {
+    fsync((long)file);
+    return NULL;
+}
+
+/* From 0.5 s on, the test makes an fsync take one second. */
+static void write_during_sync(void) {
+    pthread_t syncer;
+    long file = create_durably("data/log");
+    sleep(1);
+    write(file, "early", 5);
+    pthread_create(&syncer, NULL, sync_file, (void *)file);
+    usleep(100000);
+    write(file, " late", 5), pwrite(file, "E", 1, 0);
+    pthread_join(syncer, NULL);
+}
+
+static void unusual_syncs(void) {
+    char path[32];
+    int nameless = open("data", O_TMPFILE | O_RDWR, 0644);
+    write(nameless, "kept", 4), fsync(nameless);
+    sprintf(path, "/proc/self/fd/%d", nameless);
+    linkat(AT_FDCWD, path, AT_FDCWD, "data/linked", AT_SYMLINK_FOLLOW);
+
+    int renamed = create_durably("data/first");
+    write(renamed, "kept and cut", 12), fsync(renamed);
+    link("data/first", "data/second"), unlink("data/first");
+    ftruncate(renamed, 4), fsync(renamed);
+
+    int mapped = create_durably("data/protected");
+    write(mapped, "lost", 4), fsync(mapped);
+    char *bytes = mmap(NULL, 4, PROT_READ, MAP_SHARED, mapped, 0);
+    mprotect(bytes, 4, PROT_READ | PROT_WRITE);
+    memcpy(bytes, "kept", 4), msync(bytes, 4, MS_SYNC);
+}
+
+static void unnoticed_store(void) {
+    int file = create_durably("data/protected");
+    write(file, "lost", 4);
+    char *bytes = mmap(NULL, 4, PROT_READ, MAP_SHARED, file, 0);
+    mprotect(bytes, 4, PROT_READ | PROT_WRITE);
+    memcpy(bytes, "kept", 4), fsync(file);
+}
+
 static void unsupported(void) { syscall(SYS_msgget, 0, 0); }
 
 static void fifo(void) { mkfifo("fifo", 0644), open("fifo", O_RDONLY); }
@@ -260,5 +310,6 @@ int main(int count, char **arguments) {
     PROBE(random_sources) PROBE(machine) PROBE(timers) PROBE(signals) PROBE(locks) PROBE(bulk_receiver) PROBE(bulk_sender)
     PROBE(udp_receiver) PROBE(udp_sender) PROBE(connections) PROBE(clocks) PROBE(files) PROBE(failing_disk) PROBE(race)
     PROBE(spin) PROBE(spin_and_count) PROBE(spin_on_flag) PROBE(full_disk) PROBE(range_syncs) PROBE(unsupported) PROBE(fifo)
+    PROBE(write_during_sync) PROBE(unusual_syncs) PROBE(unnoticed_store)
     return 2;
 }

@@ -1,0 +1,64 @@
+//! Programs print the same in the simulation as on the kernel of this machine.
+
+use std::process::Command;
+
+use procsim::Preemption;
+
+use crate::cluster::{A, COMPARED, Cluster, alone, config};
+
+fn check(probe: &str) {
+    let native = {
+        let _alone = alone();
+        Command::new(&*COMPARED).arg(probe).output().expect("it was compiled")
+    };
+    let native = String::from_utf8_lossy(&native.stdout);
+    assert!(native.ends_with("done\n"), "{probe}: {native}");
+    let Some(mut cluster) = Cluster::new(&config(1, Preemption::Seeded)) else { return };
+    cluster.start(A, &COMPARED, &[probe]);
+    cluster.run_until(60.0);
+    assert_eq!(cluster.output(A), native, "{probe}");
+}
+
+#[test]
+fn an_aborted_connection_is_not_an_end_of_file() {
+    for probe in
+        ["orderly_close", "close_with_unread_data", "zero_linger", "write_after_reset", "write_after_close"]
+    {
+        check(probe);
+    }
+}
+
+#[test]
+fn msg_waitall_returns_when_all_has_arrived_or_nothing_more_can() {
+    check("wait_for_all");
+}
+
+#[test]
+fn fionread_gives_the_size_of_the_next_datagram() {
+    check("datagram_size");
+}
+
+#[test]
+fn pipes_and_memfds_have_inode_numbers_of_their_own() {
+    check("inode_numbers");
+}
+
+#[test]
+fn a_process_can_have_several_signalfds() {
+    check("two_signalfds");
+}
+
+#[test]
+fn the_exit_of_a_thread_releases_its_robust_mutex() {
+    check("robust_mutex");
+}
+
+#[test]
+fn a_program_may_ask_for_the_default_scheduler() {
+    check("default_scheduler");
+}
+
+#[test]
+fn a_floating_point_loop_is_not_a_spin_loop() {
+    check("floating_point_loop");
+}
