@@ -33,6 +33,8 @@ mod step;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use serde_json::json;
+
 use self::findings::Findings;
 use self::logs::Logs;
 use self::step::Steps;
@@ -124,6 +126,15 @@ pub fn check(history: &History, options: &Options, limits: &Limits<'_>) -> Judge
     findings.into_judgement(doubt)
 }
 
+/// Whether `history` has a successful `[["poll"]]` without its result. Some releases of Maelstrom write their final polls so to
+/// `history.edn`, and completely to `history.txt`.
+#[must_use]
+pub fn lacks_poll_results(history: &History) -> bool {
+    let polls = history.operations().iter().filter(|it| it.key.is_some_and(|name| &*name.0 == "poll"));
+    let unanswered = json!([["poll"]]);
+    polls.rev().any(|poll| poll.answer().is_some_and(|answer| history.values().json(answer) == unanswered))
+}
+
 impl Judgement {
     /// Invalid if there is a finding, and otherwise unknown if there is a doubt.
     #[must_use]
@@ -139,6 +150,8 @@ impl Judgement {
 fn gap(logs: &Logs<'_>, steps: &Steps<'_>, unpolled: usize) -> Option<String> {
     let situation = if !logs.has_polled_message() {
         "a message that was sent and then polled".to_owned()
+    } else if 0 < unpolled && steps.iter().any(|(_, step)| step.lacks_poll_result()) {
+        format!("polls whose results are recorded (acknowledged messages in no recorded result: {unpolled})")
     } else if 0 < unpolled {
         format!("final polls that read every log to its end (acknowledged messages never polled: {unpolled})")
     } else if commits::are_never_listed(steps) {

@@ -66,6 +66,8 @@ struct Walk<'a, 'f> {
     load_end: Time,
     /// When the final polls began, if the history has them.
     final_begin: Option<Time>,
+    /// Jepsen's logs and its `history.txt` never do. A subscriber may then have been moved between any two polls.
+    records_rebalances: bool,
     reads: Reads,
 }
 
@@ -73,7 +75,9 @@ pub(super) fn check<'a>(logs: &'a Logs<'a>, options: &Options, findings: &'a mut
     let steps = logs.steps;
     let load_end = load_end(steps);
     let final_begin = final_begin(steps, load_end, options.settle);
-    let mut walk = Walk { logs, findings, load_end, final_begin, reads: Reads::default() };
+    let records_rebalances = steps.iter().any(|(_, step)| !step.rebalanced.is_empty());
+    let mut walk =
+        Walk { logs, findings, load_end, final_begin, records_rebalances, reads: Reads::default() };
     let mut consumers: BTreeMap<Process, Consumer> = BTreeMap::new();
     for (id, step) in steps.iter() {
         let consumer = consumers.entry(step.operation.process).or_insert_with(Consumer::new);
@@ -84,7 +88,7 @@ pub(super) fn check<'a>(logs: &'a Logs<'a>, options: &Options, findings: &'a mut
             Action::Accesses(_) if step.polls().next().is_some() => walk.polls(consumer, id),
             Action::Assign { .. } | Action::Accesses(_) | Action::Commit(_) | Action::List(_) => {}
         }
-        if !step.is_ok() && !step.has_failed() {
+        if !step.is_ok() && !step.has_failed() || step.lacks_poll_result() {
             walk.end_assignment(consumer);
             consumer.positions.clear();
             consumer.is_final = false;
@@ -148,7 +152,8 @@ impl Walk<'_, '_> {
 
     fn polls(&mut self, consumer: &mut Consumer, id: StepId) {
         let step = &self.logs.steps[id];
-        let is_empty = step.is_ok() && step.polled().next().is_none();
+        let is_empty = step.is_ok() && !step.lacks_poll_result() && step.polled().next().is_none();
+        let may_rebalance_unseen = consumer.kind == Assignment::Subscription && !self.records_rebalances;
         let mut moved: BTreeMap<LogId, Position> = BTreeMap::new();
         for poll in step.polls() {
             if let Some(starts) = &poll.starts {
@@ -159,6 +164,7 @@ impl Walk<'_, '_> {
             for entries in poll.entries.chunk_by(|one, next| one.log == next.log) {
                 let log = entries[0].log;
                 let position = match moved.get(&log) {
+                    Some(_) if may_rebalance_unseen => Position::Committed,
                     Some(position) => *position,
                     None => consumer.positions.get(&log).copied().unwrap_or(consumer.first_position()),
                 };

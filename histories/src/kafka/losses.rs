@@ -22,6 +22,10 @@ struct Missing {
 /// Returns the number of acknowledged messages that nobody has asked for.
 pub(super) fn check(logs: &Logs<'_>, reads: &Reads, findings: &mut Findings<'_>) -> usize {
     let missing = missing(logs);
+    if logs.steps.iter().any(|(_, step)| step.lacks_poll_result()) {
+        // That poll may have returned any of them.
+        return missing.iter().filter(|missing| missing.is_acknowledged()).count();
+    }
     let passed = first_passing_polls(&missing, &reads.ranges);
     let last_polls: BTreeMap<LogId, StepId> = reads.ends.iter().map(|end| (end.log, end.poll)).collect();
     let mut unpolled = 0;
@@ -34,7 +38,7 @@ pub(super) fn check(logs: &Logs<'_>, reads: &Reads, findings: &mut Findings<'_>)
                 let remark = format!("{} found nothing more in that log", logs.steps.describe(poll));
                 missing.proof(logs, poll, &remark)
             });
-        } else if missing.commit_proof == missing.sender {
+        } else if missing.is_acknowledged() {
             unpolled += 1;
         }
     }
@@ -54,16 +58,23 @@ fn missing(logs: &Logs<'_>) -> Vec<Missing> {
     missing
 }
 
-/// For each of `missing`, what the first poll returned that reached its offset.
+/// For each of `missing`, what the first poll returned that reached its offset. A poll after the send is the clearer proof. An earlier one
+/// counts too: it shows that the log had been cut short before the send.
 fn first_passing_polls(missing: &[Missing], ranges: &[ReadRange]) -> Vec<Option<Sighting>> {
-    let mut waiting: BTreeMap<Place, Vec<usize>> = BTreeMap::new();
-    for (index, Missing { entry, .. }) in missing.iter().enumerate() {
-        if let Some(offset) = entry.offset {
-            waiting.entry(Place { log: entry.log, offset }).or_default().push(index);
-        }
-    }
     let mut passed = vec![None; missing.len()];
-    for ReadRange { from, last } in ranges.iter().filter(|range| range.from <= range.last.place.offset) {
+    let mut waiting: BTreeMap<Place, Vec<usize>> = BTreeMap::new();
+    let mut unsent = missing.iter().enumerate().peekable();
+    let later = ranges.iter().map(|range| (range, range.last.by));
+    let any = ranges.iter().map(|range| (range, StepId(u32::MAX)));
+    for (ReadRange { from, last }, now) in later.chain(any) {
+        while let Some((index, Missing { entry, .. })) = unsent.next_if(|(_, next)| next.sender < now) {
+            if let Some(offset) = entry.offset {
+                waiting.entry(Place { log: entry.log, offset }).or_default().push(index);
+            }
+        }
+        if last.place.offset < *from {
+            continue;
+        }
         let places = Place { log: last.place.log, offset: *from }..=last.place;
         for index in waiting.extract_if(places, |_, _| true).flat_map(|(_, indexes)| indexes) {
             passed[index] = Some(*last);
@@ -90,12 +101,16 @@ fn check_end(logs: &Logs<'_>, &End { log, poll, next }: &End, findings: &mut Fin
 }
 
 impl Missing {
+    fn is_acknowledged(&self) -> bool {
+        self.commit_proof == self.sender
+    }
+
     /// `remark` says what `poll` returned instead.
     fn proof(&self, logs: &Logs<'_>, poll: StepId, remark: &str) -> Proof {
         let steps = logs.steps;
         let Entry { log, message, offset } = self.entry;
         let offset = offset.map(|offset| format!(" at offset {offset}")).unwrap_or_default();
-        let committed = if self.commit_proof == self.sender {
+        let committed = if self.is_acknowledged() {
             "was acknowledged".to_owned()
         } else {
             format!(

@@ -167,8 +167,10 @@ impl Parser {
                 let log = self.log(name_of(log));
                 Some(Access::Send(self.entry(log, message, None)))
             }
-            ("poll", []) => Some(Access::Poll(Poll { starts: None, entries: Vec::new() })),
-            ("poll", [polled]) => Some(Access::Poll(Poll { starts: None, entries: self.polled(polled)? })),
+            ("poll", []) => Some(Access::Poll(Poll { starts: None, entries: Vec::new(), has_result: false })),
+            ("poll", [polled]) => {
+                Some(Access::Poll(Poll { starts: None, entries: self.polled(polled)?, has_result: true }))
+            }
             _ => None,
         }
     }
@@ -185,11 +187,11 @@ impl Parser {
 
     fn poll(&mut self, fields: &Map<String, Value>, result: &Value) -> Option<Action> {
         let poll = if let Some(offsets) = fields.get("offsets") {
-            Poll { starts: Some(self.places(offsets)?), entries: self.polled(result)? }
+            Poll { starts: Some(self.places(offsets)?), entries: self.polled(result)?, has_result: true }
         } else {
             let log = self.log(name_of(fields.get("log")?));
             let start = Place { log, offset: integer(fields.get("from")?)? };
-            Poll { starts: Some(vec![start]), entries: self.pairs(log, result)? }
+            Poll { starts: Some(vec![start]), entries: self.pairs(log, result)?, has_result: true }
         };
         let has_offsets = poll.entries.iter().all(|entry| entry.offset.is_some());
         has_offsets.then(|| Action::Accesses(vec![Access::Poll(poll)]))

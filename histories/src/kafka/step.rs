@@ -55,6 +55,8 @@ pub(super) struct Poll {
     pub(super) starts: Option<Vec<Place>>,
     /// What it returned. The entries of one log are adjacent.
     pub(super) entries: Vec<Entry>,
+    /// False for a bare `["poll"]`, which says nothing about what it returned.
+    pub(super) has_result: bool,
 }
 
 /// How a consumer got its logs.
@@ -187,6 +189,11 @@ impl Step<'_> {
             Access::Send(_) => None,
             Access::Poll(poll) => Some(poll),
         })
+    }
+
+    /// Whether it polled successfully, and the history does not say what it got.
+    pub(super) fn lacks_poll_result(&self) -> bool {
+        self.is_ok() && self.polls().any(|poll| !poll.has_result)
     }
 
     pub(super) fn polled(&self) -> impl Iterator<Item = &Entry> {

@@ -236,6 +236,25 @@ fn a_message_is_unseen_only_if_a_consumer_of_its_log_asked_in_vain() {
 }
 
 #[test]
+fn a_poll_without_a_recorded_result_may_have_returned_anything() {
+    let bare = Op::new(9, "poll", json!([["poll"]]), json!([["poll"]]));
+    let ops = after_three_messages([send(0, 6, 4), send(0, 7, 5), bare, poll(9, json!([[7, 5]]))]);
+    check_unknown(&ops, "acknowledged messages in no recorded result: 1");
+    assert!(kafka::lacks_poll_results(&history(&ops)));
+    assert!(!kafka::lacks_poll_results(&history(&ops[..6])));
+}
+
+#[test]
+fn the_proof_of_a_loss_prefers_a_poll_after_the_send() {
+    let ops = after_three_messages([send(1, 1, 4), poll(2, json!([[2, 2]]))]);
+    assert_eq!(check(&ops, &["lost-write", "int-poll-skip"]).findings[0].cases[0].ops, [Index(8), Index(10)]);
+    assert_eq!(
+        check(&ops[..5], &["lost-write", "int-poll-skip"]).findings[0].cases[0].ops,
+        [Index(6), Index(8)]
+    );
+}
+
+#[test]
 fn every_final_reader_gets_to_the_end() {
     let stuck = [poll_from(1, 0, json!([[0, 1]])).after_settling(), poll_from(1, 1, json!([]))];
     check(&after_three_messages(stuck.clone()), &["unseen"]);
@@ -306,6 +325,9 @@ fn subscribers_may_jump_between_operations() {
     let ops = after_three_messages([subscribe(1)].into_iter().chain(jumps));
     check(&ops, &[]);
     check_with(&forbidding(&["poll-skip"]), &ops, &["poll-skip"]);
+    // This history records no rebalances, so one may have come between the polls of a transaction.
+    let two_polls = txn(1, json!([["poll", {"a": [[0, 1]]}], ["poll", {"a": [[5, 3]]}]]));
+    check(&after_three_messages([subscribe(1), two_polls]), &[]);
     check(&after_three_messages([subscribe(1), poll(1, json!([[0, 1], [5, 3]]))]), &["int-poll-skip"]);
 }
 
@@ -432,7 +454,8 @@ fn a_rebalance_excuses_jumps_in_its_logs() {
     let jump = "1 :ok :poll [[:poll {:a [[0 1]]}] [:poll {:a [[2 3] [1 2]]}]]";
     let check = |log: &str, expected| {
         let completion = format!("{jump}, :rebalance-log [{{:type :revoked, :keys [{log}]}}]");
-        check_edn(&["1 :invoke :poll [[:poll] [:poll]]", &completion], expected);
+        let subscribe = ["1 :invoke :subscribe [:a]", "1 :ok :subscribe [:a]"];
+        check_edn(&[subscribe, ["1 :invoke :poll [[:poll] [:poll]]", &completion]].concat(), expected);
     };
     check(":a", &[]);
     check(":b", &["int-poll-skip", "int-nonmonotonic-poll"]);
