@@ -228,6 +228,15 @@ pub struct NamedAnomaly {
     pub ops: Vec<Index>,
 }
 
+impl NamedAnomaly {
+    /// `2 duplicate, 7 lost-write`. `None` if there are none.
+    #[must_use]
+    pub fn list(anomalies: &[Self]) -> Option<String> {
+        let counts: Vec<String> = anomalies.iter().map(|it| format!("{} {}", it.count, it.name)).collect();
+        (!counts.is_empty()).then(|| counts.join(", "))
+    }
+}
+
 impl From<Finding> for NamedAnomaly {
     fn from(Finding { phenomenon, count, cases, .. }: Finding) -> Self {
         let ops = cases.into_iter().next().map(|first| first.ops).unwrap_or_default();
@@ -333,10 +342,8 @@ impl fmt::Display for CheckerResult {
         if 0.0 < self.ms {
             write!(f, " in {:.1} ms", self.ms)?;
         }
-        let named: Vec<String> =
-            self.named_anomalies.iter().map(|it| format!("{} {}", it.count, it.name)).collect();
-        if !named.is_empty() {
-            write!(f, "; found {}", named.join(", "))?;
+        if let Some(list) = NamedAnomaly::list(&self.named_anomalies) {
+            write!(f, "; found {list}")?;
         }
         f.write_str(if self.certificate { ", certificate verified" } else { "" })
     }

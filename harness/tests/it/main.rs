@@ -12,6 +12,7 @@ mod interruption;
 mod jepsen_runs;
 mod layering;
 mod load;
+mod logs;
 mod pages;
 mod quoting;
 mod records;

@@ -54,9 +54,16 @@ impl<'a> Narrator<'a> {
             let access = self.history.values().get(*symbol);
             let value = match &access[2] {
                 Value::Null => String::new(),
+                // The offset and the message of a send to a log.
+                Value::Array(pair) if access[0] == "send" && pair.len() == 2 => {
+                    format!(" {} at {}", text(&pair[1]), text(&pair[0]))
+                }
                 Value::Array(items) if 1 < items.len() => format!(" [.. {}]", items[items.len() - 1]),
                 value => format!(" {}", text(value)),
             };
+            if access[0] == "poll" && access[1].is_null() {
+                return text(&access[0]);
+            }
             format!("{} {}{value}", text(&access[0]), text(&access[1]))
         };
         accesses.iter().map(access).collect::<Vec<String>>().join(", ")

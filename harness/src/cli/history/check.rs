@@ -221,15 +221,21 @@ impl CheckArgs {
 
     fn read(&self, path: &Path) -> Result<Input, CliError> {
         let begin = Instant::now();
-        let read = |vocabulary| {
+        let read = |path, vocabulary| {
             let mut settings = self.read.settings();
             settings.vocabulary = vocabulary;
             source::read(path, settings, &self.interrupted)
         };
-        let mut found = read(plan::vocabulary(self))?;
-        let plan = Plan::of(self, &found)?;
+        let mut found = read(path, plan::vocabulary(self))?;
+        let mut plan = Plan::of(self, &found)?;
         if plan.needs_custom_vocabulary() {
-            found = read(Vocabulary::Custom)?;
+            found = read(path, Vocabulary::Custom)?;
+        }
+        let complete_copy = found.copy_with_poll_results();
+        if let Some(copy) = &complete_copy {
+            found = read(copy, Vocabulary::Custom)?;
+            plan.notes
+                .push("history.edn lacks the results of some polls, so history.txt is judged".to_owned());
         }
         for output in self.certificate(&found.path).iter().chain(&self.report) {
             output::keep(&found.path, output)?;

@@ -12,7 +12,7 @@ use std::time::Duration;
 use histories::format::{ReadSettings, archive_of, read_text};
 use histories::history::Defect;
 use histories::journal::{Header, Reader};
-use histories::{History, HistoryError, Recording};
+use histories::{History, HistoryError, Recording, kafka};
 use record::store::{self, RunFolder};
 use trials::judge::run_log::RunLog;
 use trials::workload::criteria::Criteria;
@@ -126,6 +126,14 @@ impl HistorySource {
     /// Whether the history is in a file, and did not come through a pipe.
     pub(crate) fn can_be_read_again(&self) -> bool {
         self.recording.path.is_file() || archive_of(&self.recording.path).is_some()
+    }
+
+    /// The `history.txt` beside a `history.edn` that lacks the results of some polls.
+    pub(crate) fn copy_with_poll_results(&self) -> Option<PathBuf> {
+        let history = self.recording.history().filter(|history| history.was_read_as_custom())?;
+        let copy = self.recording.path.with_extension("txt");
+        let has_copy = self.recording.path.ends_with("history.edn") && copy.is_file();
+        (has_copy && kafka::lacks_poll_results(history)).then_some(copy)
     }
 
     /// The directory in which the history is, which may be in an archive.

@@ -108,7 +108,8 @@ impl CustomWorkload {
     /// The shipped workload called `name`, without writing a file.
     #[must_use]
     pub fn shipped(name: &str) -> Option<Self> {
-        Self::embedded(&Shipped::all().find(|shipped| shipped.name == name)?)
+        let (file, text) = Shipped::all().find(|shipped| shipped.name == name)?.files[0];
+        Some(Self::of_text(Path::new(file), text.to_owned()).expect("shipped workloads can be read"))
     }
 
     /// The workload whose file at `path` had this `text`, without the files beside it.

@@ -12,7 +12,7 @@ use histories::promise::Consistency;
 use histories::{Function, History, plain};
 
 use super::CheckArgs;
-use super::wanted_workload::{LoadedWorkload, MAELSTROM_NAMES, WantedWorkload, shipped};
+use super::wanted_workload::{LoadedWorkload, MAELSTROM_NAMES, WantedWorkload};
 use crate::cli::CliError;
 use crate::cli::history::source::{HistorySource, OTHER_NAMES};
 
@@ -106,7 +106,7 @@ impl Plan {
             signature.distinctive.iter().filter(|name| names.contains(**name)).count()
         };
         let signature = SIGNATURES.iter().max_by_key(shared).expect("there are signatures");
-        self.judge_by(load(signature.workload)?, args, found)?;
+        self.judge_by(load(signature.workload), args, found)?;
         self.notes.insert(
             0,
             format!("the workload is {}, according to the names of the operations", signature.workload),
@@ -183,12 +183,13 @@ impl Plan {
             if let Some(Setting { value, source, .. }) =
                 names.iter().find(|name| CONVERGENT.contains(&&*name.value))
             {
-                return self.follow_workload(value, *source, history);
+                self.follow_workload(value, *source, history);
+                return Ok(());
             }
         }
         match run.weak_checker() {
             Some(WeakChecker::FinalCount) if can_be_shipped => {
-                self.follow_workload("pn-counter", Source::Results, history)?
+                self.follow_workload("pn-counter", Source::Results, history);
             }
             Some(WeakChecker::FinalCount | WeakChecker::FinalElements) if is_convergent => {
                 self.consistencies = vec![Consistency::Eventual];
@@ -203,11 +204,11 @@ impl Plan {
         Ok(())
     }
 
-    fn follow_workload(&mut self, name: &str, source: Source, history: &History) -> Result<(), CliError> {
+    fn follow_workload(&mut self, name: &str, source: Source, history: &History) {
         // A broadcast in which nothing was sent has only reads, but one with `add` is a set.
         let has_additions = history.operations().iter().any(|operation| operation.f == Function::Add);
         let name = if name == "broadcast" && has_additions { "g-set" } else { name };
-        self.workload = Some(load(name)?);
+        self.workload = Some(load(name));
         self.needs_custom_vocabulary = true;
         self.notes.push(format!(
             "the workload is {name}, according to {source}; --consistency linearizable judges every read"
@@ -215,7 +216,6 @@ impl Plan {
         if !history.marks_final_operations() {
             self.notes.push(UNMARKED_FINAL_READS.to_owned());
         }
-        Ok(())
     }
 
     fn follow_consistency_models(&mut self, run: &JepsenRun, found: &HistorySource) -> Result<(), CliError> {
@@ -253,9 +253,8 @@ pub(super) fn empty_start(found: &HistorySource) -> Option<String> {
     ))
 }
 
-fn load(name: &str) -> Result<LoadedWorkload, CliError> {
-    let shipped = shipped(name).expect("only shipped workloads are recognised");
-    LoadedWorkload::of_shipped(shipped).map_err(CliError::harness)
+fn load(name: &str) -> LoadedWorkload {
+    LoadedWorkload::shipped(name).expect("only shipped workloads are recognised")
 }
 
 /// The names of the operations in the history of a custom workload.

@@ -14,7 +14,7 @@ use histories::format::{Pairs, ReadOptions, Ties};
 use histories::judge::{Evidence, decide};
 use histories::promise::{Consistency, Initial, Subject};
 use histories::{Anomaly, Judged, Limits, Promise, Verdict, plain};
-use record::results::{Cause, Results, VerdictKind};
+use record::results::{Cause, NamedAnomaly, Results, VerdictKind};
 use record::store::files;
 use record::text::quoting;
 use trials::judge::{Checking, Finished, Recorded, analyze, of_recorded_copies};
@@ -161,7 +161,7 @@ impl<'a> CheckRequest<'a> {
         let verifying = Instant::now();
         let verified = decided.verified(&limits);
         let verified_in = verifying.elapsed();
-        let verdict = self.whole_verdict(&verified, limits);
+        let (verdict, named_anomalies) = self.whole_verdict(&verified, limits);
         let further = further_anomalies(&verdict, &verified.verdict);
         let mut judged = verified.with_all_levels(&limits);
         judged.verdict = match verdict {
@@ -176,6 +176,7 @@ impl<'a> CheckRequest<'a> {
             command: self.command(),
             history: recording.history().cloned(),
             further,
+            named_anomalies,
             workload: self
                 .criteria
                 .as_ref()
@@ -235,16 +236,19 @@ impl<'a> CheckRequest<'a> {
     }
 
     /// The verdict of the `first` checker together with everything else that is known of the run.
-    fn whole_verdict(&self, first: &Judged, limits: Limits<'_>) -> Verdict {
-        let Some(history) = self.found.recording.history() else { return first.verdict.clone() };
+    fn whole_verdict(&self, first: &Judged, limits: Limits<'_>) -> (Verdict, Vec<NamedAnomaly>) {
+        let Some(history) = self.found.recording.history() else {
+            return (first.verdict.clone(), Vec::new());
+        };
         let recorded = match (&self.run, &self.criteria) {
             (Some(SourceRun { test, log }), _) => Recorded::Run { test, log },
             (None, Some(criteria)) => Recorded::HistoryOnly(criteria),
-            (None, None) => return first.verdict.clone().and(of_recorded_copies(history)),
+            (None, None) => return (first.verdict.clone().and(of_recorded_copies(history)), Vec::new()),
         };
         let finished = Some(Finished { checker: first.checker, verdict: &first.verdict });
         let checking = Checking { interrupted: &self.args.interrupted, limits: Some(limits), finished };
-        analyze(recorded, history, &checking).to_verdict()
+        let results = analyze(recorded, history, &checking);
+        (results.to_verdict(), results.checkers.into_iter().flat_map(|it| it.named_anomalies).collect())
     }
 
     fn add_warnings(&mut self, judged: &Judged) {

@@ -10,7 +10,7 @@ use histories::report::Scene;
 use histories::transactions::{Explanation, Finding, Level};
 use histories::{Anomaly, History, Judged, Verdict, plain};
 use record::counted;
-use record::results::VerdictKind;
+use record::results::{NamedAnomaly, VerdictKind};
 use record::text::duration::milliseconds;
 use record::text::quoting;
 use report::Run;
@@ -28,6 +28,8 @@ pub(super) struct CheckResult {
     pub(super) judged: Judged,
     /// The anomalies of the further checkers of a run.
     pub(super) further: Vec<Anomaly>,
+    /// The anomalies of logs under Jepsen's names.
+    pub(super) named_anomalies: Vec<NamedAnomaly>,
     /// The operations, if the file has any.
     pub(super) history: Option<History>,
     /// The name of the custom workload whose rules have judged it.
@@ -78,6 +80,7 @@ impl CheckResult {
             let levels = levels(cycles).into_iter().filter(|(_, levels)| !levels.is_empty());
             text.extend(levels.map(|(name, levels)| format!("  {name:<9} {}\n", levels.join(", "))));
         }
+        text.extend(NamedAnomaly::list(&self.named_anomalies).map(|list| format!("  found {list}\n")));
         text.extend(self.reason().map(|reason| format!("  {}\n", plain(reason))));
         text += &match &self.judged.evidence {
             Evidence::Operations(history) => scenes(Some(history), self.anomalies()),
@@ -121,6 +124,9 @@ impl CheckResult {
             "anomalies": self.anomalies(), "warnings": self.warnings,
             "workload": self.workload, "notes": self.notes,
         });
+        if !self.named_anomalies.is_empty() {
+            json["named_anomalies"] = json!(self.named_anomalies);
+        }
         match evidence {
             Evidence::Operations(_) => {}
             Evidence::Transactions(cycles) => {

@@ -1,18 +1,15 @@
 //! The value of `--workload`: a built-in workload, a shipped one, or a file.
 
 use std::collections::BTreeSet;
-use std::io;
 use std::path::Path;
 use std::str::FromStr;
-use std::sync::Arc;
 
 use contract::Delivery;
 use contract::user_file::{ManifestError, is_manifest};
 use nemesis::UnknownName;
-use tempfile::TempDir;
 use trials::workload::Workload;
 use trials::workload::criteria::Criteria;
-use trials::workload::custom::{CustomWorkload, SHIPPED, Shipped};
+use trials::workload::custom::{CustomWorkload, Shipped};
 
 /// What Maelstrom calls the built-in workloads.
 pub(super) const MAELSTROM_NAMES: [(&str, &str); 3] =
@@ -31,8 +28,6 @@ pub(super) struct LoadedWorkload {
     pub(super) workload: CustomWorkload,
     /// The value of `--workload` that chooses it.
     argument: String,
-    /// Holds the programs of a shipped workload until the last copy is dropped.
-    _directory: Option<Arc<TempDir>>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -41,8 +36,6 @@ pub(super) enum WorkloadError {
     Unknown(#[from] UnknownName),
     #[error(transparent)]
     File(#[from] ManifestError),
-    #[error("failed to write the programs of the workload: {0}")]
-    Programs(#[from] io::Error),
 }
 
 impl FromStr for WantedWorkload {
@@ -51,11 +44,7 @@ impl FromStr for WantedWorkload {
     fn from_str(name: &str) -> Result<Self, WorkloadError> {
         if is_manifest(name) {
             let workload = CustomWorkload::load(Path::new(name))?;
-            return Ok(Self::Custom(LoadedWorkload {
-                workload,
-                argument: name.to_owned(),
-                _directory: None,
-            }));
+            return Ok(Self::Custom(LoadedWorkload { workload, argument: name.to_owned() }));
         }
         let maelstroms = MAELSTROM_NAMES.into_iter().find(|(theirs, _)| *theirs == name);
         let built_in_name = maelstroms.map_or(name, |(_, ours)| ours);
@@ -63,30 +52,20 @@ impl FromStr for WantedWorkload {
         if let Some(built_in) = Workload::ALL.iter().find(|workload| workload.to_string() == built_in_name) {
             return Ok(Self::BuiltIn(*built_in));
         }
-        let Some(shipped) = shipped(name) else {
-            let shipped = SHIPPED.iter().map(|shipped| shipped.name.to_owned());
+        let Some(shipped) = LoadedWorkload::shipped(name) else {
+            let shipped = Shipped::all().map(|shipped| shipped.name.to_owned());
             let known: BTreeSet<String> =
                 shipped.chain(Workload::ALL.iter().map(ToString::to_string)).collect();
             return Err(UnknownName::new("workload", name, known).into());
         };
-        Ok(Self::Custom(LoadedWorkload::of_shipped(shipped)?))
+        Ok(Self::Custom(shipped))
     }
 }
 
 impl LoadedWorkload {
-    /// # Errors
-    /// If it has programs, and they cannot be written to a temporary directory.
-    pub(super) fn of_shipped(shipped: &Shipped) -> Result<Self, WorkloadError> {
-        let argument = shipped.name.to_owned();
-        if let Some(workload) = CustomWorkload::embedded(shipped) {
-            return Ok(Self { workload, argument, _directory: None });
-        }
-        let directory = tempfile::tempdir()?;
-        for (name, text) in shipped.files {
-            fs_err::write(directory.path().join(name), text)?;
-        }
-        let workload = CustomWorkload::load(&directory.path().join(shipped.files[0].0))?;
-        Ok(Self { workload, argument, _directory: Some(Arc::new(directory)) })
+    /// The shipped workload with this name.
+    pub(super) fn shipped(name: &str) -> Option<Self> {
+        Some(Self { workload: CustomWorkload::shipped(name)?, argument: name.to_owned() })
     }
 
     pub(super) fn argument(&self) -> &str {
@@ -103,10 +82,4 @@ impl LoadedWorkload {
             needs_coverage: false,
         }
     }
-}
-
-/// The shipped workload with this name.
-pub(super) fn shipped(name: &str) -> Option<&'static Shipped> {
-    let all: &'static [Shipped] = &SHIPPED;
-    all.iter().find(|shipped| shipped.name == name)
 }

@@ -1,6 +1,6 @@
 //! Workloads that users copy and change.
 
-/// A workload as a file, and the programs that it names.
+/// A workload as a file. None runs a program, so each also works without being written to a directory.
 #[derive(Debug, Clone, Copy)]
 pub struct Shipped {
     pub name: &'static str,
@@ -8,30 +8,30 @@ pub struct Shipped {
     pub files: &'static [(&'static str, &'static str)],
 }
 
-/// The workload `$name`, with its files with these extensions.
+/// The workload `$name`, in the file of that name.
 macro_rules! shipped {
-    ($name:literal, $($ending:literal),+) => {
+    ($name:literal) => {
         Shipped {
             name: $name,
-            files: &[$((concat!($name, $ending), include_str!(concat!("../../../workloads/", $name, $ending)))),+],
+            files: &[(concat!($name, ".toml"), include_str!(concat!("../../../workloads/", $name, ".toml")))],
         }
     };
 }
 
 /// Most of them; [`Shipped::all`] has the rest. The length of this array is part of the API.
 pub const SHIPPED: [Shipped; 9] = [
-    shipped!("bank", ".toml"),
-    shipped!("unique-ids", ".toml"),
-    shipped!("broadcast", ".toml"),
-    shipped!("echo", ".toml"),
-    shipped!("g-set", ".toml"),
-    shipped!("g-counter", ".toml"),
-    shipped!("pn-counter", ".toml"),
-    shipped!("log", ".toml"),
-    shipped!("kafka", ".toml"),
+    shipped!("bank"),
+    shipped!("unique-ids"),
+    shipped!("broadcast"),
+    shipped!("echo"),
+    shipped!("g-set"),
+    shipped!("g-counter"),
+    shipped!("pn-counter"),
+    shipped!("log"),
+    shipped!("kafka"),
 ];
 
-const FURTHER: &[Shipped] = &[shipped!("kafka-assign", ".toml"), shipped!("kafka-txn", ".toml")];
+const FURTHER: &[Shipped] = &[shipped!("kafka-assign"), shipped!("kafka-txn")];
 
 impl Shipped {
     /// All of them.
@@ -50,7 +50,8 @@ mod tests {
         for Shipped { name, files } in Shipped::all() {
             let (file, text) = files[0];
             assert_eq!(file, format!("{name}.toml"));
-            File::parse(file, text).unwrap_or_else(|error| panic!("{error}"));
+            let parsed = File::parse(file, text).unwrap_or_else(|error| panic!("{error}"));
+            assert_eq!(parsed.commands().next(), None);
         }
     }
 }
