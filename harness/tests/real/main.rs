@@ -19,6 +19,7 @@ mod folders;
 mod foreign;
 mod foreign_logs;
 mod invariants;
+mod kafka;
 mod library;
 mod machines;
 mod maelstrom;

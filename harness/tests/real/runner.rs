@@ -23,6 +23,8 @@ const AT_A_TIME_IN_FULL_SUITE: usize = 3;
 
 /// The tests that only the full suite runs, in addition to those on a cluster. Shorter tests cover the same features.
 const LONG: &[&str] = &[
+    "redis_without_persistence_loses_messages",
+    "a_program_for_maelstrom_may_return_few_messages_in_each_poll",
     "a_simulated_failure_shrinks_to_a_case_that_replays_exactly",
     "a_series_and_a_campaign_simulate_a_system_with_a_manifest",
     "a_simulated_power_loss_takes_only_what_was_not_synced",
@@ -88,7 +90,7 @@ pub(crate) fn run() -> ExitCode {
         .chain(of_users)
         .chain(of_failures)
         .chain([traced::TESTS, crate::machines::TESTS, crate::crash::TESTS])
-        .chain([crate::crash::controls::TESTS, crate::crash::reports::TESTS])
+        .chain([crate::crash::controls::TESTS, crate::crash::reports::TESTS, crate::kafka::TESTS])
         .flatten()
         .map(|(name, test)| beside_others(name, test));
     let everywhere = deaths::TESTS.iter().map(alone).chain(confined).chain(whole);
