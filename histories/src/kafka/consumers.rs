@@ -92,6 +92,8 @@ pub(super) fn check<'a>(logs: &'a Logs<'a>, options: &Options, findings: &'a mut
             walk.end_assignment(consumer);
             consumer.positions.clear();
             consumer.is_final = false;
+            // It would have polled again.
+            consumer.final_logs.clear();
         }
     }
     for mut consumer in consumers.into_values() {
@@ -152,13 +154,13 @@ impl Walk<'_, '_> {
 
     fn polls(&mut self, consumer: &mut Consumer, id: StepId) {
         let step = &self.logs.steps[id];
-        let is_empty = step.is_ok() && !step.lacks_poll_result() && step.polled().next().is_none();
+        let is_empty = step.polled_nothing();
         let may_rebalance_unseen = consumer.kind == Assignment::Subscription && !self.records_rebalances;
         let mut moved: BTreeMap<LogId, Position> = BTreeMap::new();
         for poll in step.polls() {
             if let Some(starts) = &poll.starts {
                 self.poll_from(starts, poll, id);
-                self.note_final_poll(consumer, starts, id, is_empty);
+                self.note_final_poll(consumer, starts, id);
                 continue;
             }
             for entries in poll.entries.chunk_by(|one, next| one.log == next.log) {
@@ -185,10 +187,11 @@ impl Walk<'_, '_> {
         }
     }
 
-    fn note_final_poll(&self, consumer: &mut Consumer, starts: &[Place], poll: StepId, is_empty: bool) {
+    fn note_final_poll(&self, consumer: &mut Consumer, starts: &[Place], poll: StepId) {
         if !self.is_final(poll) {
             return;
         }
+        let is_empty = self.logs.steps[poll].polled_nothing();
         for &Place { log, offset } in starts {
             if offset <= 0 || consumer.final_logs.contains_key(&log) {
                 consumer.final_logs.insert(log, is_empty.then_some(End { log, poll, next: Some(offset) }));
@@ -312,5 +315,5 @@ fn final_begin(steps: &Steps<'_>, load_end: Time, settle: Duration) -> Option<Ti
     let mut ends_of_pauses = calls.iter().zip(calls.iter().skip(1)).filter_map(|(before, call)| {
         (load_end < *call && settle <= Duration::from_nanos(call.0 - before.0)).then_some(*call)
     });
-    if settle.is_zero() { ends_of_pauses.next() } else { ends_of_pauses.last() }
+    if settle.is_zero() { ends_of_pauses.next() } else { ends_of_pauses.next_back() }
 }

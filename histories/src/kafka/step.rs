@@ -196,6 +196,11 @@ impl Step<'_> {
         self.is_ok() && self.polls().any(|poll| !poll.has_result)
     }
 
+    /// Whether it succeeded, and its polls are known to have returned no message.
+    pub(super) fn polled_nothing(&self) -> bool {
+        self.is_ok() && !self.lacks_poll_result() && self.polled().next().is_none()
+    }
+
     pub(super) fn polled(&self) -> impl Iterator<Item = &Entry> {
         self.polls().flat_map(|poll| &poll.entries)
     }

@@ -258,6 +258,10 @@ fn the_proof_of_a_loss_prefers_a_poll_after_the_send() {
 fn every_final_reader_gets_to_the_end() {
     let stuck = [poll_from(1, 0, json!([[0, 1]])).after_settling(), poll_from(1, 1, json!([]))];
     check(&after_three_messages(stuck.clone()), &["unseen"]);
+    check(
+        &after_three_messages(stuck.iter().cloned().chain([Op { process: 1, ..listed(0).unknown() }])),
+        &[],
+    );
     let catches_up = poll_from(1, 1, json!([[2, 2], [5, 3]]));
     check(&after_three_messages(stuck.into_iter().chain([catches_up])), &[]);
     check(&after_three_messages([seek(1).after_settling(), poll(1, json!([]))]), &["unseen"]);

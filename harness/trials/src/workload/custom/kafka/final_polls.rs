@@ -182,3 +182,58 @@ impl Reader {
         Self { batch: self.batch + 1, progress_at: now, ..Self::default() }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::fixtures::failure;
+
+    /// One client reads a log whose three messages end at offset 2, from a system that answers a poll from an offset with `poll`. It is
+    /// done after `polls` polls, at the time `end_ms`.
+    #[track_caller]
+    fn check(poll: impl Fn(i64) -> Outcome, polls: usize, end_ms: u64) -> FinalPolls {
+        let logs = BTreeMap::from([("a".to_owned(), Log { sends: 3, end: Some(2) })]);
+        let mut generator = FinalPolls::new(LogOperations::Offsets, logs, 1, Duration::from_secs(1));
+        let process = Process(0);
+        let mut now = Duration::ZERO;
+        let mut polled = 0;
+        loop {
+            match generator.next(now, process) {
+                Next::Op(op) => {
+                    let start = op.value["offsets"]["a"].as_i64();
+                    polled += usize::from(start.is_some());
+                    let outcome = start.map_or(Outcome::Ok(Value::Null), &poll);
+                    generator.learn(&op.by(process), &Completion { process, outcome, node: None });
+                }
+                Next::Pending(until) | Next::Rest(until) => now = until,
+                Next::Done => break,
+            }
+        }
+        assert_eq!((polled, now), (polls, Duration::from_millis(end_ms)));
+        generator
+    }
+
+    /// Returns one message at a time, up to the offset `last`.
+    fn one_message(start: i64, last: i64) -> Outcome {
+        Outcome::Ok(if start <= last { json!({"a": [[start, 7]]}) } else { json!({}) })
+    }
+
+    #[test]
+    fn a_client_polls_until_the_log_has_nothing_more() {
+        assert_eq!(check(|start| one_message(start, 2), 4, 0).failure(), None);
+    }
+
+    #[test]
+    fn a_client_gives_up_on_a_lost_end_and_on_an_endless_log() {
+        assert_eq!(check(|start| one_message(start, 1), 103, 10_000).failure(), None);
+        assert_eq!(check(|start| one_message(start, i64::MAX), 4, 0).failure(), None);
+    }
+
+    #[test]
+    fn reading_the_same_messages_again_is_no_progress() {
+        let fails_after_first = |start| if start == 0 { one_message(0, 2) } else { failure("no leader") };
+        assert_eq!(check(fails_after_first, 24, 1_100).failure(), Some("poll".to_owned()));
+    }
+}
