@@ -55,7 +55,7 @@ fn txn(process: u64, result: Value) -> Op {
         Some("send") => json!(["send", access[1], access[2][1]]),
         _ => json!(["poll"]),
     };
-    Op::new(process, "txn", result.as_array().unwrap().iter().map(asked).collect(), result)
+    Op::new(process, "txn", result.as_array().expect("it is a list").iter().map(asked).collect(), result)
 }
 
 fn send(process: u64, offset: i64, message: i64) -> Op {
@@ -102,10 +102,14 @@ fn history(ops: &[Op]) -> History {
     for group in ops.chunk_by(|_, next| next.overlaps) {
         now += group[0].pause_s * SECOND;
         for op in group {
-            builder.ask(Time(now), op.process, Function::Txn, op.name, op.argument.clone()).unwrap();
+            builder
+                .ask(Time(now), op.process, Function::Txn, op.name, op.argument.clone())
+                .expect("the process is free");
         }
         for op in group {
-            builder.answer(Time(now + SECOND / 2), op.process, op.outcome.clone()).unwrap();
+            builder
+                .answer(Time(now + SECOND / 2), op.process, op.outcome.clone())
+                .expect("the process is busy");
         }
         now += SECOND;
     }
@@ -120,7 +124,7 @@ fn options() -> Options {
 
 fn forbidding(names: &[&str]) -> Options {
     let mut options = options();
-    options.forbid = names.iter().map(|name| name.parse().unwrap()).collect();
+    options.forbid = names.iter().map(|name| name.parse().expect("it is an anomaly")).collect();
     options
 }
 
@@ -447,8 +451,8 @@ fn check_edn(events: &[&str], expected: &[&str]) {
     let text: String = first.iter().chain(events).map(line).collect();
     let mut settings = ReadSettings::default();
     settings.vocabulary = Vocabulary::Custom;
-    let recording = read_from_with(text.as_bytes(), "history.edn", &settings).unwrap();
-    let judgement = kafka::check(recording.history().unwrap(), &options(), &Limits::default());
+    let recording = read_from_with(text.as_bytes(), "history.edn", &settings).expect("it is EDN");
+    let judgement = kafka::check(recording.history().expect("it has calls"), &options(), &Limits::default());
     assert_eq!(names(&judgement), expected, "{judgement:#?}");
     assert!(!expected.is_empty() || judgement.doubt.is_none(), "{judgement:#?}");
 }

@@ -61,9 +61,13 @@ impl Broker {
     fn execute(&mut self, process: u64, accesses: &Value) -> Value {
         let committed = self.logs.clone();
         let mut results = Vec::new();
-        for access in accesses.as_array().unwrap() {
+        for access in accesses.as_array().expect("it is a list") {
             results.push(match access[1].as_str() {
-                Some(log) => json!(["send", log, [self.send(log, access[2].as_u64().unwrap()), access[2]]]),
+                Some(log) => json!([
+                    "send",
+                    log,
+                    [self.send(log, access[2].as_u64().expect("it is a message")), access[2]]
+                ]),
                 None if self.strikes(Bug::ShowsOwnSends) => self.poll(process, &self.logs.clone()),
                 None => self.poll(process, &committed),
             });
@@ -173,7 +177,7 @@ impl Run {
         let sent = self.broker.execute(reader, &last_send);
         self.answer(reader, Outcome::Ok(sent));
         if self.broker.bug.take() == Some(Bug::LosesEnd) {
-            self.broker.logs.get_mut("a").unwrap().pop_last();
+            self.broker.logs.get_mut("a").expect("it has a message").pop_last();
         }
         self.ask(reader, "assign", json!(LOGS));
         self.answer(reader, Outcome::Ok(json!(LOGS)));
@@ -190,12 +194,14 @@ impl Run {
 
     fn ask(&mut self, process: u64, name: &str, argument: Value) {
         self.now += 1;
-        self.history.ask(Time(self.now), process, Function::Txn, name, argument).unwrap();
+        self.history
+            .ask(Time(self.now), process, Function::Txn, name, argument)
+            .expect("the process is free");
     }
 
     fn answer(&mut self, process: u64, outcome: Outcome) {
         self.now += 1;
-        self.history.answer(Time(self.now), process, outcome).unwrap();
+        self.history.answer(Time(self.now), process, outcome).expect("the process is busy");
     }
 }
 
