@@ -28,7 +28,7 @@ struct Case {
     check: &'static str,
 }
 
-const CASES: [Case; 5] = [
+const CASES: [Case; 6] = [
     Case {
         name: "1,000 operations",
         setup: "touch {data}/log",
@@ -40,6 +40,12 @@ const CASES: [Case; 5] = [
         setup: "touch {data}/log",
         workload: "$BENCH append 50000 {data}",
         check: READS_LOG,
+    },
+    Case {
+        name: "100,000 operations, shuffled",
+        setup: "touch {data}/log",
+        workload: "$BENCH append 50000 {data}",
+        check: "tr -d '\\0' < {data}/log | sed '$ { /^.\\{7\\}$/!d }' | shuf",
     },
     Case {
         name: "100,000 operations on new files",

@@ -30,8 +30,10 @@ pub(crate) struct Acknowledgements {
     promise: Promise,
     model: LineModel,
     keys: Vec<Key>,
-    /// What each distinct line says. The order is never used.
-    values: HashMap<Vec<u8>, Value, FxBuildHasher>,
+    /// The distinct lines, in the order in which they were first printed.
+    values: Vec<Value>,
+    /// The index of each line among the values.
+    value_indices: HashMap<Vec<u8>, usize, FxBuildHasher>,
     /// Whether the check prints deleted keys without a value.
     shows_deletions: bool,
     /// Whether [`NextCommit`] makes a difference.
@@ -79,8 +81,8 @@ struct Key {
 
 #[derive(Debug)]
 struct Version {
-    /// The line that sets it. `None` if the key is absent.
-    line: Option<Vec<u8>>,
+    /// An index into the values. `None` if the key is absent.
+    value: Option<usize>,
     /// The number of acknowledged lines from which it is the current one.
     since: usize,
     /// The number of acknowledged lines from which it is in flight.
@@ -90,6 +92,7 @@ struct Version {
 /// A distinct line.
 #[derive(Debug, Default)]
 struct Value {
+    line: Vec<u8>,
     /// An index into the keys.
     key: usize,
     is_deletion: bool,
@@ -112,7 +115,6 @@ struct Shown<'a> {
 #[derive(Debug, Clone, Copy)]
 struct ShownKey<'a> {
     /// The last one.
-    line: &'a [u8],
     value: &'a Value,
     times: usize,
 }
@@ -123,7 +125,8 @@ impl Acknowledgements {
             promise,
             model,
             keys: Vec::new(),
-            values: HashMap::default(),
+            values: Vec::new(),
+            value_indices: HashMap::default(),
             shows_deletions: false,
             has_repetitions: false,
         };
@@ -152,7 +155,7 @@ impl Acknowledgements {
 
     /// Whether some key ever has a value.
     pub(crate) fn has_values(&self) -> bool {
-        self.values.values().any(|value| !value.is_deletion)
+        self.values.iter().any(|value| !value.is_deletion)
     }
 
     /// Whether `output` has more lines for a key than the meaning of the lines allows.
@@ -164,7 +167,7 @@ impl Acknowledgements {
     pub(crate) fn redundant_lines(&self) -> usize {
         let pairs = self.keys.iter().filter(|key| !key.is_counted).flat_map(|key| key.versions.windows(2));
         pairs
-            .filter(|pair| 0 < pair[1].since && pair[1].line.is_some() && pair[0].line == pair[1].line)
+            .filter(|pair| 0 < pair[1].since && pair[1].value.is_some() && pair[0].value == pair[1].value)
             .count()
     }
 
@@ -207,7 +210,7 @@ impl Acknowledgements {
         }
         let (key, shown, current) = wrong.iter().min_by_key(|(_, _, current)| current.since)?;
         let times = if key.is_counted { format!(" {}", times(key.copies(count))) } else { String::new() };
-        let expected = match (&current.line, current.since) {
+        let expected = match (current.value.map(|index| &self.values[index].line), current.since) {
             (Some(line), 0) => format!("`{}` was there{times} before the workload began", excerpt(line)),
             (Some(line), _) => format!("`{}` was acknowledged{times}", excerpt(line)),
             (None, 0) => format!("`{}` had no value yet", excerpt(&key.name)),
@@ -217,7 +220,7 @@ impl Acknowledgements {
             Some(shown) if key.is_counted => {
                 format!("the check printed it only {}", self::times(shown.times))
             }
-            Some(shown) => format!("the check printed `{}`", excerpt(shown.line)),
+            Some(shown) => format!("the check printed `{}`", excerpt(&shown.value.line)),
             None => "the check did not print it".to_owned(),
         };
         let sentence = format!("{expected}, but {found}{}", more(wrong.len() - 1));
@@ -236,19 +239,16 @@ impl Acknowledgements {
             times_max: if self.model == LineModel::Set { key.copies(usize::MAX) } else { 1 },
         };
         let mut expected: Vec<Expected<'_>> = self.keys.iter().map(expect).collect();
-        for (line, value) in self.values.iter().filter(|(_, value)| !value.is_deletion) {
-            expected[value.key].lines.push((line, contains(value.allowed.ranges(next), count)));
+        for value in self.values.iter().filter(|value| !value.is_deletion) {
+            expected[value.key].lines.push((&value.line, contains(value.allowed.ranges(next), count)));
         }
-        expected.iter_mut().for_each(|expected| expected.lines.sort_unstable());
         expected
     }
 
     /// The lines by which the check may show that a key is deleted.
     pub(crate) fn shown_deletions(&self) -> Vec<&[u8]> {
-        let deletions = self.values.iter().filter(|(_, value)| self.shows_deletions && value.is_deletion);
-        let mut lines: Vec<&[u8]> = deletions.map(|(line, _)| line.as_slice()).collect();
-        lines.sort_unstable();
-        lines
+        let deletions = self.values.iter().filter(|value| self.shows_deletions && value.is_deletion);
+        deletions.map(|value| value.line.as_slice()).collect()
     }
 
     /// Adds the line with the number `since`, whose batch follows `batch_start` lines. `indices` has the keys by their names.
@@ -263,7 +263,7 @@ impl Acknowledgements {
         let is_deletion = self.model == LineModel::Map && name == line;
         let key = *indices.entry(name).or_insert(self.keys.len());
         if key == self.keys.len() {
-            let absent = (0 < since).then_some(Version { line: None, since: 0, in_flight: 0 });
+            let absent = (0 < since).then_some(Version { value: None, since: 0, in_flight: 0 });
             let versions = absent.into_iter().collect();
             self.keys.push(Key {
                 name: name.to_vec(),
@@ -272,31 +272,30 @@ impl Acknowledgements {
                 is_counted: false,
             });
         }
-        let value =
-            self.values.entry_ref(line).or_insert_with(|| Value { key, is_deletion, ..Value::default() });
+        let index = *self.value_indices.entry_ref(line).or_insert(self.values.len());
+        if index == self.values.len() {
+            self.values.push(Value { line: line.to_vec(), key, is_deletion, ..Value::default() });
+        }
+        let value = &mut self.values[index];
         value.times += 1;
         let is_new = since == 0 || (value.times == 1 && !is_deletion);
         let in_flight = if is_new { 0 } else { self.keys[key].current(batch_start).since };
         self.has_repetitions |= 0 < in_flight;
-        self.keys[key].versions.push(Version {
-            line: (!is_deletion).then(|| line.to_vec()),
-            since,
-            in_flight,
-        });
+        self.keys[key].versions.push(Version { value: (!is_deletion).then_some(index), since, in_flight });
     }
 
     /// Collects from the versions when each line may be seen, and when each key may be missing.
     fn list_allowed(&mut self, batch_ends: &[usize]) {
         for Key { versions, absent, .. } in &mut self.keys {
-            for Version { line, since, in_flight } in versions.iter() {
+            for Version { value, since, in_flight } in versions.iter() {
                 let next = versions.get(versions.partition_point(|version| version.since <= *since));
                 let end = next.map_or(ALWAYS.end, |next| next.since);
                 let after_its_batch = match in_flight {
                     0 => 0,
                     _ => batch_ends[batch_ends.partition_point(|end| end < in_flight)] + 1,
                 };
-                let allowed = match line {
-                    Some(line) => &mut self.values.get_mut(line).expect("every line has a value").allowed,
+                let allowed = match value {
+                    Some(index) => &mut self.values[*index].allowed,
                     None => &mut *absent,
                 };
                 allowed.push(NextCommit::MayHaveBegun, *in_flight..end);
@@ -306,7 +305,8 @@ impl Acknowledgements {
     }
 
     fn follow_the_check(&mut self, Outputs { initial, last, .. }: Outputs<'_>) {
-        let is_deletion = |line| self.values.get(line).is_some_and(|value| value.is_deletion);
+        let is_deletion =
+            |line| self.value_indices.get(line).is_some_and(|index| self.values[*index].is_deletion);
         self.shows_deletions = lines(initial).chain(lines(last)).any(is_deletion);
         if self.model != LineModel::Set {
             return;
@@ -322,8 +322,13 @@ impl Acknowledgements {
     fn read<'a>(&'a self, output: &'a [u8]) -> Shown<'a> {
         let mut shown =
             Shown { keys: vec![None; self.keys.len()], unknown: Vec::new(), repeated: Vec::new() };
+        let mut next = 0;
         for line in lines(output) {
-            match self.values.get(line) {
+            // Many checks print in the order of the commits. Trying that first avoids a cache miss for each line.
+            let is_next = self.values.get(next).is_some_and(|value| value.line == line);
+            let index = if is_next { Some(next) } else { self.value_indices.get(line).copied() };
+            next = index.map_or(next, |index| index + 1);
+            match index.map(|index| &self.values[index]) {
                 Some(value) if !value.is_deletion => {
                     let key = &mut shown.keys[value.key];
                     let times = key.map_or(1, |key| key.times + 1);
@@ -332,7 +337,7 @@ impl Acknowledgements {
                     if times_max < times {
                         shown.repeated.push(line);
                     }
-                    *key = Some(ShownKey { line, value, times });
+                    *key = Some(ShownKey { value, times });
                 }
                 Some(_) if self.shows_deletions => {}
                 Some(_) | None => shown.unknown.push(line),
@@ -388,7 +393,7 @@ impl Key {
     }
 
     fn all_copies(&self) -> &[Version] {
-        &self.versions[usize::from(self.versions[0].line.is_none())..]
+        &self.versions[usize::from(self.versions[0].value.is_none())..]
     }
 }
 

@@ -150,6 +150,7 @@ pub(crate) fn headline(results: &Results) -> String {
 pub(crate) fn finding(failure: &Failure) -> String {
     match failure.count {
         0 | 1 => failure.sentence.clone(),
+        _ if failure.needs_no_crash() => failure.sentence.clone(),
         count => format!("{} (one of {count} such power losses)", failure.sentence),
     }
 }
@@ -254,8 +255,10 @@ pub(crate) fn failure_facts(failure: &Failure) -> [Fact; 3] {
         count => counted(count, "lost operation"),
     };
     let limit = if failure.is_minimal { "" } else { ", and perhaps not the fewest" };
+    let has_others = failure.crashes.last().is_some_and(|crash| crash.essential.is_some());
+    let others = if has_others { ", including those that ext4 loses along with the cause" } else { "" };
     [
-        Fact { name: "reduced", text: format!("to {lost}{limit}") },
+        Fact { name: "reduced", text: format!("to {lost}{others}{limit}") },
         Fact { name: "fix", text: failure.advice.clone() },
         Fact { name: "repeat", text: failure.command.clone() },
     ]
