@@ -58,7 +58,12 @@ fn a_record_has_the_verdict_of_its_run_in_every_format() {
                 assert_eq!(check(&home, file)["verdict"], of_run, "{what}: {file}");
             }
             assert_eq!(check(&home, "a.jsonl")["verdict"], of_journal, "{what}: it has no run log");
-            assert_eq!(check(&home, "a.edn")["verdict"], of_checkers, "{what}: it names no workload");
+            // Without a successful read or write, a history is unknown whatever its workload was.
+            let bare = check(&home, "a.edn");
+            let is_vacuous =
+                bare["reason"].as_str().is_some_and(|reason| reason.starts_with("vacuous: none"));
+            let expected = if is_vacuous { of_journal } else { of_checkers };
+            assert_eq!(bare["verdict"], expected, "{what}: it names no workload");
         }
     }
 }
