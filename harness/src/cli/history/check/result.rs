@@ -14,12 +14,14 @@ use record::results::{NamedAnomaly, VerdictKind};
 use record::text::duration::milliseconds;
 use record::text::quoting;
 use report::Run;
-use report::terminal::{banner, evidence};
+use report::terminal::{REPORT_LINES_MAX, banner, evidence};
 use serde_json::{Value, json};
 
 /// The most anomalies that are drawn or listed, and the most cycles that are explained.
 const SHOWN_MAX: usize = 5;
 const EXPLAINED_MAX: usize = 3;
+
+const WARNING_LINES_MAX: usize = 14;
 
 /// A history that has been judged.
 pub(super) struct CheckResult {
@@ -75,24 +77,31 @@ impl CheckResult {
         let mut text =
             format!("{}  {}: {}\n", banner(self.decision()), quoting::path(&self.path), self.summary());
         text.extend(self.notes.iter().map(|note| format!("  note: {}\n", plain(note))));
-        text.extend(self.warnings.iter().map(|warning| format!("  warning: {}\n", plain(warning))));
+        let warnings = self.warnings.iter().map(|warning| format!("  warning: {}\n", plain(warning)));
+        text += &first_that_fit(warnings, self.warnings.len(), WARNING_LINES_MAX);
         if let Evidence::Transactions(cycles) = &self.judged.evidence {
             let levels = levels(cycles).into_iter().filter(|(_, levels)| !levels.is_empty());
             text.extend(levels.map(|(name, levels)| format!("  {name:<9} {}\n", levels.join(", "))));
         }
         text.extend(NamedAnomaly::list(&self.named_anomalies).map(|list| format!("  found {list}\n")));
         text.extend(self.reason().map(|reason| format!("  {}\n", plain(reason))));
-        text += &match &self.judged.evidence {
-            Evidence::Operations(history) => scenes(Some(history), self.anomalies()),
+        let room = REPORT_LINES_MAX.saturating_sub(text.lines().count());
+        text + &match &self.judged.evidence {
+            Evidence::Operations(history) => {
+                first_that_fit(scenes(Some(history), self.anomalies()), self.anomalies().len(), room)
+            }
             Evidence::Transactions(cycles) => {
-                explanations(cycles) + &scenes(self.history.as_ref(), &self.further)
+                let findings = cycles.notable();
+                let explained =
+                    findings.iter().take(EXPLAINED_MAX).map(|finding| explanation(cycles, finding));
+                let parts = explained.chain(scenes(self.history.as_ref(), &self.further));
+                first_that_fit(parts, findings.len() + self.further.len(), room)
             }
             Evidence::Answers { wrong, .. } => {
                 let line = |(event, sentence): &(u32, String)| format!("  {event}: {}\n", plain(sentence));
-                wrong.iter().take(SHOWN_MAX).map(line).chain(more(wrong.len(), SHOWN_MAX)).collect()
+                first_that_fit(wrong.iter().take(SHOWN_MAX).map(line), wrong.len(), room)
             }
-        };
-        text
+        }
     }
 
     /// What was judged, for what, and how long that took.
@@ -164,23 +173,17 @@ impl CheckResult {
 }
 
 /// The first anomalies, each with the operations that prove it.
-fn scenes(history: Option<&History>, anomalies: &[Anomaly]) -> String {
-    let drawn = |anomaly: &Anomaly| {
+fn scenes(history: Option<&History>, anomalies: &[Anomaly]) -> impl Iterator<Item = String> {
+    anomalies.iter().take(SHOWN_MAX).map(move |anomaly| {
         let scene = history.and_then(|history| Scene::of(history, anomaly, &[]));
         evidence(&Anomaly { sentence: plain(&anomaly.sentence), ..anomaly.clone() }, scene.as_ref())
-    };
-    anomalies.iter().take(SHOWN_MAX).map(drawn).chain(more(anomalies.len(), SHOWN_MAX)).collect()
+    })
 }
 
-fn explanations(cycles: &Cycles) -> String {
-    let findings = cycles.notable();
-    let mut text = String::new();
-    for finding in findings.iter().take(EXPLAINED_MAX) {
-        text += &format!("\n  {}\n", name(finding));
-        let explanation = Explanation::of(&cycles.history, finding).to_string();
-        text.extend(explanation.lines().map(|line| format!("    {line}\n")));
-    }
-    text.extend(more(findings.len(), EXPLAINED_MAX).map(|more| format!("\n{more}")));
+fn explanation(cycles: &Cycles, finding: &Finding) -> String {
+    let mut text = format!("\n  {}\n", name(finding));
+    let explanation = Explanation::of(&cycles.history, finding).to_string();
+    text.extend(explanation.lines().map(|line| format!("    {line}\n")));
     text
 }
 
@@ -205,9 +208,30 @@ fn name(finding: &Finding) -> String {
     format!("{}{}", finding.phenomenon, finding.reach.suffix())
 }
 
-/// The line below the first findings, if not `all` of them are shown.
-fn more(all: usize, shown_max: usize) -> Option<String> {
-    (shown_max < all).then(|| format!("  and {} more; --json has all\n", all - shown_max))
+/// As many `parts` as fit into `lines_max` lines, with a line that counts the rest of `all`. The first is shown in any case, if need be in
+/// part.
+fn first_that_fit(parts: impl Iterator<Item = String>, all: usize, lines_max: usize) -> String {
+    // Up to two lines say what is left out.
+    let mut room = lines_max.saturating_sub(2);
+    let mut text = String::new();
+    let mut shown = 0;
+    for part in parts {
+        let lines = part.lines().count();
+        if lines <= room {
+            text += &part;
+        } else if shown == 0 {
+            text.extend(part.lines().take(room).map(|line| format!("{line}\n")));
+            text += &format!("    ({} more lines; --json and --report have all)\n", lines - room);
+        } else {
+            break;
+        }
+        room = room.saturating_sub(lines);
+        shown += 1;
+    }
+    if shown < all {
+        text += &format!("  and {} more; --json has all\n", all - shown);
+    }
+    text
 }
 
 impl Certified {
@@ -229,5 +253,24 @@ impl Certified {
     fn json(&self) -> Value {
         let written = self.file.as_ref().filter(|(_, written)| written.is_ok());
         json!({"verified": true, "ms": milliseconds(self.took), "path": written.map(|(path, _)| path.to_string_lossy())})
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::first_that_fit;
+
+    #[test]
+    fn evidence_ends_where_the_room_does_and_says_what_is_missing() {
+        let check = |sizes: &[usize], expected: &str| {
+            let parts = sizes.iter().map(|size| format!("{size}\n").repeat(*size));
+            assert_eq!(first_that_fit(parts, sizes.len(), 5), expected);
+        };
+        check(&[1, 2], "1\n2\n2\n");
+        check(&[2, 2, 1], "2\n2\n  and 2 more; --json has all\n");
+        check(
+            &[9, 1],
+            "9\n9\n9\n    (6 more lines; --json and --report have all)\n  and 1 more; --json has all\n",
+        );
     }
 }
