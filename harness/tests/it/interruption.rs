@@ -32,7 +32,7 @@ fn hard() -> String {
     let amount = |process: u64| 2 * ((process * process * 7_919 + process * 104_729) % 1_000_003 + 1);
     let inc =
         |process| format!("{{:type :invoke, :f :inc, :value {}, :process {process}}}\n", amount(process));
-    let read = "{:type :invoke, :f :read, :value nil, :process 99}\n{:type :ok, :f :read, :value 77777777, :process 99}\n";
+    let read = "{:type :invoke, :f :read, :value nil, :process 99}\n{:type :ok, :f :read, :value 27777777, :process 99}\n";
     (0..60).map(inc).chain([read.to_owned()]).collect()
 }
 

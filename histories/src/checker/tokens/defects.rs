@@ -123,7 +123,7 @@ impl<'a> AppendIndex<'a> {
         })
     }
 
-    /// The sentence for two such reads. The `longest` is replaced with the first read that differs from the other one in the same way.
+    /// The sentence for two such reads. If the `longest` is the later one, it is replaced with the first read that differs from the other one in the same way.
     pub(in crate::checker) fn diverged(&self, first: Read<'a>, longest: Read<'a>) -> Option<Anomaly> {
         let value = |token| self.narrator.value(token);
         let parting = first.tokens.iter().zip(longest.tokens).position(|(mine, theirs)| mine != theirs)?;
@@ -131,7 +131,8 @@ impl<'a> AppendIndex<'a> {
         let divergence = self.divergence(first, longest)?;
         let order = |read: &Read<'_>| [read.ret < first.call, first.ret < read.call];
         let second = self.first_read(longest, |read| {
-            order(read) == order(&longest)
+            first.ret < longest.ret
+                && order(read) == order(&longest)
                 && read.tokens.get(parting) == longest.tokens.get(parting)
                 && self.divergence(first, *read) == Some(divergence)
         });
