@@ -63,7 +63,10 @@ impl Builder {
                 .is_some_and(|holder| holder != self.values.json(self.values.datum(row.value)))
         };
         let releases = self.rows.iter().filter(|row| row.f == Function::Release).count();
-        RELEASES_MIN <= releases || self.rows.iter().any(names_other)
+        // If every process has a single operation, its argument may just as well be its name.
+        let processes: BTreeSet<Process> = self.rows.iter().map(|row| row.process).collect();
+        let changes_argument = processes.len() < self.rows.len();
+        (RELEASES_MIN <= releases && changes_argument) || self.rows.iter().any(names_other)
     }
 
     fn named_holder(&self, row: &Row) -> Option<Value> {
