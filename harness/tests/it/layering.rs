@@ -11,20 +11,20 @@ const CRATES: &[(&str, &str, &str)] = &[
     ("isolation", "histories/isolation", "histories"),
     ("replication", "systems/replication", ""),
     ("systems", "systems", "replication"),
-    ("buggy-raft", "harness/buggy-raft", ""),
+    ("buggy-raft", "harness/support/buggy-raft", ""),
     ("calls", "nemesis/calls", ""),
     ("clocks", "nemesis/clocks", "calls"),
     ("disks", "nemesis/disks", "calls"),
     ("procsim", "nemesis/procsim", "clocks disks"),
     ("nemesis", "nemesis", "replication calls clocks disks"),
-    ("record", "harness/record", "histories replication nemesis"),
-    ("contract", "harness/contract", "histories replication nemesis record"),
-    ("oracles", "harness/oracles", "histories systems contract"),
-    ("explorer", "harness/explorer", "histories systems contract oracles"),
-    ("worlds", "harness/worlds", "histories replication procsim nemesis contract"),
+    ("record", "harness/engine/record", "histories replication nemesis"),
+    ("contract", "harness/engine/contract", "histories replication nemesis record"),
+    ("oracles", "systems/testing/oracles", "histories systems contract"),
+    ("explorer", "systems/testing/explorer", "histories systems contract oracles"),
+    ("worlds", "harness/trials/worlds", "histories replication procsim nemesis contract"),
     ("foreign", "harness/foreign", "histories replication nemesis contract"),
-    ("adapters", "harness/adapters", "histories systems nemesis contract oracles worlds foreign"),
-    ("report", "harness/report", "histories record"),
+    ("adapters", "systems/testing/adapters", "histories systems nemesis contract oracles worlds foreign"),
+    ("report", "harness/engine/report", "histories record"),
     (
         "trials",
         "harness/trials",
@@ -107,9 +107,9 @@ fn the_nemesis_knows_only_the_names_of_nodes() {
 /// Files that use a part of a system of ours without being its adapter or its oracle.
 const GUESTS: [(&str, &str); 3] = [
     // The search of all interleavings has small adapters of its own.
-    ("pb", "harness/explorer/src/explored.rs"),
+    ("pb", "systems/testing/explorer/src/explored.rs"),
     // The members of `rsm` agree on views with the ballots of `paxos`.
-    ("paxos", "harness/oracles/src/rsm.rs"),
+    ("paxos", "systems/testing/oracles/src/rsm.rs"),
     // The Paxos log without clients has a command of its own.
     ("paxos", "harness/src/cli/instances.rs"),
 ];
@@ -122,7 +122,7 @@ fn only_its_adapter_and_its_oracle_know_a_system_of_ours() {
             for (path, text) in texts(folder) {
                 let path = path.strip_prefix(root()).expect("it is in the project").display().to_string();
                 let is_its_own = ["adapters", "oracles"].iter().any(|part| {
-                    let file = path.strip_prefix(&format!("harness/{part}/src/{system}"));
+                    let file = path.strip_prefix(&format!("systems/testing/{part}/src/{system}"));
                     file.is_some_and(|rest| rest.starts_with(['.', '/']))
                 });
                 let (code, _) = text.split_once("#[cfg(test)]").unwrap_or((&text, ""));
