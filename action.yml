@@ -2,7 +2,7 @@ name: tribunal
 description: Puts replicated systems on trial, and reports what they broke
 inputs:
   campaign:
-    description: File of the campaign, or options such as --systems pb --budget 5m
+    description: File of the campaign, or options such as --system pb --budget 5m
     default: ""
   base:
     description: Manifest of the system as it is on the base branch; what fails there, too, does not count

@@ -125,7 +125,7 @@ fn start(rank: usize, rate: u64, port: u64, folder: &Path) -> io::Result<Child> 
         .args(["-l", &rate.to_string()])
         .args(["-t", &SECONDS.to_string()])
         .args(["--base-port", &port.to_string()])
-        .arg("--folder")
+        .arg("--directory")
         .arg(folder)
         .stderr(Stdio::null())
         .spawn()

@@ -8,6 +8,7 @@ pub mod summary;
 use std::process::ExitCode;
 
 use clap::Parser;
+use cli::manual::overview;
 use cli::{Cli, CliError};
 use record::exit_code::BAD_ARGUMENTS;
 use trials::Registry;
@@ -38,7 +39,7 @@ pub fn main_with(registry: &Registry) -> ExitCode {
     }
     match Cli::try_parse() {
         Ok(cli) => ExitCode::from(cli.execute_with(registry)),
-        Err(error) => ExitCode::from(refuse(&error)),
+        Err(error) => ExitCode::from(refuse(&overview::grouped(error, std::env::args_os()))),
     }
 }
 

@@ -70,6 +70,7 @@ pub struct CampaignFile {
     /// The campaign ends early after this many new signatures.
     fail_fast: Option<usize>,
     /// Number of real runs at a time on each machine.
+    #[serde(rename = "real-jobs", alias = "real-runs")]
     real_runs: Option<usize>,
     /// Directory of recorded cases that must not fail again.
     pub regressions: Option<PathBuf>,
@@ -165,14 +166,14 @@ impl CampaignFile {
             return Err(self
                 .source
                 .as_ref()
-                .map_or(sentence.to_owned(), |source| source.at_key("fail-fast", sentence)));
+                .map_or(sentence.to_owned(), |source| source.at_key(&["fail-fast"], sentence)));
         }
         if real_runs.is_some_and(|runs| !(1..=REAL_RUNS_MAX).contains(&(runs as u64))) {
-            let sentence = format!("\"real-runs\" must be from 1 to {REAL_RUNS_MAX}");
+            let sentence = format!("\"real-jobs\" must be from 1 to {REAL_RUNS_MAX}");
             return Err(self
                 .source
                 .as_ref()
-                .map_or(sentence.clone(), |source| source.at_key("real-runs", &sentence)));
+                .map_or(sentence.clone(), |source| source.at_key(&["real-jobs", "real-runs"], &sentence)));
         }
         let canaries = Goals::of_canaries(self.canaries.clone(), registry);
         let mut goals = Goals { budget, shrink, fail_fast, real_runs, known: self.known.clone(), ..canaries };

@@ -46,7 +46,7 @@ const SHARDS_MAX: u64 = 100_000;
     args_conflicts_with_subcommands = true,
     after_help = "Without a file and options: every built-in system with every workload it offers, simulated, for 10 minutes.\n\
                   A campaign that was interrupted continues when the same command is given again.\n\n\
-                  Example: tribunal campaign --systems pb,vr --workloads append --budget 10m"
+                  Example: tribunal campaign --system pb,vr --workload append --budget 10m"
 )]
 pub struct CampaignArgs {
     #[command(subcommand)]
@@ -56,7 +56,7 @@ pub struct CampaignArgs {
     #[command(flatten)]
     how: WorkOptions,
     /// Directory in which campaigns are kept
-    #[arg(long, default_value = STORE)]
+    #[arg(long, default_value = STORE, help_heading = "Output")]
     store: PathBuf,
     #[command(flatten)]
     results: ResultArgs,
@@ -86,15 +86,15 @@ enum Step {
 }
 
 #[derive(Debug, Args)]
-#[command(after_help = "Example: tribunal campaign plan nightly.toml --shards 8 --folder /shared/nightly")]
+#[command(after_help = "Example: tribunal campaign plan nightly.toml --shards 8 --directory /shared/nightly")]
 struct PlanArgs {
     #[command(flatten)]
     what: Selection,
     /// Number of parts
-    #[arg(long)]
+    #[arg(long, help_heading = "Shards")]
     shards: Count<SHARDS_MAX>,
     /// New directory for the campaign, which all machines can reach
-    #[arg(long)]
+    #[arg(long = "directory", alias = "folder", value_name = "DIRECTORY", help_heading = "Shards")]
     folder: PathBuf,
 }
 
@@ -114,20 +114,24 @@ struct WorkArgs {
 #[derive(Debug, Args)]
 struct WorkOptions {
     /// Number of simulated runs at a time [default: one for each CPU]
-    #[arg(long)]
-    processors: Option<Count<PROCESSORS_MAX>>,
+    #[arg(long, short, alias = "processors", value_name = "N", help_heading = "Runs")]
+    jobs: Option<Count<PROCESSORS_MAX>>,
     /// How progress is shown
-    #[arg(long, value_enum, default_value = "auto")]
+    #[arg(long, value_enum, default_value = "auto", help_heading = "Output")]
     progress: ProgressMode,
 }
 
 impl CampaignArgs {
     /// A campaign on this machine that searches for the flaws of `system`, or only for `flaw`.
-    pub(super) fn for_flaws(system: &SystemName, flaw: Option<String>, starts: Count<STARTS_MAX>) -> Self {
+    pub(super) fn for_flaws(
+        system: &SystemName,
+        flaw: Option<String>,
+        repetitions: Count<STARTS_MAX>,
+    ) -> Self {
         Self {
             step: None,
-            what: Selection::for_flaws(system, flaw, starts),
-            how: WorkOptions { processors: None, progress: ProgressMode::Auto },
+            what: Selection::for_flaws(system, flaw, repetitions),
+            how: WorkOptions { jobs: None, progress: ProgressMode::Auto },
             store: STORE.into(),
             results: ResultArgs::default(),
         }
@@ -251,7 +255,7 @@ impl WorkArgs {
 impl WorkOptions {
     /// Works on a shard. Returns whether it is finished.
     fn work(&self, folder: &CampaignFolder, plan: &Plan, shard: u64) -> Result<bool, CliError> {
-        let workers = self.processors.map_or_else(processors, Count::size);
+        let workers = self.jobs.map_or_else(processors, Count::size);
         let display = ProgressDisplay::with_lines(self.progress, Duration::ZERO, LINE_INTERVAL);
         Ok(work::execute(folder, plan, shard, workers, &mut Console::new(display, Form::Text))?)
     }

@@ -33,61 +33,61 @@ const JOBS_MAX: u64 = 1_024;
 )]
 pub struct CrashArgs {
     /// The command that works in {data}. It prints a line after each commit, and flushes it
-    #[arg(short, long, value_name = "COMMAND")]
+    #[arg(short, long, value_name = "COMMAND", help_heading = "What to test")]
     workload: String,
     /// The command that opens {data} after a power loss, and prints the lines that are there. Or it compares the data with the file
     /// {acknowledged} itself, and fails if they differ
-    #[arg(short, long, value_name = "COMMAND")]
+    #[arg(short, long, value_name = "COMMAND", help_heading = "What to test")]
     check: String,
     /// A command that prepares {data}, without power losses
-    #[arg(long, value_name = "COMMAND")]
+    #[arg(long, value_name = "COMMAND", help_heading = "What to test")]
     setup: Option<String>,
     /// A directory whose contents are copied to {data} first
-    #[arg(long, value_name = "DIRECTORY")]
+    #[arg(long, value_name = "DIRECTORY", help_heading = "What to test")]
     initial: Option<PathBuf>,
     /// What must hold. opens: the check succeeds; durable: it also prints all that was acknowledged; exact: and nothing else but what was
     /// in flight [default: exact; durable if only the check prints lines; opens if neither does, or the check reads {acknowledged}]
-    #[arg(long, value_parser = one_of::<Promise>())]
+    #[arg(long, value_parser = one_of::<Promise>(), help_heading = "What must hold")]
     promise: Option<Promise>,
     /// What the lines mean. set: each is an element; map: `KEY VALUE` sets a key and `KEY` deletes it; register: each replaces the last
-    #[arg(long, default_value = "set", value_parser = one_of::<LineModel>())]
+    #[arg(long, default_value = "set", value_parser = one_of::<LineModel>(), help_heading = "What must hold")]
     lines: LineModel,
     /// Test all losses that POSIX allows, or only those of ext4 with its default options
-    #[arg(long, default_value = "posix", value_parser = one_of::<FileSystem>())]
+    #[arg(long, default_value = "posix", value_parser = one_of::<FileSystem>(), help_heading = "Faults")]
     file_system: FileSystem,
     /// Also lose power at every crash point of the recovery
-    #[arg(long)]
+    #[arg(long, help_heading = "Faults")]
     crash_recovery: bool,
     /// How long to check states; if that is not enough for all, a sample is checked [default: 1m; up to 5m for a slow check; 10s after
     /// the last new failure]
-    #[arg(long, value_parser = parse)]
+    #[arg(long, value_parser = parse, help_heading = "Search")]
     budget: Option<Duration>,
     /// Stop at the first failure
-    #[arg(long)]
+    #[arg(long, help_heading = "Search")]
     fail_fast: bool,
     /// The time limit of one check [default: 20 times as long as without a crash, and at least 10s]
-    #[arg(long, value_parser = parse)]
+    #[arg(long, value_parser = parse, help_heading = "Search")]
     check_timeout: Option<Duration>,
     /// The time limit of the workload, and of the setup
-    #[arg(long, default_value = "5m", value_parser = parse)]
+    #[arg(long, default_value = "5m", value_parser = parse, help_heading = "Search")]
     workload_timeout: Duration,
     /// Number of checks at a time [default: the number of CPUs]
-    #[arg(short, long)]
+    #[arg(short, long, help_heading = "Search")]
     jobs: Option<Count<JOBS_MAX>>,
     /// Random seed of the sample [default: random, and printed]
-    #[arg(long)]
+    #[arg(long, help_heading = "Search")]
     seed: Option<u64>,
     /// Directory in which runs are kept
-    #[arg(long, default_value = "store")]
+    #[arg(long, default_value = "store", help_heading = "Output")]
     store: PathBuf,
     /// How progress is shown
-    #[arg(long, value_enum, default_value = "auto")]
+    #[arg(long, value_enum, default_value = "auto", help_heading = "Output")]
     progress: ProgressMode,
     /// Print the results as one JSON document
-    #[arg(long)]
+    #[arg(long, help_heading = "Output")]
     json: bool,
     /// Also write a JUnit report to this file
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = "Output")]
     junit: Option<PathBuf>,
 }
 

@@ -16,8 +16,8 @@ pub struct DetectArgs {
     #[arg(long)]
     flaw: Option<String>,
     /// Number of searches for each flaw
-    #[arg(long, default_value = "1")]
-    starts: Count<STARTS_MAX>,
+    #[arg(long, default_value = "1", alias = "starts")]
+    repetitions: Count<STARTS_MAX>,
     /// Ignored: every search also runs the system without the flaw
     #[arg(long)]
     correct: Option<u64>,
@@ -29,6 +29,6 @@ impl DetectArgs {
     /// # Errors
     /// When there is no such system or flaw.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
-        CampaignArgs::for_flaws(&self.system, self.flaw, self.starts).execute(registry)
+        CampaignArgs::for_flaws(&self.system, self.flaw, self.repetitions).execute(registry)
     }
 }

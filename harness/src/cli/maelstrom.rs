@@ -72,85 +72,85 @@ enum Command {
 )]
 struct TestArgs {
     /// What clients do, and what must hold
-    #[arg(short, long, default_value = "lin-kv", value_parser = WORKLOADS.map(|(theirs, _)| theirs))]
+    #[arg(short, long, default_value = "lin-kv", value_parser = WORKLOADS.map(|(theirs, _)| theirs), help_heading = "Workload")]
     workload: String,
     /// The program
-    #[arg(long)]
+    #[arg(long, help_heading = "System")]
     bin: PathBuf,
     /// Number of nodes, which are called n0, n1, .. [default: 5]
-    #[arg(long)]
+    #[arg(long, help_heading = "System")]
     node_count: Option<Count<NODES_MAX>>,
     /// The names of the nodes, separated by commas; --node-count overrides them
-    #[arg(long, short = 'n', visible_alias = "node", value_delimiter = ',')]
+    #[arg(long, short = 'n', visible_alias = "node", value_delimiter = ',', help_heading = "System")]
     nodes: Vec<String>,
     /// A file with further names of nodes, one on each line
-    #[arg(long)]
+    #[arg(long, help_heading = "System")]
     nodes_file: Option<PathBuf>,
     /// Number of clients at a time, or a multiple of the nodes such as 2n
-    #[arg(long, default_value = "1n")]
+    #[arg(long, default_value = "1n", help_heading = "Workload")]
     concurrency: Concurrency,
     /// Operations per second, of all clients together; with 0 the nodes run without load
-    #[arg(long, default_value = "5")]
+    #[arg(long, default_value = "5", help_heading = "Workload")]
     rate: f64,
     /// How long clients send operations, in seconds
-    #[arg(long, default_value = "20", value_parser = parse_seconds)]
+    #[arg(long, default_value = "20", value_parser = parse_seconds, help_heading = "Workload")]
     time_limit: Duration,
     /// Faults to inject, such as partition (see: tribunal list nemeses)
-    #[arg(long, default_value = "none")]
+    #[arg(long, default_value = "none", help_heading = "Faults")]
     nemesis: String,
     /// Mean time between the beginnings of two faults, in seconds
-    #[arg(long, default_value = "10", value_parser = parse_seconds)]
+    #[arg(long, default_value = "10", value_parser = parse_seconds, help_heading = "Faults")]
     nemesis_interval: Duration,
     /// Consistency models that lin-kv and the transactions must satisfy, separated by commas, such as read-committed [default:
     /// linearizable, or strict-serializable]
-    #[arg(long, value_delimiter = ',')]
+    #[arg(long, value_delimiter = ',', help_heading = "What must hold")]
     consistency_models: Vec<String>,
     /// The share of all operations that must be served: total, or a number from 0 to 1
-    #[arg(long, default_value = "0", value_parser = parse_share)]
+    #[arg(long, default_value = "0", value_parser = parse_share, help_heading = "What must hold")]
     availability: f64,
     /// Mean latency of a message between nodes or to a service, in milliseconds
-    #[arg(long, default_value = "0", value_parser = clap::value_parser!(u64).range(..=LATENCY_MS_MAX))]
+    #[arg(long, default_value = "0", value_parser = clap::value_parser!(u64).range(..=LATENCY_MS_MAX), help_heading = "Faults")]
     latency: u64,
     /// Distribution of message latencies
-    #[arg(long, default_value = "constant", value_parser = ["constant", "uniform", "exponential"])]
+    #[arg(long, default_value = "constant", value_parser = ["constant", "uniform", "exponential"], help_heading = "Faults")]
     latency_dist: String,
     /// The neighbours that nodes are told before the first broadcast
-    #[arg(long, default_value = "grid", value_parser = ["grid", "line", "total", "tree", "tree2", "tree3", "tree4"])]
+    #[arg(long, default_value = "grid", value_parser = ["grid", "line", "total", "tree", "tree2", "tree3", "tree4"], help_heading = "Workload")]
     topology: String,
     /// Number of keys in use at a time, for lin-kv, kafka and the transactions
-    #[arg(long)]
+    #[arg(long, help_heading = "Workload")]
     key_count: Option<Count<KEYS_MAX>>,
     /// Operations on a key before a fresh one replaces it, for lin-kv, kafka and the transactions
-    #[arg(long)]
+    #[arg(long, help_heading = "Workload")]
     max_writes_per_key: Option<Count<OPS_PER_KEY_MAX>>,
     /// The most reads and writes in one transaction [default: 4]
-    #[arg(long)]
+    #[arg(long, help_heading = "Workload")]
     max_txn_length: Option<Count<TXN_LENGTH_MAX>>,
     /// Random seed [default: random, and printed]
-    #[arg(long)]
+    #[arg(long, help_heading = "Runs")]
     seed: Option<u64>,
     /// Number of runs, each with the next seed
-    #[arg(long, default_value = "1")]
-    test_count: Count<RUNS_MAX>,
+    #[arg(long, default_value = "1", visible_alias = "test-count", value_name = "N", help_heading = "Runs")]
+    runs: Count<RUNS_MAX>,
     /// Where the program runs
-    #[arg(long, value_enum, default_value = "real")]
+    #[arg(long, value_enum, default_value = "real", help_heading = "System")]
     world: WorldKind,
     /// Print what the nodes write to standard error
-    #[arg(long, overrides_with = "log_stderr")]
+    #[arg(long, overrides_with = "log_stderr", help_heading = "Output")]
     log_stderr: bool,
     /// Print each message that a node sends
-    #[arg(long, overrides_with = "log_net_send")]
+    #[arg(long, overrides_with = "log_net_send", help_heading = "Output")]
     log_net_send: bool,
     /// Print each message that a node receives
-    #[arg(long, overrides_with = "log_net_recv")]
+    #[arg(long, overrides_with = "log_net_recv", help_heading = "Output")]
     log_net_recv: bool,
     #[command(flatten)]
     jepsen: JepsenArgs,
     /// Directory in which runs are kept
-    #[arg(long, default_value = "store")]
+    #[arg(long, default_value = "store", help_heading = "Output")]
     store: PathBuf,
     /// How to show the progress
-    #[arg(long, value_enum, default_value = "auto")]
+    #[arg(long, value_enum, default_value = "auto", help_heading = "Output")]
     progress: ProgressMode,
     /// Arguments of the program; those that begin with a dash follow after --
     arguments: Vec<String>,
@@ -226,7 +226,7 @@ impl MaelstromArgs {
         for consistency in test.consistencies()? {
             let run = RunArgs {
                 settings: test.settings(&files, consistency)?,
-                test_count: test.test_count,
+                runs: test.runs,
                 store: test.store.clone(),
                 progress: test.progress,
                 json: false,

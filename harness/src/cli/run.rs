@@ -25,16 +25,16 @@ pub struct RunArgs {
     #[command(flatten)]
     pub(super) settings: Settings,
     /// Number of runs, each with the next seed
-    #[arg(long, default_value = "1")]
-    pub(super) test_count: Count<RUNS_MAX>,
+    #[arg(long, default_value = "1", alias = "test-count", value_name = "N", help_heading = "Runs")]
+    pub(super) runs: Count<RUNS_MAX>,
     /// Directory in which runs are kept
-    #[arg(long, default_value = "store")]
+    #[arg(long, default_value = "store", help_heading = "Output")]
     pub(super) store: PathBuf,
     /// How progress is shown
-    #[arg(long, value_enum, default_value = "auto")]
+    #[arg(long, value_enum, default_value = "auto", help_heading = "Output")]
     pub(super) progress: ProgressMode,
     /// Print one JSON document: the results of a single run, or the summary of several with the results of those that were kept
-    #[arg(long)]
+    #[arg(long, help_heading = "Output")]
     pub(super) json: bool,
 }
 
@@ -47,7 +47,7 @@ impl RunArgs {
         let template = self.settings.template(registry)?;
         // An error in the settings is reported once, not by each run.
         template.case(template.test.seed, 0)?;
-        let count = self.test_count.get();
+        let count = self.runs.get();
         let options = RunOptions { progress: self.progress(), pcap: self.settings.pcap };
         let mut console = Console::new(ProgressDisplay::new(options.progress), self.form());
         let series =
@@ -60,7 +60,7 @@ impl RunArgs {
     }
 
     const fn form(&self) -> Form {
-        match (self.json, self.test_count.get()) {
+        match (self.json, self.runs.get()) {
             (false, _) => Form::Text,
             (true, 1) => Form::JsonOfRun,
             (true, _) => Form::JsonOfSeries,

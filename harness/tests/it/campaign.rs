@@ -54,7 +54,7 @@ fn valid(home: &Home, folder: &str) -> Vec<[u64; 2]> {
 #[test]
 fn a_campaign_of_a_correct_system_is_valid() {
     let home = Home::new();
-    let line = "campaign --systems pb --workloads append,register --runs 5 --seed 1 --junit out.xml";
+    let line = "campaign --system pb --workload append,register --runs 5 --seed 1 --junit out.xml";
     home.run(line).prints(0, &["VALID", "10 runs"]);
     assert_eq!(valid(&home, LATEST), [[5, 5], [5, 5]]);
     contains(&home.read("out.xml"), &[r#"name="pb append all""#, r#"failures="0""#]);
@@ -114,10 +114,10 @@ fn a_killed_campaign_goes_on_and_counts_every_run_once() {
 fn shards_come_to_the_same_as_one_machine() {
     let home = Home::with(&[("ci.toml", &flawed().replace("4s", skipped::by_size("100ms", "4s")))]);
     home.run("campaign ci.toml --seed 3");
-    home.run("campaign plan ci.toml --seed 3 --shards 3 --folder parts");
+    home.run("campaign plan ci.toml --seed 3 --shards 3 --directory parts");
     home.run("campaign merge parts").prints(2, &["3 unfinished shards"]);
     for shard in 0..3 {
-        home.run(&format!("campaign work parts --shard {shard} --processors 1")).prints(0, &[]);
+        home.run(&format!("campaign work parts --shard {shard} --jobs 1")).prints(0, &[]);
     }
     home.run("campaign merge parts").prints(1, &[]);
     assert_eq!(runs(&home, "parts"), runs(&home, LATEST));
@@ -137,7 +137,7 @@ fn the_time_is_shared_between_entries_whatever_they_contain() {
     let file =
         "[[cells]]\nweight = 3\n\n[[cells]]\nworld = \"real\"\nsystem = \"pb\"\nworkload = \"append\"\n";
     let home = Home::with(&[("ci.toml", file)]);
-    home.run("campaign plan ci.toml --shards 1 --folder planned").prints(0, &[]);
+    home.run("campaign plan ci.toml --shards 1 --directory planned").prints(0, &[]);
     let cells = &home.json("planned/plan.json")["goals"]["cells"];
     let weight = |world: &str| -> f64 {
         items(cells).filter(|cell| cell["world"] == world).map(|cell| cell["weight"].as_f64().unwrap()).sum()
@@ -151,7 +151,7 @@ fn the_folder_of_a_planned_campaign_has_the_systems_on_trial() {
     let script = "#!/bin/sh\n";
     let home = Home::with(&[("kv.toml", manifest), ("server", script), ("client", script)]);
     home.write("ci.toml", "cells = [{ system = \"kv.toml\", workload = \"append\", runs = 1 }]\n");
-    home.run("campaign plan ci.toml --shards 2 --folder planned").prints(0, &[]);
+    home.run("campaign plan ci.toml --shards 2 --directory planned").prints(0, &[]);
     let elsewhere = Home::new();
     let moved = elsewhere.path().join("night");
     fs::rename(home.path().join("planned"), &moved).expect("both are temporary folders");
@@ -167,7 +167,7 @@ fn the_folder_of_a_planned_campaign_has_the_systems_on_trial() {
 fn engines_are_given_commands_that_work() {
     let home = Home::new();
     home.write("ci.toml", "cells = [{ system = \"pb\", workload = \"append\", runs = 8 }]\n");
-    home.run("campaign plan ci.toml --seed 3 --shards 4 --folder parts");
+    home.run("campaign plan ci.toml --seed 3 --shards 4 --directory parts");
 
     let job = home.run("campaign emit kubernetes parts").json();
     assert_eq!(job["spec"]["completions"], 4);
@@ -255,13 +255,13 @@ fn options_for_the_results_are_checked_before_the_first_run() {
         ("cache.toml --base main.toml --base old/cache.toml", "has a base already"),
     ];
     for (options, expected) in mistakes {
-        home.run(&format!("campaign --budget 1h --systems {options}")).expect_sentence(254, &[expected]);
+        home.run(&format!("campaign --budget 1h --system {options}")).expect_sentence(254, &[expected]);
     }
-    home.call(&["campaign", "--systems", "cache.toml", "--base", tribunal])
+    home.call(&["campaign", "--system", "cache.toml", "--base", tribunal])
         .complains(254, &["no built-in system"]);
     home.write("empty.toml", "regressions = 'regressions'");
     home.run("campaign empty.toml").complains(254, &["would test nothing"]);
-    home.run("campaign --flaws --systems cache.toml").complains(254, &["would test nothing"]);
+    home.run("campaign --flaws --system cache.toml").complains(254, &["would test nothing"]);
     assert!(!home.path().join(LATEST).exists());
 }
 
@@ -290,18 +290,19 @@ fn the_search_for_a_flaw_begins_at_the_seed_of_the_campaign() {
 fn a_case_without_results_can_be_shrunk() {
     let home = Home::new();
     let line = "run --world sim --system pb --workload register --nemesis primaries --flaw pb-get-local-read";
-    home.run(&format!("{line} --time-limit 4s --rate 30 --seed 1 --test-count 20 --fail-fast"))
-        .prints(1, &[]);
+    home.run(&format!("{line} --time-limit 4s --rate 30 --seed 1 --runs 20 --fail-fast")).prints(1, &[]);
     for file in ["test.toml", "schedule.toml"] {
         home.write(&format!("case/{file}"), &home.read(&format!("store/latest/{file}")));
     }
-    home.run("shrink case --tries 3").prints(1, &["no results, so it is run first", "cases tried"]);
+    home.run("shrink case --runs 3").prints(1, &["no results, so it is run first", "cases tried"]);
 }
 
 #[test]
 fn a_shard_that_is_continued_makes_the_rest_of_its_own_searches() {
     let home = Home::new();
-    home.run("campaign plan --flaws --flaw pb-exit-on-sync-failure --starts 4 --shards 2 --folder parts");
+    home.run(
+        "campaign plan --flaws --flaw pb-exit-on-sync-failure --repetitions 4 --shards 2 --directory parts",
+    );
     let begun = Shard { canaries: [(0, Finding::Missed)].into(), ..Shard::new(0) };
     home.write("parts/shard-0/shard.json", &serde_json::to_string(&begun).unwrap());
     home.run("campaign work parts --shard 0").prints(0, &[]);
@@ -312,7 +313,7 @@ fn a_shard_that_is_continued_makes_the_rest_of_its_own_searches() {
 #[test]
 fn junit_has_an_error_exactly_if_the_campaign_fails() {
     let home = Home::with(&[("ci.toml", "cells = [{ system = 'rsm', workload = 'lock' }]")]);
-    home.run("campaign plan ci.toml --shards 2 --folder parts");
+    home.run("campaign plan ci.toml --shards 2 --directory parts");
     let merge = |valid: u64, unknown: u64, second_is_finished: bool| {
         let mut shard = Shard { finished: true, ..Shard::new(1) };
         let mut outcome = Outcome::failed("rsm", 1, "nothing succeeded".to_owned());
@@ -347,8 +348,8 @@ fn known_bugs_that_are_found_for_the_same_reason_count_as_one() {
 fn the_number_of_real_runs_at_a_time_comes_from_the_command_line_or_else_the_file() {
     let home = Home::new();
     home.write("ci.toml", &format!("real-runs = 3\n{FLAWED}"));
-    for (options, folder, expected) in [("", "file", 3), ("--real-runs 5", "flag", 5)] {
-        home.run(&format!("campaign plan ci.toml --shards 1 --folder {folder} {options}")).prints(0, &[]);
+    for (options, folder, expected) in [("", "file", 3), ("--real-jobs 5", "flag", 5)] {
+        home.run(&format!("campaign plan ci.toml --shards 1 --directory {folder} {options}")).prints(0, &[]);
         let plan = CampaignFolder::at(home.path().join(folder)).plan().expect("it was written");
         assert_eq!(plan.goals.real_runs, Some(expected));
     }

@@ -27,10 +27,10 @@ fn refused(options: &str, words: &[&str]) {
 #[test]
 fn one_known_bug_is_searched_for_by_its_name() {
     let home = Home::new();
-    for command in ["campaign --flaws --systems pb", "detect --system pb"] {
+    for command in ["campaign --flaws --system pb", "detect --system pb"] {
         home.run(&format!("{command} --flaw pb-append-dedup-not-atomic")).prints(0, &["1 of 1 flaws caught"]);
     }
-    let unknown = home.run("campaign --flaws --systems pb --flaw pb-nothing");
+    let unknown = home.run("campaign --flaws --system pb --flaw pb-nothing");
     unknown.complains(BAD_ARGUMENTS, &["--flaw pb-nothing"]);
 }
 
@@ -73,7 +73,7 @@ fn membership_changes_are_refused_for_a_system_with_fixed_members_and_not_in_all
 
 #[test]
 fn impossible_settings_are_refused_before_anything_starts() {
-    for option in ["--nodes", "--test-count", "--keys", "--ops-per-key", "--concurrency", "--rate"] {
+    for option in ["--nodes", "--runs", "--keys", "--ops-per-key", "--concurrency", "--rate"] {
         refused(&format!("{option} 0"), &[&format!("{option} 0")]);
     }
     for setting in ["--rate NaN", "--nodes 4000000000", "--time-limit 0s", "--nemesis-interval 0s"] {

@@ -14,7 +14,7 @@ const NASTY: &str = "<b>&\"'`|*]]>%0A\u{1b}[2J\r\n::error::x,\u{fffe}";
 /// A campaign whose system, commit, reason, directory and recorded case all have that name.
 fn nasty() -> Summary {
     let home = Home::new();
-    home.run("campaign plan --systems pb --workloads append --runs 1 --shards 1 --folder .").prints(0, &[]);
+    home.run("campaign plan --system pb --workload append --runs 1 --shards 1 --directory .").prints(0, &[]);
     let folder = CampaignFolder::at(home.path());
     let mut plan = folder.plan().expect("it was written");
     plan.goals.cells[0].system = NASTY.to_owned();

@@ -14,7 +14,7 @@ fn a_flag_of_run_is_true_or_false_in_a_cell() {
     let home = Home::new();
     let plan = |line: &str, folder: &str| {
         home.write("ci.toml", &format!("{CELL}{line}\n"));
-        home.run(&format!("campaign plan ci.toml --shards 1 --folder {folder}"))
+        home.run(&format!("campaign plan ci.toml --shards 1 --directory {folder}"))
     };
     for (value, count) in [("true", 1), ("false", 0)] {
         plan(&format!("keep-locks = {value}"), value).prints(0, &[]);
@@ -38,7 +38,7 @@ fn the_schedule_of_a_cell_is_beside_its_file_and_is_copied_for_other_machines() 
         ("ci/ci.toml", &format!("{CELL}schedule = 'faults.toml'\n")),
         ("ci/faults.toml", fault),
     ]);
-    home.run("campaign plan ci/ci.toml --shards 1 --folder parts").prints(0, &[]);
+    home.run("campaign plan ci/ci.toml --shards 1 --directory parts").prints(0, &[]);
     std::fs::remove_dir_all(home.path().join("ci")).unwrap();
     home.run("campaign work parts --shard 0").prints(0, &[]);
 }
@@ -60,6 +60,7 @@ fn extreme_values_of_a_campaign_cause_no_panic() {
         "cells = [{ system = [] }]",
         "cells = [{ workload = [] }]",
         "fail-fast = 0",
+        "real-jobs = 0",
         "real-runs = 0",
         "budget = '2562047788015215h'",
         "shrink = '2562047788015215h'",

@@ -41,7 +41,7 @@ fn an_interrupted_check_keeps_the_verdicts_so_far() {
     let easy =
         "{:type :invoke, :f :write, :value 1, :process 0}\n{:type :ok, :f :write, :value 1, :process 0}\n";
     let home = Home::with(&[("easy.edn", easy), ("hard.edn", &hard())]);
-    let line = "check easy.edn hard.edn easy.edn --memory 16GiB --timeout 600s";
+    let line = "check easy.edn hard.edn easy.edn --memory 16GiB --budget 600s";
     let out = interrupted(&home, line, "easy.edn");
     assert!(out.starts_with("VALID  easy.edn"), "{out}");
     // The signal may arrive before the search.
@@ -55,13 +55,13 @@ fn an_interrupted_check_keeps_the_verdicts_so_far() {
 fn a_check_is_interrupted_while_it_reads() {
     let home = Home::with(&[("easy.edn", &hard())]);
     Ended::of(Command::new("mkfifo").arg(home.path().join("endless.edn"))).prints(0, &[]);
-    let out = interrupted(&home, "check easy.edn endless.edn --timeout 1ms", "easy.edn");
+    let out = interrupted(&home, "check easy.edn endless.edn --budget 1ms", "easy.edn");
     assert!(out.contains("endless.edn: not checked, because of the interruption"), "{out}");
 }
 
 #[test]
 fn an_interrupted_campaign_keeps_the_searches_so_far() {
-    let line = "campaign --flaws --systems pb --starts 1000 --progress plain";
+    let line = "campaign --flaws --system pb --repetitions 1000 --progress plain";
     let out = interrupted(&Home::new(), line, "searches for flaws");
     contains(&out, &["1 unfinished shard", "flaws caught"]);
 }

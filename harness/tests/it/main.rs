@@ -13,6 +13,7 @@ mod jepsen_runs;
 mod layering;
 mod load;
 mod logs;
+mod options;
 mod pages;
 mod quoting;
 mod records;

@@ -61,7 +61,7 @@ fn printed_commands_work_when_they_are_pasted() {
     let invalid = Ended::of(home.command(run).args(["--store", ODD]));
     expect_plain(&invalid.out);
     let replayed = pasted(&home, &proposed(&invalid, "next"));
-    let smaller = pasted(&home, &format!("{} --tries 20", proposed(replayed.prints(1, &[]), "next")));
+    let smaller = pasted(&home, &format!("{} --runs 20", proposed(replayed.prints(1, &[]), "next")));
     let inspected = pasted(&home, &proposed(&smaller, "run again").replace("replay", "inspect"));
     pasted(&home, &proposed(inspected.prints(0, &[]), "replay")).prints(1, &[]);
 }

@@ -84,7 +84,7 @@ fn the_final_kill_is_not_counted_as_a_fault() {
     contains(&out, &["no faults; n", " killed at the end"]);
     let page = home.read("store/latest/report.html");
     assert!(page.contains("<dt>Faults</dt><dd>0; n"), "the page counts a fault");
-    let (series, _) = shown(&format!("{VALID} --test-count 2 --progress none"));
+    let (series, _) = shown(&format!("{VALID} --runs 2 --progress none"));
     assert!(series.contains(" operations, 0 faults"), "{series}");
 }
 

@@ -11,7 +11,7 @@ const SERIES: &str = "run --world sim --system pb --workload append --nemesis al
 
 /// The command that makes a series of this many runs.
 fn series(runs: usize) -> String {
-    format!("{SERIES} --test-count {runs}")
+    format!("{SERIES} --runs {runs}")
 }
 
 #[test]
@@ -58,7 +58,7 @@ fn a_store_that_cannot_be_written_does_not_hide_the_verdict() {
 #[test]
 fn an_interrupted_series_reports_that_and_is_not_valid() {
     let home = Home::new();
-    let running = home.start("run --world sim --system pb --workload append --time-limit 1s --seed 1 --test-count 1000000 --progress plain");
+    let running = home.start("run --world sim --system pb --workload append --time-limit 1s --seed 1 --runs 1000000 --progress plain");
     kill_process(Pid::from_child(&running), Signal::INT).expect("it runs");
     let ended = Ended::with(running.wait_with_output().expect("it ends"));
     ended.prints(2, &["interrupted", "of 1000000 runs"]).omits(&["\nVALID"]);

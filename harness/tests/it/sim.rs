@@ -381,7 +381,7 @@ fn a_new_process_in_another_environment_and_under_load_writes_the_same_files() {
 fn a_run_replays_byte_for_byte_from_its_folder_and_a_changed_record_is_reported() {
     let home = Home::new();
     let folder = run_program(&home, &[], 11);
-    let replay = || Home::new().call(&["replay", folder.to_str().unwrap(), "--times", "2"]);
+    let replay = || Home::new().call(&["replay", folder.to_str().unwrap(), "--runs", "2"]);
     let same = replay();
     assert!(same.code <= 2 && same.out.contains("replayed  2 times"), "{same:?}");
     home.write("latest/journal.jsonl", &home.read("latest/journal.jsonl").replacen("\"t1\"", "\"t0\"", 1));

@@ -10,7 +10,7 @@ pub(crate) const TESTS: &[Test] = &[
         let place = failed("echo PANIC;", "");
         // The copy in the run is what `shrink` starts.
         place.write("store/latest/system/two.toml", manifest(""));
-        place.call("shrink latest --tries 1 --repetitions 1").exits(2).says(&["Nothing was removed"]);
+        place.call("shrink latest --runs 1 --repetitions 1").exits(2).says(&["Nothing was removed"]);
         place.call("shrink latest --anomaly hole").exits(254).says(&["no such anomaly; it has alarm"]);
     }),
     ("replay_counts_each_anomaly_and_waits_for_all", || {
@@ -28,7 +28,7 @@ fn shrunk() {
     let pauses = [100, 400, 700, 1_000, 1_300, 3_300].map(|from_ms| fault("pause", "n1", from_ms)).concat();
     let place =
         failed("test -e started && echo PANIC; touch started;", &(pauses + &fault("kill", "n2", 2_700)));
-    let ended = place.call("shrink latest --tries 2 --repetitions 1").exits(1);
+    let ended = place.call("shrink latest --runs 2 --repetitions 1").exits(1);
     let schedule = place.read("store/latest/schedule.toml");
     assert!(schedule.matches("[[fault]]").count() == 1 && schedule.contains("\"kill\""), "{}", ended.said);
     let stopped_ns = results(&place.latest())["stopped_early_ns"].as_u64();

@@ -65,8 +65,8 @@ impl Site {
 
     /// Submits the campaign to `scheduler`. It must come to the same although `harm` is done to the first process that works on it.
     fn submit(&self, scheduler: &str, harm: impl FnOnce(Process)) {
-        self.place.call("campaign plan ci.toml --seed 3 --shards 4 --folder shared").exits(0);
-        let submitted = self.place.begin(&format!("campaign submit {scheduler} shared --processors 1"));
+        self.place.call("campaign plan ci.toml --seed 3 --shards 4 --directory shared").exits(0);
+        let submitted = self.place.begin(&format!("campaign submit {scheduler} shared --jobs 1"));
         let words = ["work".to_owned(), self.place.path("shared").display().to_string()];
         let works = |process: &Process| words.iter().all(|word| process.arguments.contains(word));
         harm(await_some(START_TIMEOUT, || processes().find(works)).expect("somebody works on the campaign"));

@@ -9,7 +9,7 @@ pub(crate) const TESTS: &[Test] = &[
         maelstrom("-w lin-kv", "blind-cas").exits(1);
     }),
     ("an_operation_that_is_not_offered_is_named_and_counted_over_all_runs", || {
-        let ended = maelstrom("-w lin-kv --test-count 2", "no-cas").exits(0);
+        let ended = maelstrom("-w lin-kv --runs 2", "no-cas").exits(0);
         ended.says(&[
             "not exercised: a successful `cas` (",
             "not exercised: a successful `cas` in 2 of 2 runs",

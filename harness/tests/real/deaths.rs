@@ -52,7 +52,7 @@ const UNKNOWN: i32 = 2;
 
 /// A series that is much longer than the test.
 const SERIES: &str =
-    "--system pb --workload register --nemesis partition,pause,kill --time-limit 60s --test-count 3";
+    "--system pb --workload register --nemesis partition,pause,kill --time-limit 60s --runs 3";
 
 /// Which process is killed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -263,7 +263,7 @@ fn interrupt_setup() {
 /// The signal is pending when the engine ends, so the run is valid and says nothing of it.
 fn interrupt_at_the_end() {
     let place = Place::new();
-    let run = place.start("run", "--system pb --workload register --time-limit 1s --test-count 3");
+    let run = place.start("run", "--system pb --workload register --time-limit 1s --runs 3");
     assert!(await_that(LIMIT, || last_time_ns(&place).is_some()), "the load did not begin: {:?}", run.end());
     run.signal(Signal::STOP);
     let has_ended = await_that(LIMIT, || run.mark.process("engine").is_none());

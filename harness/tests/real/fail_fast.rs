@@ -7,7 +7,7 @@ use crate::runner::Test;
 pub(crate) const TESTS: &[Test] = &[
     ("fail_fast_stops_at_a_wrong_answer_and_ends_the_series", || {
         let place = Place::new();
-        let ended = run(&place, "exec sleep 1000", "--test-count 3").exits(1);
+        let ended = run(&place, "exec sleep 1000", "--runs 3").exits(1);
         ended.says(&["A read returned an old value", "stopped   early, at ", "0 unknown, 1 invalid"]);
         place.call("check store/latest").exits(1);
     }),

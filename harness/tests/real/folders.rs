@@ -54,7 +54,8 @@ fn tried_twice() {
 
 fn tried() {
     let place = place("calm", 1);
-    let try_in = |folder: &str| place.call(&format!("try one.toml --workload echo.toml --folder {folder}"));
+    let try_in =
+        |folder: &str| place.call(&format!("try one.toml --workload echo.toml --directory {folder}"));
     place.write("jobs/n1/stdout.log", "mine");
     try_in("jobs").exits(254).says(&["not from `tribunal try`"]);
 
@@ -77,7 +78,7 @@ fn tried() {
 
 fn tidied() {
     let place = place("calm", 1);
-    place.run(&format!("--system one.toml --workload echo.toml {SHORT} --test-count 3")).exits(0);
+    place.run(&format!("--system one.toml --workload echo.toml {SHORT} --runs 3")).exits(0);
     let [whole, noted, latest] = &place.runs()[..] else { panic!("{:?}", place.runs()) };
     fs::write(noted.join("n1/notes.txt"), "mine").expect("the folder is ours");
     place.call("tidy --to 1B").exits(0).says(&["2 valid runs"]);
@@ -94,7 +95,7 @@ fn shrunk() {
     place.write("store/shrink/notes.txt", "mine");
     place.run(&format!("--system one.toml --workload echo.toml {SHORT}")).exits(1);
     let before = names(place.path("store"));
-    place.call("shrink latest --tries 2 --repetitions 1").exits(1);
+    place.call("shrink latest --runs 2 --repetitions 1").exits(1);
     assert_eq!(place.read("store/shrink/notes.txt"), "mine");
     assert_eq!(names(place.path("store")), before);
 }

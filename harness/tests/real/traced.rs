@@ -96,7 +96,7 @@ target = ['n1']
 ";
     place.write("faults.toml", format!("{pause}{ISOLATION}"));
     run(&place, &format!("{TUTORIAL} --schedule faults.toml --time-limit 5s")).exits(1);
-    place.call("shrink latest --tries 6 --jobs 1").exits(1).says(&[
+    place.call("shrink latest --runs 6 --jobs 1").exits(1).says(&[
         "From 2 faults",
         "to 1 fault",
         "it replays exactly",
@@ -215,7 +215,7 @@ fn maelstrom() {
 fn many_runs() {
     let place = Place::new();
     one_node(&place, "", "");
-    run(&place, &format!("{ONE_NODE} --seed 1 --test-count 3")).exits(0).says(&["3 valid"]);
+    run(&place, &format!("{ONE_NODE} --seed 1 --runs 3")).exits(0).says(&["3 valid"]);
     assert_eq!(place.runs().len(), 1);
 
     place.write("faults.toml", ISOLATION);

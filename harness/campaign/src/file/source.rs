@@ -13,8 +13,8 @@ pub(super) struct Source {
 
 impl Source {
     /// `sentence` with the line of `key` at the top of the file.
-    pub(super) fn at_key(&self, key: &str, sentence: &str) -> String {
-        self.at(|table| Some(table.get(key)?.span()), sentence)
+    pub(super) fn at_key(&self, spellings: &[&str], sentence: &str) -> String {
+        self.at(|table| Some(spellings.iter().find_map(|key| table.get(*key))?.span()), sentence)
     }
 
     /// `sentence` with the line of `key` in the entry of `list` with this `number`, or else with the first line of that entry.

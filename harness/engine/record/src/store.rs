@@ -98,6 +98,16 @@ impl Store {
             .find(|path| path.join("test.toml").is_file())
             .map(|path| RunFolder { path })
     }
+
+    /// The journal of the run that [`Store::find`] finds for `path`. A file, or any other path, stands for itself.
+    #[must_use]
+    pub fn journal_of(&self, path: &Path) -> PathBuf {
+        if path.is_file() {
+            return path.to_owned();
+        }
+        let run = path.to_str().and_then(|name| self.find(name));
+        run.as_ref().map_or_else(|| path.to_owned(), RunFolder::journal)
+    }
 }
 
 impl RunFolder {
@@ -245,14 +255,10 @@ impl RunFolder {
     }
 }
 
-/// The journal of the run in the directory `path`, or `path` itself if it is a file.
+/// [`Store::journal_of`] in the default store.
 #[must_use]
 pub fn journal_of(path: &Path) -> PathBuf {
-    if path.is_file() {
-        return path.to_owned();
-    }
-    let run = path.to_str().and_then(|name| Store::at("store").find(name));
-    run.as_ref().map_or_else(|| path.to_owned(), RunFolder::journal)
+    Store::at("store").journal_of(path)
 }
 
 /// The certificate of the history at `path`: in the directory of its run, or next to the file. For a file in an archive it is next to the

@@ -23,11 +23,11 @@ const STEP_SUMMARY_BYTES_MAX: usize = 1 << 20;
 #[derive(Debug, Default, Args)]
 pub(super) struct ResultArgs {
     /// Also write the results as JUnit XML to this file
-    #[arg(long)]
+    #[arg(long, help_heading = "Output")]
     junit: Option<PathBuf>,
     /// Another build of tribunal, or the manifest of another build of your system, such as that of the base branch: failures that it also
     /// shows do not count. Repeat it for several systems
-    #[arg(long)]
+    #[arg(long, help_heading = "What to test")]
     base: Vec<PathBuf>,
 }
 

@@ -39,26 +39,33 @@ enum Scheduler {
 
 /// Which campaign a scheduler is to run, and with which resources.
 #[derive(Debug, Args)]
-#[command(after_help = "Example: tribunal campaign submit slurm /shared/nightly --processors 8")]
+#[command(after_help = "Example: tribunal campaign submit slurm /shared/nightly --jobs 8")]
 pub(super) struct SchedulerArgs {
     #[arg(value_enum)]
     engine: Scheduler,
     /// Directory of the campaign, which all machines can reach
     folder: PathBuf,
-    /// Number of CPUs for each shard
-    #[arg(long, default_value = "2")]
-    processors: Count<PROCESSORS_MAX>,
+    /// Number of simulated runs at a time in each shard, which gets as many CPUs
+    #[arg(
+        long,
+        default_value = "2",
+        short,
+        alias = "processors",
+        value_name = "N",
+        help_heading = "Scheduler"
+    )]
+    jobs: Count<PROCESSORS_MAX>,
     /// Further options for the scheduler, such as "--partition=test" [Slurm and HyperQueue]
-    #[arg(long, default_value = "", allow_hyphen_values = true)]
+    #[arg(long, default_value = "", allow_hyphen_values = true, help_heading = "Scheduler")]
     options: String,
-    /// Image that has this program [Kubernetes]
-    #[arg(long, default_value = "tribunal")]
+    /// Image that has this program
+    #[arg(long, default_value = "tribunal", help_heading = "Kubernetes")]
     image: String,
-    /// Volume claim with the directory [Kubernetes]
-    #[arg(long, default_value = "tribunal")]
+    /// Volume claim with the directory
+    #[arg(long, default_value = "tribunal", help_heading = "Kubernetes")]
     claim: String,
-    /// Where the directory is in that volume, such as nights/nightly [Kubernetes; default: it is the whole volume]
-    #[arg(long)]
+    /// Where the directory is in that volume, such as nights/nightly [default: it is the whole volume]
+    #[arg(long, help_heading = "Kubernetes")]
     sub_path: Option<PathBuf>,
     #[command(flatten)]
     results: ResultArgs,
@@ -129,7 +136,7 @@ impl SchedulerArgs {
 
     /// The command that has these shards worked on, and waits until they are finished or given up. `None` if the scheduler has no command.
     fn round(&self, folder: &Path, shards: &[u64]) -> Option<String> {
-        let processors = self.processors;
+        let processors = self.jobs;
         let options = &self.options;
         let shards = ranges(shards);
         let work = |number| shell(self.work(folder, number));
@@ -152,7 +159,7 @@ impl SchedulerArgs {
     }
 
     fn kubernetes(&self, folder: &Path, shards: u64) -> io::Result<String> {
-        let processors = self.processors.get();
+        let processors = self.jobs.get();
         let command = [
             "tribunal",
             "campaign",
@@ -160,7 +167,7 @@ impl SchedulerArgs {
             &folder.display().to_string(),
             "--shard",
             "$(JOB_COMPLETION_INDEX)",
-            "--processors",
+            "--jobs",
             &processors.to_string(),
             "--progress",
             "plain",
@@ -198,10 +205,8 @@ impl SchedulerArgs {
     fn work(&self, folder: &Path, number: &str) -> String {
         let program = program();
         let folder = shell(folder);
-        let processors = self.processors;
-        format!(
-            "exec {program} campaign work {folder} --shard {number} --processors {processors} --progress plain"
-        )
+        let processors = self.jobs;
+        format!("exec {program} campaign work {folder} --shard {number} --jobs {processors} --progress plain")
     }
 }
 

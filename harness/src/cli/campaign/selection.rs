@@ -30,40 +30,47 @@ const RUNS_MAX: u64 = 1_000_000_000;
 #[derive(Debug, Args)]
 pub(super) struct Selection {
     /// File that says what to run, such as nightly.toml
-    #[arg(conflicts_with_all = ["systems", "workloads", "nemeses", "world", "runs", "flaws"])]
+    #[arg(conflicts_with_all = ["system", "workload", "nemesis", "world", "runs", "flaws"])]
     file: Option<PathBuf>,
     /// Systems to test: names or manifests, separated by commas [default: all built-in systems]
-    #[arg(long)]
-    systems: Option<String>,
+    #[arg(long, alias = "systems", value_name = "NAMES", help_heading = "What to test")]
+    system: Option<String>,
     /// Workloads, separated by commas [default: all that a system offers]
-    #[arg(long)]
-    workloads: Option<String>,
+    #[arg(long, alias = "workloads", value_name = "NAMES", help_heading = "What to test")]
+    workload: Option<String>,
     /// Faults to inject, separated by commas [default: all]
-    #[arg(long)]
-    nemeses: Option<String>,
+    #[arg(long, alias = "nemeses", value_name = "NAMES", help_heading = "What to test")]
+    nemesis: Option<String>,
     /// Real processes or a simulation
-    #[arg(long, value_enum)]
+    #[arg(long, value_enum, help_heading = "What to test")]
     world: Option<WorldKind>,
     /// Maximum number of runs of each system with each workload [default: no limit]
-    #[arg(long)]
+    #[arg(long, value_name = "N", help_heading = "Runs")]
     runs: Option<Count<RUNS_MAX>>,
     /// Inject every flaw of these systems instead, and report how many of them are found
-    #[arg(long, conflicts_with_all = ["workloads", "nemeses", "world", "runs"])]
+    #[arg(long, conflicts_with_all = ["workload", "nemesis", "world", "runs"], help_heading = "Search for flaws")]
     flaws: bool,
-    /// With --flaws: only the flaw with this name
-    #[arg(long, requires = "flaws")]
+    /// Only the flaw with this name
+    #[arg(long, requires = "flaws", help_heading = "Search for flaws")]
     flaw: Option<String>,
-    /// With --flaws: number of searches for each flaw, each from a different seed
-    #[arg(long, requires = "flaws", default_value = "1")]
-    starts: Count<STARTS_MAX>,
+    /// Number of searches for each flaw, each from a different seed
+    #[arg(
+        long,
+        requires = "flaws",
+        default_value = "1",
+        alias = "starts",
+        value_name = "N",
+        help_heading = "Search for flaws"
+    )]
+    repetitions: Count<STARTS_MAX>,
     /// How long the campaign may take [default: 10m, unless --runs is given]
-    #[arg(long, value_parser = duration::parse)]
+    #[arg(long, value_parser = duration::parse, help_heading = "Runs")]
     budget: Option<Duration>,
     /// Number of real runs at a time on each machine [default: as many as keep its timers punctual]
-    #[arg(long, value_name = "N")]
-    real_runs: Option<Count<{ campaign::file::REAL_RUNS_MAX }>>,
+    #[arg(long, value_name = "N", alias = "real-runs", help_heading = "Runs")]
+    real_jobs: Option<Count<{ campaign::file::REAL_RUNS_MAX }>>,
     /// The first random seed [default: random, and written to the plan]
-    #[arg(long)]
+    #[arg(long, help_heading = "Runs")]
     pub(super) seed: Option<u64>,
 }
 
@@ -79,19 +86,23 @@ pub(super) enum Machines {
 
 impl Selection {
     /// Searches for the flaws of `system`, or only for `flaw`.
-    pub(super) fn for_flaws(system: &SystemName, flaw: Option<String>, starts: Count<STARTS_MAX>) -> Self {
+    pub(super) fn for_flaws(
+        system: &SystemName,
+        flaw: Option<String>,
+        repetitions: Count<STARTS_MAX>,
+    ) -> Self {
         Self {
             file: None,
-            systems: Some(system.to_string()),
-            workloads: None,
-            nemeses: None,
+            system: Some(system.to_string()),
+            workload: None,
+            nemesis: None,
             world: None,
             runs: None,
             flaws: true,
             flaw,
-            starts,
+            repetitions,
             budget: None,
-            real_runs: None,
+            real_jobs: None,
             seed: None,
         }
     }
@@ -104,7 +115,7 @@ impl Selection {
             self.file()?.goals(registry).map_err(CliError::arguments)?
         };
         goals.budget = self.budget.or(goals.budget);
-        goals.real_runs = self.real_runs.map(Count::size).or(goals.real_runs);
+        goals.real_runs = self.real_jobs.map(Count::size).or(goals.real_runs);
         if goals.cells.iter().any(|cell| cell.runs.is_none()) {
             goals.budget.get_or_insert(BUDGET_DEFAULT);
         }
@@ -120,7 +131,8 @@ impl Selection {
     }
 
     fn canaries(&self, registry: &Registry) -> Result<Vec<ExpectedFlaw>, CliError> {
-        let mut canaries = self.entry().canaries(self.starts.get(), registry).map_err(CliError::arguments)?;
+        let mut canaries =
+            self.entry().canaries(self.repetitions.get(), registry).map_err(CliError::arguments)?;
         let Some(flaw) = &self.flaw else { return Ok(canaries) };
         canaries.retain(|expected| expected.flaw == *flaw);
         if canaries.is_empty() {
@@ -133,9 +145,9 @@ impl Selection {
         let default = CellEntry::default();
         let names = |given: &Option<String>, default| given.as_deref().map_or(default, Names::parse);
         CellEntry {
-            system: names(&self.systems, default.system),
-            workload: names(&self.workloads, default.workload),
-            nemesis: names(&self.nemeses, default.nemesis),
+            system: names(&self.system, default.system),
+            workload: names(&self.workload, default.workload),
+            nemesis: names(&self.nemesis, default.nemesis),
             world: self.world,
             runs: self.runs.map(Count::get),
             ..default

@@ -58,45 +58,45 @@ pub struct CheckArgs {
     #[arg(required_unless_present = "expect")]
     histories: Vec<PathBuf>,
     /// Kind of the objects in the history [default: recognised from the operations]
-    #[arg(long)]
+    #[arg(long, help_heading = "What must hold")]
     model: Option<WantedModel>,
     /// Judge by the rules of a workload: a name such as broadcast, g-counter or kafka, or a file [default: as the run says, or recognised from the operations]
-    #[arg(long, value_name = "NAME|FILE", conflicts_with = "model")]
+    #[arg(long, value_name = "NAME|FILE", conflicts_with = "model", help_heading = "What must hold")]
     workload: Option<WantedWorkload>,
     /// Promise to check: linearizable, sequential, eventual, or an isolation level such as snapshot-isolation; several, separated by commas, show which ones are kept [default: as the run says, or the strongest]
-    #[arg(long, value_delimiter = ',', conflicts_with = "expect")]
+    #[arg(long, value_delimiter = ',', conflicts_with = "expect", help_heading = "What must hold")]
     consistency: Vec<Consistency>,
     /// What a queue promises: in-order, exactly-once (in any order), at-least-once, or at-least-once-in-order [default: as the run says]
-    #[arg(long, value_name = "PROMISE", conflicts_with = "model")]
+    #[arg(long, value_name = "PROMISE", conflicts_with = "model", help_heading = "What must hold")]
     delivery: Option<Delivery>,
     /// Allow negative balances in bank accounts
-    #[arg(long)]
+    #[arg(long, help_heading = "What must hold")]
     negative_balances: bool,
     /// Initial value of registers as JSON, or permits of a semaphore [default: null, or else whatever explains the answers]
-    #[arg(long, value_name = "VALUE", value_parser = parse_initial)]
+    #[arg(long, value_name = "VALUE", value_parser = parse_initial, help_heading = "What must hold")]
     initial: Option<Value>,
     /// The same for one key; may be repeated
-    #[arg(long, value_name = "KEY=VALUE", value_parser = parse_start)]
+    #[arg(long, value_name = "KEY=VALUE", value_parser = parse_start, help_heading = "What must hold")]
     initial_of: Vec<(String, Value)>,
     #[command(flatten)]
     read: ReadArgs,
     /// Memory limit, not counting the history itself
-    #[arg(long, default_value = "1GiB", value_parser = memory::parse)]
+    #[arg(long, default_value = "1GiB", value_parser = memory::parse, help_heading = "Limits")]
     memory: u64,
-    /// Time limit for each history
-    #[arg(long, default_value = "60s", value_parser = duration::parse)]
-    timeout: Duration,
+    /// How long each history may be checked
+    #[arg(long, default_value = "60s", value_parser = duration::parse, alias = "timeout", help_heading = "Limits")]
+    budget: Duration,
     /// Where to write the certificate of a valid history, or none [default: beside the history; with --expect none]
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = "Output")]
     certificate: Option<PathBuf>,
     /// Write a web page with the evidence, in one file
-    #[arg(long, value_name = "FILE.html")]
+    #[arg(long, value_name = "FILE.html", help_heading = "Output")]
     report: Option<PathBuf>,
     /// Print JSON
-    #[arg(long)]
+    #[arg(long, help_heading = "Output")]
     json: bool,
     /// Compare with expected verdicts: a file of lines PATH, tab, ok, illegal or refused, with paths relative to it; exit code 0 if all agree
-    #[arg(long)]
+    #[arg(long, help_heading = "Output")]
     expect: Option<PathBuf>,
     /// Set by Ctrl-C. Then the search in progress ends, and no further one begins.
     #[arg(skip)]
@@ -166,7 +166,7 @@ impl CheckArgs {
     }
 
     fn may_go_on(&self, took: Duration) -> bool {
-        took < self.timeout && !self.is_interrupted()
+        took < self.budget && !self.is_interrupted()
     }
 
     fn subject(&self) -> Option<Subject> {
@@ -224,7 +224,7 @@ impl CheckArgs {
         let read = |path, vocabulary| {
             let mut settings = self.read.settings();
             settings.vocabulary = vocabulary;
-            source::read(path, settings, &self.interrupted)
+            source::read(self.read.locate(path), settings, &self.interrupted)
         };
         let mut found = read(path, plan::vocabulary(self))?;
         let mut plan = Plan::of(self, &found)?;

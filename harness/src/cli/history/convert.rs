@@ -25,7 +25,7 @@ pub struct ConvertArgs {
     /// Where to write it [default: standard output]
     out: Option<PathBuf>,
     /// The new format: jsonl, edn or porcupine
-    #[arg(long)]
+    #[arg(long, help_heading = "Output")]
     to: Format,
     #[command(flatten)]
     read: ReadArgs,
@@ -38,7 +38,8 @@ impl ConvertArgs {
     /// When the history cannot be read, or cannot be expressed in that format.
     pub fn execute(self) -> Result<u8, CliError> {
         // No handler is installed, so Ctrl-C ends the program at once.
-        let found = source::read(&self.history, self.read.settings(), &AtomicBool::new(false))?;
+        let found =
+            source::read(self.read.locate(&self.history), self.read.settings(), &AtomicBool::new(false))?;
         let history = found.history()?;
         let ignored = found.recording.warnings.iter().map(ToString::to_string);
         let assumed = history.assumptions().iter().map(ToString::to_string);

@@ -1,29 +1,35 @@
 //! The options that say how a history is read.
 
+use std::path::{Path, PathBuf};
+
 use histories::format::{Answers, Format, Pairs, ReadOptions, ReadSettings, Ties};
+use record::store::Store;
 use record::text::quoting;
 
 /// How a file is read, where the file itself does not show it.
 #[derive(Debug, Clone, clap::Args)]
 pub(crate) struct ReadArgs {
     /// The format of the files: auto, jsonl, edn or porcupine
-    #[arg(long, default_value = "auto")]
+    #[arg(long, default_value = "auto", help_heading = "Input")]
     format: Format,
     /// What `[3 5]` means in Jepsen's formats
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(long, value_enum, default_value_t, help_heading = "Input")]
     pairs: PairsArg,
     /// How events with equal times are ordered in Jepsen's formats
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(long, value_enum, default_value_t, help_heading = "Input")]
     ties: TiesArg,
     /// What the answer of a write or an addition means, if it differs from the argument
-    #[arg(long, value_enum, default_value_t)]
+    #[arg(long, value_enum, default_value_t, help_heading = "Input")]
     answers: AnswersArg,
     /// Leave out the operations with these names, in Jepsen's formats
-    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = parse_name)]
+    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = parse_name, help_heading = "Input")]
     skip: Vec<String>,
     /// Read operations under another name, in Jepsen's formats, such as insert=add
-    #[arg(long, value_name = "OLD=NEW", value_delimiter = ',', value_parser = parse_renaming)]
+    #[arg(long, value_name = "OLD=NEW", value_delimiter = ',', value_parser = parse_renaming, help_heading = "Input")]
     rename: Vec<Renaming>,
+    /// Directory in which runs are kept, for a run that is given by its name or as latest
+    #[arg(long, default_value = "store", help_heading = "Input")]
+    store: PathBuf,
 }
 
 #[derive(Debug, Clone)]
@@ -66,6 +72,11 @@ enum AnswersArg {
 }
 
 impl ReadArgs {
+    /// The journal of the run that `path` names, or else `path` itself.
+    pub(crate) fn locate(&self, path: &Path) -> PathBuf {
+        Store::at(&self.store).journal_of(path)
+    }
+
     /// The settings for the reader.
     pub(crate) fn settings(&self) -> ReadSettings {
         let mut settings = ReadSettings::from(self.options());

@@ -13,7 +13,7 @@ use histories::format::{ReadSettings, archive_of, read_text};
 use histories::history::Defect;
 use histories::journal::{Header, Reader};
 use histories::{History, HistoryError, Recording, kafka};
-use record::store::{self, RunFolder};
+use record::store::RunFolder;
 use trials::judge::run_log::RunLog;
 use trials::workload::criteria::Criteria;
 use trials::{SystemName, Test};
@@ -39,18 +39,17 @@ pub(crate) struct SourceRun {
     pub(crate) log: RunLog,
 }
 
-/// Reads the history at `path`: a file, a pipe, an archive, a directory, or the name of a run. That takes place in threads of its own, so that
+/// Reads the history at `path`: a file, a pipe, an archive or a directory. That takes place in threads of its own, so that
 /// Ctrl-C does not have to wait for the end of a large file. They then end with the program.
 ///
 /// # Errors
 /// When there is no history or it cannot be read, or after an interruption.
 pub(crate) fn read(
-    path: &Path,
+    path: PathBuf,
     settings: ReadSettings,
     interrupted: &AtomicBool,
 ) -> Result<HistorySource, CliError> {
     memory::limit_to_machine();
-    let path = store::journal_of(path);
     let (done, read) = sync_channel(1);
     let file = path.clone();
     // After an interruption nobody receives the result.

@@ -39,7 +39,7 @@ pub struct VerifyArgs {
     #[command(flatten)]
     read: ReadArgs,
     /// Memory limit, not counting the history itself
-    #[arg(long, default_value = "2GiB", value_parser = memory::parse)]
+    #[arg(long, default_value = "2GiB", value_parser = memory::parse, help_heading = "Limits")]
     memory: u64,
 }
 
@@ -50,7 +50,7 @@ impl VerifyArgs {
     /// If the history or the certificate cannot be read.
     pub fn execute(self) -> Result<u8, CliError> {
         let interrupted = interrupt::flag()?;
-        let found = source::read(&self.history, self.read.settings(), &interrupted)?;
+        let found = source::read(self.read.locate(&self.history), self.read.settings(), &interrupted)?;
         let criteria = found.criteria()?;
         if criteria.as_ref().is_some_and(|criteria| criteria.own.is_some()) {
             return Err(

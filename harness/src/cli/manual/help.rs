@@ -5,6 +5,7 @@ use foreign::manifest::SCHEMA;
 use nemesis::UnknownName;
 use report::terminal::print_exactly;
 
+use super::overview;
 use crate::cli::{Cli, CliError};
 use crate::page::{self, Page};
 
@@ -45,8 +46,9 @@ impl HelpArgs {
     /// Prints what `--help` after the command prints.
     fn explain_command(&self) -> Result<(), CliError> {
         let words = ["tribunal"].into_iter().chain(self.topic.iter().map(String::as_str));
-        match Cli::try_parse_from(words.chain(["--help"])) {
-            Err(help) if !help.use_stderr() => Ok(help.print()?),
+        let words = words.chain(["--help"]);
+        match Cli::try_parse_from(words.clone()) {
+            Err(help) if !help.use_stderr() => Ok(overview::grouped(help, words).print()?),
             Err(error) => Err(CliError::of_first_line(&error)),
             Ok(_) => unreachable!("--help is never a command"),
         }

@@ -9,11 +9,14 @@ use record::text::quoting::shell;
 /// Number of runs to propose after a valid run.
 const MORE_RUNS: u64 = 20;
 
+/// The options for which a proposed command has its own values.
+const REPLACED: [&str; 3] = ["--seed", "--runs", "--test-count"];
+
 /// What to do after the run with these `results`: replay it, or try further seeds.
 pub(crate) fn after(results: &Results, folder: Option<&RunFolder>) -> String {
     match (results.verdict, folder) {
         (VerdictKind::Valid, _) => {
-            let options = format!("--seed {} --test-count {MORE_RUNS}", results.seed.wrapping_add(1));
+            let options = format!("--seed {} --runs {MORE_RUNS}", results.seed.wrapping_add(1));
             with_options(&options, std::env::args().skip(1))
         }
         (_, Some(folder)) => replay(folder.path()),
@@ -43,9 +46,14 @@ fn with_options(options: &str, arguments: impl Iterator<Item = String>) -> Strin
 fn without_seed(mut arguments: impl Iterator<Item = String>) -> Vec<String> {
     let mut words = Vec::new();
     while let Some(argument) = arguments.next() {
-        match argument.as_str() {
-            "--seed" | "--test-count" => drop(arguments.next()),
-            other if other.starts_with("--seed=") || other.starts_with("--test-count=") => {}
+        match argument.split_once('=') {
+            // What follows belongs to the program under test.
+            None if argument == "--" => {
+                words.push(argument);
+                words.extend(&mut arguments);
+            }
+            None if REPLACED.contains(&argument.as_str()) => drop(arguments.next()),
+            Some((option, _)) if REPLACED.contains(&option) => {}
             _ => words.push(argument),
         }
     }
@@ -58,13 +66,14 @@ mod tests {
 
     #[test]
     fn the_command_for_one_seed_is_the_same_but_for_seed_and_count() {
-        let line = "run --world sim --seed 1 -n 5 -c 2n --test-count=9 -r 5 --keys 3 --schedule f.toml --test-count 10";
+        let line =
+            "run --world sim --seed 1 -n 5 -c 2n --test-count=9 -r 5 --keys 3 --schedule f.toml --runs 10";
         let arguments = line.split(' ').chain(["--store", "my runs"]).map(str::to_owned);
         let expected =
             "tribunal run --world sim -n 5 -c 2n -r 5 --keys 3 --schedule f.toml --store 'my runs' --seed 7";
         assert_eq!(with_options("--seed 7", arguments), expected);
-        let arguments = ["maelstrom", "test", "--seed", "1", "--", "--fast"].map(str::to_owned);
-        let expected = "tribunal maelstrom test --seed 7 -- --fast";
+        let arguments = ["maelstrom", "test", "--seed", "1", "--", "--runs", "3"].map(str::to_owned);
+        let expected = "tribunal maelstrom test --seed 7 -- --runs 3";
         assert_eq!(with_options("--seed 7", arguments.into_iter()), expected);
     }
 }

@@ -40,7 +40,7 @@ pub struct InitArgs {
     #[arg(long, conflicts_with_all = ["name", "run", "nodes", "language", "from"])]
     workload: Option<String>,
     /// Directory for the files
-    #[arg(long, default_value = ".")]
+    #[arg(long = "directory", alias = "folder", value_name = "DIRECTORY", default_value = ".")]
     folder: PathBuf,
 }
 

@@ -41,7 +41,7 @@ pub struct TryArgs {
     #[arg(short, long, value_name = "FILE")]
     workload: Option<PathBuf>,
     /// Where the logs are kept
-    #[arg(long, default_value = "store/try")]
+    #[arg(long = "directory", alias = "folder", value_name = "DIRECTORY", default_value = "store/try")]
     folder: PathBuf,
 }
 
@@ -54,7 +54,7 @@ pub struct TryInsideArgs {
     nodes: usize,
     #[arg(long)]
     workload: Option<PathBuf>,
-    #[arg(long)]
+    #[arg(long = "directory")]
     folder: PathBuf,
     /// What the user has to write to run the system
     #[arg(long)]
@@ -81,7 +81,7 @@ impl TryArgs {
         let name = manifest.map_or_else(|| system.name().into(), PathBuf::into_os_string);
         let nodes = self.nodes.map_or(system.claims().servers_default, Count::size).to_string();
         let mut args = vec!["try-inside".into(), name, "--nodes".into(), nodes.into()];
-        args.extend(["--folder".into(), folder.into(), "--called".into(), system.argument().into()]);
+        args.extend(["--directory".into(), folder.into(), "--called".into(), system.argument().into()]);
         args.extend(self.workload.iter().flat_map(|file| ["--workload".into(), file.into()]));
         lab::confine(&EngineCommand { args, env: Vec::new() }).map_err(CliError::harness)
     }

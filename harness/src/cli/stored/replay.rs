@@ -41,30 +41,30 @@ const AFTER_STOP: Duration = Duration::from_secs(5);
 
 /// Which run to replay, and how often.
 #[derive(Debug, Args)]
-#[command(after_help = "Example: tribunal replay latest --times 10")]
+#[command(after_help = "Example: tribunal replay latest --runs 10")]
 pub struct ReplayArgs {
     /// Directory of the run, its name in the store, or latest
     run: String,
-    /// Number of repetitions
-    #[arg(long, default_value = "1")]
-    times: Count<TIMES_MAX>,
+    /// Number of runs of the case
+    #[arg(long, default_value = "1", alias = "times", value_name = "N", help_heading = "Runs")]
+    runs: Count<TIMES_MAX>,
     /// Manifest of another build of the system, for runs of processes [default: the one of the run, as it is now]
-    #[arg(long)]
+    #[arg(long, help_heading = "System")]
     system: Option<SystemName>,
     /// Run the copy of the system that the run has kept
-    #[arg(long, conflicts_with = "system")]
+    #[arg(long, conflicts_with = "system", help_heading = "System")]
     recorded: bool,
     /// Stop a real run at its first anomaly [default: when it has shown all anomalies of the recorded run]
-    #[arg(long)]
+    #[arg(long, help_heading = "Runs")]
     fail_fast: bool,
     /// Let a real run go to its end, whatever it shows
-    #[arg(long, conflicts_with = "fail_fast")]
+    #[arg(long, conflicts_with = "fail_fast", help_heading = "Runs")]
     no_fail_fast: bool,
     /// List the system calls of a simulated system with a manifest in calls.log, between these times of the run, such as 4s..4.5s
-    #[arg(long, value_name = "FROM..TO", value_parser = traced::parse_period)]
+    #[arg(long, value_name = "FROM..TO", value_parser = traced::parse_period, help_heading = "Output")]
     calls: Option<Range<Duration>>,
     /// Directory in which runs are kept
-    #[arg(long, default_value = "store")]
+    #[arg(long, default_value = "store", help_heading = "Output")]
     store: PathBuf,
     #[command(flatten)]
     engine: RunOptions,
@@ -138,7 +138,7 @@ impl ReplayArgs {
         let mut endings = Outcomes::new(before.as_ref());
         let mut last = None;
         let mut difference = None;
-        for _ in 0..self.times.get() {
+        for _ in 0..self.runs.get() {
             let trial = SimRun::run(case, &SimRunOptions::recording(Recording::Events), &mut NoProgress);
             endings.count(&trial.judgement.results);
             difference = difference.or(trial.first_difference(folder)?);
@@ -153,7 +153,7 @@ impl ReplayArgs {
         summary::verdict(&case.test, &results, Some(folder), next.as_deref())?;
         match difference.and(change) {
             None => {
-                let times = counted(self.times.get(), "time");
+                let times = counted(self.runs.get(), "time");
                 terminal::print(&format!("  replayed  {times}, each time the same, byte for byte\n\n"))?;
             }
             Some(change) => {
@@ -179,7 +179,7 @@ impl ReplayArgs {
             case.test.time_limit = case.test.time_limit.min(stop.max(case.schedule.ends()) + AFTER_STOP);
         }
         let mut endings = Outcomes::new(before.as_ref());
-        for _ in 0..self.times.get() {
+        for _ in 0..self.runs.get() {
             let results = trials::run(&case, &Store::at(&self.store), self.engine)?.results;
             endings.count(&results);
             terminal::print(&format!("{}\n", ending(&results)))?;

@@ -68,15 +68,15 @@ pub struct ShrinkArgs {
     /// Number of runs of processes at a time [default: two real ones or one simulated one for each CPU, at most 8]
     #[arg(short, long)]
     jobs: Option<Count<JOBS_MAX>>,
-    /// Maximum number of cases to try [default: 4000 simulated ones, 400 real ones]
-    #[arg(long)]
-    tries: Option<u64>,
+    /// Maximum number of smaller cases to run [default: 4000 simulated ones, 400 real ones]
+    #[arg(long, alias = "tries", value_name = "N")]
+    runs: Option<u64>,
     /// How often a real case must pass until it counts as one that does not fail
     #[arg(long, default_value = "3")]
     repetitions: Count<REPETITIONS_MAX>,
     /// How long smaller cases are tried [default: 10m for real ones, no limit for simulated ones]
-    #[arg(long, value_parser = duration::parse)]
-    within: Option<Duration>,
+    #[arg(long, value_parser = duration::parse, alias = "within")]
+    budget: Option<Duration>,
     /// Directory in which runs are kept
     #[arg(long, default_value = "store")]
     store: PathBuf,
@@ -140,8 +140,8 @@ impl ShrinkArgs {
     }
 
     fn simulated(&self, original: &Original, scratch: Store) -> io::Result<u8> {
-        let mut tries = Attempts { interrupted: interrupt::flag()?, ..Attempts::new(scratch, self.within) };
-        let shrinker = Shrinker::new(&mut tries, original.failure.clone(), self.tries.unwrap_or(TRIES_SIM));
+        let mut tries = Attempts { interrupted: interrupt::flag()?, ..Attempts::new(scratch, self.budget) };
+        let shrinker = Shrinker::new(&mut tries, original.failure.clone(), self.runs.unwrap_or(TRIES_SIM));
         let Some(shrunk) = shrinker.shrink(&original.case, show_progress)? else {
             terminal::print(match tries.stop() {
                 Some(End::OutOfTime) => "the time limit was reached before the run had failed again\n",
@@ -154,14 +154,14 @@ impl ShrinkArgs {
     }
 
     fn real(&self, original: &Original, results: Results, scratch: Store) -> io::Result<u8> {
-        let within = self.within.unwrap_or(WITHIN_REAL);
+        let within = self.budget.unwrap_or(WITHIN_REAL);
         let is_traced = original.case.test.execution() == Execution::Traced;
         let per_processor = if is_traced { 1 } else { JOBS_PER_PROCESSOR };
         let jobs =
             self.jobs.map_or_else(|| (per_processor * processors()).min(JOBS_DEFAULT_MAX), Count::size);
         let at_a_time = counted(jobs as u64, "run");
         let within_s = within.as_secs_f64();
-        terminal::print(&format!("{at_a_time} at a time (--jobs), for at most {within_s} s (--within)\n"))?;
+        terminal::print(&format!("{at_a_time} at a time (--jobs), for at most {within_s} s (--budget)\n"))?;
         let for_repetitions = (within / REPETITIONS_SHARE).min(REPETITIONS_TIME_MAX);
         let mut tries = Attempts {
             repetitions: self.repetitions.get(),
@@ -169,7 +169,7 @@ impl ShrinkArgs {
             jobs: Jobs::new(jobs),
             ..Attempts::new(scratch, Some(within - for_repetitions))
         };
-        let shrinker = Shrinker::new(&mut tries, original.failure.clone(), self.tries.unwrap_or(TRIES_REAL));
+        let shrinker = Shrinker::new(&mut tries, original.failure.clone(), self.runs.unwrap_or(TRIES_REAL));
         let shrunk = shrinker.shrink_failing(original.case.clone(), results, show_progress)?;
         tries.until = tries.until.map(|until| until + for_repetitions);
         if is_traced {

@@ -33,7 +33,7 @@ fn campaign() {
     ];
     site.place.variables.extend(settings);
     shell(&site, "", "rclone mkdir store:bucket");
-    site.place.call("campaign plan ci.toml --seed 3 --shards 2 --folder nightly").exits(0);
+    site.place.call("campaign plan ci.toml --seed 3 --shards 2 --directory nightly").exits(0);
     shell(&site, "", &documented("first"));
     for shard in ["0", "1"] {
         shell(&site, shard, &documented("each machine").replace("$SHARD", shard));

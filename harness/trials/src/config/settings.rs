@@ -45,100 +45,100 @@ const ALWAYS_SHOWN: [&str; 4] = ["system", "workload", "nemesis", "world"];
 #[serde(default, rename_all = "kebab-case", deny_unknown_fields)]
 pub struct Settings {
     /// System to test: a name (see: tribunal list systems), or the manifest of your own system, such as kv.toml
-    #[arg(short, long)]
+    #[arg(short, long, help_heading = "System")]
     pub system: SystemName,
     /// Operations of the clients: a name (see: tribunal list workloads), or the file of a workload of your own, such as bank.toml
-    #[arg(short, long)]
+    #[arg(short, long, help_heading = "Workload")]
     pub workload: String,
     /// Consistency that the system has to provide
-    #[arg(long, value_enum, default_value = "linearizable")]
+    #[arg(long, value_enum, default_value = "linearizable", help_heading = "What must hold")]
     pub consistency: Consistency,
     /// What a queue promises: in-order, exactly-once (in any order), at-least-once, or at-least-once-in-order [default: as its manifest
     /// says, or else in-order]
-    #[arg(long, value_name = "PROMISE")]
+    #[arg(long, value_name = "PROMISE", help_heading = "What must hold")]
     pub delivery: Option<Delivery>,
     /// Faults to inject: none, all, or names separated by commas (see: tribunal list nemeses)
-    #[arg(long, default_value = "none")]
+    #[arg(long, default_value = "none", help_heading = "Faults")]
     pub nemesis: String,
     /// Number of replicas [default: depends on the system]
-    #[arg(short, long)]
+    #[arg(short, long, help_heading = "System")]
     #[serde(deserialize_with = "value::parsed")]
     pub nodes: Option<Count<NODES_MAX>>,
     /// Number of clients at a time, or a multiple of the replicas such as 2n [default: 2n]
-    #[arg(short, long)]
+    #[arg(short, long, help_heading = "Workload")]
     #[serde(deserialize_with = "value::parsed")]
     pub concurrency: Option<Concurrency>,
     /// Operations per second, of all clients together [default: 500]
-    #[arg(short, long)]
+    #[arg(short, long, help_heading = "Workload")]
     #[serde(deserialize_with = "value::parsed")]
     pub rate: Option<Rate>,
     /// Whether the rate changes during the run, with pauses and bursts [default: steady; in a simulation each seed draws it]
-    #[arg(long, value_enum)]
+    #[arg(long, value_enum, help_heading = "Workload")]
     pub load: Option<Load>,
     /// How long clients send operations [default: 30s]
-    #[arg(long, value_parser = duration::parse)]
+    #[arg(long, value_parser = duration::parse, help_heading = "Workload")]
     #[serde(serialize_with = "value::write_duration", deserialize_with = "value::duration")]
     pub time_limit: Option<Duration>,
     /// Mean time between the beginnings of two faults of one family [default: as soon as the system has recovered; 5s in a
     /// simulation]
-    #[arg(long, value_parser = duration::parse)]
+    #[arg(long, value_parser = duration::parse, help_heading = "Faults")]
     #[serde(serialize_with = "value::write_duration", deserialize_with = "value::duration")]
     pub nemesis_interval: Option<Duration>,
     /// Random seed [default: random, and printed]
-    #[arg(long)]
+    #[arg(long, help_heading = "Runs")]
     pub seed: Option<u64>,
     /// Number of keys in use at a time [default: 5]
-    #[arg(long)]
+    #[arg(long, help_heading = "Workload")]
     #[serde(deserialize_with = "value::parsed")]
     pub keys: Option<Count<KEYS_MAX>>,
     /// Operations on a key before a new one replaces it [default: 200]
-    #[arg(long)]
+    #[arg(long, help_heading = "Workload")]
     #[serde(deserialize_with = "value::parsed")]
     pub ops_per_key: Option<Count<OPS_PER_KEY_MAX>>,
     /// Workloads of transactions: the most reads and writes in a transaction that does not stay open [default: 4]
-    #[arg(long)]
+    #[arg(long, help_heading = "Workload")]
     #[serde(deserialize_with = "value::parsed")]
     pub max_txn_length: Option<Count<TXN_LENGTH_MAX>>,
     /// Workload lock: time after which clients take over a lock from a client that still has it [default: never]
-    #[arg(long, value_parser = duration::parse)]
+    #[arg(long, value_parser = duration::parse, help_heading = "Workload")]
     #[serde(serialize_with = "value::write_duration", deserialize_with = "value::duration")]
     pub lease: Option<Duration>,
     /// Workload lock: how long clients keep a lock, plus up to 50% [default: up to 20ms, one in 20 up to 1.5s]
-    #[arg(long, value_parser = duration::parse)]
+    #[arg(long, value_parser = duration::parse, help_heading = "Workload")]
     #[serde(serialize_with = "value::write_duration", deserialize_with = "value::duration")]
     pub hold: Option<Duration>,
     /// Workload lock over rsm: clients keep a lock until another one wants it
-    #[arg(long)]
+    #[arg(long, help_heading = "Workload")]
     pub keep_locks: bool,
     /// Real processes or a simulation
-    #[arg(long, value_enum, default_value = "real")]
+    #[arg(long, value_enum, default_value = "real", help_heading = "System")]
     pub world: WorldKind,
     /// Whether each seed of a simulation draws its own settings, as far as they are not given here [auto: with --nemesis all]
-    #[arg(long, value_enum, default_value = "auto")]
+    #[arg(long, value_enum, default_value = "auto", help_heading = "Runs")]
     pub swarm: Swarm,
-    /// Stop a run of processes at its first anomaly, and --test-count at the first invalid run
-    #[arg(long)]
+    /// Stop a run of processes at its first anomaly, and --runs at the first invalid run
+    #[arg(long, help_heading = "Runs")]
     pub fail_fast: bool,
     /// Flaw to inject, to see it detected (see: tribunal list flaws)
-    #[arg(long)]
+    #[arg(long, help_heading = "System")]
     pub flaw: Option<String>,
     /// How the system answers reads, if it offers several ways (see: tribunal list systems). `lease` relies on clocks that run at
     /// nearly the same rate [default: the system's usual way; in a simulation each seed draws one]
-    #[arg(long)]
+    #[arg(long, help_heading = "System")]
     pub reads: Option<String>,
     /// Inject exactly the faults of this file, such as the schedule.toml of a run
-    #[arg(long)]
+    #[arg(long, help_heading = "Faults")]
     pub schedule: Option<PathBuf>,
     /// How long the system may take to recover after all faults were healed [default: as the system claims, at least 10s]
-    #[arg(long, value_parser = duration::parse)]
+    #[arg(long, value_parser = duration::parse, help_heading = "What must hold")]
     #[serde(serialize_with = "value::write_duration", deserialize_with = "value::duration")]
     pub recovery: Option<Duration>,
     /// Maximum TCP retransmission timeout, from 1s to 2m. With 1s, connections recover sooner after a partition [default: the kernel's, 2m]
-    #[arg(long, value_parser = value::parse_tcp_rto_max)]
+    #[arg(long, value_parser = value::parse_tcp_rto_max, help_heading = "Faults")]
     #[serde(serialize_with = "value::write_duration", deserialize_with = "value::tcp_rto_max")]
     pub tcp_rto_max: Option<Duration>,
     /// Write all packets of a real run to packets.pcapng, for Wireshark
-    #[arg(long)]
+    #[arg(long, help_heading = "Output")]
     pub pcap: bool,
     /// Ignored; earlier versions could use another network
     #[arg(long, hide = true)]

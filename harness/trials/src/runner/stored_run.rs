@@ -26,10 +26,10 @@ pub struct StoredRun {
 #[derive(Debug, Clone, Copy, Args)]
 pub struct RunOptions {
     /// How progress is shown
-    #[arg(long, value_enum, default_value = "auto")]
+    #[arg(long, value_enum, default_value = "auto", help_heading = "Output")]
     pub progress: ProgressMode,
     /// Write all packets of a real run to packets.pcapng, for Wireshark
-    #[arg(long)]
+    #[arg(long, help_heading = "Output")]
     pub pcap: bool,
 }
 

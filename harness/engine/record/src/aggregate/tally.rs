@@ -43,7 +43,7 @@ pub enum Conclusion {
 }
 
 impl Thresholds {
-    /// `tribunal run --test-count`: every run must be valid.
+    /// `tribunal run --runs`: every run must be valid.
     pub const SERIES: Self = Self { unknown_percent_max: 0, vacuous: VacuousRuns::AsUnknown };
 
     /// A cell of a campaign, whose real runs share a busy machine.

@@ -24,7 +24,7 @@ pub(super) fn lock(folder: &Path) -> Result<File, CliError> {
     let lock = fs_err::File::open(folder)?.into_file();
     match lock.try_lock() {
         Err(TryLockError::WouldBlock) => Err(CliError::arguments(format!(
-            "another `tribunal try` is using {}; wait for it, or choose another --folder",
+            "another `tribunal try` is using {}; wait for it, or choose another --directory",
             path(folder)
         ))),
         // Some network file systems cannot lock a directory.
@@ -75,7 +75,7 @@ fn refuse_any(folder: &Path, is_in_the_way: impl Fn(&Path) -> bool) -> Result<()
     match names(folder)?.iter().find(|name| is_in_the_way(name)) {
         None => Ok(()),
         Some(name) => Err(CliError::arguments(format!(
-            "{} has files that are not from `tribunal try` ({}); move them, or choose another --folder",
+            "{} has files that are not from `tribunal try` ({}); move them, or choose another --directory",
             path(folder),
             path(name)
         ))),

@@ -42,7 +42,7 @@ impl ReplayArgs {
         let replay = Replay { of: recorded.is_some().then_some(&folder), log_calls };
         let mut outcomes = Outcomes::new(before.as_ref());
         let mut exact = 0;
-        for number in 1..=self.times.get() {
+        for number in 1..=self.runs.get() {
             let StoredRun { folder, results } =
                 traced::run(&case, &Store::at(&self.store), self.engine, &replay)?;
             outcomes.count(&results);
@@ -51,14 +51,14 @@ impl ReplayArgs {
                 return Ok(outcomes.code.max(UNKNOWN));
             }
             exact += u64::from(matches!(results.repetition, Some(Repetition::Exact { .. })));
-            if number == self.times.get() {
+            if number == self.runs.get() {
                 summary::verdict(&case.test, &results, Some(&folder), None)?;
                 if self.calls.is_some() {
                     terminal::print(&format!("  calls     {}\n", path(&folder.call_log())))?;
                 }
             }
         }
-        terminal::print(&format!("  exact       {exact} of {}\n{outcomes}", self.times))?;
+        terminal::print(&format!("  exact       {exact} of {}\n{outcomes}", self.runs))?;
         Ok(outcomes.code)
     }
 }

@@ -1,0 +1,102 @@
+//! Each idea has one option in all commands, earlier spellings still work, and long lists of options have headings.
+
+use clap::{Command, CommandFactory, Parser};
+use tribunal::cli::Cli;
+
+use crate::home::Home;
+
+/// The most options that a command lists without headings.
+const UNGROUPED_MAX: usize = 7;
+
+/// A command line, an earlier spelling of an option, the current one, and a value.
+const RENAMED: &[[&str; 4]] = &[
+    ["run --system pb --workload append", "test-count", "runs", "7"],
+    ["replay latest", "times", "runs", "7"],
+    ["shrink latest", "tries", "runs", "7"],
+    ["shrink latest", "within", "budget", "7s"],
+    ["check a.edn", "timeout", "budget", "7s"],
+    ["campaign", "systems", "system", "pb,vr"],
+    ["campaign", "workloads", "workload", "append,set"],
+    ["campaign", "nemeses", "nemesis", "kill,pause"],
+    ["campaign", "processors", "jobs", "7"],
+    ["campaign", "real-runs", "real-jobs", "7"],
+    ["campaign --flaws", "starts", "repetitions", "7"],
+    ["campaign plan --shards 1", "folder", "directory", "here"],
+    ["campaign plan --shards 1 --directory here", "systems", "system", "pb"],
+    ["campaign work here --shard 0", "processors", "jobs", "7"],
+    ["campaign submit slurm here", "processors", "jobs", "7"],
+    ["campaign emit kubernetes here", "processors", "jobs", "7"],
+    ["detect --system pb", "starts", "repetitions", "7"],
+    ["init", "folder", "directory", "here"],
+    ["try pb", "folder", "directory", "here"],
+    ["node instances -i 0", "folder", "directory", "here"],
+];
+
+fn parsed(line: &str) -> String {
+    let words = ["tribunal"].into_iter().chain(line.split(' '));
+    format!("{:?}", Cli::try_parse_from(words).unwrap_or_else(|error| panic!("{line}: {error}")))
+}
+
+/// `command` and its subcommands, unless they are hidden.
+fn visible(command: &Command) -> Vec<&Command> {
+    let subcommands = command.get_subcommands().filter(|command| !command.is_hide_set());
+    [command].into_iter().chain(subcommands.flat_map(visible)).collect()
+}
+
+#[test]
+fn an_earlier_spelling_means_the_same_as_the_current_one() {
+    let of_maelstrom = ["maelstrom test --bin b", "test-count", "runs", "7"];
+    for [line, earlier, current, value] in RENAMED.iter().chain([&of_maelstrom]) {
+        assert_eq!(
+            parsed(&format!("{line} --{earlier} {value}")),
+            parsed(&format!("{line} --{current} {value}"))
+        );
+    }
+}
+
+#[test]
+fn no_command_lists_an_earlier_spelling() {
+    for command in visible(&Cli::command()) {
+        for option in command.get_arguments().filter_map(clap::Arg::get_long) {
+            assert!(RENAMED.iter().all(|[_, earlier, ..]| *earlier != option), "{command} --{option}");
+        }
+    }
+}
+
+#[test]
+fn a_long_list_of_options_has_headings() {
+    for command in visible(&Cli::command()) {
+        let options: Vec<_> =
+            command.get_arguments().filter(|it| !it.is_positional() && !it.is_hide_set()).collect();
+        for option in &options {
+            let is_grouped = option.get_help_heading().is_some();
+            assert!(
+                is_grouped || options.len() <= UNGROUPED_MAX,
+                "{command} --{:?} has no heading",
+                option.get_long()
+            );
+        }
+    }
+}
+
+#[test]
+fn the_overview_lists_every_command_under_a_heading() {
+    let home = Home::new();
+    let overview = home.run("--help");
+    overview.prints(0, &["Test:\n  run ", "Histories:\n  check ", "--version"]).omits(&["Commands:"]);
+    for command in Cli::command().get_subcommands().filter(|command| !command.is_hide_set()) {
+        assert_eq!(overview.out.matches(&format!("\n  {command} ")).count(), 1, "{command}");
+    }
+    assert_eq!(home.run("help"), overview);
+}
+
+#[test]
+fn a_history_is_found_by_the_name_of_its_run_in_any_store() {
+    let home = Home::new();
+    home.run("run --world sim --system pb --workload register --time-limit 1s --seed 1 --store runs")
+        .prints(0, &[]);
+    for command in ["check latest", "verify latest", "convert latest --to edn"] {
+        home.run(&format!("{command} --store runs")).prints(0, &[]);
+        home.run(command).complains(254, &["latest"]);
+    }
+}
