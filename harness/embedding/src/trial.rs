@@ -6,7 +6,8 @@ use crate::plan::{Faults, TestPlan};
 use crate::protocol::Protocol;
 use crate::workload::Workload;
 
-/// A [`TestPlan`] for a key-value store whose workload and faults are named as on the command line.
+/// A [`TestPlan`] for a key-value store whose workload and faults are named as on the command line. New tests should use
+/// [`TestPlan`], which has all options.
 #[derive(Debug, Clone)]
 pub struct Trial {
     /// What clients do: `register`, `append`, `set`, `queue`, `counter`, `lock`, `kv` or `txn`.

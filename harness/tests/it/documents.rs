@@ -8,7 +8,7 @@ use histories::AnomalyKind;
 use tribunal::cli::Cli;
 
 use crate::files::ending_in;
-use crate::home::{Ended, Home};
+use crate::home::{Ended, Home, items, text};
 
 /// A command in a code block of a document, and the screen that follows it, if there is one.
 struct Example {
@@ -146,4 +146,17 @@ fn the_table_of_anomalies_lists_every_kind() {
     let listed: BTreeSet<&str> = rows.collect();
     let kinds: BTreeSet<&str> = AnomalyKind::ALL.iter().map(|kind| kind.name()).collect();
     assert_eq!(listed, kinds);
+}
+
+#[test]
+fn the_example_of_a_schedule_can_be_run() {
+    let page = include_str!("../../../docs/reference/schedules.md");
+    let example = page.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next());
+    let home = Home::with(&[("faults.toml", example.expect("the page has an example"))]);
+    let run =
+        "run --world sim --system pb --workload append --schedule faults.toml --rate 20 --seed 1 --json";
+    let results = home.run(run).json();
+    let faults = items(&results["faults"]).filter(|fault| fault["verified"] == true);
+    let names: BTreeSet<&str> = faults.map(|fault| text(&fault["fault"])).collect();
+    assert!(names.is_superset(&["primary-from-service", "kill", "single-link"].into()), "{names:?}");
 }

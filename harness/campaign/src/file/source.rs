@@ -12,7 +12,7 @@ pub(super) struct Source {
 }
 
 impl Source {
-    /// `sentence` with the line of `key` at the top of the file.
+    /// `sentence` with the line of a key at the top of the file, in any of its `spellings`.
     pub(super) fn at_key(&self, spellings: &[&str], sentence: &str) -> String {
         self.at(|table| Some(spellings.iter().find_map(|key| table.get(*key))?.span()), sentence)
     }

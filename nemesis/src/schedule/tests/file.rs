@@ -357,12 +357,10 @@ fn syntax_errors_name_the_line() {
 }
 
 #[test]
-fn the_guide_names_every_nemesis_and_its_example_is_a_schedule() {
+fn the_guide_names_every_nemesis() {
     for nemesis in crate::profile::catalogue() {
         assert!(GUIDE.contains(&format!("`{}`", nemesis.name)), "the guide does not name {}", nemesis.name);
     }
-    let example = GUIDE.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
-    assert!(2 <= parse(example).unwrap().episodes().len());
 }
 
 #[test]

@@ -1,4 +1,4 @@
-use tribunal_test::{Io, NodeId, Protocol, Request, Store};
+use tribunal_test::{BuiltinWorkload, Io, NodeId, Protocol, Request, Store, TestPlan, Workload};
 
 /// The first node decides alone, and the others send clients to it.
 struct OneLeader {
@@ -44,5 +44,5 @@ impl Protocol for OneLeader {
 #[test]
 #[should_panic(expected = "one-leader broke a promise")]
 fn nothing_is_lost() {
-    tribunal_test::Trial { workload: "append", ..Default::default() }.check::<OneLeader>();
+    TestPlan::new(Workload::builtin(BuiltinWorkload::Append)).check::<OneLeader>();
 }
