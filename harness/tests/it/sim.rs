@@ -224,7 +224,7 @@ fn a_group_whose_members_change_is_valid_and_its_changes_are_verified() {
         let trial = hold(&changing("membership", nodes, seed), Recording::Events);
         let results = &trial.judgement.results;
         assert_eq!(results.verdict, VerdictKind::Valid, "seed {seed}: {:?}", results.reason);
-        let changes = results.faults.iter().filter(|fault| fault.family == "membership");
+        let changes = results.faults.iter().filter(|fault| fault.is_of(nemesis::Family::Membership));
         let (seen, others): (Vec<_>, Vec<_>) = changes.partition(|fault| fault.verified);
         assert!(!seen.is_empty(), "nothing changed: {others:?}");
         assert!(others.iter().all(|fault| fault.skipped.is_some()), "{others:?}");
@@ -298,7 +298,7 @@ fn groups_change_members_under_all_other_faults_and_impossible_changes_are_skipp
     {
         let results = judged(&changing(nemeses, nodes, seed));
         assert_eq!(results.verdict, VerdictKind::Valid, "{nodes} nodes, seed {seed}: {:?}", results.reason);
-        let changes = results.faults.iter().filter(|fault| fault.family == "membership");
+        let changes = results.faults.iter().filter(|fault| fault.is_of(nemesis::Family::Membership));
         seen += changes.filter(|fault| fault.verified).count();
     }
     assert!(seen > skipped::by_size(1, 20), "{seen}");

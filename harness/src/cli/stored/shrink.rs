@@ -19,7 +19,7 @@ use jiff::Timestamp;
 use record::aggregate::failure::Failure;
 use record::counted;
 use record::exit_code::{INVALID, UNKNOWN};
-use record::fault::{FINAL_KILL, FaultRecord};
+use record::fault::{FINAL_KILL, Family, FaultRecord};
 use record::results::Results;
 use record::store::files::optional;
 use record::store::tidy::remove_store;
@@ -282,7 +282,7 @@ fn injected(fault: &FaultRecord) -> String {
     let from = fault.begin_ns as f64 / 1e9;
     let until = fault.end_ns as f64 / 1e9;
     // What a partition did is in the last part. Some have the names of targets.
-    let name = if fault.family == "partition" { &fault.family } else { &fault.fault };
+    let name = if fault.is_of(Family::Partition) { &fault.family } else { &fault.fault };
     let usual = if fault.fault == FINAL_KILL { " (as at the end of every run)" } else { "" };
     format!("from {from:.3} s to {until:.3} s  {name} of {}: {}{usual}", fault.target, fault.resolved)
 }

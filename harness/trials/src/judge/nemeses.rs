@@ -20,7 +20,7 @@ pub(super) fn without_faults(Facts { test, observations, .. }: Facts<'_>) -> Vec
 
 fn belongs_to(fault: &FaultRecord, nemesis: &Nemesis) -> bool {
     if nemesis.is_family() {
-        fault.family == nemesis.name
+        fault.is_of(nemesis.family)
     } else {
         nemesis.attacks.iter().any(|attack| attack.fault.name() == fault.fault)
     }

@@ -43,7 +43,7 @@ fn windows(observations: &Observations, end_ns: impl Fn(&FaultRecord) -> u64) ->
 }
 
 fn stops_all(fault: &FaultRecord, replicas: &[NodeId]) -> bool {
-    let stops = fault.is_kill() || fault.ends_with_power_loss() || fault.family == Family::Pause.name();
+    let stops = fault.is_kill() || fault.ends_with_power_loss() || fault.is_of(Family::Pause);
     stops && replicas.iter().all(|replica| fault.nodes.contains(replica))
 }
 

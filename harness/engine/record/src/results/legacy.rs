@@ -1,7 +1,7 @@
 //! Results of earlier versions, and journals, have some facts only as sentences. They are turned into data here, once, when a file is read.
 
 use histories::{Anomaly, AnomalyKind};
-use nemesis::{Effect, Impact};
+use nemesis::{Effect, Family, Impact};
 use replication::NodeId;
 
 use super::{InvolvedNodes, NodeExit, Results};
@@ -9,7 +9,7 @@ use super::{InvolvedNodes, NodeExit, Results};
 impl Results {
     pub(super) fn complete_from_sentences(&mut self) {
         for fault in
-            self.faults.iter_mut().filter(|fault| fault.family == "partition" && fault.impact.is_none())
+            self.faults.iter_mut().filter(|fault| fault.is_of(Family::Partition) && fault.impact.is_none())
         {
             fault.impact = impact(&fault.resolved);
         }

@@ -3,6 +3,7 @@
 use histories::History;
 use histories::checker::availability::longest_outage;
 use histories::journal::{Header, Nemesis};
+use nemesis::{Family, Phase};
 use replication::NodeId;
 use serde::Deserialize;
 use serde_json::Value;
@@ -49,7 +50,7 @@ fn faults(history: &History) -> Vec<FaultRecord> {
         let text = |name: &str| fields.get("value")?.get(name)?.as_str().map(str::to_owned);
         faults.push(FaultRecord {
             id,
-            family: f.strip_prefix("start-").unwrap_or(f).to_owned(),
+            family: family_name(f).to_owned(),
             fault: text("fault").unwrap_or_else(|| f.clone()),
             nodes: fields.get("value").and_then(|value| value.get("action")).map(nodes).unwrap_or_default(),
             begin_ns: at.0,
@@ -61,9 +62,30 @@ fn faults(history: &History) -> Vec<FaultRecord> {
     faults
 }
 
-/// The nodes of an action such as `{"kill":["n1"]}` or `{"lose-power":{"nodes":["n1"]}}`. Links are told in `resolved`.
+/// The name of the family whose faults begin with the journal's `event`.
+fn family_name(event: &str) -> &str {
+    match Family::ALL.iter().find(|family| family.event(Phase::Begin) == event) {
+        Some(family) => family.name(),
+        None => event.strip_prefix("start-").unwrap_or(event),
+    }
+}
+
+/// The nodes of an action such as `{"kill":["n1"]}` or `{"lose-power":{"nodes":["n1"]}}`. Links are described in `resolved`.
 fn nodes(action: &Value) -> Vec<NodeId> {
     let lists = action.as_object().into_iter().flat_map(|action| action.values());
     let lists = lists.filter_map(|done| done.get("nodes").unwrap_or(done).as_array());
     lists.flatten().filter_map(|node| node.as_str()?.parse().ok()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_event_that_begins_a_fault_gives_its_family() {
+        assert_eq!(family_name("lose-power"), "power");
+        assert_eq!(family_name("change-members"), "membership");
+        assert_eq!(family_name("start-partition"), "partition");
+        assert_eq!(family_name("start-something-new"), "something-new");
+    }
 }

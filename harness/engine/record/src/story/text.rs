@@ -1,4 +1,6 @@
 //! The story as plain text. Lines that are not indented are headings.
+//!
+//! This is not in `report` because `tribunal-test` exposes a [`Story`] and its `Display` as part of its stable API.
 
 use std::fmt;
 

@@ -2,7 +2,7 @@
 
 use histories::AnomalyKind;
 use record::Moment;
-use record::fault::{CLIENTS, FaultRecord};
+use record::fault::{CLIENTS, Family, FaultRecord};
 use record::story::{EvidenceSource, Finding};
 
 use super::loss::is_permanent;
@@ -35,7 +35,8 @@ fn missing_write(run: &Run, finding: &Finding, suspects: &[&FaultRecord]) -> Opt
     let losses = || suspects.iter().flat_map(|fault| &fault.losses).map(|of_node| &of_node.loss);
     Some(if losses().flat_map(|loss| &loss.files).any(|file| !file.after_failed_sync.is_empty()) {
         "Check what happens after a failed fsync. Linux marks the pages clean, so a second fsync succeeds without writing them."
-    } else if suspects.iter().any(|fault| fault.family == "power") || losses().any(|loss| !loss.is_empty()) {
+    } else if suspects.iter().any(|fault| fault.is_of(Family::Power)) || losses().any(|loss| !loss.is_empty())
+    {
         "Check that a write is synced to disk before it is acknowledged: the file, and its directory after a rename."
     } else if may_have_failed_over(run, finding) {
         return None;

@@ -2,7 +2,7 @@
 
 use record::Moment;
 use record::crash::is_of_backtrace;
-use record::fault::FaultRecord;
+use record::fault::{Family, FaultRecord};
 use record::story::NodeState;
 
 use crate::event::Position;
@@ -51,8 +51,11 @@ fn last_events(log: &NodeLog, at: Moment) -> Vec<String> {
 
 /// The nodes that considered themselves primary or leader at `at`, and could answer.
 pub(crate) fn primaries(run: &Run, at: Moment) -> Vec<&str> {
-    let is_up =
-        |node: &&str| ["kill", "power", "pause"].iter().all(|family| since(run, node, family, at).is_none());
+    let is_up = |node: &&str| {
+        [Family::Kill, Family::Power, Family::Pause]
+            .into_iter()
+            .all(|family| since(run, node, family, at).is_none())
+    };
     run.logs.iter().filter(|log| log.leads(at)).map(|log| log.name.as_str()).filter(is_up).collect()
 }
 
@@ -66,11 +69,11 @@ pub(crate) fn active(run: &Run, at: Moment) -> impl Iterator<Item = String> {
 }
 
 fn state(run: &Run, log: &NodeLog, at: Moment) -> String {
-    let on = |family: &str| since(run, &log.name, family, at);
-    if let Some(since) = on("kill") {
+    let on = |family: Family| since(run, &log.name, family, at);
+    if let Some(since) = on(Family::Kill) {
         return format!("down since it was killed at {since}");
     }
-    if let Some(since) = on("power") {
+    if let Some(since) = on(Family::Power) {
         return format!("down since it lost power at {since}");
     }
     if let Some(halted) = log.notable_before(at, 1).find(|event| event.name == "halted") {
@@ -82,7 +85,7 @@ fn state(run: &Run, log: &NodeLog, at: Moment) -> String {
         return format!("exited at {exit}");
     }
     let position = log.position(at).map(describe);
-    match (on("pause"), position) {
+    match (on(Family::Pause), position) {
         (Some(since), Some(position)) => format!("paused since {since}: {position}"),
         (Some(since), None) => format!("paused since {since}"),
         (None, Some(position)) => position,
@@ -93,8 +96,8 @@ fn state(run: &Run, log: &NodeLog, at: Moment) -> String {
 }
 
 /// Since when faults of this family have hit `node` without a break, if one does at `at`.
-pub(super) fn since(run: &Run, node: &str, family: &str, at: Moment) -> Option<Moment> {
-    let hits = |fault: &&FaultRecord| fault.family == family && fault.hits(node);
+pub(super) fn since(run: &Run, node: &str, family: Family, at: Moment) -> Option<Moment> {
+    let hits = |fault: &&FaultRecord| fault.is_of(family) && fault.hits(node);
     let on_at = |moment: Moment| {
         let faults = run.results.applied_faults().filter(hits);
         faults.filter(|fault| fault.is_on(moment)).map(FaultRecord::begin).min()

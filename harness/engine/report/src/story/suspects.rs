@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use record::Moment;
-use record::fault::FaultRecord;
+use record::fault::{Family, FaultRecord};
 use record::story::EvidenceSource;
 
 use super::findings::Found;
@@ -39,11 +39,12 @@ pub(super) fn of<'a>(run: &'a Run, found: &Found) -> Vec<&'a FaultRecord> {
 
 /// Whether `fault` can destroy data or depose a primary, and does more than slow a node down.
 pub(super) fn is_disruptive(fault: &FaultRecord) -> bool {
-    destroys_data(fault) || ["partition", "pause", "membership"].contains(&fault.family.as_str())
+    destroys_data(fault)
+        || matches!(fault.family(), Some(Family::Partition | Family::Pause | Family::Membership))
 }
 
 fn destroys_data(fault: &FaultRecord) -> bool {
-    fault.is_kill() || fault.family == "disk"
+    fault.is_kill() || fault.is_of(Family::Disk)
 }
 
 /// The faults in effect while the write was acknowledged or disappeared. A write is most at risk while it is new, so earlier ones come
@@ -109,7 +110,7 @@ fn at_its_nodes<'a>(
     }
     involved.extend(nodes::active(run, at));
     let touches = |fault: &&FaultRecord| {
-        let is_of_processes = destroys_data(fault) || fault.family == "pause";
+        let is_of_processes = destroys_data(fault) || fault.is_of(Family::Pause);
         !is_of_processes || fault.nodes.iter().any(|node| involved.contains(node.as_str()))
     };
     let touching: Vec<&FaultRecord> = earlier.iter().copied().filter(touches).collect();

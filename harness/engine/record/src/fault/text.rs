@@ -1,0 +1,154 @@
+//! A fault in words. This is not in `report` because `tribunal-test` exposes these methods as part of its stable API.
+
+use nemesis::{Effect, Family, Fault, Impact};
+use replication::NodeId;
+
+use super::{CLIENTS, FaultRecord};
+use crate::Moment;
+
+impl FaultRecord {
+    /// What was done to which nodes, in a few words: `n1 n2 cut off`.
+    #[must_use]
+    pub fn label(&self) -> String {
+        let nodes = self.names().join(" ");
+        match self.family() {
+            Some(Family::Partition) => {
+                match self.impact.as_ref().and_then(|impact| done_to_nodes(&impact.effect)) {
+                    Some(done) => format!("{nodes} {done}"),
+                    None => format!("partition {}", self.fault),
+                }
+            }
+            Some(Family::Pause) => format!("{nodes} paused"),
+            Some(Family::Kill) if self.is_stop() => format!("{nodes} stopped"),
+            Some(Family::Kill) if self.is_final() => format!("{nodes} killed at the end"),
+            Some(Family::Kill) => format!("{nodes} killed"),
+            Some(Family::Power) => format!("{nodes} without power"),
+            Some(Family::Membership) => format!("members: {}", self.fault),
+            Some(Family::Clock) => format!("{nodes} clock {}", self.fault),
+            Some(Family::Packet | Family::Disk | Family::Resource) | None => {
+                format!("{} at {nodes}", self.fault)
+            }
+        }
+    }
+
+    /// What was done, when, and to which nodes, in a sentence.
+    #[must_use]
+    pub fn sentence(&self) -> String {
+        let nodes = listed(&self.names());
+        let begin = self.begin();
+        let end = self.end();
+        let were = if self.nodes.len() == 1 { "was" } else { "were" };
+        match self.family() {
+            Some(Family::Kill) if self.is_stop() => {
+                format!("{nodes} {were} shut down at {begin} and started again at {end}")
+            }
+            Some(Family::Kill) if self.is_final() => {
+                format!("{nodes} {were} killed at {begin}, as at the end of every run")
+            }
+            Some(Family::Kill) => format!("{nodes} {were} killed at {begin} and started again at {end}"),
+            Some(Family::Power) => {
+                format!("{nodes} lost power at {begin}, and {were} started again at {end}")
+            }
+            Some(Family::Pause) if self.names() == [CLIENTS] => {
+                format!("every second client was paused from {begin} to {end}")
+            }
+            Some(Family::Pause) => format!("{nodes} {were} paused from {begin} to {end}"),
+            Some(Family::Partition) => {
+                format!("from {begin} to {end}, {}", self.partition(&format!("{nodes} {were}")))
+            }
+            Some(Family::Clock) => match &self.impact {
+                Some(Impact { effect: Effect::Clock(shift), .. }) => {
+                    format!("at {nodes}, {} from {begin} to {end}", shift.in_the_past())
+                }
+                _ => format!("the clock of {nodes} was wrong from {begin} to {end} ({})", self.resolved),
+            },
+            Some(Family::Disk) if self.ends_with_power_loss() => {
+                let until = self.repaired_ns.map_or(end, Moment::after_begin);
+                let then = if self.repaired_ns.is_some() { format!("at {end}") } else { "then".to_owned() };
+                format!(
+                    "{} of {nodes} from {begin} to {until}; {then} {nodes} lost power and {were} started again",
+                    self.fault
+                )
+            }
+            Some(Family::Packet | Family::Membership | Family::Disk | Family::Resource) | None => {
+                format!("{} of {nodes} from {begin} to {end}", self.fault)
+            }
+        }
+    }
+
+    fn names(&self) -> Vec<&str> {
+        self.nodes.iter().map(NodeId::as_str).collect()
+    }
+
+    fn is_stop(&self) -> bool {
+        self.fault == Fault::Stop.name()
+    }
+
+    /// What a partition did, and why to these nodes: `n3 was cut off from n1, n2 (n3 was primary of view 3)`. `nodes_were` begins a sentence
+    /// about them.
+    fn partition(&self, nodes_were: &str) -> String {
+        let Some(Impact { why, effect }) = &self.impact else { return self.resolved.clone() };
+        match effect {
+            Effect::Split { others, .. } => {
+                format!("{nodes_were} {} ({why})", Effect::CutOff(others.clone()))
+            }
+            _ if done_to_nodes(effect).is_some() => format!("{nodes_were} {effect} ({why})"),
+            _ => format!("{effect} ({why})"),
+        }
+    }
+}
+
+/// What a partition did to the chosen nodes, if that takes two words.
+const fn done_to_nodes(effect: &Effect) -> Option<&'static str> {
+    match effect {
+        Effect::CutOff(_) | Effect::Isolated | Effect::Split { .. } => Some("cut off"),
+        Effect::Deaf(_) => Some("deaf"),
+        Effect::Unheard(_) => Some("not heard"),
+        Effect::Ring(_) | Effect::Bridge { .. } | Effect::Link { .. } | Effect::Clock(_) => None,
+    }
+}
+
+/// `n1, n2 and n3`.
+fn listed(names: &[&str]) -> String {
+    match names {
+        [first @ .., last] if !first.is_empty() => format!("{} and {last}", first.join(", ")),
+        names => names.concat(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_partition_is_described_by_what_it_did() {
+        let check = |nodes: &[NodeId], effect: Effect, label: &str, text: &str| {
+            let fault = FaultRecord {
+                family: Family::Partition.name().to_owned(),
+                fault: "primaries".to_owned(),
+                nodes: nodes.to_vec(),
+                end_ns: 1_500_000_000,
+                impact: Some(Impact { why: "as named".to_owned(), effect }),
+                ..FaultRecord::default()
+            };
+            assert_eq!(fault.label(), label);
+            assert_eq!(fault.sentence(), format!("from 0.000 s to 1.500 s, {text} (as named)"));
+        };
+        let [n1, n2, n3] = [1, 2, 3].map(NodeId::replica);
+        check(&[n3], Effect::CutOff(vec![n1, n2]), "n3 cut off", "n3 was cut off from n1, n2");
+        let split = Effect::Split { chosen: vec![n1, n2], others: vec![n3] };
+        check(&[n1, n2], split, "n1 n2 cut off", "n1 and n2 were cut off from n3");
+        check(&[n2], Effect::Unheard(vec![n1, n3]), "n2 not heard", "n2 was not heard by n1, n3");
+        let bridge = Effect::Bridge { node: n1, left: vec![n2], right: vec![n3] };
+        check(&[n1], bridge, "partition primaries", "n1 alone joins n2 and n3");
+    }
+
+    #[test]
+    fn a_family_of_a_later_version_is_kept_and_described() {
+        let stored = r#"{"family": "memory", "fault": "flipped-bit", "nodes": ["n1"]}"#;
+        let fault: FaultRecord = serde_json::from_str(stored).unwrap();
+        assert_eq!(fault.family(), None);
+        assert_eq!(fault.label(), "flipped-bit at n1");
+        assert_eq!(serde_json::to_value(&fault).unwrap()["family"], "memory");
+    }
+}
