@@ -1,24 +1,14 @@
-//! Prints the summary of a run: the verdict, the operations and faults, the findings, where the files are, and what to do next.
+//! Prints the summary of a run. `report` has its text, and this module gives it the settings of the test.
 
-use std::fmt::Display;
 use std::io;
 
-use record::fault::FINAL_KILL;
-use record::results::{DeliveryCounts, Gap, OpCounts, Property, Results, VerdictKind};
+use record::results::Results;
 use record::store::RunFolder;
-use record::text::quoting::path;
-use record::{Moment, counted};
-use report::terminal::{self, REPORT_LINES_MAX, banner, coloured, print};
+use report::summary::{self, Clock, FlawHint, Pace, TestFacts};
+use report::terminal::print;
 use trials::Test;
 use trials::config::test::Execution;
 use trials::generator::Load;
-
-mod shortfall;
-
-use shortfall::{refusals, shortfall};
-
-/// The most warnings, and the most functions whose latency is shown.
-const ROWS_MAX: usize = 6;
 
 /// Prints the verdict on a run of `test` and its evidence. `folder` has its files, if they could be written; `next` is the proposed
 /// command.
@@ -31,152 +21,39 @@ pub fn verdict(
     folder: Option<&RunFolder>,
     next: Option<&str>,
 ) -> io::Result<()> {
-    let mut facts = format!("{}\n", what_was_done(test, results));
-    if let Some(folder) = folder {
-        facts.extend([row("record", path(folder.path())), row("report", path(&folder.report()))]);
-    }
-    facts.extend(next.map(|next| row("next", next) + "\n"));
-    // Two lines are empty.
-    let room = REPORT_LINES_MAX.saturating_sub(facts.lines().count() + 2);
-    let head = match &results.story {
-        Some(story) => terminal::story_within(results.verdict, story, room),
-        None => head(results),
-    };
-    print(&format!("\n{head}\n{facts}"))
+    print(&summary::text(&facts(test), results, folder, next))
 }
 
-fn head(results: &Results) -> String {
-    let cause = results.cause.map_or_else(String::new, |cause| format!(" ({cause})"));
-    let reason = results.reason.as_ref().map_or_else(String::new, |reason| format!("  {reason}\n"));
-    format!("{}{cause}\n{reason}", banner(results.verdict))
+/// What reports say about `test`.
+pub(crate) fn facts(test: &Test) -> TestFacts {
+    TestFacts {
+        system: test.system.to_string(),
+        system_commit: test.system_commit.clone(),
+        replicas: test.nodes.get(),
+        reads: test.reads.clone(),
+        flaw: test.flaw.clone(),
+        flaw_hint: flaw_hint(test),
+        workload: test.workload_name(),
+        clients: test.concurrency.get(),
+        keys: test.keys.get(),
+        rate: test.rate,
+        pace: match test.load {
+            Load::Steady => Pace::Steady,
+            Load::Varied => Pace::Varied,
+            Load::Idle => Pace::Idle,
+        },
+        clock: match test.execution() {
+            Execution::Lab => Clock::Real,
+            Execution::InProcess => Clock::Simulated,
+            Execution::Traced => Clock::Traced,
+        },
+        seed: test.seed,
+    }
 }
 
-fn what_was_done(test: &Test, results: &Results) -> String {
-    let mut text = row("system", system(test));
-    text += &row("workload", format!("{}: {}", test.workload_name(), operations(test, results)));
-    let warnings = [refusals(results).or_else(|| shortfall(test, results)), hidden_flaw(test, results)];
-    let warnings = warnings.iter().flatten().chain(&results.notes);
-    text += &first_rows(
-        warnings.map(|warning| format!("  {}   {warning}\n", coloured(VerdictKind::Unknown, "warning"))),
-    );
-    if let Some(gaps) = Gap::list(results.gaps()) {
-        text += &format!("  {}: {gaps}\n", coloured(VerdictKind::Unknown, "not exercised"));
-    }
-    text += &row("nemesis", faults(results));
-    text.extend(report::power_losses::summary(results).map(|summary| row("disks", summary)));
-    let counts: Vec<String> = results.applied.iter().map(|(node, count)| format!("{node} {count}")).collect();
-    text.extend(
-        (!counts.is_empty()).then(|| row("applied", format!("log positions: {}", counts.join(", ")))),
-    );
-    if let Some(DeliveryCounts { elements, repeated, overtaken }) = results.deliveries {
-        let elements = counted(elements, "element");
-        text += &row("delivered", format!("{elements}, {repeated} again, {overtaken} after a later one"));
-    }
-    // Traced programs compute in no time, so their latencies say nothing about a real machine.
-    if test.execution() != Execution::Traced {
-        text +=
-            &first_rows(results.latency.iter().map(|(f, latency)| row("latency", format!("{f}: {latency}"))));
-    }
-    text.extend(results.net.map(|net| row("messages", net)));
-    text.extend(results.stable_latencies.map(|latencies| row("stable", format!("latencies: {latencies}"))));
-    text.extend(results.checkers.iter().map(|checker| row("checked", checker)));
-    text.extend(Property::summaries(&results.properties).iter().map(|summary| row("checked", summary)));
-    text.extend(
-        results.stopped_early_ns.map(|ns| {
-            row("stopped", format!("early, at {}, because of the anomaly", Moment::after_begin(ns)))
-        }),
-    );
-    text.extend(results.repetition.iter().map(|repetition| row("repeated", format!("it {repetition}"))));
-    text.extend(results.excuse.iter().map(|excuse| row("excused", excuse)));
-    text + &row("time", format!("{}; seed {}", time(results, test.execution()), test.seed))
-}
-
-fn system(test: &Test) -> String {
-    let flaw = test.flaw.as_ref().map_or_else(String::new, |flaw| format!(", with the flaw {flaw}"));
-    let reads = test.reads.as_ref().map_or_else(String::new, |reads| format!(", reads by {reads}"));
-    let commit = test.system_commit.as_ref().map_or_else(String::new, |commit| format!(", commit {commit}"));
-    format!("{} with {}{reads}{flaw}{commit}", test.system, counted(test.nodes.get(), "replica"))
-}
-
-/// Says with which workload the injected flaw shows, if that is another one.
-fn hidden_flaw(test: &Test, results: &Results) -> Option<String> {
-    if results.verdict != VerdictKind::Valid {
-        return None;
-    }
+fn flaw_hint(test: &Test) -> Option<FlawHint> {
     let name = test.flaw.as_ref()?;
-    let trial = test.system.flaws().into_iter().find(|flaw| flaw.name == name)?.settings?;
-    let workload = trial.workload;
-    if workload == test.workload.name() {
-        return None;
-    }
-    Some(format!(
-        "{name} shows with the workload {workload}, for example: tribunal run --system {} --flaw {name} {trial}",
-        test.system
-    ))
-}
-
-fn operations(test: &Test, results: &Results) -> String {
-    if test.load == Load::Idle {
-        return format!("no load for {:.1} s", results.durations_ms.load / 1_000.0);
-    }
-    let OpCounts { invoked, ok, fail, info, .. } = results.ops;
-    let load_s = results.durations_ms.load / 1_000.0;
-    let operations = counted(invoked, "operation");
-    let clients = counted(test.concurrency.get(), "client");
-    let rate = format!("{:.0} of {} operations per second", results.called_per_s, test.rate);
-    format!("{operations} by {clients}: {ok} ok, {fail} fail, {info} info; {rate} for {load_s:.1} s")
-}
-
-fn faults(results: &Results) -> String {
-    let (last, drawn): (Vec<_>, Vec<_>) = results.faults.iter().partition(|fault| fault.fault == FINAL_KILL);
-    let injected = drawn.iter().filter(|fault| fault.skipped.is_none());
-    let verified = injected.clone().filter(|fault| fault.verified).count();
-    let mut text = match injected.count() {
-        0 => "no faults".to_owned(),
-        injected => {
-            let under: u64 = results.under_fault.values().map(|count| count.ok).sum();
-            let injected = counted(injected as u64, "fault");
-            let under = counted(under, "operation");
-            format!("{injected}, {verified} verified, {under} succeeded under them")
-        }
-    };
-    let skipped = drawn.iter().filter(|fault| fault.skipped.is_some()).count();
-    if 0 < skipped {
-        text.push_str(&format!("; {skipped} skipped, see results.json"));
-    }
-    let killed = last.iter().flat_map(|fault| &fault.nodes);
-    text.extend(killed.map(|node| format!("; {node} killed at the end")));
-    let longest = results.longest_unavailable_ns as f64 / 1e9;
-    let of = results.longest_unavailable_of.as_ref().map_or_else(String::new, |of| format!(" of {of}"));
-    let alone = results.longest_alone.as_ref();
-    let alone =
-        alone.map_or_else(String::new, |alone| format!(", of {} {:.2} s", alone.of, alone.ns as f64 / 1e9));
-    text + &format!("; longest outage{of} {longest:.2} s{alone}")
-}
-
-fn time(results: &Results, execution: Execution) -> String {
-    let spans = results.durations_ms;
-    match execution {
-        Execution::InProcess | Execution::Traced => {
-            format!("{:.1} s simulated", results.duration().as_secs_f64())
-        }
-        Execution::Lab => format!(
-            "serving after {:.0} ms, judged in {:.0} ms, stopped in {:.0} ms",
-            spans.setup, spans.check, spans.teardown
-        ),
-    }
-}
-
-fn row(name: &str, message: impl Display) -> String {
-    format!("  {name:<9} {message}\n")
-}
-
-/// The first of `rows`, and the number of the others.
-fn first_rows(rows: impl Iterator<Item = String>) -> String {
-    let mut rows: Vec<String> = rows.collect();
-    if ROWS_MAX < rows.len() {
-        let more = rows.drain(ROWS_MAX - 1..).len();
-        rows.push(row("", format!("and {more} more; see results.json")));
-    }
-    rows.concat()
+    let settings = test.system.flaws().into_iter().find(|flaw| flaw.name == name)?.settings?;
+    (settings.workload != test.workload.name())
+        .then(|| FlawHint { workload: settings.workload, options: settings.to_string() })
 }

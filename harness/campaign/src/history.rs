@@ -1,37 +1,16 @@
-//! All campaigns of a directory, one line each, and a page that shows them: what was run, what failed, and since which commit.
+//! Keeps `history.jsonl`, which has a line for each campaign of a directory, and the page that shows it.
 
 use std::fs::OpenOptions;
 use std::io::{self, Write as _};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use record::results::VerdictKind;
+use record::aggregate::history::Entry;
 use record::store::files;
-use record::text::quoting::html;
-use serde::{Deserialize, Serialize};
+use report::campaign_history;
 
 use crate::flaw_stats::FlawStats;
 use crate::folder::CampaignFolder;
 use crate::summary::Summary;
-
-/// A finished campaign.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-struct Entry {
-    /// Its directory, which has the time of its start as a name.
-    folder: PathBuf,
-    /// The commit of the system under test.
-    commit: String,
-    verdict: VerdictKind,
-    runs: u64,
-    cpu_s: f64,
-    seconds: f64,
-    /// Each signature, with its number of runs.
-    failures: Vec<(String, u64)>,
-    /// Number of expected flaws, and how many of them were found.
-    canaries: (usize, usize),
-    /// Number of runs until the expected flaws were found, together.
-    #[serde(default)]
-    runs_until_found: u64,
-}
 
 /// Adds the campaign in `folder` to `history.jsonl` in `parent`, and writes `index.html` anew, with the latest campaign first.
 ///
@@ -64,47 +43,13 @@ fn append(parent: &Path, entry: &Entry) -> io::Result<()> {
     let bytes = fs_err::read(&path)?;
     let text = String::from_utf8_lossy(&bytes);
     let entries = text.lines().rev().filter_map(|line| serde_json::from_str(line).ok());
-    let rows: String = entries.map(row).collect();
-    files::write(&parent.join("index.html"), format!("{HEAD}{rows}</table>\n</html>\n"))
-}
-
-const HEAD: &str = "<!doctype html>
-<html lang=\"en\">
-<meta charset=\"utf-8\">
-<meta name=\"viewport\" content=\"width=device-width\">
-<title>tribunal: campaigns</title>
-<style>
-:root { color-scheme: light dark; font: 15px/1.5 system-ui, sans-serif }
-body { margin: 2rem auto; max-width: 70rem; padding: 0 1rem }
-table { border-collapse: collapse; width: 100% }
-th, td { padding: .3rem .8rem .3rem 0; text-align: left; vertical-align: top; border-bottom: 1px solid #8884 }
-td.number { text-align: right; font-variant-numeric: tabular-nums }
-.valid { color: #2a8a3e } .invalid { color: #d33 } .unknown { color: #b80 }
-</style>
-<h1>Campaigns</h1>
-<table>
-<tr><th>start<th>commit<th>verdict<th>runs<th>CPU time<th>failures<th>flaws caught<th>runs until caught
-";
-
-fn row(entry: Entry) -> String {
-    let Entry { folder, commit, verdict, runs, cpu_s, failures, canaries, runs_until_found, .. } = entry;
-    let failures: Vec<String> =
-        failures.iter().map(|(signature, runs)| format!("{} ({runs})", html(signature))).collect();
-    let folder = html(&folder.to_string_lossy());
-    let commit = html(&commit);
-    let failures = failures.join("<br>");
-    let canaries = match canaries {
-        (0, _) => "<td>".to_owned(),
-        (all, found) => format!("{found} of {all}<td class=\"number\">{runs_until_found}"),
-    };
-    format!(
-        "<tr><td><a href=\"{folder}/summary.md\">{folder}</a><td><code>{commit}</code><td class=\"{verdict}\">{verdict}\
-         <td class=\"number\">{runs}<td class=\"number\">{cpu_s:.0} s<td>{failures}<td>{canaries}\n"
-    )
+    files::write(&parent.join("index.html"), campaign_history::page(entries))
 }
 
 #[cfg(test)]
 mod tests {
+    use record::results::VerdictKind;
+
     use super::*;
 
     #[test]

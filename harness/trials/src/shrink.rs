@@ -32,6 +32,7 @@ pub use attempts::{Attempts, Repeated};
 pub use jobs::Jobs;
 #[cfg(feature = "processes")]
 pub(crate) use jobs::run_folder;
+pub use record::shrink::End;
 
 #[doc(hidden)]
 #[cfg(feature = "processes")]
@@ -78,18 +79,6 @@ pub struct Shrunk {
     /// Number of cases tried.
     pub tried: u64,
     pub end: End,
-}
-
-/// Why shrinking ended.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum End {
-    /// No smaller case that was proposed fails.
-    LocalMinimum,
-    /// The limit on attempts was reached.
-    OutOfTries,
-    /// The time limit was reached.
-    OutOfTime,
-    Interrupted,
 }
 
 /// Makes a case smaller.

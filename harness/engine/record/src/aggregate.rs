@@ -1,6 +1,7 @@
 //! Summaries of many runs: the outcome of each, the failures grouped by signature, and the overall verdict.
 
 pub mod failure;
+pub mod history;
 pub mod outcome;
 pub mod shard;
 pub mod signature;

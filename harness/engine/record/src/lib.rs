@@ -12,6 +12,7 @@ pub mod fault;
 pub mod message;
 pub mod moment;
 pub mod results;
+pub mod shrink;
 pub mod store;
 pub mod story;
 pub mod text;

@@ -9,6 +9,8 @@
 #[cfg(feature = "terminal")]
 mod campaign;
 #[cfg(feature = "terminal")]
+pub mod campaign_history;
+#[cfg(feature = "terminal")]
 mod compat;
 #[cfg(feature = "terminal")]
 pub mod crash_test;
@@ -25,7 +27,11 @@ pub mod power_losses;
 #[cfg(feature = "terminal")]
 pub mod progress_bar;
 pub mod run;
+#[cfg(feature = "terminal")]
+pub mod shrink;
 pub mod story;
+#[cfg(feature = "terminal")]
+pub mod summary;
 #[cfg(feature = "terminal")]
 pub mod terminal;
 #[cfg(feature = "terminal")]

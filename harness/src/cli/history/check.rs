@@ -248,7 +248,7 @@ impl CheckArgs {
         documents.extend(self.json.then(|| answer.json()));
         self.print(|| answer.text())?;
         if let Some(file) = &self.report {
-            files::write(file, answer.page())?;
+            files::write(file, answer.page(Arc::clone(&self.interrupted)))?;
         }
         Ok(())
     }

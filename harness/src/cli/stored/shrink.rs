@@ -19,13 +19,12 @@ use jiff::Timestamp;
 use record::aggregate::failure::Failure;
 use record::counted;
 use record::exit_code::{INVALID, UNKNOWN};
-use record::fault::{FINAL_KILL, Family, FaultRecord};
 use record::results::Results;
 use record::store::files::optional;
 use record::store::tidy::remove_store;
 use record::store::{RunFolder, Store};
 use record::text::quantity::Count;
-use record::text::quoting::path;
+use report::shrink::{Confidence, Reduction, Search, Size, SmallestCase, nothing_removed};
 use report::terminal;
 use trials::config::test::Execution;
 use trials::judge::analyzed_run::rewrite_page;
@@ -36,6 +35,7 @@ use trials::{Case, RunOptions, StoredRun, Test};
 use super::replay::find;
 use crate::cli::output::next_steps;
 use crate::cli::{CliError, duration};
+use crate::summary;
 
 /// The most repetitions of a real case.
 const REPETITIONS_MAX: u64 = 1_000;
@@ -106,7 +106,7 @@ impl ShrinkArgs {
             0 => String::new(),
             skipped => format!(", {skipped} of them skipped"),
         };
-        terminal::print(&format!("{}{skipped}; {goal}\n", faults(&case)))?;
+        terminal::print(&format!("{}{skipped}; {goal}\n", counted(size(&case).faults, "fault")))?;
         let name = format!("shrink-{}-{}", Timestamp::now().as_millisecond(), std::process::id());
         let scratch = Store::at(self.store.join(name));
         let original = Original { folder, case, failure: goal.failure };
@@ -150,7 +150,7 @@ impl ShrinkArgs {
             })?;
             return Ok(UNKNOWN);
         };
-        conclude(original, &shrunk, &tries.keep(&shrunk, &Store::at(&self.store))?, "it fails every time")
+        conclude(original, &shrunk, &tries.keep(&shrunk, &Store::at(&self.store))?, Confidence::Always)
     }
 
     fn real(&self, original: &Original, results: Results, scratch: Store) -> io::Result<u8> {
@@ -176,22 +176,12 @@ impl ShrinkArgs {
             tries.repetitions = 1;
         }
         let Repeated { runs, failed } = tries.repeat(&shrunk.case, &original.failure)?;
-        let repeated = format!("{failed} of {}", counted(runs, "repetition"));
         if tries.failed.is_none() {
-            let tried = shrunk.tried;
-            let end = ending(shrunk.end);
-            terminal::print(&format!(
-                "\nNothing was removed: the failure came back in no smaller case, and in {repeated} of the run up to its anomaly.\n{tried} cases tried, {end}.\n\n"
-            ))?;
+            terminal::print(&nothing_removed(search(&shrunk), runs, failed))?;
             return Ok(UNKNOWN);
         }
         let kept = tries.keep(&shrunk, &Store::at(&self.store))?;
-        let confidence = match &kept.results.repetition {
-            Some(repetition) => format!("it {repetition}"),
-            None if runs == 0 => "it failed once".to_owned(),
-            None => format!("it failed again in {repeated}"),
-        };
-        conclude(original, &shrunk, &kept, &confidence)
+        conclude(original, &shrunk, &kept, Confidence::Repeated { runs, failed })
     }
 }
 
@@ -209,89 +199,52 @@ fn show_progress(smallest: &Case, tried: u64) {
 }
 
 /// Links the original with the smallest case, and describes it.
-fn conclude(original: &Original, shrunk: &Shrunk, kept: &StoredRun, confidence: &str) -> io::Result<u8> {
+fn conclude(
+    original: &Original,
+    shrunk: &Shrunk,
+    kept: &StoredRun,
+    confidence: Confidence,
+) -> io::Result<u8> {
     original.folder.link_shrunk(&kept.folder)?;
     rewrite_page(&kept.folder)?;
     // The page of a long run takes seconds.
     if shrunk.end != End::Interrupted {
         rewrite_page(&original.folder)?;
     }
-    terminal::print(&format!(
-        "\n{}\n{}",
-        removed(&original.case, &shrunk.case),
-        words(shrunk, kept, confidence)
-    ))?;
+    let Case { test, schedule } = &shrunk.case;
+    let smallest = SmallestCase {
+        test: summary::facts(test),
+        fault_ids: schedule.episodes().iter().map(|episode| episode.id.0).collect(),
+        conditions: unusual(test),
+        results: &kept.results,
+        folder: &kept.folder,
+        replay: next_steps::replay(kept.folder.path()),
+        reduction: reduction(&original.case, &shrunk.case),
+        search: search(shrunk),
+        confidence,
+    };
+    terminal::print(&smallest.to_string())?;
     Ok(if shrunk.end == End::Interrupted { UNKNOWN } else { INVALID })
 }
 
-/// What `smallest` lacks of the `original` case, in a sentence.
-fn removed(original: &Case, smallest: &Case) -> String {
+fn reduction(original: &Case, smallest: &Case) -> Reduction {
     let Test { shrunk, fail_fast, .. } = original.test.clone();
     let unmarked = Case { test: Test { shrunk, fail_fast, ..smallest.test.clone() }, ..smallest.clone() };
-    let [before, after] = [original, smallest].map(|case| case.schedule.episodes().len());
     if unmarked == *original {
-        "Nothing was removed: no smaller case failed in the same way.".to_owned()
-    } else if 0 < before && before == after {
-        format!("No fault was removed. From {} to {}.", size(original), size(smallest))
+        Reduction::None
     } else {
-        format!("From {} to {}.", size(original), size(smallest))
+        Reduction::Changed { from: size(original), to: size(smallest) }
     }
 }
 
-const fn ending(end: End) -> &'static str {
-    match end {
-        End::LocalMinimum => "no smaller case was found that fails",
-        End::OutOfTries => "the maximum number of attempts was reached",
-        End::OutOfTime => "the time limit was reached",
-        End::Interrupted => "interrupted",
+const fn search(shrunk: &Shrunk) -> Search {
+    Search { tried: shrunk.tried, end: shrunk.end }
+}
+
+fn size(case: &Case) -> Size {
+    Size {
+        faults: case.schedule.episodes().len() as u64,
+        clients: case.test.concurrency.get(),
+        seconds: case.test.time_limit.as_millis() as f64 / 1e3,
     }
-}
-
-/// Describes the smallest case.
-fn words(shrunk: &Shrunk, StoredRun { folder, results }: &StoredRun, confidence: &str) -> String {
-    let Shrunk { case: Case { test, schedule }, tried, end, .. } = shrunk;
-    let flaw = test.flaw.as_ref().map_or_else(String::new, |flaw| format!(", with the flaw {flaw},"));
-    let system = &test.system;
-    let nodes = test.nodes;
-    let operations = counted(results.ops.invoked, "operation");
-    let clients = counted(test.concurrency.get(), "client");
-    let keys = counted(test.keys.get(), "key");
-    let mut text = format!(
-        "It is enough that {system} with {nodes} replicas{flaw} is given {operations} by {clients} on {keys}, and that\n"
-    );
-    let shown = results.story.as_ref().and_then(|story| story.at);
-    let is_needed = |fault: &&FaultRecord| {
-        fault.is_final() && shown.is_none_or(|at| fault.begin() <= at)
-            || schedule.episodes().iter().any(|episode| episode.id.0 == fault.id)
-    };
-    let faults = results.applied_faults().filter(is_needed);
-    text.extend(faults.map(|fault| format!("  {}\n", injected(fault))));
-    text.extend(unusual(test).iter().map(|condition| format!("  all the time  {condition}\n")));
-    let reason = results.reason.as_deref().unwrap_or("the reason is unknown");
-    let end = ending(*end);
-    text += &format!("\nThen: {reason}.\n\n{tried} cases tried, {end}; {confidence}.\n");
-    text + &format!(
-        "  schedule  {}\n  run again {}\n\n",
-        path(&folder.schedule()),
-        next_steps::replay(folder.path())
-    )
-}
-
-/// `from 1.2 s to 1.6 s  pause of primaries: n2 was primary of view 3`.
-fn injected(fault: &FaultRecord) -> String {
-    let from = fault.begin_ns as f64 / 1e9;
-    let until = fault.end_ns as f64 / 1e9;
-    // What a partition did is in the last part. Some have the names of targets.
-    let name = if fault.is_of(Family::Partition) { &fault.family } else { &fault.fault };
-    let usual = if fault.fault == FINAL_KILL { " (as at the end of every run)" } else { "" };
-    format!("from {from:.3} s to {until:.3} s  {name} of {}: {}{usual}", fault.target, fault.resolved)
-}
-
-fn faults(case: &Case) -> String {
-    counted(case.schedule.episodes().len() as u64, "fault")
-}
-
-fn size(case: &Case) -> String {
-    let clients = counted(case.test.concurrency.get(), "client");
-    format!("{}, {clients}, {} s", faults(case), case.test.time_limit.as_millis() as f64 / 1e3)
 }

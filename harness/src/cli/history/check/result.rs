@@ -2,6 +2,8 @@
 
 use std::io;
 use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use histories::judge::{Cycles, Evidence};
@@ -154,8 +156,8 @@ impl CheckResult {
         json
     }
 
-    /// A web page with the evidence.
-    pub(super) fn page(self) -> String {
+    /// A web page with the evidence. It omits what needs a further search once `interrupted` is set.
+    pub(super) fn page(self, interrupted: Arc<AtomicBool>) -> String {
         let Self { path, judged: Judged { verdict, evidence, .. }, history, command, .. } = self;
         // Some formats have no times, and nothing to draw over time.
         let recorded = || history.unwrap_or_else(|| History::builder().finish());
@@ -166,7 +168,7 @@ impl CheckResult {
             }
             Evidence::Answers { .. } => (recorded(), Vec::new()),
         };
-        let mut run = Run::of_history(&quoting::path(&path), &verdict, history);
+        let mut run = Run::of_history(&quoting::path(&path), &verdict, history).interrupted_by(interrupted);
         run.results.cycles = cycles;
         report::page(&run, &run.story(), &command)
     }
