@@ -91,7 +91,18 @@ impl Consistency {
         }
     }
 
-    fn all() -> impl Iterator<Item = Self> {
+    /// The isolation level, if it is one. For a level between two others, the stronger one, which its certificates prove.
+    #[must_use]
+    pub const fn level(self) -> Option<Level> {
+        match self {
+            Self::Linearizable | Self::Sequential | Self::Eventual => None,
+            Self::Isolation(level) => Some(level),
+            Self::Between(level) => Some(level.upper),
+        }
+    }
+
+    /// Every consistency model.
+    pub fn all() -> impl Iterator<Item = Self> {
         let levels =
             Level::ALL.into_iter().map(Self::Isolation).chain(OtherLevel::ALL.iter().map(Self::Between));
         [Self::Linearizable, Self::Sequential, Self::Eventual].into_iter().chain(levels)

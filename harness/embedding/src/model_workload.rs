@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use histories::history::Ending;
 use histories::journal::Index;
+use histories::promise::Consistency;
 use histories::{
     Anomaly, AnomalyKind, Call, Checked, Completion, Function, History, Invocation, Limits, Model, Outcome,
     Process, Verdict, explain_sequential_within, explain_within,
@@ -15,7 +16,6 @@ use histories::{
 use rand_chacha::ChaCha12Rng;
 use replication::ClientId;
 use serde::Deserialize;
-use trials::config::consistency::Consistency;
 use trials::generator::{self, Generator, Next};
 use trials::workload::custom::WorkloadCode;
 

@@ -279,14 +279,16 @@ impl TestArgs {
         if wanted.is_empty() || !self.has_models() {
             return Ok(vec![Consistency::default()]);
         }
-        if self.has_transactions() {
-            return models::for_transactions(&wanted).map_err(refuse);
-        }
-        let consistency = models::for_registers(&wanted).unwrap_or_else(|| {
+        let strongest = if self.has_transactions() {
+            models::for_transactions(&wanted).map_err(refuse)?
+        } else if let Some(consistency) = models::for_registers(&wanted) {
+            vec![consistency]
+        } else {
             warn("--consistency-models names only models of transactions; lin-kv has to be linearizable");
-            Consistency::Linearizable
-        });
-        Ok(vec![consistency])
+            return Ok(vec![Consistency::default()]);
+        };
+        let setting = |consistency| Consistency::try_from(consistency).map_err(CliError::arguments);
+        strongest.into_iter().map(setting).collect()
     }
 
     fn settings(&self, files: &Files, consistency: Consistency) -> Result<Settings, SettingsError> {

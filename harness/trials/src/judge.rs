@@ -29,6 +29,7 @@ use std::sync::atomic::AtomicBool;
 
 use contract::observations::Observations;
 
+use histories::promise::Consistency;
 use histories::transactions::Level;
 use histories::verify::VerifyError;
 use histories::{Anomaly, AnomalyKind, History, Limits, Verdict};
@@ -38,7 +39,6 @@ use report::wording::Inconclusive;
 pub(crate) use self::budget::Budget;
 pub(crate) use self::checkers::quiet;
 pub use self::convergence::of_recorded_copies;
-use crate::config::consistency::Consistency;
 use crate::config::test::WorldKind;
 use crate::judge::run_log::{RunLog, SystemFacts};
 use crate::workload::criteria::Criteria;
@@ -151,9 +151,9 @@ fn analyze_run(
     checks.extend(validity::early_stop(observations));
     checks.extend(validity::no_load(test));
     // A run that stopped at a malformed reply has no final reads, and weaker promises are judged by those.
-    let needs_final_reads = matches!(test.consistency, Consistency::Sequential | Consistency::Eventual);
+    let criteria = test.criteria();
+    let needs_final_reads = matches!(criteria.consistency, Consistency::Sequential | Consistency::Eventual);
     if !(observations.has_malformed_reply && needs_final_reads) {
-        let criteria = test.criteria();
         checks.extend(checkers::check(
             &criteria,
             criteria.workload_checkers(),

@@ -1,42 +1,17 @@
 //! Maelstrom's names of consistency models, which are those of Elle.
 
-use clap::ValueEnum;
-use nemesis::UnknownName;
-use trials::config::consistency::Consistency::{
-    self, Linearizable, ReadAtomic, ReadCommitted, ReadUncommitted, RepeatableRead, Sequential, Serializable,
-    SnapshotIsolation, StrictSerializable, StrongSessionSnapshotIsolation, StrongSnapshotIsolation,
+use histories::promise::Consistency::{self, Eventual, Isolation, Linearizable, Sequential};
+use histories::transactions::Level::{
+    self, ReadAtomic, ReadCommitted, RepeatableRead, Serializable, SnapshotIsolation, StrictSerializable,
 };
+use nemesis::UnknownName;
 
-/// Other names of the models that can be checked.
-const SYNONYMS: [(&str, Consistency); 8] = [
-    ("PL-1", ReadUncommitted),
-    ("PL-2", ReadCommitted),
-    ("PL-2.99", RepeatableRead),
-    ("PL-3", Serializable),
-    ("PL-SI", SnapshotIsolation),
-    ("PL-SS", StrictSerializable),
-    ("conflict-serializable", Serializable),
-    ("strong-serializable", StrictSerializable),
-];
-
-/// Models without a checker, each with a weaker and a stronger one that has a checker.
-const UNCHECKED: [(&str, Consistency, Consistency); 16] = [
+/// Models that `histories` does not know, or places differently, each with a weaker and a stronger level.
+const UNCHECKED: [(&str, Level, Level); 4] = [
     // Unlike `causal`, it says nothing about the order of a client's transactions.
     ("causal-cerone", ReadAtomic, SnapshotIsolation),
-    ("consistent-view", ReadCommitted, SnapshotIsolation),
     ("cursor-stability", ReadCommitted, RepeatableRead),
-    ("forward-consistent-view", ReadCommitted, SnapshotIsolation),
-    ("monotonic-atomic-view", ReadCommitted, ReadAtomic),
-    ("monotonic-snapshot-read", ReadCommitted, SnapshotIsolation),
-    ("monotonic-view", ReadCommitted, SnapshotIsolation),
-    ("parallel-snapshot-isolation", ReadAtomic, SnapshotIsolation),
-    ("prefix", ReadAtomic, SnapshotIsolation),
     ("ROLA", ReadAtomic, SnapshotIsolation),
-    ("strong-read-committed", ReadCommitted, StrongSnapshotIsolation),
-    ("strong-read-uncommitted", ReadUncommitted, StrongSnapshotIsolation),
-    ("strong-session-read-committed", ReadCommitted, StrongSessionSnapshotIsolation),
-    ("strong-session-read-uncommitted", ReadUncommitted, StrongSessionSnapshotIsolation),
-    ("update-serializable", ReadCommitted, Serializable),
     ("view-serializable", ReadCommitted, Serializable),
 ];
 
@@ -44,16 +19,23 @@ const UNCHECKED: [(&str, Consistency, Consistency); 16] = [
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Model {
     Checked(Consistency),
-    Unchecked { name: &'static str, weaker: Consistency, stronger: Consistency },
+    Unchecked { name: &'static str, weaker: Level, stronger: Level },
 }
 
 /// The models with these `names`.
 pub(super) fn parse(names: &[String]) -> Result<Vec<Model>, String> {
-    let ours = Consistency::value_variants().iter().map(|model| (<&str>::from(*model), *model));
-    let checked = ours.chain(SYNONYMS).map(|(name, model)| (name, Model::Checked(model)));
     let unchecked =
         UNCHECKED.map(|(name, weaker, stronger)| (name, Model::Unchecked { name, weaker, stronger }));
-    let known: Vec<(&str, Model)> = checked.chain(unchecked).collect();
+    let ours = Consistency::all().map(|consistency| match consistency {
+        Consistency::Between(level) => {
+            (level.name, Model::Unchecked { name: level.name, weaker: level.lower, stronger: level.upper })
+        }
+        Linearizable | Sequential | Eventual | Isolation(_) => {
+            (consistency.name(), Model::Checked(consistency))
+        }
+    });
+    let synonyms = Level::ALIASES.map(|(name, level)| (name, Model::Checked(Isolation(level))));
+    let known: Vec<(&str, Model)> = unchecked.into_iter().chain(ours).chain(synonyms).collect();
     let find = |wanted: &String| match known.iter().find(|(name, _)| name.eq_ignore_ascii_case(wanted.trim()))
     {
         Some((_, model)) => Ok(*model),
@@ -75,7 +57,7 @@ pub(super) fn for_transactions(wanted: &[Model]) -> Result<Vec<Consistency>, Str
     }
     for model in wanted {
         if let Model::Unchecked { name, weaker, stronger } = *model
-            && !strongest.iter().any(|other| implies(*other, stronger))
+            && !strongest.iter().any(|other| implies(*other, Isolation(stronger)))
         {
             return Err(format!(
                 "there is no checker for {name}; {weaker} is weaker, and {stronger} is stronger"
@@ -89,16 +71,16 @@ pub(super) fn for_transactions(wanted: &[Model]) -> Result<Vec<Consistency>, Str
 pub(super) fn for_registers(wanted: &[Model]) -> Option<Consistency> {
     let is_wanted =
         |model| wanted.iter().any(|other| matches!(other, Model::Checked(other) if *other == model));
-    if is_wanted(StrictSerializable) {
+    if is_wanted(Isolation(StrictSerializable)) {
         return Some(Linearizable);
     }
-    [Linearizable, Sequential, Consistency::Eventual].into_iter().find(|model| is_wanted(*model))
+    [Linearizable, Sequential, Eventual].into_iter().find(|model| is_wanted(*model))
 }
 
 fn implies(stronger: Consistency, weaker: Consistency) -> bool {
     // Transactions are linearizable if they are strictly serializable.
     let level =
-        |model| if model == Linearizable { StrictSerializable.level() } else { Consistency::level(model) };
+        |model| if model == Linearizable { Some(StrictSerializable) } else { Consistency::level(model) };
     match (level(stronger), level(weaker)) {
         (Some(stronger), Some(weaker)) => stronger.implies(weaker),
         _ => stronger == weaker,
@@ -115,7 +97,8 @@ mod tests {
 
     #[test]
     fn a_list_is_reduced_to_its_strongest_models() {
-        let check = |list: &str, expected: &[Consistency]| {
+        let check = |list: &str, expected: &[Level]| {
+            let expected: Vec<Consistency> = expected.iter().copied().map(Isolation).collect();
             assert_eq!(for_transactions(&models(list).unwrap()).unwrap(), expected, "{list}");
         };
         check("read-uncommitted, read-committed,PL-1", &[ReadCommitted]);
@@ -129,7 +112,7 @@ mod tests {
         let refused = for_transactions(&models("read-committed,monotonic-atomic-view").unwrap()).unwrap_err();
         assert!(refused.ends_with("read-committed is weaker, and read-atomic is stronger"), "{refused}");
         assert!(models("serialisable").unwrap_err().contains("serializable"));
-        assert!(UNCHECKED.into_iter().all(|(_, weaker, stronger)| implies(stronger, weaker)));
+        assert!(UNCHECKED.into_iter().all(|(_, weaker, stronger)| stronger.implies(weaker)));
     }
 
     #[test]

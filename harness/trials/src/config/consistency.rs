@@ -1,22 +1,27 @@
-//! The consistency that a system must provide. Many systems promise less than linearizability.
+//! The consistency in the settings of a run.
+//!
+//! Checkers and workloads use [`promise::Consistency`]. The enum here exists because it is the type of public fields of stable APIs. It is
+//! exhaustive, so it cannot gain the levels that lie between two others.
 
-use contract::Delivery;
-use histories::checker::delivery::{AtLeastOnce, Sequence};
-use histories::checker::eventual::Eventual;
-use histories::checker::sequential::Sequential;
-use histories::transactions::{Level, Start};
-use histories::{Checker, Linearizable, ModelName, promise};
+use std::str::FromStr;
+
+use histories::promise::{self, OtherLevel, UnknownConsistency};
+use histories::transactions::Level;
+use histories::{Checker, ModelName};
 use serde::{Deserialize, Serialize};
 use strum::{Display, IntoStaticStr, VariantArray};
 
-use crate::judge::transactions::Transactions;
+use crate::workload::checkers;
+
+#[doc(hidden)]
+pub use crate::workload::checkers::queue_checker;
 
 /// A promise about answers.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, Display, IntoStaticStr, VariantArray,
 )]
 #[cfg_attr(feature = "processes", derive(clap::ValueEnum))]
-#[serde(rename_all = "kebab-case")]
+#[serde(rename_all = "kebab-case", try_from = "String")]
 #[strum(serialize_all = "kebab-case")]
 pub enum Consistency {
     /// Every operation seems to take effect at one moment between its call and its answer
@@ -48,35 +53,39 @@ pub enum Consistency {
     StrongSnapshotIsolation,
     /// Serializable, in real-time order
     #[cfg_attr(feature = "processes", value(alias = "strong-serializable"))]
-    #[serde(alias = "strong-serializable")]
     StrictSerializable,
 }
 
+/// A consistency that a run cannot be configured with.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum ConsistencyError {
+    #[error(transparent)]
+    Unknown(#[from] UnknownConsistency),
+    #[error(
+        "a run cannot promise {0}; {1} is weaker, and {2} is stronger. Run with {1}, and then use `tribunal check --consistency {0}`",
+        .level.name, .level.lower, .level.upper
+    )]
+    Between { level: &'static OtherLevel },
+}
+
 impl Consistency {
-    /// Judges histories of objects that behave like `model`. At the start they are as the history says, or else empty.
+    /// The checker for objects that behave like `model`. Their initial values are those that the history states, or else empty.
     #[must_use]
     pub fn checker(self, model: ModelName) -> Box<dyn Checker> {
-        match self {
-            Self::Linearizable => Box::new(Linearizable::new(model)),
-            Self::Sequential => Box::new(Sequential::new(model)),
-            Self::Eventual => Box::new(Eventual),
-            level => Box::new(Transactions {
-                level: level.level().expect("the others are isolation levels"),
-                start: Start::Empty,
-            }),
-        }
+        checkers::for_consistency(self.into(), model)
     }
 
     /// The isolation level, if it is one.
     #[must_use]
     pub fn level(self) -> Option<Level> {
-        Level::ALL.into_iter().find(|level| level.name() == <&str>::from(self))
+        promise::Consistency::from(self).level()
     }
 
-    /// The consistency for this isolation level, if runs support it.
+    /// The setting for a `promised` consistency, if runs support it.
     #[must_use]
     pub fn of(promised: promise::Consistency) -> Option<Self> {
-        Self::VARIANTS.iter().copied().find(|custom| promise::Consistency::from(*custom) == promised)
+        promised.try_into().ok()
     }
 
     /// Whether it is the default, which files omit.
@@ -88,17 +97,53 @@ impl Consistency {
 
 impl From<Consistency> for promise::Consistency {
     fn from(consistency: Consistency) -> Self {
-        <&str>::from(consistency).parse().expect("both have the same names")
+        match consistency {
+            Consistency::Linearizable => Self::Linearizable,
+            Consistency::Sequential => Self::Sequential,
+            Consistency::Eventual => Self::Eventual,
+            Consistency::ReadUncommitted => Self::Isolation(Level::ReadUncommitted),
+            Consistency::ReadCommitted => Self::Isolation(Level::ReadCommitted),
+            Consistency::ReadAtomic => Self::Isolation(Level::ReadAtomic),
+            Consistency::Causal => Self::Isolation(Level::Causal),
+            Consistency::SnapshotIsolation => Self::Isolation(Level::SnapshotIsolation),
+            Consistency::RepeatableRead => Self::Isolation(Level::RepeatableRead),
+            Consistency::Serializable => Self::Isolation(Level::Serializable),
+            Consistency::StrongSessionSnapshotIsolation => {
+                Self::Isolation(Level::StrongSessionSnapshotIsolation)
+            }
+            Consistency::StrongSessionSerializable => Self::Isolation(Level::StrongSessionSerializable),
+            Consistency::StrongSnapshotIsolation => Self::Isolation(Level::StrongSnapshotIsolation),
+            Consistency::StrictSerializable => Self::Isolation(Level::StrictSerializable),
+        }
     }
 }
 
-/// Judges histories of queues that promise `delivery`.
-#[must_use]
-pub fn queue_checker(delivery: Delivery) -> Box<dyn Checker> {
-    match delivery {
-        Delivery::InOrder | Delivery::ExactlyOnce => Box::new(Linearizable::new(delivery.model())),
-        Delivery::AtLeastOnce => Box::new(AtLeastOnce { sequence: Sequence::Any }),
-        Delivery::AtLeastOnceInOrder => Box::new(AtLeastOnce { sequence: Sequence::Kept }),
+impl TryFrom<promise::Consistency> for Consistency {
+    type Error = ConsistencyError;
+
+    fn try_from(promised: promise::Consistency) -> Result<Self, ConsistencyError> {
+        if let promise::Consistency::Between(level) = promised {
+            return Err(ConsistencyError::Between { level });
+        }
+        let found = Self::VARIANTS.iter().find(|setting| promise::Consistency::from(**setting) == promised);
+        Ok(*found.expect("every other consistency has a variant"))
+    }
+}
+
+impl FromStr for Consistency {
+    type Err = ConsistencyError;
+
+    /// Takes the names that `tribunal check` takes.
+    fn from_str(name: &str) -> Result<Self, ConsistencyError> {
+        name.parse::<promise::Consistency>()?.try_into()
+    }
+}
+
+impl TryFrom<String> for Consistency {
+    type Error = ConsistencyError;
+
+    fn try_from(name: String) -> Result<Self, ConsistencyError> {
+        name.parse()
     }
 }
 
@@ -107,11 +152,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_isolation_level_can_be_promised_and_every_other_promise_has_a_checker() {
-        let levels: Vec<Level> = Consistency::VARIANTS.iter().filter_map(|promise| promise.level()).collect();
-        assert_eq!(levels, Level::ALL);
-        for promise in Consistency::VARIANTS {
-            assert!(!promise.checker(ModelName::Register).name().is_empty());
+    fn settings_have_the_names_that_check_takes() {
+        for setting in Consistency::VARIANTS {
+            assert_eq!(promise::Consistency::from(*setting).name(), setting.to_string());
+            assert_eq!(setting.to_string().parse(), Ok(*setting));
         }
+        for (name, level) in Level::ALL.map(|level| (level.name(), level)).into_iter().chain(Level::ALIASES) {
+            let setting: Consistency = serde_json::from_value(name.into()).unwrap();
+            assert_eq!(setting.level(), Some(level), "{name}");
+        }
+    }
+
+    #[test]
+    fn a_level_between_two_others_is_refused_with_its_neighbours() {
+        let message = "monotonic-atomic-view".parse::<Consistency>().unwrap_err().to_string();
+        assert!(message.contains("read-committed is weaker, and read-atomic is stronger"), "{message}");
     }
 }

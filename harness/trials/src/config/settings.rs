@@ -2,6 +2,7 @@
 //! and workers receive them as they are. Only [`Settings::template`] looks the system up and reads the files that they name.
 
 mod concurrency;
+mod consistency_parser;
 mod value;
 
 use std::fmt::Display;
@@ -21,6 +22,7 @@ use serde_json::{Value, json};
 pub use self::concurrency::Concurrency;
 use crate::config::consistency::Consistency;
 use crate::config::fail_fast::FailFast;
+use crate::config::settings::consistency_parser::ConsistencyParser;
 use crate::config::swarm::{self, Choice, Randomized};
 use crate::config::template::CaseTemplate;
 use crate::config::test::Execution;
@@ -51,7 +53,7 @@ pub struct Settings {
     #[arg(short, long, help_heading = "Workload")]
     pub workload: String,
     /// Consistency that the system has to provide
-    #[arg(long, value_enum, default_value = "linearizable", help_heading = "What must hold")]
+    #[arg(long, value_parser = ConsistencyParser, default_value = "linearizable", help_heading = "What must hold")]
     pub consistency: Consistency,
     /// What a queue promises: in-order, exactly-once (in any order), at-least-once, or at-least-once-in-order [default: as its manifest
     /// says, or else in-order]

@@ -276,16 +276,17 @@ impl Test {
 
     /// Why the history of the workload cannot be judged for the consistency, if it cannot.
     fn consistency_refusal(&self) -> Option<String> {
-        let Self { workload, consistency, .. } = self;
+        let workload = self.workload;
+        let consistency = self.consistency.into();
         if self.own.as_ref().is_some_and(CustomWorkload::is_code) {
-            return (!CODE_CONSISTENCIES.contains(consistency)).then(|| {
+            return (!CODE_CONSISTENCIES.contains(&consistency)).then(|| {
                 format!(
                     "a model can be judged for linearizable or sequential consistency, but not for {consistency}; \
                      use a built-in workload, or state what must hold as the rules of a workload file"
                 )
             });
         }
-        if (workload.definition().can_show)(*consistency) {
+        if (workload.definition().can_show)(consistency) {
             return None;
         }
         let advice = if self.own.is_some() { "; the rules of its file say what must hold" } else { "" };

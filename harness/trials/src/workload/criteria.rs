@@ -6,15 +6,15 @@ use std::path::{Path, PathBuf};
 use contract::{Delivery, Object};
 use histories::format::read_text;
 use histories::journal::Header;
+use histories::promise::Consistency;
 use histories::transactions::Level;
 use histories::verify::{VerifyError, verify};
-use histories::{Checker, History, Limits, ModelName, Report, Verdict, promise};
+use histories::{Checker, History, Limits, ModelName, Report, Verdict};
 use record::results::Gap;
 use record::store::RunFolder;
 use serde::Deserialize;
 
-use crate::config::consistency::Consistency;
-
+use crate::config;
 use crate::generator::GeneratorVersion;
 use crate::workload::Workload;
 use crate::workload::coverage::{self, Coverage};
@@ -63,7 +63,7 @@ struct Recorded {
     workload_file: Option<PathBuf>,
     workload_text: Option<String>,
     #[serde(default)]
-    consistency: Consistency,
+    consistency: config::consistency::Consistency,
     #[serde(default)]
     delivery: Delivery,
     #[serde(default = "GeneratorVersion::first")]
@@ -83,7 +83,8 @@ impl Criteria {
             return Ok(None);
         }
         let recorded = Recorded::deserialize(&header.test)?;
-        let Recorded { workload, consistency, delivery, .. } = recorded;
+        let Recorded { workload, delivery, .. } = recorded;
+        let consistency = recorded.consistency.into();
         if !(workload.definition().can_show)(consistency) {
             return Err(CriteriaError::Consistency { workload, consistency });
         }
@@ -121,10 +122,9 @@ impl Criteria {
         Checked { report, verified }
     }
 
-    /// The same criteria with another `consistency`. `None` if no run of this workload can promise it.
+    /// The same criteria with another `consistency`. `None` if the workload cannot be judged for it.
     #[must_use]
-    pub fn with_consistency(self, consistency: promise::Consistency) -> Option<Self> {
-        let consistency = Consistency::of(consistency)?;
+    pub fn with_consistency(self, consistency: Consistency) -> Option<Self> {
         (self.workload.definition().can_show)(consistency).then_some(Self { consistency, ..self })
     }
 

@@ -29,6 +29,7 @@ use std::{fmt, io};
 use contract::Object;
 use contract::user_file::{ManifestError, is_manifest};
 use histories::ModelName;
+use histories::promise::Consistency;
 use nemesis::{UnknownName, toml_error};
 use serde::{Deserialize, Serialize};
 
@@ -47,7 +48,7 @@ pub(crate) const CUSTOM: Definition = Definition {
     object: Object::Own,
     model: ModelName::MultiRegister,
     functions: &[],
-    can_show: |consistency| consistency.is_usual(),
+    can_show: |consistency| consistency == Consistency::Linearizable,
     checkers: |criteria| {
         let workload = criteria.own.clone().expect("this workload has a file");
         if workload.is_code() {

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use contract::Object;
 use histories::history::PRECONDITION_FAILED;
+use histories::promise::Consistency;
 use histories::{Completion, Function, Invocation, Key, ModelName, Outcome, Process, ProtectedCounter};
 use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
@@ -32,7 +33,7 @@ pub(super) const LOCK: Definition = Definition {
     model: ModelName::FencedLock,
     functions: &[Function::Acquire, Function::Release],
     situations: &[Situation::ContendedLock, Situation::Fences],
-    can_show: |consistency| consistency.is_usual(),
+    can_show: |consistency| consistency == Consistency::Linearizable,
     checkers: |criteria| of_model(criteria, Some(Box::new(ProtectedCounter))),
     generator: |settings, rng| Box::new(LockGenerator::new(&settings.params(), rng)),
     // Locks are taken and released then.

@@ -1,13 +1,14 @@
 //! Queues. Every element is unique, so a check can tell whether it was lost or delivered twice.
 
 use contract::Object;
+use histories::promise::Consistency;
 use histories::{Function, ModelName};
 use serde_json::Value;
 
 use super::definition::{Attempt, Definition, Recovered};
 use super::elements::{Elements, ReadOp};
 use super::register::REGISTER;
-use crate::config::consistency::queue_checker;
+use crate::workload::checkers::queue_checker;
 use crate::workload::coverage::Situation;
 
 pub(super) const QUEUE: Definition = Definition {
@@ -16,7 +17,7 @@ pub(super) const QUEUE: Definition = Definition {
     model: ModelName::FifoQueue,
     functions: &[Function::Enqueue, Function::Dequeue],
     situations: &[Situation::ReadBack],
-    can_show: |consistency| consistency.is_usual(),
+    can_show: |consistency| consistency == Consistency::Linearizable,
     checkers: |criteria| vec![queue_checker(criteria.delivery)],
     generator: |settings, rng| OPERATIONS.load(&settings.params(), rng),
     last_write: Attempt::number(Function::Enqueue),

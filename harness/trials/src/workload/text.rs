@@ -1,6 +1,7 @@
 //! Strings of a key-value store. Every text is unique, so a string shows which operations took effect, and in which order.
 
 use contract::Object;
+use histories::promise::Consistency;
 use histories::{Function, ModelName};
 use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
@@ -20,7 +21,7 @@ pub(super) const KV: Definition = Definition {
     model: ModelName::Kv,
     functions: &[Function::Get, Function::Put, Function::Append],
     situations: &[Situation::ReadBack],
-    can_show: |consistency| consistency.is_usual(),
+    can_show: |consistency| consistency == Consistency::Linearizable,
     generator: |settings, rng| load(&settings.params(), rng),
     last_write: Attempt::text(Function::Put),
     recovered: Recovered::Answers(Function::Get),

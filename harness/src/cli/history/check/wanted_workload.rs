@@ -6,6 +6,7 @@ use std::str::FromStr;
 
 use contract::Delivery;
 use contract::user_file::{ManifestError, is_manifest};
+use histories::promise::Consistency;
 use nemesis::UnknownName;
 use trials::workload::Workload;
 use trials::workload::criteria::Criteria;
@@ -77,7 +78,7 @@ impl LoadedWorkload {
         Criteria {
             workload: Workload::Own,
             own: Some(self.workload.clone()),
-            consistency: trials::config::consistency::Consistency::default(),
+            consistency: Consistency::Linearizable,
             delivery: Delivery::default(),
             needs_coverage: false,
         }
