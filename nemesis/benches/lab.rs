@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use nemesis::lab::{self, EngineCommand, Files, Lab, LabConfig, LabError, NodeCommand};
 use nix::sched::{CpuSet, sched_setaffinity};
 use nix::unistd::Pid;
-use replication::NodeId;
+use replication_core::NodeId;
 
 const PINGS: usize = 20_000;
 const BULK_BYTES: usize = 1 << 30;

@@ -9,7 +9,7 @@
 //! ```no_run
 //! use std::process::ExitCode;
 //! use nemesis::lab::{self, EngineCommand, Lab, LabConfig};
-//! use replication::NodeId;
+//! use replication_core::NodeId;
 //!
 //! fn main() -> ExitCode {
 //!     // First of all, run the role of a process that the lab started.
@@ -48,7 +48,7 @@ use ::disks::{Failure, Loss, PowerCut, Volume};
 use clocks::Clock;
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
-use replication::NodeId;
+use replication_core::NodeId;
 
 mod doctor;
 mod error;
@@ -56,12 +56,6 @@ mod network;
 mod node;
 mod sandbox;
 
-pub use crate::limit::{Limit, Limits};
-pub use crate::link::Link;
-pub use crate::node_files::{Access, Files, Folder};
-pub use crate::node_state::NodeState;
-pub use crate::safe_open;
-use crate::trigger::Trigger;
 pub use ::disks::Evidence;
 pub use doctor::feature::{Feature, FeatureUse};
 pub use doctor::missing::MissingFeature;
@@ -69,6 +63,12 @@ pub use doctor::{
     Outcome, Probe, check, check_clocks, check_disks, check_namespaces, check_tcp_waits, examine,
 };
 pub use error::LabError;
+pub use nemesis_policy::NodeState;
+pub use nemesis_policy::limit::{Limit, Limits};
+pub use nemesis_policy::link::Link;
+pub use nemesis_policy::node_files::{Access, Files, Folder};
+pub use nemesis_policy::safe_open;
+use nemesis_policy::trigger::Trigger;
 pub use network::address::HOSTS_MAX;
 pub use network::capture::{Capture, Packet};
 pub use network::host::{PROBE_PORT, bring_up_loopback};
@@ -76,6 +76,7 @@ pub use network::links::{Counters, Impairment, Sent};
 pub use network::name_hosts;
 pub use network::probe::ProbeResult;
 pub use network::switch::QUEUE_DELAY_MAX;
+pub use node::FileView;
 pub use node::boot_id::{draw_boot_id, set_boot_id};
 pub use node::cpu_waits::CpuWaits;
 pub use node::disk::{FileTriggers, NodeFileEvent};

@@ -1,73 +1,13 @@
 //! Faults, and the tools to inject them.
 //!
-//! The policy (faults, targets, profiles, schedules) is pure: seeded, printable and without a clock. The [`lab`] injects faults on one
-//! Linux machine and heals them. This crate knows the names of nodes, but no protocol.
+//! The `lab` injects faults on one Linux machine and heals them. The faults, their targets and their schedules are re-exported from
+//! `nemesis-policy`.
 
-pub mod action;
-pub mod agenda;
-pub mod change;
-pub mod cluster;
-pub mod cluster_state;
+#[cfg(target_os = "linux")]
 mod compat;
-pub mod damage;
-mod disturbance;
-pub mod effect;
-pub mod episode;
-pub mod fault;
-pub mod grudge;
-#[cfg(feature = "processes")]
+#[cfg(target_os = "linux")]
 pub mod lab;
-pub mod limit;
-pub mod link;
-pub mod node_files;
-mod node_state;
-pub mod profile;
-pub mod reactive;
-pub mod renaming;
-pub mod resolution;
-pub mod roster;
-pub mod safe_open;
-pub mod schedule;
-mod shuffle_bag;
-pub mod span;
-pub mod target;
-pub mod toml_error;
-pub mod trigger;
-pub mod unknown_name;
 
-pub use action::{Action, Plan};
-pub use agenda::{Agenda, Edge};
-pub use change::{Change, MEMBERS_MIN};
-pub use clocks::Shift;
-pub use cluster::{Cluster, Verification};
-pub use cluster_state::ClusterState;
-pub use damage::{Damage, NodeLoss};
-pub use disks::{Ext4, Failure, Loss, PowerLoss};
-#[cfg(feature = "processes")]
+#[cfg(target_os = "linux")]
 pub use disks::{PowerCut, Volume};
-pub use disturbance::{Disturbance, Fate, Release};
-pub use effect::{Effect, Impact};
-pub use episode::{Episode, FaultId, Triggers};
-pub use fault::{
-    ClockFault, DiskFault, Family, Fault, PacketFault, Phase, Reconfiguration, ResourceFault, Shape,
-};
-pub use grudge::Grudge;
-pub use limit::{Limit, Limits};
-pub use link::Link;
-pub use node_state::NodeState;
-pub use profile::{
-    COMMON_NODE, KILL_ONE, LATE_VOTES, Nemesis, PAUSE_CLIENTS, PAUSE_ONE, Profile, QUICK_RESTARTS, ROUND,
-    SPLITS, STOP, Selection, TURNS, UNRELIABLE_NETWORK, catalogue,
-};
-pub use reactive::Reactive;
-pub use renaming::Renaming;
-pub use resolution::resolve;
-pub use roster::Roster;
-pub use schedule::Schedule;
-pub use target::Target;
-pub use toml_error::TomlError;
-pub use trigger::{Event, Occurrence, Trigger, Visibility};
-pub use unknown_name::UnknownName;
-
-#[doc(hidden)]
-pub use crate::compat::in_root::*;
+pub use nemesis_policy::*;

@@ -13,12 +13,12 @@ use std::ptr::NonNull;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::{Duration, SystemTime};
 
+use nemesis_policy::clock::Shift;
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use nix::sys::mman::{MapFlags, ProtFlags, mmap, munmap};
 
 use crate::machine::{monotonic_nanos, origins};
 use crate::setting::{NodeClockId, Setting, WALL_CLOCKS};
-use crate::shift::Shift;
 
 /// The size of the shared memory.
 pub(crate) const PAGE_BYTES: usize = 4096;

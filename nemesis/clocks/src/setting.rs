@@ -3,7 +3,7 @@
 //! Drift changes the rate of all clocks, as a bad oscillator does. A step changes only the wall clocks. So the monotonic clocks never jump,
 //! and keep what they have gained or lost when a drift ends. All times are in nanoseconds.
 
-use crate::shift::Shift;
+use nemesis_policy::clock::Shift;
 
 pub(crate) const SECOND: i64 = 1_000_000_000;
 
@@ -134,7 +134,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::shift::Drift;
+    use nemesis_policy::clock::Drift;
 
     const WALL: NodeClockId = NodeClockId::REALTIME;
     const MONOTONIC: NodeClockId = NodeClockId::MONOTONIC;

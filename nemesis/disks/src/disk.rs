@@ -16,15 +16,15 @@ use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 
+use crate::Failure;
+use crate::Loss;
+use crate::PowerLoss;
 use crate::attributes::{Attributes, Owner};
-use crate::failure::Failure;
 use crate::file_event::{FileEvent, Filter};
 use crate::fuse::FuseAdapter;
 use crate::import_export::{load, save};
-use crate::loss::Loss;
 use crate::mount::{bind, detach, serve};
 use crate::page::PAGE_BYTES;
-use crate::power_loss::PowerLoss;
 use crate::state::{FileClock, Shared};
 use crate::volume::{DirEntry, FileId, NewFile, ROOT, Volume};
 
@@ -43,12 +43,12 @@ const LATER_FILE: &str = "later";
 /// How long it may take until a sync reaches the disk.
 const TEST_TIMEOUT: Duration = Duration::from_secs(1);
 
-impl Loss {
-    /// Makes a volume lose power in this way.
-    pub fn apply(self, volume: &mut Volume) -> PowerLoss {
-        match self {
-            Self::Whole => volume.lose_power(None),
-            Self::Torn { seed } => volume.lose_power(Some(&mut ChaCha8Rng::seed_from_u64(seed))),
+impl Volume {
+    /// Loses power in the way that `loss` says.
+    pub fn apply_loss(&mut self, loss: Loss) -> PowerLoss {
+        match loss {
+            Loss::Whole => self.lose_power(None),
+            Loss::Torn { seed } => self.lose_power(Some(&mut ChaCha8Rng::seed_from_u64(seed))),
         }
     }
 }
@@ -128,7 +128,7 @@ impl Disk {
         self.create_hidden(UNSYNCED_FILE)?;
         self.detach();
         let in_flight = self.shared.take_calls_in_flight();
-        let loss = self.shared.restart(|volume| loss.apply(volume));
+        let loss = self.shared.restart(|volume| volume.apply_loss(loss));
         self.attach()?;
         let is_gone = !self.test_file(UNSYNCED_FILE).exists();
         Ok(PowerCut { evidence: is_gone.into(), loss: PowerLoss { in_flight, ..loss } })

@@ -4,17 +4,7 @@
 
 use std::fmt;
 
-use serde::{Deserialize, Serialize};
-
-/// An operation on a file.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum FileOp {
-    Write,
-    Sync,
-    /// The file is renamed.
-    Rename,
-}
+use nemesis_policy::disk::FileOp;
 
 /// A file operation that is about to happen.
 #[derive(Debug, Clone, PartialEq, Eq)]

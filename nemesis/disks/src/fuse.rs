@@ -20,8 +20,8 @@ use fuser::{
 };
 use nix::errno::Errno;
 
+use crate::FileOp;
 use crate::attributes::{Attributes, Owner};
-use crate::file_event::FileOp;
 use crate::forwarder::{COLLAPSE_RANGE, SYNC_DISK};
 use crate::fsync_cause::FsyncCause;
 use crate::page::{PAGE_BYTES, SECTOR_BYTES};

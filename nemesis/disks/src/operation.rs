@@ -4,11 +4,10 @@ use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
+use nemesis_policy::disk::{ByteRanges, NameChange};
 
 use crate::file_id::FileId;
 use crate::page::PAGE;
-use crate::power_loss::ByteRanges;
 
 /// An unsynced operation. All writes to one page are one operation, with the newest bytes. See also
 /// [`Volume::unsynced_in_groups`](crate::Volume::unsynced_in_groups).
@@ -43,22 +42,6 @@ pub enum OperationKind {
     Grow { length: u64 },
     /// Changes the permissions, the owner or extended attributes.
     Attributes,
-}
-
-/// How a path comes to name a file, or ceases to.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(tag = "change", rename_all = "kebab-case")]
-pub enum NameChange {
-    /// A new file or directory.
-    Create,
-    /// Another hard link.
-    Link,
-    /// The file moves here, and replaces any other.
-    Rename { from: String },
-    /// Two files swap their names.
-    Exchange { with: String },
-    /// The removal of a file or directory.
-    Unlink,
 }
 
 /// How much of an [`Operation`] reaches the disk.
@@ -105,19 +88,6 @@ impl Fate {
             Self::Lost => false,
             Self::Kept => true,
             Self::Torn { sectors } => sectors & (1 << index) != 0,
-        }
-    }
-}
-
-impl NameChange {
-    /// ``the rename of `a` to `b` ``.
-    pub(crate) fn describe(&self, path: &str) -> String {
-        match self {
-            Self::Create => format!("the creation of `{path}`"),
-            Self::Link => format!("the hard link `{path}`"),
-            Self::Rename { from } => format!("the rename of `{from}` to `{path}`"),
-            Self::Exchange { with } => format!("the exchange of `{with}` and `{path}`"),
-            Self::Unlink => format!("the removal of `{path}`"),
         }
     }
 }

@@ -3,13 +3,9 @@
 use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
+pub(crate) use nemesis_policy::disk::{PAGE_BYTES, SECTOR_BYTES};
+
 use crate::shared_map::{ContentHash, hash_of};
-
-/// The unit in which the kernel writes to a disk.
-pub const PAGE_BYTES: usize = 4096;
-
-/// The unit that a disk writes atomically, even when it loses power.
-pub const SECTOR_BYTES: usize = 512;
 
 /// [`PAGE_BYTES`], for offsets in files.
 pub(crate) const PAGE: u64 = PAGE_BYTES as u64;

@@ -8,7 +8,8 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
 use std::ops::Range;
 
-use crate::power_loss::ByteRanges;
+use nemesis_policy::disk::ByteRanges;
+
 use crate::state::State;
 use crate::volume::{DirEntry, FileId, ROOT, Sync, SyncScope, Volume};
 

@@ -10,11 +10,12 @@ use std::time::{Duration, SystemTime};
 
 use nix::errno::Errno;
 
+use crate::Call;
+use crate::Failure;
+use crate::FileOp;
 use crate::attributes::{Attributes, Owner};
-use crate::failure::Failure;
-use crate::file_event::{FileEvents, FileOp};
+use crate::file_event::FileEvents;
 use crate::mount::Cache;
-use crate::power_loss::Call;
 use crate::recording::{CallKind, Recorder, Subject};
 use crate::volume::{DirEntry, FileId, NewFile, SyncScope, Volume};
 

@@ -14,12 +14,13 @@ use std::time::SystemTime;
 use nix::errno::Errno;
 use rand_chacha::ChaCha8Rng;
 
+use crate::NameChange;
+use crate::PowerLoss;
 use crate::attributes::{Attributes, Times};
 use crate::contents::{Contents, DurablePages};
 pub(crate) use crate::file_id::FileId;
-use crate::operation::{Fate, NameChange, OperationKind};
+use crate::operation::{Fate, OperationKind};
 use crate::page::PAGE_BYTES;
-use crate::power_loss::PowerLoss;
 use crate::shared_map::SharedMap;
 
 mod compare;

@@ -231,7 +231,7 @@ impl Disk {
 
     /// No program of the host may run, and [`Disk::missed_change`] must have brought the volume up to date.
     pub(crate) fn lose_power(&mut self, loss: Loss, in_flight: Vec<disks::Call>) -> io::Result<PowerCut> {
-        let loss = loss.apply(&mut self.mirror.volume);
+        let loss = self.mirror.volume.apply_loss(loss);
         self.mirror.restore(&self.directories)?;
         Ok(PowerCut { evidence: self.shows_volume().into(), loss: PowerLoss { in_flight, ..loss } })
     }

@@ -5,11 +5,11 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use replication::NodeId;
+use nemesis_policy::NodeState;
+use nemesis_policy::limit::Limit;
+use replication_core::NodeId;
 
 use super::doctor::missing::MissingFeature;
-use crate::limit::Limit;
-use crate::node_state::NodeState;
 
 /// Why the lab could not do what was asked.
 #[derive(Debug)]

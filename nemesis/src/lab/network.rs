@@ -23,7 +23,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use nix::mount::{MsFlags, mount};
-use replication::NodeId;
+use replication_core::NodeId;
 
 use self::address::HostIndex;
 use self::capture::Recorder;

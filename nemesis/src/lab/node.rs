@@ -29,18 +29,19 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use clocks::Clock;
+use nemesis_policy::NodeState;
+use nemesis_policy::limit::{Limit, Limits};
+use nemesis_policy::node_files::Files;
 use nix::sched::{CloneFlags, setns, unshare};
-use replication::NodeId;
+use replication_core::NodeId;
 
 use self::cpu_waits::CpuWaits;
 use self::messages::{Report, Request, UNLIMITED};
+pub use self::mounts::FileView;
 use self::rlimits::{Resource, is_lowered};
 use self::state::node_state;
 use super::error::{LabError, named};
 use super::sandbox::role::Role;
-use crate::limit::{Limit, Limits};
-use crate::node_files::Files;
-use crate::node_state::NodeState;
 
 /// How long it may take until a program is executed.
 const START_TIMEOUT: Duration = Duration::from_secs(10);

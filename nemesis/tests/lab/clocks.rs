@@ -4,7 +4,7 @@ use std::os::unix::process::ExitStatusExt;
 use std::time::Duration;
 
 use nemesis::lab::{Ahead, Drift, Lab, LabError, NodeState, Shift};
-use replication::NodeId;
+use replication_core::NodeId;
 
 use crate::engine::{lab_of, server};
 use crate::nodes::pause_while_starting;

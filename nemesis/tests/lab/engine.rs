@@ -9,7 +9,7 @@ use std::time::Duration;
 use nemesis::lab::{Files, Lab, LabConfig, Link, NodeCommand};
 use nix::sys::signal::{SigHandler, SigSet, Signal, signal};
 use nix::unistd::pause;
-use replication::NodeId;
+use replication_core::NodeId;
 
 use crate::marks::await_some;
 use crate::runner::SCRATCH;

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use nemesis::Release;
 use nemesis::lab::{Counters, Impairment, Lab, ProbeResult};
-use replication::NodeId;
+use replication_core::NodeId;
 
 use crate::engine::{clients, connect, lab_of, link, ping, server};
 use crate::marks::await_that;

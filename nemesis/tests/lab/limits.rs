@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
 use nemesis::lab::{Lab, Limit, Limits, NodeState};
-use replication::NodeId;
+use replication_core::NodeId;
 
 use crate::engine::{connect, lab_of, ping, server};
 use crate::marks::await_that;

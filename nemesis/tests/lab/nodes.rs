@@ -10,7 +10,7 @@ use nemesis::lab::{Access, Files, Folder, Lab, LabError, Link, NodeCommand, Node
 use nemesis::trigger::{Event, Trigger};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, geteuid};
-use replication::NodeId;
+use replication_core::NodeId;
 
 use crate::engine::{clients, connect, lab_of, ping, scratch, server};
 use crate::marks::{await_some, await_that};

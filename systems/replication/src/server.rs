@@ -46,16 +46,16 @@ pub use clock::{MACHINE_CLOCK, machine_time};
 pub use engine::EventFormat;
 pub use log::LogError;
 
-pub use crate::event_line::EventLine;
+pub use replication_core::EventLine;
 
-use crate::codec::{self, CodecError};
-use crate::node_id::NodeId;
-use crate::replica::{Boot, Incarnation, Replica};
 use accept::Arrivals;
 use engine::Engine;
 use events::EventLog;
 use log::Log;
 use queue::Queue;
+use replication_core::codec::{self, CodecError};
+use replication_core::node_id::NodeId;
+use replication_core::replica::{Boot, Incarnation, Replica};
 
 /// An incarnation must fit into a double, so that no reader of the event log rounds it.
 const INCARNATION_BITS: u32 = 53;

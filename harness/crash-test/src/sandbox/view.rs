@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use caps::{CapSet, CapsHashSet};
+use nemesis::lab::FileView;
 use nemesis::lab::{Access, Files, Folder, set_boot_id};
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::sched::{CloneFlags, unshare};

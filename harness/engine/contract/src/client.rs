@@ -5,7 +5,7 @@ use std::future::Future;
 use std::pin::Pin;
 
 use histories::{Function, Invocation, Outcome, Process};
-use replication::NodeId;
+use replication_core::NodeId;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 

@@ -3,7 +3,7 @@
 use std::str::FromStr;
 
 use histories::ModelName;
-use nemesis::UnknownName;
+use nemesis_policy::UnknownName;
 use serde::{Deserialize, Serialize};
 use strum::{Display, VariantArray};
 

@@ -4,7 +4,7 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::PathBuf;
 
-use nemesis::safe_open;
+use nemesis_policy::safe_open;
 
 /// At most this much is read at a time.
 const READ_BYTES_MAX: u64 = 64 << 20;

@@ -11,7 +11,7 @@ pub use record::Moment;
 pub use record::fault::FaultRecord;
 pub use record::results::{InvolvedNodes, Property, PropertyKind, PropertyStatus};
 pub use record::story::FINDINGS_PER_KIND_MAX;
-use replication::NodeId;
+use replication_core::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::Lifetime;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::future::Future;
 use std::pin::Pin;
 
-use replication::NodeId;
+use replication_core::NodeId;
 
 /// Opens an administrator on the thread that will use it.
 pub struct Administration(pub Box<dyn FnOnce() -> Box<dyn Administrator> + Send>);

@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use replication::NodeId;
+use replication_core::NodeId;
 
 use crate::Addresses;
 

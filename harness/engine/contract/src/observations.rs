@@ -7,7 +7,7 @@ use std::time::Duration;
 use histories::Key;
 use record::fault::{FaultRecord, with_actions};
 use record::text::duration::{nanoseconds, optional_nanoseconds};
-use replication::NodeId;
+use replication_core::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::ReplicaStates;
@@ -151,7 +151,7 @@ pub struct Observations {
     pub faults: Vec<FaultRecord>,
     /// A schedule that repeats them, if they were drawn during the run.
     #[serde(skip)]
-    pub drawn: Option<nemesis::Schedule>,
+    pub drawn: Option<nemesis_policy::Schedule>,
     pub departures: Vec<UnexpectedExit>,
     /// Times in which the machine was too busy, in their order.
     pub starvations: Vec<Starvation>,

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use nemesis::ClusterState;
-use replication::EventLine;
-use replication::NodeId;
+use nemesis_policy::ClusterState;
+use replication_core::EventLine;
+use replication_core::NodeId;
 use serde::de::DeserializeOwned;
 
 use crate::Group;
@@ -52,17 +52,17 @@ pub trait EventObserver: ClusterObserver {
     type Event: DeserializeOwned;
 
     /// Receives an event of `node`. Returns what it means for faults that wait for a new primary or a view change.
-    fn observe(&mut self, node: NodeId, event: &Self::Event) -> Option<nemesis::Event>;
+    fn observe(&mut self, node: NodeId, event: &Self::Event) -> Option<nemesis_policy::Event>;
 }
 
 /// An observer that receives them as lines of the event logs.
 pub trait LogObserver: ClusterObserver {
     /// Observes the event in `line`, unless that is incomplete because the node was killed while it wrote.
-    fn note(&mut self, node: NodeId, line: &str) -> Option<nemesis::Event>;
+    fn note(&mut self, node: NodeId, line: &str) -> Option<nemesis_policy::Event>;
 }
 
 impl<W: EventObserver> LogObserver for W {
-    fn note(&mut self, node: NodeId, line: &str) -> Option<nemesis::Event> {
+    fn note(&mut self, node: NodeId, line: &str) -> Option<nemesis_policy::Event> {
         let line: EventLine<W::Event> = serde_json::from_str(line).ok()?;
         self.observe(node, &line.event)
     }

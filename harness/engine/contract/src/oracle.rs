@@ -14,8 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 
 use histories::{Anomaly, AnomalyKind};
-use replication::EventLine;
-use replication::{ClientId, NodeId, Replica};
+use replication_core::EventLine;
+use replication_core::{ClientId, NodeId, Replica};
 
 use crate::log_checker::{FINDINGS_PER_KIND_MAX, InvolvedNodes, LogChecker, LogReport, RunFacts};
 

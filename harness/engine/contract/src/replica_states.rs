@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use histories::{Key, plain};
-use replication::NodeId;
+use replication_core::NodeId;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 

@@ -7,7 +7,7 @@ use std::sync::atomic::AtomicBool;
 
 use histories::History;
 use histories::checker::progress::Window;
-use replication::NodeId;
+use replication_core::NodeId;
 
 use crate::log_checker::LogReport;
 use crate::{Conditions, Message, World};

@@ -9,10 +9,10 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use histories::Function;
-use nemesis::Roster;
-use nemesis::node_files::Files;
-use replication::NodeId;
-use replication::claims::{Claims, FaultKind};
+use nemesis_policy::Roster;
+use nemesis_policy::node_files::Files;
+use replication_core::NodeId;
+use replication_core::claims::{Claims, FaultKind};
 use serde::Serialize;
 
 use crate::log_checker::LogChecker;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use histories::{Completion, Invocation, Key, Process};
-use nemesis::{Cluster, Verification};
-use replication::NodeId;
+use nemesis_policy::{Cluster, Verification};
+use replication_core::NodeId;
 
 use crate::log_checker::Shortage;
 use crate::observations::{Starvation, UnexpectedExit};

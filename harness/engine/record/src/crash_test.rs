@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use nemesis::{Ext4, PowerLoss};
+use nemesis_policy::{Ext4, PowerLoss};
 use serde::{Deserialize, Serialize};
 use strum::{Display, EnumString, VariantNames};
 

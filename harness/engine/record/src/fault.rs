@@ -2,13 +2,13 @@
 
 mod text;
 
-use nemesis::{Action, DiskFault, Fault, Impact, NodeLoss};
-use replication::NodeId;
+use nemesis_policy::{Action, DiskFault, Fault, Impact, NodeLoss};
+use replication_core::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::Moment;
 
-pub use nemesis::Family;
+pub use nemesis_policy::Family;
 
 /// The name of the clients in faults.
 pub const CLIENTS: &str = "clients";
@@ -116,7 +116,7 @@ impl FaultRecord {
 
 /// Faults with their actions, in files.
 pub mod with_actions {
-    use nemesis::Action;
+    use nemesis_policy::Action;
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
     use super::FaultRecord;

@@ -19,7 +19,7 @@ pub mod text;
 
 pub use message::Message;
 pub use moment::Moment;
-pub use replication::NodeId;
+pub use replication_core::NodeId;
 pub use results::naming::OperationNaming;
 pub use store::node_output::NodeOutput;
 pub use story::Story;

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use replication::NodeId;
+use replication_core::NodeId;
 use serde::{Deserialize, Serialize};
 
 /// A message on the network. Times are nanoseconds since the load began.

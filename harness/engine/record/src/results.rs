@@ -23,7 +23,7 @@ use histories::checker::certificate::Certificate;
 use histories::journal::Index;
 use histories::kafka::Finding;
 use histories::{Anomaly, AnomalyKind, Verdict};
-use replication::NodeId;
+use replication_core::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::Story;

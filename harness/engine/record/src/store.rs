@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use fs_err::File;
 use histories::format::archive_of;
 use jiff::Timestamp;
-use replication::NodeId;
+use replication_core::NodeId;
 
 use crate::results::Results;
 use crate::store::files::point;

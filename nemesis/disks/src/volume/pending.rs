@@ -5,7 +5,8 @@ use std::ffi::{OsStr, OsString};
 use std::sync::Arc;
 
 use super::{DirEntry, FileId, Volume};
-use crate::operation::{NameChange, Operation, OperationKind};
+use crate::NameChange;
+use crate::operation::{Operation, OperationKind};
 
 /// The most pending changes. Beyond that the oldest becomes durable, like the periodic commit of a real file system.
 const PENDING_MAX: usize = 4096;

@@ -7,8 +7,8 @@ use nix::errno::Errno;
 
 use super::pending::Change;
 use super::{Body, FileId, Volume};
-use crate::failure::Failure;
-use crate::operation::NameChange;
+use crate::Failure;
+use crate::NameChange;
 
 /// What a sync has to write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

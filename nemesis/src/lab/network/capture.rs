@@ -5,11 +5,11 @@
 use std::collections::VecDeque;
 use std::time;
 
-use replication::NodeId;
+use nemesis_policy::link::Link;
+use replication_core::NodeId;
 
 use super::headers::VNET_HEADER_BYTES;
 use super::time::SwitchTime;
-use crate::link::Link;
 
 /// The most bytes that are kept of one packet.
 const KEPT_BYTES_MAX: usize = 2 << 10;

@@ -6,9 +6,10 @@
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 
+use nemesis_policy::Release;
+
 use super::address::HostIndex;
 use super::time::SwitchTime;
-use crate::disturbance::Release;
 
 /// What a link does to its packets, apart from being cut. They overtake each other only if `reorder_ppm` is not 0.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
+use nemesis_policy::Release;
 use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags, EpollTimeout};
 use nix::sys::eventfd::{EfdFlags, EventFd};
 use nix::sys::time::TimeSpec;
@@ -29,7 +30,6 @@ use super::links::{Impairment, LinkState, Links};
 use super::nic::Nic;
 use super::random::{PacketRng, Purpose};
 use super::time::SwitchTime;
-use crate::disturbance::Release;
 
 /// The longest time a packet waits for its turn on a link of limited bandwidth. A packet that would wait longer is dropped.
 pub const QUEUE_DELAY_MAX: Duration = Duration::from_millis(250);

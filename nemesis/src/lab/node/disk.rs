@@ -6,9 +6,8 @@ use std::sync::Arc;
 
 use clocks::Clock;
 use disks::{Disk, Evidence, Failure, FileEvent, FileOp, Filter, Loss, PowerCut, Volume};
-use replication::NodeId;
-
-use crate::trigger::{Event, Trigger};
+use nemesis_policy::trigger::{Event, Trigger};
+use replication_core::NodeId;
 
 /// More than the data of a test, and little enough for the memory of a small machine.
 const BYTES_MAX: u64 = 4 << 30;

@@ -14,13 +14,13 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use caps::{CapSet, Capability};
+use nemesis_policy::node_files::{Access, Files, Folder};
 use nix::fcntl::{self, OFlag};
 use nix::mount::{MsFlags, mount};
 use nix::sys::stat::Mode;
 
 use super::private_mount::pass_mount_fd;
 use crate::lab::error::named;
-use crate::node_files::{Access, Files, Folder};
 
 /// Directories that are empty and private in every isolated node.
 const FRESH: [&str; 4] = ["/tmp", "/var/tmp", "/run", "/dev"];
@@ -36,9 +36,30 @@ const DEVICE_LINKS: [(&str, &str); 4] = [
     ("stderr", "/proc/self/fd/2"),
 ];
 
-impl Files {
+/// Puts [`Files`] into effect for a process.
+pub trait FileView: Sized {
     /// The view as arguments of the supervisor: the number of directories, then the directories.
-    pub(crate) fn to_arguments(&self) -> Vec<OsString> {
+    fn to_arguments(&self) -> Vec<OsString>;
+
+    /// Reads [`Self::to_arguments`], and returns the arguments that follow.
+    fn of_arguments(arguments: &[OsString]) -> Option<(Self, &[OsString])>;
+
+    /// Whether the first program has a directory that it alone can write to.
+    fn has_entrusted(&self) -> bool;
+
+    /// Checks that every directory of this view is already at its path: the node sees the files of the machine.
+    fn check_shared(&self) -> io::Result<()>;
+
+    /// Gives this view to the calling process, which must have its own mount namespace, and starts `program` next. The programs it starts
+    /// cannot change the view.
+    ///
+    /// # Errors
+    /// When a directory cannot be opened or mounted.
+    fn apply(&self, program: &mut Command) -> io::Result<()>;
+}
+
+impl FileView for Files {
+    fn to_arguments(&self) -> Vec<OsString> {
         let Self::Isolated(folders) = self else { return vec!["shared".into()] };
         let mut arguments = vec![folders.len().to_string().into()];
         for Folder { path, source, access } in folders {
@@ -52,8 +73,7 @@ impl Files {
         arguments
     }
 
-    /// Reads [`Files::to_arguments`], and returns the arguments that follow.
-    pub(crate) fn of_arguments(arguments: &[OsString]) -> Option<(Self, &[OsString])> {
+    fn of_arguments(arguments: &[OsString]) -> Option<(Self, &[OsString])> {
         let (first, rest) = arguments.split_first()?;
         if first == "shared" {
             return Some((Self::Shared, rest));
@@ -72,14 +92,12 @@ impl Files {
         Some((Self::Isolated(folders.chunks_exact(3).map(folder).collect()), rest))
     }
 
-    /// Whether the first program has a directory that it alone can write to.
-    pub(crate) fn has_entrusted(&self) -> bool {
+    fn has_entrusted(&self) -> bool {
         let Self::Isolated(folders) = self else { return false };
         folders.iter().any(|folder| folder.access == Access::Entrusted)
     }
 
-    /// Checks that every directory of this view is already at its path: the node sees the files of the machine.
-    pub(crate) fn check_shared(&self) -> io::Result<()> {
+    fn check_shared(&self) -> io::Result<()> {
         let Self::Isolated(folders) = self else { return Ok(()) };
         let moved = folders.iter().find(|folder| folder.path != folder.source);
         let refused = |folder: &Folder| {
@@ -88,12 +106,7 @@ impl Files {
         moved.map_or(Ok(()), |folder| Err(refused(folder)))
     }
 
-    /// Gives this view to the calling process, which must have its own mount namespace, and starts `program` next. The programs it starts
-    /// cannot change the view.
-    ///
-    /// # Errors
-    /// When a directory cannot be opened or mounted.
-    pub fn apply(&self, program: &mut Command) -> io::Result<()> {
+    fn apply(&self, program: &mut Command) -> io::Result<()> {
         let Self::Isolated(folders) = self else { return Ok(()) };
         for folder in folders.iter().filter(|folder| folder.access == Access::Entrusted) {
             pass_mount_fd(&folder.source, program)?;

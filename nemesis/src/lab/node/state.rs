@@ -5,8 +5,9 @@ use std::io::{self, Read};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
+use nemesis_policy::NodeState;
+
 use super::processes;
-use crate::node_state::NodeState;
 
 /// Marks the calls with which the lab itself opens files. It means nothing for a file that is not a terminal.
 pub(crate) const OWN_OPEN: i32 = libc::O_NOCTTY;

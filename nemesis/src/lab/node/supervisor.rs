@@ -16,6 +16,7 @@ use std::time::Instant;
 use calls::Interceptor;
 use clocks::Clock;
 use disks::CallForwarder;
+use nemesis_policy::node_files::Files;
 use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sched::{CloneFlags, unshare};
@@ -28,6 +29,7 @@ use super::boot_id::set_boot_id;
 use super::connections;
 use super::cpu_throttle::CpuThrottle;
 use super::messages::{Report, Request, UNLIMITED};
+use super::mounts::FileView;
 use super::processes;
 use super::rlimits::{Resource, Rlimits};
 use crate::lab::error::named;
@@ -36,7 +38,6 @@ use crate::lab::sandbox::init::make_mounts;
 use crate::lab::sandbox::isolation::is_first_process;
 use crate::lab::sandbox::reaper::{reap, reap_all};
 use crate::lab::sandbox::signals::{Signals, expect_children};
-use crate::node_files::Files;
 
 /// Runs the supervisor of a node; its standard input is a socket to the engine. `None` when the lab did not start it.
 pub(crate) fn run(args: &[OsString]) -> Option<u8> {

@@ -7,6 +7,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use replication_core::codec::{HELLO_PAYLOAD_MAX, Hello, Initiator};
+use replication_core::node_id::NodeId;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -17,8 +19,6 @@ use super::peer::pump;
 use super::queue::Queue;
 use super::receive::Receiver;
 use super::socket;
-use crate::codec::{HELLO_PAYLOAD_MAX, Hello, Initiator};
-use crate::node_id::NodeId;
 
 /// Maximum number of open connections; further ones are closed at once.
 const CONNECTIONS_MAX: usize = 4096;

@@ -7,16 +7,16 @@ use std::net::SocketAddr;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use replication_core::codec::{self, Position};
+use replication_core::node_id::NodeId;
+use replication_core::replica::{ClientId, Replica};
+use replication_core::session::{Conclusion, Session, SessionEffect, SessionInput, SessionOutbox};
+use replication_core::time::Time;
 use tracing::{debug, warn};
 
 use super::clock;
 use super::link::Link;
 use super::timers::Timers;
-use crate::codec::{self, Position};
-use crate::node_id::NodeId;
-use crate::replica::{ClientId, Replica};
-use crate::session::{Conclusion, Session, SessionEffect, SessionInput, SessionOutbox};
-use crate::time::Time;
 
 /// Minimum time between two attempts to connect to a node, so that a retrying session does not use up the CPU.
 const RETRY_AFTER: Duration = Duration::from_millis(5);

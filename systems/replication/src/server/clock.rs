@@ -2,9 +2,8 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use replication_core::time::Time;
 use rustix::time::{ClockId, clock_gettime};
-
-use crate::time::Time;
 
 /// Where each node has clocks of its own, this id reads the monotonic clock of the machine that they share. Linux itself refuses it.
 pub const MACHINE_CLOCK: libc::clockid_t = 0x7472_6962;

@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use bytes::Bytes;
+use replication_core::codec::{self, Initiator, Position};
+use replication_core::node_id::NodeId;
+use replication_core::replica::{ClientId, Effect, Input, Outbox, Replica};
 use serde::Serialize;
 use tracing::{debug, warn};
 
@@ -14,9 +17,6 @@ use super::events::EventLog;
 use super::log::Log;
 use super::queue::{Pushed, Queue};
 use super::timers::Timers;
-use crate::codec::{self, Initiator, Position};
-use crate::node_id::NodeId;
-use crate::replica::{ClientId, Effect, Input, Outbox, Replica};
 
 /// Approximate size of the input processed in one turn, in bytes. Together with [`TURN_ARRIVALS_MAX`] it limits how long timers and other
 /// connections wait.
@@ -290,12 +290,12 @@ mod tests {
     use tempfile::TempDir;
 
     use super::{Arrival, Connection, Engine, EventFormat};
-    use crate::codec::{FRAME_HEADER_LENGTH, Initiator, Position, encode};
-    use crate::node_id::NodeId;
-    use crate::replica::{Boot, ClientId, Incarnation, Input, Outbox, Replica};
     use crate::server::events::EventLog;
     use crate::server::log::Log;
     use crate::server::queue::Queue;
+    use replication_core::codec::{FRAME_HEADER_LENGTH, Initiator, Position, encode};
+    use replication_core::node_id::NodeId;
+    use replication_core::replica::{Boot, ClientId, Incarnation, Input, Outbox, Replica};
 
     /// On a request it sends a message, persists the request, sends another message, and answers. On a message it answers client 1.
     #[derive(Debug, Clone)]
@@ -314,7 +314,7 @@ mod tests {
             Self
         }
 
-        fn step(&mut self, _: crate::Time, input: Input<Self>, out: &mut Outbox<Self>) {
+        fn step(&mut self, _: replication_core::Time, input: Input<Self>, out: &mut Outbox<Self>) {
             let (from, request) = match input {
                 Input::Message { message: (_, answer), .. } => return out.reply(ClientId(1), answer),
                 Input::Request { from, request } => (from, request),

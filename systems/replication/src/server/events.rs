@@ -5,13 +5,12 @@ use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
+use replication_core::EventLine;
+use replication_core::node_id::NodeId;
+use replication_core::replica::Incarnation;
+use replication_core::time::Time;
 use serde::Serialize;
 use tracing::warn;
-
-use crate::event_line::EventLine;
-use crate::node_id::NodeId;
-use crate::replica::Incarnation;
-use crate::time::Time;
 
 /// An event log that is open for writing. It is never synced, because no promise of the node depends on it.
 #[derive(Debug)]
@@ -80,9 +79,9 @@ mod tests {
     use std::fs;
 
     use super::{EventLine, EventLog};
-    use crate::node_id::NodeId;
-    use crate::replica::Incarnation;
-    use crate::time::Time;
+    use replication_core::node_id::NodeId;
+    use replication_core::replica::Incarnation;
+    use replication_core::time::Time;
 
     #[test]
     fn an_incomplete_line_does_not_damage_the_events_of_the_next_incarnation() {

@@ -8,15 +8,15 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::{Buf, Bytes, BytesMut};
+use replication_core::codec::{Hello, Initiator};
+use replication_core::replica::ClientId;
+use replication_core::time::Time;
 use tokio::net::TcpStream;
 use tracing::debug;
 
 use super::clock;
 use super::receive::Receiver;
 use super::socket;
-use crate::codec::{Hello, Initiator};
-use crate::replica::ClientId;
-use crate::time::Time;
 
 /// After this time without an answer, the next request uses a new connection: after a partition, TCP would deliver it on the old one only
 /// after everything that was lost.

@@ -1,6 +1,6 @@
 //! The write-ahead file: records that are durable once [`Log::commit`] has returned.
 //!
-//! The file `log` in the node's data directory is a sequence of frames in the format of [`codec`](crate::codec), each at its own position.
+//! The file `log` in the node's data directory is a sequence of frames in the format of [`codec`](replication_core::codec), each at its own position.
 //! The first frame contains the type, the version and the owner of the file. Every other frame contains the records of one commit, each as
 //! its length (u32 LE) and its bytes. A commit is one write and one fdatasync, and nothing is written before the last commit is durable. So
 //! a crash can damage only the last frame, and no message depended on its content yet. When the log is opened, such a torn tail is cut off
@@ -23,12 +23,11 @@ use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use serde::Serialize;
-
-use crate::codec::{CodecError, Position};
-use crate::node_id::NodeId;
+use replication_core::codec::{CodecError, Position};
+use replication_core::node_id::NodeId;
 pub(super) use scan::Entry;
 use scan::Scan;
+use serde::Serialize;
 use tail::Tail;
 
 /// The version of the file's format.
@@ -211,8 +210,8 @@ mod tests {
     use tempfile::TempDir;
 
     use super::{Entry, Log, LogError};
-    use crate::codec::FRAME_PAYLOAD_MAX;
-    use crate::node_id::NodeId;
+    use replication_core::codec::FRAME_PAYLOAD_MAX;
+    use replication_core::node_id::NodeId;
 
     fn node() -> NodeId {
         NodeId::replica(1)
@@ -243,7 +242,9 @@ mod tests {
     #[test]
     fn a_log_of_another_version_is_refused_by_its_number() {
         let directory = tempfile::tempdir().unwrap();
-        let frame = crate::codec::frame(b"triblog\n\x07\0rest", crate::codec::Position(0)).unwrap();
+        let frame =
+            replication_core::codec::frame(b"triblog\n\x07\0rest", replication_core::codec::Position(0))
+                .unwrap();
         fs::write(directory.path().join("log"), frame).unwrap();
         let error = Log::open(directory.path(), node()).unwrap_err();
         assert!(

@@ -5,6 +5,8 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
+use replication_core::codec::{Hello, Initiator};
+use replication_core::node_id::NodeId;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tracing::debug;
@@ -12,8 +14,6 @@ use tracing::debug;
 use super::clock;
 use super::queue::Queue;
 use super::socket;
-use crate::codec::{Hello, Initiator};
-use crate::node_id::NodeId;
 
 /// Minimum time between two attempts to connect.
 const PAUSE_MIN: Duration = Duration::from_millis(10);

@@ -3,9 +3,8 @@
 use std::io;
 
 use bytes::{Bytes, BytesMut};
+use replication_core::codec::{CodecError, FRAME_PAYLOAD_MAX, Parsed, Position, parse};
 use tokio::io::{AsyncRead, AsyncReadExt};
-
-use crate::codec::{CodecError, FRAME_PAYLOAD_MAX, Parsed, Position, parse};
 
 /// Buffer for one read. It limits how many small frames one connection can deliver at a time.
 const READ_BYTES: usize = 16 * 1024;

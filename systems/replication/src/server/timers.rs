@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::time::Time;
+use replication_core::time::Time;
 
 /// The armed timers. Arming an armed timer moves it.
 #[derive(Debug)]
@@ -50,7 +50,7 @@ mod tests {
     use std::time::Duration;
 
     use super::Timers;
-    use crate::time::Time;
+    use replication_core::time::Time;
 
     const MS: Duration = Duration::from_millis(1);
 

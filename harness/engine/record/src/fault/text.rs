@@ -1,7 +1,7 @@
 //! A fault in words. This is not in `report` because `tribunal-test` exposes these methods as part of its stable API.
 
-use nemesis::{Effect, Family, Fault, Impact};
-use replication::NodeId;
+use nemesis_policy::{Effect, Family, Fault, Impact};
+use replication_core::NodeId;
 
 use super::{CLIENTS, FaultRecord};
 use crate::Moment;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use histories::{Anomaly, AnomalyKind};
-use replication::NodeId;
+use replication_core::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::Results;

@@ -1,8 +1,8 @@
 //! Results of earlier versions, and journals, have some facts only as sentences. They are turned into data here, once, when a file is read.
 
 use histories::{Anomaly, AnomalyKind};
-use nemesis::{Effect, Family, Impact};
-use replication::NodeId;
+use nemesis_policy::{Effect, Family, Impact};
+use replication_core::NodeId;
 
 use super::{InvolvedNodes, NodeExit, Results};
 

@@ -3,8 +3,8 @@
 use histories::History;
 use histories::checker::availability::longest_outage;
 use histories::journal::{Header, Nemesis};
-use nemesis::{Family, Phase};
-use replication::NodeId;
+use nemesis_policy::{Family, Phase};
+use replication_core::NodeId;
 use serde::Deserialize;
 use serde_json::Value;
 

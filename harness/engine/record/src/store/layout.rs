@@ -9,8 +9,8 @@ use std::time::{Duration, SystemTime};
 
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
-use nemesis::safe_open;
-use replication::NodeId;
+use nemesis_policy::safe_open;
+use replication_core::NodeId;
 
 use crate::store::file_list::FileList;
 use crate::store::files::is_temporary;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::{fs, io};
 
-use nemesis::safe_open;
+use nemesis_policy::safe_open;
 
 use crate::crash::error_line;
 use crate::message::Message;

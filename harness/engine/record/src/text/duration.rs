@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use nemesis::span::Span;
+use nemesis_policy::span::Span;
 
 use crate::text::quantity::DURATION_MAX;
 

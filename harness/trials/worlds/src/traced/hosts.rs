@@ -15,6 +15,7 @@ use contract::rng::{Purpose, stream};
 use contract::system::{EVENT_LOG, SIMULATED_VARIABLE};
 use contract::{Addresses, NodeConfig, NodeProgram, System};
 use nemesis::Roster;
+use nemesis::lab::FileView;
 use nemesis::lab::{Access, Files, Folder, name_hosts, program_folders};
 use procsim::{HostConfig, HostId, Preemption, Program, Role, STORAGE, Simulation};
 use rand::Rng;

@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::{Choice, Unsynced};
-use crate::operation::{Fate, NameChange, Operation, OperationKind};
+use crate::NameChange;
+use crate::operation::{Fate, Operation, OperationKind};
 use crate::page::sectors;
-use crate::power_loss::{FileLoss, NameLoss, PowerLoss, Truncation};
 use crate::ranges::Ranges;
 use crate::volume::{FileId, Volume};
+use crate::{FileLoss, NameLoss, PowerLoss, Truncation};
 
 /// The most files, names, and ranges of one list that a description holds. It counts the others.
 const LISTED_MAX: usize = 64;

@@ -10,7 +10,8 @@ use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
 
 use super::{Choice, Unsynced};
-use crate::operation::{Fate, NameChange, OperationKind};
+use crate::NameChange;
+use crate::operation::{Fate, OperationKind};
 use crate::page::PAGE;
 use crate::volume::FileId;
 

@@ -9,9 +9,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Choice, Unsynced};
+use crate::Ext4;
 use crate::operation::{Fate, Operation, OperationKind};
 use crate::page::PAGE;
-use crate::power_loss::Ext4;
 use crate::volume::{Body, FileId};
 
 impl Unsynced {

@@ -6,7 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::disturbance::Release;
+use nemesis_policy::Release;
+
 use crate::lab::network::address::HostIndex;
 use crate::lab::network::capture::Entry;
 use crate::lab::network::headers::{Ports, tcp_ports};

@@ -9,11 +9,11 @@ use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
+use replication_core::codec::{self, CodecError, FRAME_HEADER_LENGTH, FRAME_PAYLOAD_MAX, Parsed, Position};
+use replication_core::node_id::NodeId;
 use tracing::warn;
 
 use super::{LOG_MAGIC, LOG_VERSION, LogError, RECORD_PREFIX, io_error};
-use crate::codec::{self, CodecError, FRAME_HEADER_LENGTH, FRAME_PAYLOAD_MAX, Parsed, Position};
-use crate::node_id::NodeId;
 
 /// Maximum length of a frame.
 const FRAME_LENGTH_MAX: usize = FRAME_HEADER_LENGTH + FRAME_PAYLOAD_MAX;
@@ -221,8 +221,8 @@ mod tests {
 
     use super::super::{Log, LogError};
     use super::SECTOR_BYTES;
-    use crate::codec;
-    use crate::node_id::NodeId;
+    use replication_core::codec;
+    use replication_core::node_id::NodeId;
 
     /// Writes `commits`, each with some records. Returns the position in the file after each of them.
     fn write(directory: &Path, commits: &[Vec<Vec<u8>>]) -> Vec<usize> {

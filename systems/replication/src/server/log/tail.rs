@@ -4,10 +4,10 @@ use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
+use replication_core::codec::{self, CodecError, FRAME_HEADER_LENGTH, FRAME_PAYLOAD_MAX, Position};
 use serde::Serialize;
 
 use super::{LogError, RECORD_PREFIX, io_error};
-use crate::codec::{self, CodecError, FRAME_HEADER_LENGTH, FRAME_PAYLOAD_MAX, Position};
 
 /// A file of frames, and the next frame.
 #[derive(Debug)]

@@ -1,0 +1,55 @@
+//! What is done to a cluster. Each world implements every [`Action`] in one place.
+
+use std::collections::BTreeSet;
+
+use replication_core::NodeId;
+use serde::{Deserialize, Serialize};
+
+use crate::Impact;
+use crate::change::Change;
+use crate::clock::Shift;
+use crate::disk::{Failure, Loss};
+use crate::disturbance::Disturbance;
+use crate::limit::Limit;
+use crate::link::Link;
+
+/// A fault with every random choice made: what to do, and later to undo.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Action {
+    /// These links drop all packets.
+    Cut(BTreeSet<Link>),
+    /// These nodes are stopped (SIGSTOP).
+    Pause(BTreeSet<NodeId>),
+    /// These nodes are stopped, and their links drop all packets, as if the whole host stood still.
+    Freeze { nodes: BTreeSet<NodeId>, links: BTreeSet<Link> },
+    /// These nodes are killed; to undo it, they are started again with their data.
+    Kill(BTreeSet<NodeId>),
+    /// These nodes get SIGTERM; to undo it, those that still run are killed, and all are started again with their data.
+    Stop(BTreeSet<NodeId>),
+    /// These nodes lose power: all are killed at once, and what they had not synced is gone. To undo it, they are started again.
+    LosePower { nodes: BTreeSet<NodeId>, loss: Loss },
+    /// The disks of these nodes fail.
+    FailDisk { nodes: BTreeSet<NodeId>, failure: Failure },
+    /// The wall clocks of these nodes are shifted.
+    SetClock { nodes: BTreeSet<NodeId>, shift: Shift },
+    /// A resource of these nodes is limited. To undo it, those that have exited are restarted.
+    Limit { nodes: BTreeSet<NodeId>, limit: Limit },
+    /// Messages are lost, late, duplicated or held. When the fault ends, held messages arrive.
+    Disturb(Disturbance),
+    /// The group is asked to change its members; to undo it, to change them back.
+    Change(Change),
+}
+
+/// What to do for a fault that is due.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Plan {
+    /// What to do, and later to undo.
+    pub action: Action,
+    /// The nodes it is aimed at; a partition touches others as well.
+    pub nodes: BTreeSet<NodeId>,
+    /// Which nodes were hit and why, for the journal: `n1 was primary of view 3: cut off from n2, n3`.
+    pub words: String,
+    /// The same as data, for partitions and clocks.
+    pub impact: Option<Impact>,
+}

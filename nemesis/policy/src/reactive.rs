@@ -1,0 +1,158 @@
+//! The nemesis of real runs: it draws each fault during the run, in reaction to what the system does.
+//!
+//! A run is a series of *scenarios*, each a few faults that begin and end at events of the system. The next scenario begins when clients
+//! succeed again. [`scheduler`] chooses them; [`single`], [`elections`], [`restarts`] and [`files`] define them.
+//!
+//! Scenarios are `async` functions, so that they read from top to bottom. There is no runtime: [`Reactive::step`] polls them, and time is a
+//! parameter. So this module is as pure as the rest of the policy.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::pin::Pin;
+use std::task::{Context, Waker};
+use std::time::Duration;
+
+use replication_core::NodeId;
+
+use self::script::Script;
+use crate::cluster_state::ClusterState;
+use crate::episode::{Episode, FaultId};
+use crate::profile::Selection;
+use crate::roster::Roster;
+use crate::schedule::{DrawError, Schedule};
+use crate::trigger::{Occurrence, Trigger};
+
+mod elections;
+mod failover;
+mod files;
+mod observed;
+mod recording;
+mod restarts;
+mod scheduler;
+mod script;
+mod single;
+mod steps;
+
+/// The settings of a reactive nemesis.
+#[derive(Debug, Clone)]
+pub struct ReactiveConfig {
+    pub nemeses: Selection,
+    pub roster: Roster,
+    pub seed: u64,
+    /// The length of the load.
+    pub time_limit: Duration,
+    /// The mean time between two scenarios for each nemesis. With zero, the next one begins as soon as the system has recovered.
+    pub interval: Duration,
+    /// The first guess of how long a failover takes.
+    pub detector: Duration,
+    /// The longest wait for the system to recover.
+    pub recovery: Duration,
+    pub last_copy: LastCopy,
+}
+
+/// Whether the last scenario of a run may kill every node that holds data in memory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LastCopy {
+    Spared,
+    Risked,
+}
+
+/// The state of the cluster at one step.
+#[derive(Debug, Clone, Default)]
+pub struct Snapshot {
+    /// Since the start of the load.
+    pub now: Duration,
+    pub standing: ClusterState,
+    /// Active faults that the system has not yet executed, such as a membership change.
+    pub pending: BTreeSet<FaultId>,
+    /// See [`crate::Cluster::uses_datagrams`].
+    pub uses_datagrams: bool,
+}
+
+/// What the nemesis wants done now.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Command {
+    /// Injects a fault. `that_node` is the node of the event at which it begins.
+    Begin {
+        episode: Episode,
+        that_node: Option<NodeId>,
+    },
+    End(FaultId),
+}
+
+/// A nemesis that draws its faults during the run.
+pub struct Reactive {
+    script: Script,
+    /// `None` once the time for faults is over.
+    scenarios: Option<Pin<Box<dyn Future<Output = ()>>>>,
+}
+
+impl Reactive {
+    /// A nemesis before the start of the load.
+    ///
+    /// # Errors
+    /// When one of the nemeses cannot affect such a system.
+    pub fn new(config: ReactiveConfig) -> Result<Self, DrawError> {
+        let script = Script::new(config);
+        let scheduler = scheduler::Scheduler::new(script.clone())?;
+        Ok(Self { script, scenarios: Some(Box::pin(scheduler.run())) })
+    }
+
+    /// The nemeses whose faults it draws.
+    #[must_use]
+    pub fn nemeses(&self) -> &Selection {
+        &self.script.config().nemeses
+    }
+
+    /// The events that [`Reactive::note`] has to get from now on.
+    #[must_use]
+    pub fn triggers(&self) -> Vec<Trigger> {
+        self.script.triggers()
+    }
+
+    /// Records an event. Every successful operation is one.
+    pub fn note(&mut self, occurrence: &Occurrence) {
+        self.script.note(occurrence);
+    }
+
+    /// Records an operation that the system refused or did not answer.
+    pub fn note_failure(&mut self) {
+        self.script.note_failure();
+    }
+
+    /// When [`Reactive::step`] has to be called next.
+    #[must_use]
+    pub fn next_due(&self) -> Option<Duration> {
+        self.scenarios.as_ref().map(|_| self.script.wakes_at())
+    }
+
+    /// The next command. The caller executes it and calls again, until there is none.
+    pub fn step(&mut self, snapshot: Snapshot) -> Option<Command> {
+        self.script.advance(snapshot);
+        if self.script.is_over() {
+            self.scenarios = None;
+        }
+        if let Some(scenarios) = &mut self.scenarios
+            && scenarios.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_ready()
+        {
+            self.scenarios = None;
+        }
+        let command = self.script.take_command();
+        if self.scenarios.is_some() { command } else { command.or_else(|| self.script.end_any()) }
+    }
+
+    /// A schedule that repeats the faults so far. Active ones end at `now`.
+    #[must_use]
+    pub fn schedule(&self, now: Duration) -> Schedule {
+        self.script.schedule(now)
+    }
+}
+
+impl fmt::Debug for Reactive {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Reactive").field("script", &self.script).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests;

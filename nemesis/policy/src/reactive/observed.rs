@@ -1,0 +1,89 @@
+//! What the nemesis has observed of the system so far.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use replication_core::NodeId;
+
+use super::Snapshot;
+use crate::trigger::{Event, Occurrence, Trigger, WRITE};
+
+/// The last snapshot, and what follows from all events until then.
+#[derive(Debug, Default)]
+pub(super) struct Observed {
+    pub(super) snapshot: Snapshot,
+    pub(super) counts: Counts,
+    /// Operations that were refused or not answered.
+    pub(super) failures: u64,
+    /// The last node that became primary. It may be down by now.
+    pub(super) primary: Option<NodeId>,
+    /// How often each node has stood for election.
+    pub(super) candidacies: BTreeMap<NodeId, u32>,
+    /// Nodes that were restarted and are not ready yet.
+    pub(super) starting: BTreeSet<NodeId>,
+}
+
+/// How often the events have happened that are always observed.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Counts {
+    pub(super) new_primaries: u64,
+    pub(super) view_changes: u64,
+    pub(super) acknowledgements: u64,
+    pub(super) writes: u64,
+}
+
+impl Observed {
+    /// The events of nodes that are always observed.
+    pub(super) const EVENTS: [Event; 4] =
+        [Event::NewPrimary, Event::ViewChange, Event::Ready, Event::FirstMessage];
+
+    pub(super) fn advance(&mut self, snapshot: Snapshot) {
+        self.snapshot = snapshot;
+        if let (Some(only), 1) = (self.primaries().first(), self.primaries().len()) {
+            self.primary.get_or_insert(*only);
+        }
+    }
+
+    pub(super) fn note(&mut self, Occurrence { event, detail, node }: &Occurrence) {
+        match (event, node) {
+            (Event::NewPrimary, _) => {
+                self.counts.new_primaries += 1;
+                self.primary = *node;
+            }
+            (Event::ViewChange, Some(node)) => {
+                self.counts.view_changes += 1;
+                *self.candidacies.entry(*node).or_default() += 1;
+            }
+            (Event::Acknowledgement, _) => {
+                self.counts.acknowledgements += 1;
+                self.counts.writes += u64::from(detail == WRITE);
+            }
+            (Event::Ready, Some(node)) => drop(self.starting.remove(node)),
+            _ => {}
+        }
+    }
+
+    /// The running nodes that consider themselves primary.
+    pub(super) fn primaries(&self) -> Vec<NodeId> {
+        self.snapshot.standing.primaries.keys().copied().collect()
+    }
+
+    /// The share of all operations so far that succeeded.
+    pub(super) fn success_rate(&self) -> f64 {
+        let succeeded = self.counts.acknowledgements as f64;
+        succeeded / (succeeded + self.failures as f64).max(1.0)
+    }
+}
+
+impl Counts {
+    /// How often the event of `trigger` has happened since `earlier`. `None` if such events are not counted.
+    pub(super) fn since(self, earlier: Self, trigger: &Trigger) -> Option<u32> {
+        let count = match trigger.event {
+            Event::NewPrimary => self.new_primaries - earlier.new_primaries,
+            Event::ViewChange => self.view_changes - earlier.view_changes,
+            Event::Acknowledgement if trigger.detail == WRITE => self.writes - earlier.writes,
+            Event::Acknowledgement => self.acknowledgements - earlier.acknowledgements,
+            _ => return None,
+        };
+        u32::try_from(count).ok()
+    }
+}

@@ -1,0 +1,353 @@
+//! What a scenario can do: begin and end faults, wait, and draw random numbers.
+
+use std::cell::{Ref, RefCell, RefMut};
+use std::collections::{BTreeMap, BTreeSet};
+use std::future::poll_fn;
+use std::ops::Range;
+use std::rc::Rc;
+use std::task::Poll;
+use std::time::Duration;
+
+use rand::{Rng as _, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+use replication_core::NodeId;
+
+use super::failover::FailoverTime;
+use super::files::FileMoments;
+use super::observed::Observed;
+use super::recording::{Mark, Recording, StartCondition};
+use super::{Command, ReactiveConfig, Snapshot};
+use crate::action::{Action, Plan};
+use crate::episode::FaultId;
+use crate::fault::{Family, Fault};
+use crate::profile::quiet_period;
+use crate::resolution::resolve;
+use crate::schedule::Schedule;
+use crate::target::Target;
+use crate::trigger::{Occurrence, Trigger};
+
+/// Time between two checks of a condition that no event announces.
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// The handle through which scenarios act. Clones share their state.
+#[derive(Debug, Clone)]
+pub(super) struct Script(Rc<Shared>);
+
+#[derive(Debug)]
+struct Shared {
+    config: ReactiveConfig,
+    rng: RefCell<ChaCha8Rng>,
+    observed: RefCell<Observed>,
+    failover: RefCell<FailoverTime>,
+    file_moments: RefCell<FileMoments>,
+    control: RefCell<Control>,
+}
+
+/// What the current scenario has done, and what it waits for.
+#[derive(Debug, Default)]
+struct Control {
+    recording: Recording,
+    /// The nodes that start again when a fault ends.
+    down: BTreeMap<FaultId, BTreeSet<NodeId>>,
+    /// The command that has not been taken yet.
+    command: Option<Command>,
+    wakes_at: Duration,
+    wait: Wait,
+    /// Whether the syncs and renames of the nodes are reported.
+    notes_files: bool,
+}
+
+#[derive(Debug, Default)]
+enum Wait {
+    #[default]
+    Nothing,
+    For {
+        trigger: Trigger,
+        left: u32,
+        since: Duration,
+    },
+    /// The event has happened, and the scenario has not waited again. What it does now happens at this event.
+    Over(StartCondition),
+}
+
+/// A fault that has begun.
+#[derive(Debug, Clone)]
+pub(super) struct Injected {
+    pub(super) id: FaultId,
+    pub(super) nodes: BTreeSet<NodeId>,
+}
+
+/// The interface of scenarios.
+impl Script {
+    pub(super) fn config(&self) -> &ReactiveConfig {
+        &self.0.config
+    }
+
+    pub(super) fn rng(&self) -> RefMut<'_, ChaCha8Rng> {
+        self.0.rng.borrow_mut()
+    }
+
+    pub(super) fn observed(&self) -> Ref<'_, Observed> {
+        self.0.observed.borrow()
+    }
+
+    pub(super) fn failover_time(&self) -> RefMut<'_, FailoverTime> {
+        self.0.failover.borrow_mut()
+    }
+
+    pub(super) fn file_moments(&self) -> RefMut<'_, FileMoments> {
+        self.0.file_moments.borrow_mut()
+    }
+
+    pub(super) fn now(&self) -> Duration {
+        self.observed().snapshot.now
+    }
+
+    /// When the first fault may begin, and when the last one has to end.
+    pub(super) fn window(&self) -> Range<Duration> {
+        window(self.config().time_limit)
+    }
+
+    /// Number of faults so far.
+    pub(super) fn fault_count(&self) -> usize {
+        self.0.control.borrow().recording.len()
+    }
+
+    /// Marks the start of a scenario.
+    pub(super) fn begin_scenario(&self) {
+        let mut control = self.0.control.borrow_mut();
+        control.wait = Wait::Nothing;
+        control.recording.begin_scenario(self.mark());
+    }
+
+    /// What `fault` would do to `target` now. `None` if it would do nothing.
+    pub(super) fn plan(&self, fault: Fault, target: &Target, seed: u64) -> Option<Plan> {
+        let control = self.0.control.borrow();
+        let episode = control.recording.draft(fault, target.clone(), seed, self.mark(), control.cue());
+        let that_node = control.cue().and_then(|cue| cue.node);
+        resolve(&episode, &self.config().roster, &self.observed().snapshot.standing, that_node).ok()
+    }
+
+    /// A seed for a fault. It has 32 bits, because people may have to read it and TOML's integers are signed.
+    pub(super) fn seed(&self) -> u64 {
+        u64::from(self.rng().next_u32())
+    }
+
+    /// Injects a fault, unless it would do nothing now.
+    pub(super) async fn begin(&self, fault: Fault, target: Target) -> Option<Injected> {
+        self.begin_with_seed(fault, target, self.seed()).await
+    }
+
+    /// The same with a seed whose [plan](Self::plan) the scenario has chosen.
+    pub(super) async fn begin_with_seed(&self, fault: Fault, target: Target, seed: u64) -> Option<Injected> {
+        let Plan { action, nodes, .. } = self.plan(fault, &target, seed)?;
+        let id = {
+            let mut control = self.0.control.borrow_mut();
+            let episode = control.recording.draft(fault, target, seed, self.mark(), control.cue());
+            let id = episode.id;
+            let that_node = control.cue().and_then(|cue| cue.node);
+            control.recording.begin(episode.clone(), self.mark());
+            control.down.extend(restarted_after(action).map(|nodes| (id, nodes)));
+            control.command = Some(Command::Begin { episode, that_node });
+            id
+        };
+        self.until_command_is_done().await;
+        Some(Injected { id, nodes })
+    }
+
+    /// Ends those of `faults` that are active.
+    pub(super) async fn end(&self, faults: impl IntoIterator<Item = Injected>) {
+        for Injected { id, .. } in faults {
+            self.end_by_id(id).await;
+        }
+    }
+
+    /// Ends all faults, the newest first.
+    pub(super) async fn end_all(&self) {
+        let active = self.0.control.borrow().recording.active();
+        for id in active.into_iter().rev() {
+            self.end_by_id(id).await;
+        }
+    }
+
+    pub(super) async fn sleep(&self, span: Duration) {
+        self.0.control.borrow_mut().wait = Wait::Nothing;
+        self.suspend(span, Duration::MAX, || false).await;
+    }
+
+    /// Waits until `condition` holds. Returns false after `timeout`.
+    pub(super) async fn until(&self, timeout: Duration, condition: impl Fn(&Observed) -> bool) -> bool {
+        self.0.control.borrow_mut().wait = Wait::Nothing;
+        self.suspend(timeout, POLL_INTERVAL, || condition(&self.observed())).await
+    }
+
+    /// Waits for the event of `trigger`. Returns `None` after `timeout`.
+    pub(super) async fn event(&self, trigger: Trigger, timeout: Duration) -> Option<StartCondition> {
+        self.0.control.borrow_mut().wait = Wait::For { left: trigger.count, trigger, since: self.now() };
+        self.suspend(timeout, Duration::MAX, || self.0.control.borrow().cue().is_some()).await;
+        let mut control = self.0.control.borrow_mut();
+        let cue = control.cue().cloned();
+        if cue.is_none() {
+            control.wait = Wait::Nothing;
+        }
+        cue
+    }
+
+    /// Notes the syncs and renames of nodes that can lose power during `wait`. That delays each of them a little, so it is not done always.
+    pub(super) async fn noting_files<T>(&self, wait: impl Future<Output = T>) -> T {
+        self.0.control.borrow_mut().notes_files = self.allows(Family::Power);
+        let result = wait.await;
+        self.0.control.borrow_mut().notes_files = false;
+        result
+    }
+
+    /// Stops waiting for restarted nodes to become ready.
+    pub(super) fn forget_starting_nodes(&self) {
+        self.0.observed.borrow_mut().starting.clear();
+    }
+
+    async fn suspend(&self, timeout: Duration, poll_interval: Duration, is_done: impl Fn() -> bool) -> bool {
+        let deadline = self.now().saturating_add(timeout);
+        poll_fn(|_| {
+            let now = self.now();
+            if is_done() || deadline <= now {
+                return Poll::Ready(is_done());
+            }
+            self.0.control.borrow_mut().wakes_at = deadline.min(now.saturating_add(poll_interval));
+            Poll::Pending
+        })
+        .await
+    }
+
+    async fn end_by_id(&self, id: FaultId) {
+        let command = self.record_end(id);
+        self.0.control.borrow_mut().command = command;
+        self.until_command_is_done().await;
+    }
+
+    async fn until_command_is_done(&self) {
+        poll_fn(|_| if self.0.control.borrow().command.is_some() { Poll::Pending } else { Poll::Ready(()) })
+            .await;
+    }
+
+    fn record_end(&self, id: FaultId) -> Option<Command> {
+        let slack = self.failover_time().typical() * 2;
+        let mut control = self.0.control.borrow_mut();
+        control.recording.active().contains(&id).then_some(())?;
+        let cue = control.cue().cloned();
+        control.recording.end(id, self.mark(), cue.as_ref(), slack);
+        self.0.observed.borrow_mut().starting.extend(control.down.remove(&id).unwrap_or_default());
+        Some(Command::End(id))
+    }
+
+    fn mark(&self) -> Mark {
+        Mark { time: self.now(), counts: self.observed().counts }
+    }
+}
+
+/// The interface of [`super::Reactive`].
+impl Script {
+    pub(super) fn new(config: ReactiveConfig) -> Self {
+        let Range { start: begin, end } = window(config.time_limit);
+        Self(Rc::new(Shared {
+            rng: RefCell::new(ChaCha8Rng::seed_from_u64(config.seed)),
+            observed: RefCell::default(),
+            failover: RefCell::new(FailoverTime::new(config.detector, end - begin)),
+            file_moments: RefCell::default(),
+            control: RefCell::default(),
+            config,
+        }))
+    }
+
+    pub(super) fn triggers(&self) -> Vec<Trigger> {
+        let mut triggers = Vec::from(Observed::EVENTS.map(Trigger::next));
+        if let Wait::For { trigger, .. } = &self.0.control.borrow().wait {
+            triggers.push(trigger.clone());
+        }
+        if self.0.control.borrow().notes_files && !self.is_over() {
+            triggers.extend(FileMoments::EVENTS.map(Trigger::next));
+        }
+        triggers
+    }
+
+    pub(super) fn note(&self, occurrence: &Occurrence) {
+        self.0.observed.borrow_mut().note(occurrence);
+        self.file_moments().note(occurrence);
+        let control = &mut *self.0.control.borrow_mut();
+        if let Wait::For { trigger, left, since } = &mut control.wait
+            && trigger.concerns(occurrence.event, &occurrence.detail)
+        {
+            *left -= 1;
+            if *left == 0 {
+                control.wait = Wait::Over(StartCondition {
+                    trigger: trigger.clone(),
+                    since: *since,
+                    node: occurrence.node,
+                });
+                control.wakes_at = Duration::ZERO;
+            }
+        }
+    }
+
+    pub(super) fn note_failure(&self) {
+        self.0.observed.borrow_mut().failures += 1;
+    }
+
+    pub(super) fn advance(&self, snapshot: Snapshot) {
+        self.0.observed.borrow_mut().advance(snapshot);
+    }
+
+    pub(super) fn wakes_at(&self) -> Duration {
+        self.0.control.borrow().wakes_at.min(self.window().end)
+    }
+
+    /// Whether the time for faults is over.
+    pub(super) fn is_over(&self) -> bool {
+        self.window().end <= self.now()
+    }
+
+    pub(super) fn take_command(&self) -> Option<Command> {
+        self.0.control.borrow_mut().command.take()
+    }
+
+    /// Ends the newest active fault, if there is one.
+    pub(super) fn end_any(&self) -> Option<Command> {
+        self.0.control.borrow_mut().wait = Wait::Nothing;
+        let newest = self.0.control.borrow().recording.active().pop()?;
+        self.record_end(newest)
+    }
+
+    pub(super) fn schedule(&self, now: Duration) -> Schedule {
+        let episodes = self.0.control.borrow().recording.episodes(now);
+        Schedule::new(episodes, &self.config().roster).expect("only faults that fit the roster have begun")
+    }
+}
+
+impl Control {
+    fn cue(&self) -> Option<&StartCondition> {
+        match &self.wait {
+            Wait::Over(cue) => Some(cue),
+            Wait::Nothing | Wait::For { .. } => None,
+        }
+    }
+}
+
+fn window(time_limit: Duration) -> Range<Duration> {
+    let quiet = quiet_period(time_limit);
+    quiet..time_limit - quiet
+}
+
+/// The nodes that are started again when `action` is undone.
+fn restarted_after(action: Action) -> Option<BTreeSet<NodeId>> {
+    match action {
+        Action::Kill(nodes) | Action::Stop(nodes) | Action::LosePower { nodes, .. } => Some(nodes),
+        Action::FailDisk { nodes, failure } => failure.ends_programs().then_some(nodes),
+        Action::Limit { nodes, limit } => limit.needs_new_start().then_some(nodes),
+        Action::Cut(_)
+        | Action::Pause(_)
+        | Action::Freeze { .. }
+        | Action::SetClock { .. }
+        | Action::Disturb(_)
+        | Action::Change(_) => None,
+    }
+}

@@ -1,0 +1,181 @@
+//! Scenarios with the faults of one name of `--nemesis`, alone or two at a time.
+
+use std::cell::RefCell;
+use std::time::Duration;
+
+use replication_core::NodeId;
+
+use super::script::{Injected, Script};
+use crate::fault::{Family, Fault, Shape};
+use crate::profile::Nemesis;
+use crate::schedule::DrawError;
+use crate::shuffle_bag::ShuffleBag;
+use crate::target::Target;
+use crate::trigger::{Event, Trigger, Visibility};
+
+/// The longest brief fault.
+const BRIEF_MAX: Duration = Duration::from_secs(1);
+
+/// The longest wait for a program to write, sync or rename a file.
+const FILE_EVENT_TIMEOUT: Duration = Duration::from_millis(300);
+
+/// How long a fault lasts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Length {
+    /// It ends before a failure detector notices it. Nodes that are down may restart at once.
+    Brief,
+    /// It ends soon after the system has reacted.
+    Noticed,
+}
+
+/// The faults of one nemesis.
+#[derive(Debug)]
+pub(super) struct Attacks {
+    family: Family,
+    bag: RefCell<ShuffleBag<(Fault, Vec<Target>)>>,
+    /// The events of files, without those that were awaited in vain.
+    file_events: RefCell<Vec<Event>>,
+}
+
+impl Attacks {
+    pub(super) fn new(nemesis: &'static Nemesis, script: &Script) -> Result<Self, DrawError> {
+        let attacks = nemesis.attacks_on(&script.config().roster, Visibility::Outside);
+        let attacks = attacks.map_err(|reason| DrawError::new(nemesis, reason))?;
+        // Only disks that can lose power report what programs do to files.
+        let file_events = match nemesis.family {
+            Family::Power => vec![Event::FileWrite, Event::FileSync, Event::FileSync, Event::FileRename],
+            _ => Vec::new(),
+        };
+        let bag = RefCell::new(ShuffleBag::new(attacks));
+        let file_events = RefCell::new(file_events);
+        Ok(Self { family: nemesis.family, bag, file_events })
+    }
+
+    /// One fault. It lasts at least for `length_min`, unless it is a brief pause or crash.
+    pub(super) async fn single(&self, script: &Script, length: Length, length_min: Duration) -> Option<()> {
+        let (fault, injected) = if self.stops_nodes() && script.one_in(2) {
+            let that_node = self.await_moment(script).await;
+            self.inject(script, that_node).await?
+        } else {
+            self.inject(script, None).await?
+        };
+        let earliest_end = script.now() + length_min;
+        match length {
+            Length::Brief => script.sleep(self.brief(script)).await,
+            Length::Noticed => await_reaction(script, fault, &injected).await,
+        }
+        if script.now() < earliest_end && !(self.stops_nodes() && length == Length::Brief) {
+            script.sleep(earliest_end - script.now()).await;
+        }
+        await_completion(script, &injected).await;
+        Some(())
+    }
+
+    /// A fault, and one of `second` while the system reacts to it.
+    pub(super) async fn followed_by(&self, second: &Self, script: &Script) -> Option<()> {
+        let (_, first) = self.inject(script, None).await?;
+        let reports_elections = 0 < script.observed().counts.view_changes;
+        let event = if reports_elections && script.one_in(2) { Event::ViewChange } else { Event::NewPrimary };
+        let cue = script.event(Trigger::next(event), script.failovers(0.2..=2.0)).await;
+        let (_, other) = second.inject(script, cue.and_then(|cue| cue.node)).await?;
+        script.sleep(second.brief(script)).await;
+        await_completion(script, &other).await;
+        script.end([other]).await;
+        script.writes(1).await;
+        await_completion(script, &first).await;
+        Some(())
+    }
+
+    /// Injects the next fault from the shuffle bag that has an effect now. A fault on one node hits `that_node`, the node of the last
+    /// event.
+    async fn inject(&self, script: &Script, that_node: Option<NodeId>) -> Option<(Fault, Injected)> {
+        let cards = self.bag.borrow().len();
+        for _ in 0..2 * cards {
+            let (fault, targets) = self.bag.borrow_mut().deal(&mut script.rng());
+            let target = match script.pick(&targets)? {
+                Target::One if that_node.is_some() && fault.takes(&Target::ThatNode) => Target::ThatNode,
+                target => by_role(script, fault, target),
+            };
+            if let Some(injected) = script.begin(fault, target).await {
+                return Some((fault, injected));
+            }
+        }
+        None
+    }
+
+    /// Waits for an acknowledgement, or until a program is about to change a file. Returns the node of the event.
+    async fn await_moment(&self, script: &Script) -> Option<NodeId> {
+        let candidate = script.pick(&self.file_events.borrow());
+        let awaits_file = candidate.is_some() && script.one_in(2);
+        let file_event = if awaits_file { candidate } else { None };
+        let Some(event) = file_event else {
+            script.writes(script.number(1..=5)).await;
+            return None;
+        };
+        let cue = script.event(Trigger::next(event), FILE_EVENT_TIMEOUT).await;
+        if cue.is_none() {
+            self.file_events.borrow_mut().retain(|other| *other != event);
+        }
+        cue?.node
+    }
+
+    fn brief(&self, script: &Script) -> Duration {
+        let longest = script.failovers(0.6..=0.6).min(BRIEF_MAX);
+        match self.family {
+            Family::Kill | Family::Power if script.one_in(2) => Duration::ZERO,
+            Family::Kill | Family::Power | Family::Pause => script.scaled(longest, 0.05..=1.0),
+            _ => script.scaled(longest, 0.4..=1.0),
+        }
+    }
+
+    fn stops_nodes(&self) -> bool {
+        matches!(self.family, Family::Pause | Family::Kill | Family::Power)
+    }
+}
+
+/// Replaces a random target by the nodes that it draws, so that a replay hits nodes with the same roles.
+fn by_role(script: &Script, fault: Fault, target: Target) -> Target {
+    let is_random =
+        matches!(target, Target::One | Target::Minority | Target::Majority | Target::MinorityThird);
+    if !is_random || script.primary().is_none() || fault.family() == Family::Membership {
+        return target;
+    }
+    match script.plan(fault, &target, script.seed()) {
+        Some(plan) => script.target(&Vec::from_iter(plan.nodes)),
+        None => target,
+    }
+}
+
+/// Waits until the system has replaced a primary that the fault has removed, or has had the time to notice another fault.
+async fn await_reaction(script: &Script, fault: Fault, injected: &Injected) {
+    let nodes = Vec::from_iter(injected.nodes.iter().copied());
+    let removes_nodes = matches!(fault.family(), Family::Pause | Family::Kill | Family::Power)
+        || matches!(fault, Fault::Partition(Shape::One | Shape::Primaries));
+    let hits_primary = script.primary().is_some_and(|primary| nodes.contains(&primary));
+    let leaves_quorum = nodes.len() <= script.config().roster.spares;
+    let has_new_primary = if removes_nodes && hits_primary && leaves_quorum && script.can_fail_over() {
+        script.failover(&nodes).await.is_some()
+    } else if nodes == [script.config().roster.clients] {
+        // Leases of clients last longer than a failover.
+        script.sleep(script.scaled(script.config().detector, 4.0..=8.0)).await;
+        false
+    } else {
+        let is_long = (leaves_quorum || !removes_nodes) && script.one_in(5);
+        let factors = if is_long { 3.0..=6.0 } else { 1.2..=2.0 };
+        script.new_primary(&[], script.failovers(factors)).await.is_some()
+    };
+    if has_new_primary {
+        script.let_clients_work().await;
+        if script.one_in(5) {
+            script.sleep(script.failovers(1.0..=3.0)).await;
+        }
+    }
+}
+
+/// Waits until the system has done what the fault asks of it, such as a membership change.
+async fn await_completion(script: &Script, Injected { id, .. }: &Injected) {
+    let is_pending = script.observed().snapshot.pending.contains(id);
+    if is_pending {
+        script.until(script.config().recovery, |observed| !observed.snapshot.pending.contains(id)).await;
+    }
+}

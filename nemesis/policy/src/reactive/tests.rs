@@ -1,0 +1,240 @@
+//! The nemesis against a model of a cluster, in virtual time.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use replication_core::NodeId;
+
+use super::{Command, LastCopy, Reactive, ReactiveConfig, Snapshot};
+use crate::action::Action;
+use crate::cluster_state::ClusterState;
+use crate::episode::{Episode, FaultId};
+use crate::fault::{Family, Fault};
+use crate::resolution::resolve;
+use crate::roster::Roster;
+use crate::schedule::Schedule;
+use crate::target::Target;
+use crate::trigger::{Event, Occurrence, WRITE};
+
+const STEP: Duration = Duration::from_millis(10);
+const SECOND: Duration = Duration::from_secs(1);
+const MINUTE: Duration = Duration::from_mins(1);
+
+/// A cluster that serves one write in each step while its primary reaches a majority. Otherwise it elects another one.
+struct Model {
+    config: ReactiveConfig,
+    /// `None` if it never replaces its primary.
+    failover: Option<Duration>,
+    is_durable: bool,
+    primary: NodeId,
+    without_primary: Duration,
+    active: BTreeMap<FaultId, Action>,
+    elections: u32,
+    served: u32,
+    /// When each fault began.
+    begun: Vec<Duration>,
+}
+
+impl Model {
+    fn new(nemeses: &str, nodes: usize, seed: u64) -> Self {
+        let replicas = (1..=nodes).map(NodeId::replica).collect();
+        let clients = "clients".parse().unwrap();
+        let roster =
+            Roster { replicas, reserve: Vec::new(), services: Vec::new(), clients, spares: (nodes - 1) / 2 };
+        let config = ReactiveConfig {
+            nemeses: nemeses.parse().unwrap(),
+            roster,
+            seed,
+            time_limit: MINUTE,
+            interval: Duration::ZERO,
+            detector: SECOND,
+            recovery: 20 * SECOND,
+            last_copy: LastCopy::Spared,
+        };
+        Self {
+            config,
+            failover: Some(Duration::from_millis(450)),
+            is_durable: true,
+            primary: NodeId::replica(1),
+            without_primary: Duration::ZERO,
+            active: BTreeMap::new(),
+            elections: 0,
+            served: 0,
+            begun: Vec::new(),
+        }
+    }
+
+    fn run(&mut self) -> Schedule {
+        let mut reactive = Reactive::new(self.config.clone()).unwrap();
+        let mut now = Duration::ZERO;
+        while now < self.config.time_limit {
+            self.work(&mut reactive);
+            if reactive.next_due().is_some_and(|due| due <= now) {
+                while let Some(command) =
+                    reactive.step(Snapshot { now, standing: self.standing(), ..Snapshot::default() })
+                {
+                    self.obey(command, now, &mut reactive);
+                }
+            }
+            now += STEP;
+        }
+        assert_eq!(self.active, BTreeMap::new(), "all faults have ended");
+        reactive.schedule(now)
+    }
+
+    fn obey(&mut self, command: Command, now: Duration, reactive: &mut Reactive) {
+        match command {
+            Command::Begin { episode, that_node } => {
+                let plan = resolve(&episode, &self.config.roster, &self.standing(), that_node);
+                self.active.insert(episode.id, plan.expect("no fault is skipped").action);
+                self.begun.push(now);
+                assert!(self.is_durable || !self.running().is_empty(), "the last copy is spared");
+            }
+            Command::End(id) => {
+                let before = self.running();
+                self.active.remove(&id).expect("only active faults end");
+                for node in self.running().difference(&before) {
+                    [Event::FirstMessage, Event::Ready]
+                        .into_iter()
+                        .for_each(|event| tell(reactive, event, *node));
+                }
+            }
+        }
+    }
+
+    fn work(&mut self, reactive: &mut Reactive) {
+        if self.has_majority(self.primary) {
+            self.without_primary = Duration::ZERO;
+            self.served += 1;
+            return reactive.note(&Occurrence {
+                event: Event::Acknowledgement,
+                detail: WRITE.to_owned(),
+                node: None,
+            });
+        }
+        reactive.note_failure();
+        self.without_primary += STEP;
+        let winner = self.config.roster.replicas.iter().copied().find(|node| self.has_majority(*node));
+        if let Some(winner) = winner
+            && self.failover.is_some_and(|time| time <= self.without_primary)
+        {
+            (self.primary, self.elections) = (winner, self.elections + 1);
+            self.without_primary = Duration::ZERO;
+            tell(reactive, Event::NewPrimary, winner);
+        }
+    }
+
+    fn running(&self) -> BTreeSet<NodeId> {
+        let is_down = |node: &NodeId| {
+            let kills = |action: &Action| matches!(action, Action::Kill(nodes) | Action::LosePower { nodes, .. } if nodes.contains(node));
+            self.active.values().any(kills)
+        };
+        self.config.roster.replicas.iter().copied().filter(|node| !is_down(node)).collect()
+    }
+
+    fn has_majority(&self, node: NodeId) -> bool {
+        let separates = |action: &Action, peer: NodeId| match action {
+            Action::Pause(nodes) => nodes.contains(&node) || nodes.contains(&peer),
+            Action::Cut(links) => {
+                links.iter().any(|link| [[node, peer], [peer, node]].contains(&[link.from, link.to]))
+            }
+            _ => false,
+        };
+        let running = self.running();
+        let peers =
+            running.iter().filter(|peer| !self.active.values().any(|action| separates(action, **peer)));
+        running.contains(&node) && self.config.roster.replicas.len() < 2 * peers.count()
+    }
+
+    fn standing(&self) -> ClusterState {
+        let running = self.running();
+        let primary = running.contains(&self.primary).then(|| (self.primary, "primary".to_owned()));
+        let copies = if self.is_durable { BTreeSet::new() } else { running };
+        ClusterState { primaries: primary.into_iter().collect(), copies, ..ClusterState::default() }
+    }
+
+    fn success_rate(&self) -> f64 {
+        f64::from(self.served) / self.config.time_limit.div_duration_f64(STEP)
+    }
+}
+
+fn tell(reactive: &mut Reactive, event: Event, node: NodeId) {
+    reactive.note(&Occurrence { event, detail: String::new(), node: Some(node) });
+}
+
+#[test]
+fn a_fast_system_gets_many_faults_and_elections_and_still_serves_whatever_its_manifest_guesses() {
+    for (nodes, detector) in [(3, SECOND / 10), (3, SECOND), (3, 10 * SECOND), (5, SECOND)] {
+        let mut model = Model::new("partition,pause,kill,packet", nodes, 1);
+        model.config.detector = detector;
+        let faults = model.run().episodes().len();
+        let figures = (faults, model.elections, model.success_rate());
+        assert!(40 <= figures.0 && 20 <= figures.1 && 0.7 <= figures.2, "{nodes}, {detector:?}: {figures:?}");
+    }
+}
+
+#[test]
+fn a_slow_system_gets_every_family_in_a_run_of_the_default_length() {
+    for (seed, seconds) in (0..10).flat_map(|seed| [(seed, 3), (seed, 10)]) {
+        let mut model = Model::new("partition,pause,kill,packet,power", 3, seed);
+        (model.config.time_limit, model.config.detector) = (30 * SECOND, seconds * SECOND);
+        model.failover = Some(seconds * SECOND);
+        let schedule = model.run();
+        assert_eq!(schedule.families().len(), 5, "{schedule}");
+    }
+}
+
+#[test]
+fn only_faults_happen_that_were_asked_for() {
+    for family in [Family::Partition, Family::Pause, Family::Kill, Family::Packet, Family::Power] {
+        assert_eq!(Model::new(family.name(), 5, 2).run().families(), [family].into());
+    }
+    let schedule = Model::new("kill-primaries", 3, 2).run();
+    let is_asked = |episode: &Episode| (episode.fault, &episode.target) == (Fault::Kill, &Target::Primaries);
+    assert!(10 < schedule.episodes().len() && schedule.episodes().iter().all(is_asked), "{schedule}");
+}
+
+#[test]
+fn the_record_is_a_schedule_file_with_the_events_and_roles_of_the_run() {
+    for (nodes, seed) in [(1, 1), (2, 2), (3, 3), (4, 4), (5, 5)] {
+        let mut model = Model::new("pause,kill,packet,power,clock", nodes, seed);
+        let schedule = model.run();
+        let text = schedule.to_string();
+        assert_eq!(Schedule::parse("record", &text, &model.config.roster), Ok(schedule));
+        assert!(text.contains("acknowledgement write\"") && text.contains("primary = \"n"), "{text}");
+        assert!(nodes < 3 || text.contains("on = \"new-primary\""), "{text}");
+    }
+}
+
+#[test]
+fn the_last_copy_of_data_in_memory_is_spared() {
+    for seed in 0..5 {
+        let mut model = Model { is_durable: false, ..Model::new("partition,kill,power", 3, seed) };
+        assert!(20 < model.run().episodes().len());
+    }
+}
+
+#[test]
+fn a_failover_that_never_comes_is_not_awaited_again_and_again() {
+    let mut model = Model { failover: None, ..Model::new("partition,pause,kill", 3, 1) };
+    let faults = model.run().episodes().len();
+    assert!(15 <= faults && 0.6 <= model.success_rate(), "{faults}, {}", model.success_rate());
+}
+
+#[test]
+fn an_interval_spaces_the_faults_and_makes_partitions_last() {
+    let mut model = Model::new("splits", 5, 1);
+    model.config.interval = 10 * SECOND;
+    let schedule = model.run();
+    assert!((4..=9).contains(&model.begun.len()), "{:?}", model.begun);
+    assert!(model.begun.windows(2).all(|pair| 6 * SECOND <= pair[1] - pair[0]), "{:?}", model.begun);
+    let (_, complete) = schedule.episodes().split_last().unwrap();
+    assert!(complete.iter().all(|episode| 3 * SECOND <= episode.until - episode.from), "{schedule}");
+}
+
+#[test]
+fn the_first_and_the_last_second_have_no_faults() {
+    let mut model = Model::new("partition,kill", 3, 1);
+    model.run();
+    assert!(model.begun.iter().all(|time| (SECOND..MINUTE - SECOND).contains(time)));
+}

@@ -1,0 +1,34 @@
+//! The nodes of a run.
+
+use replication_core::NodeId;
+use serde::{Deserialize, Serialize};
+
+/// The nodes of a run. They do not change during the run.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Roster {
+    /// The replicas. If members can change, the members of the first group.
+    pub replicas: Vec<NodeId>,
+    /// Nodes that run from the beginning and may join the group later.
+    pub reserve: Vec<NodeId>,
+    /// Nodes that the replicas need but that hold no replica themselves, such as a view service.
+    pub services: Vec<NodeId>,
+    /// The host of all clients.
+    pub clients: NodeId,
+    /// How many replicas may fail at once, as the system claims.
+    pub spares: usize,
+}
+
+impl Roster {
+    /// The replicas, then the services.
+    #[must_use]
+    pub fn members(&self) -> Vec<NodeId> {
+        self.replicas.iter().chain(&self.services).copied().collect()
+    }
+
+    /// All nodes that run: replicas, reserve, services.
+    #[must_use]
+    pub fn all_nodes(&self) -> Vec<NodeId> {
+        let nodes = self.replicas.iter().chain(&self.reserve).chain(&self.services);
+        nodes.copied().collect()
+    }
+}
