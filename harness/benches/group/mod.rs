@@ -74,7 +74,7 @@ impl Group {
             seed: 1,
             options: NodeOptions { batching: batching.map(str::to_owned), ..NodeOptions::default() },
         };
-        let args = self.system.node_program(node, &place).unwrap().args;
+        let args = self.system.as_processes().unwrap().node_program(node, &place).unwrap().args;
         let command = NodeCommand {
             program: env!("CARGO_BIN_EXE_tribunal").into(),
             args,
@@ -101,7 +101,7 @@ impl Group {
             locks: Locks::Returned,
             maelstrom_schema: None,
         };
-        let clients = self.system.clients(&self.roster, &self.addresses, config);
+        let clients = self.system.as_processes().unwrap().clients(&self.roster, &self.addresses, config);
         (0..count).map(Process).map(move |process| (process, clients.open(process)))
     }
 

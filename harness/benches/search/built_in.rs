@@ -98,7 +98,7 @@ async fn answer_questions(system: &dyn System) -> io::Result<()> {
         locks: Locks::Returned,
         maelstrom_schema: None,
     };
-    let clients = system.clients(&roster, &addresses, config);
+    let clients = system.as_processes().expect("it runs as processes").clients(&roster, &addresses, config);
     // Servers tell clients apart by their process, so no two programs may use the same.
     let mut process = Process(u64::from(std::process::id()) * 100_003);
     let mut client = clients.open(process);

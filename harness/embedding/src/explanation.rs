@@ -7,6 +7,7 @@ use contract::Recording;
 use record::aggregate::failure::Failure;
 use record::results::Results;
 use record::store::{RunFolder, Store};
+use simulator::builtin::Simulated;
 use tracing::subscriber::with_default;
 use trials::Case;
 use trials::config::test::SystemUnderTest;
@@ -14,7 +15,6 @@ use trials::judge::analyzed_run::AnalyzedRun;
 use trials::runner::progress::NoProgress;
 use trials::runner::sim::{SimRun, SimRunOptions};
 use trials::shrink::{Attempts, Shrinker};
-use worlds::builtin::Builtin;
 
 use crate::excerpt::Excerpt;
 use crate::log_capture::LogCapture;
@@ -98,7 +98,7 @@ impl Transcribed {
     fn run<P: Protocol<O>, O: Operation>(setup: &Setup<P, O>, case: &Case) -> Self {
         let transcript = Transcript::default();
         let mut case = case.clone();
-        case.test.system = SystemUnderTest::of(Builtin(Embedded(setup.transcribed(transcript.clone()))));
+        case.test.system = SystemUnderTest::of(Simulated(Embedded(setup.transcribed(transcript.clone()))));
         let options = SimRunOptions::recording(Recording::Events);
         let run =
             with_default(LogCapture(transcript.clone()), || SimRun::run(&case, &options, &mut NoProgress));

@@ -6,7 +6,7 @@ use contract::oracle::Findings;
 use histories::AnomalyKind;
 use replication::group::{Refusal, Response};
 use replication::{Effect, NodeId};
-use worlds::builtin::{Activity, Inspector};
+use simulator::builtin::{Activity, Inspector};
 
 use crate::connections::Segment;
 use crate::event::Event;

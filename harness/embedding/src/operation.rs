@@ -14,8 +14,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde::de::value::{MapAccessDeserializer, MapDeserializer};
 use serde_json::{Map, Value};
+use simulator::builtin::WorkloadOp;
 use trials::workload::custom::Step;
-use worlds::builtin::WorkloadOp;
 
 /// The name of an operation that is not a variant of an enum.
 const UNNAMED: &str = "operation";

@@ -9,11 +9,11 @@ use nemesis::{Event, Family, Schedule, Selection};
 use record::aggregate::tally::{Conclusion, Thresholds};
 use record::text::quantity::Count;
 use replication::service::kv::Op;
+use simulator::builtin::Simulated;
 use trials::Test;
 use trials::config::consistency::Consistency;
 use trials::config::swarm::Choice;
 use trials::config::test::{RESERVE, SystemUnderTest, WorldKind, families};
-use worlds::builtin::Builtin;
 
 use crate::explanation::explain;
 use crate::io::Io;
@@ -152,7 +152,7 @@ impl<O: Operation> TestPlan<O> {
     }
 
     fn test<P: Protocol<O>>(&self, setup: &Setup<P, O>) -> Test {
-        let system = SystemUnderTest::of(Builtin(Embedded(setup.clone())));
+        let system = SystemUnderTest::of(Simulated(Embedded(setup.clone())));
         Test {
             own: self.workload.choice.own().cloned(),
             consistency: self.consistency,

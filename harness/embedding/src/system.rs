@@ -11,7 +11,7 @@ use replication::flaw::Description;
 use replication::group::{LeaderFinder, Routing};
 use replication::session::{ClientTimeouts, Retry};
 use replication::{NodeId, Replica};
-use worlds::builtin::{BuiltinSystem, Inspector, replicas_in_turn};
+use simulator::builtin::{BuiltinSystem, Inspector, replicas_in_turn};
 
 use crate::clients::{Administrator, Operations};
 use crate::connections::Segment;

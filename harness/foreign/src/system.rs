@@ -12,7 +12,8 @@ use std::{fs, io};
 use contract::log_checker::LogChecker;
 use contract::system::EVENT_LOG;
 use contract::{
-    Addresses, Clients, ClientsConfig, Delivery, FlawNote, LogObserver, NodeConfig, NodeProgram, System,
+    Addresses, Clients, ClientsConfig, Delivery, FlawNote, LogObserver, NodeConfig, NodeProgram,
+    ProcessSystem, System,
 };
 #[cfg(feature = "maelstrom")]
 use contract::{Framed, MessageTotals};
@@ -174,10 +175,6 @@ impl System for ExternalSystem {
         self.package.manifest.value_names().into_iter().collect()
     }
 
-    fn forms_within(&self) -> Duration {
-        self.package.manifest.starts_within.0
-    }
-
     fn roster(&self, nodes: usize) -> Roster {
         let replicas = match self.package.manifest.protocol {
             Some(Protocol::Maelstrom) => self.package.manifest.maelstrom.names_of(nodes),
@@ -194,10 +191,6 @@ impl System for ExternalSystem {
 
     fn manifest(&self) -> Option<PathBuf> {
         self.package.path.clone()
-    }
-
-    fn preempt_one_in(&self) -> Option<NonZeroU32> {
-        self.package.manifest.preempt_one_in
     }
 
     fn is_external(&self) -> bool {
@@ -220,6 +213,16 @@ impl System for ExternalSystem {
         self.package.save(folder).map(Some)
     }
 
+    fn as_processes(&self) -> Option<&dyn ProcessSystem> {
+        Some(self)
+    }
+}
+
+impl ProcessSystem for ExternalSystem {
+    fn forms_within(&self) -> Duration {
+        self.package.manifest.starts_within.0
+    }
+
     /// Makes the names of all nodes resolve, for nodes and clients alike.
     fn prepare(&self, addresses: &Addresses, folder: &Path) -> io::Result<()> {
         let hosts = folder.join("hosts");
@@ -237,6 +240,10 @@ impl System for ExternalSystem {
         if let Some(Protocol::Maelstrom) = self.package.manifest.protocol {
             self.router.get_or_init(|| Router::open(addresses, self.package.manifest.maelstrom.topology));
         }
+    }
+
+    fn preempt_one_in(&self) -> Option<NonZeroU32> {
+        self.package.manifest.preempt_one_in
     }
 
     fn node_program(&self, node: NodeId, place: &NodeConfig) -> io::Result<NodeProgram> {
@@ -257,13 +264,17 @@ impl System for ExternalSystem {
         Box::new(ExternalClients { config, nodes, pool })
     }
 
-    fn witness(&self, roster: &Roster) -> Box<dyn LogObserver> {
+    fn observer(&self, roster: &Roster) -> Box<dyn LogObserver> {
         let manifest = &self.package.manifest;
         let leadership = if manifest.primary.is_some() { Leadership::Known } else { Leadership::Unknown };
         let durability = if manifest.durable { Durability::Durable } else { Durability::Volatile };
         let has_probe = manifest.ready.is_some() || manifest.setup.is_some();
         let protocol = if has_probe { None } else { manifest.protocol };
         Box::new(ExternalObserver::new(roster, leadership, durability).speaking(protocol))
+    }
+
+    fn log_checker(&self, _: &Roster) -> Option<Box<dyn LogChecker>> {
+        Some(Box::new(ExternalLogChecker::of(&self.package.manifest)))
     }
 
     #[cfg(feature = "maelstrom")]
@@ -290,10 +301,6 @@ impl System for ExternalSystem {
 
     fn client_logs(&self) -> Option<PathBuf> {
         Some(self.package.folder.as_ref()?.join(CLIENT_LOGS))
-    }
-
-    fn examiner(&self, _: &Roster) -> Option<Box<dyn LogChecker>> {
-        Some(Box::new(ExternalLogChecker::of(&self.package.manifest)))
     }
 }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use adapters::Builtin;
 use adapters::pb::Pb;
-use contract::{Addresses, NodeConfig, NodeOptions, System};
+use contract::{Addresses, NodeConfig, NodeOptions, ProcessSystem, System};
 use nemesis::Link;
 use nemesis::lab::{Files, Impairment, Lab, LabConfig, NodeCommand, NodeState};
 use systems::pb::{Event, Observer};

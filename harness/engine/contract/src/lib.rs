@@ -1,6 +1,6 @@
 //! The contract between tribunal and a system under test.
 //!
-//! A [`System`] says which nodes take part, which command starts each of them, and how clients reach them. A [`ClusterObserver`] reads the
+//! A [`System`] says which nodes take part, and a [`ProcessSystem`] which command starts each of them and how clients reach them. A [`ClusterObserver`] reads the
 //! nodes' event logs, so that the nemesis knows the primary even while the network is cut. A [`World`] is where a run takes place.
 //!
 //! Nothing here imports a simulator or names a built-in system: those are in `adapters`.
@@ -16,9 +16,11 @@ pub mod log_checker;
 pub mod membership;
 pub mod message;
 pub mod node_config;
+mod not_simulated;
 pub mod observations;
 pub mod observer;
 pub mod oracle;
+mod process_system;
 pub mod replica_states;
 pub mod rng;
 pub mod simulation;
@@ -34,10 +36,12 @@ pub use flaw_settings::FlawSettings;
 pub use membership::{Administration, Administrator, Group};
 pub use message::{Framed, Message, MessageTotals};
 pub use node_config::{NodeConfig, NodeOptions};
+pub use not_simulated::NotSimulated;
 pub use observer::{ClusterObserver, EventObserver, Health, LogObserver};
+pub use process_system::ProcessSystem;
 pub use record::crash::error_line;
 pub use replica_states::ReplicaStates;
-pub use simulation::{Recording, SimConfig, Simulation};
+pub use simulation::{Recording, SimConfig, SimulatedSystem, Simulation};
 pub use system::{Addresses, BuiltinNode, FlawNote, NodeProgram, Setting, System};
 pub use world::World;
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::future::Future;
 use std::pin::Pin;
 
+pub use nemesis_policy::observer::Group;
 use replication_core::NodeId;
 
 /// Opens an administrator on the thread that will use it.
@@ -16,13 +17,4 @@ pub trait Administrator {
         &'a mut self,
         members: &'a BTreeSet<NodeId>,
     ) -> Pin<Box<dyn Future<Output = bool> + 'a>>;
-}
-
-/// The current members, as the nodes report them.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Group {
-    /// Members after the newest change that any node has started to use.
-    pub members: BTreeSet<NodeId>,
-    /// Whether a majority of them uses it.
-    pub begun: bool,
 }

@@ -24,16 +24,16 @@ pub struct NodeConfig {
 
 /// What a user can choose for all nodes, by the names that the system gives it.
 #[derive(Debug, Clone, Default)]
-#[cfg_attr(feature = "processes", derive(clap::Args))]
+#[cfg_attr(feature = "clap", derive(clap::Args))]
 pub struct NodeOptions {
     /// Flaw to inject
-    #[cfg_attr(feature = "processes", arg(long))]
+    #[cfg_attr(feature = "clap", arg(long))]
     pub flaw: Option<String>,
     /// How the node answers reads [default: in a simulation the seed decides, otherwise the system]
-    #[cfg_attr(feature = "processes", arg(long))]
+    #[cfg_attr(feature = "clap", arg(long))]
     pub reads: Option<String>,
     /// Whether commands are sent in batches: on or off
-    #[cfg_attr(feature = "processes", arg(long))]
+    #[cfg_attr(feature = "clap", arg(long))]
     pub batching: Option<String>,
 }
 

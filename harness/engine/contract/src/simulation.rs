@@ -10,7 +10,16 @@ use histories::checker::progress::Window;
 use replication_core::NodeId;
 
 use crate::log_checker::LogReport;
-use crate::{Conditions, Message, World};
+use crate::{Conditions, Message, Setting, System, World};
+
+/// A system whose nodes can be values in one thread.
+pub trait SimulatedSystem: System {
+    /// A cluster that is simulated in this thread.
+    ///
+    /// # Errors
+    /// When the system cannot be simulated with this setting.
+    fn simulate(&self, setting: &Setting, config: SimConfig) -> io::Result<Box<dyn Simulation>>;
+}
 
 /// A simulated cluster with its clients.
 pub trait Simulation: World {

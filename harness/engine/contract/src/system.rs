@@ -1,25 +1,20 @@
 //! A system under test.
 
 use std::collections::BTreeMap;
-use std::ffi::OsString;
 use std::net::SocketAddr;
-use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fmt, io};
 
 use histories::Function;
 use nemesis_policy::Roster;
-use nemesis_policy::node_files::Files;
 use replication_core::NodeId;
 use replication_core::claims::{Claims, FaultKind};
 use serde::Serialize;
 
-use crate::log_checker::LogChecker;
-use crate::{
-    Administration, Clients, ClientsConfig, Delivery, FlawSettings, Framed, LogObserver, MessageTotals,
-    NodeConfig, NodeOptions, SimConfig, Simulation,
-};
+use crate::{ClientsConfig, Delivery, FlawSettings, NodeConfig, NodeOptions, ProcessSystem, SimulatedSystem};
+
+pub use crate::process_system::NodeProgram;
 
 /// The largest cluster.
 pub const NODES_MAX: usize = 50;
@@ -30,10 +25,7 @@ pub const EVENT_LOG: &str = "events.jsonl";
 /// The environment variable that the programs of a simulated run have, with the value 1.
 pub const SIMULATED_VARIABLE: &str = "TRIBUNAL_SIMULATED";
 
-/// How long a real cluster may take to be formed, unless its system says otherwise.
-const STARTUP_TIMEOUT: Duration = Duration::from_secs(20);
-
-/// A system under test: how its nodes are started, how clients reach it, and how its event logs are read.
+/// A system under test: what it is called, what it promises, and in which ways its nodes can run.
 pub trait System: fmt::Debug + Send + Sync {
     /// Its name on the command line.
     fn name(&self) -> &str;
@@ -92,11 +84,6 @@ pub trait System: fmt::Debug + Send + Sync {
         Vec::new()
     }
 
-    /// How long a real cluster may take to be formed after its processes were started.
-    fn forms_within(&self) -> Duration {
-        STARTUP_TIMEOUT
-    }
-
     /// The nodes of a cluster with `nodes` replicas.
     fn roster(&self, nodes: usize) -> Roster;
 
@@ -139,79 +126,14 @@ pub trait System: fmt::Debug + Send + Sync {
         Ok(None)
     }
 
-    /// Prepares the lab before the first node of a real cluster is started. `folder` is that of the run.
-    ///
-    /// # Errors
-    /// When the lab cannot be prepared.
-    fn prepare(&self, _addresses: &Addresses, _folder: &Path) -> io::Result<()> {
-        Ok(())
-    }
-
-    /// The part of [`System::prepare`] that the process of the clients needs, where that is another one.
-    fn prepare_clients(&self, _addresses: &Addresses) {}
-
-    /// When its programs are simulated, a thread is stalled shortly after one in so many system calls. `None` if the seed decides.
-    fn preempt_one_in(&self) -> Option<NonZeroU32> {
+    /// How its nodes run as processes, if they can.
+    fn as_processes(&self) -> Option<&dyn ProcessSystem> {
         None
     }
 
-    /// The program that runs `node`.
-    ///
-    /// # Errors
-    /// When the program cannot be found.
-    fn node_program(&self, node: NodeId, place: &NodeConfig) -> io::Result<NodeProgram>;
-
-    /// The clients of a real cluster.
-    fn clients(&self, roster: &Roster, addresses: &Addresses, config: ClientsConfig) -> Box<dyn Clients>;
-
-    /// The administration of a real cluster, if its members can change.
-    fn administration(&self, _roster: &Roster, _addresses: &Addresses) -> Option<Administration> {
+    /// How its nodes run as values in the simulator, if they can.
+    fn as_simulated(&self) -> Option<&dyn SimulatedSystem> {
         None
-    }
-
-    /// An observer that derives the state of the cluster from its nodes' event logs.
-    fn witness(&self, roster: &Roster) -> Box<dyn LogObserver>;
-
-    /// A checker of its nodes' event logs, if there is one for this protocol.
-    fn examiner(&self, _roster: &Roster) -> Option<Box<dyn LogChecker>> {
-        None
-    }
-
-    /// The message between two nodes that `bytes` of a connection begin with, if this program knows the protocol. A long message may be
-    /// cut short.
-    fn framed(&self, _bytes: &[u8]) -> Option<Framed> {
-        None
-    }
-
-    /// The beginning of the body of that message, if its messages are text.
-    fn message_body(&self, _bytes: &[u8]) -> Option<String> {
-        None
-    }
-
-    /// How many messages were sent in the real run in `folder`, if its nodes count them.
-    fn message_totals(&self, _roster: &Roster, _folder: &Path) -> Option<MessageTotals> {
-        None
-    }
-
-    /// Completes the event logs of the real run in `folder`, just before its nodes are killed.
-    ///
-    /// # Errors
-    /// When a log cannot be read or written.
-    fn flush_logs(&self, _roster: &Roster, _folder: &Path) -> io::Result<()> {
-        Ok(())
-    }
-
-    /// The directory in which its client programs write their logs, if its clients are programs.
-    fn client_logs(&self) -> Option<PathBuf> {
-        None
-    }
-
-    /// A cluster that is simulated in this thread. External systems are traced instead.
-    ///
-    /// # Errors
-    /// When the system cannot be simulated, or not with this setting.
-    fn simulate(&self, _setting: &Setting, _config: SimConfig) -> io::Result<Box<dyn Simulation>> {
-        Err(io::Error::other(format!("{} cannot be simulated", self.name())))
     }
 }
 
@@ -243,15 +165,6 @@ pub trait BuiltinNode: System {
     /// # Errors
     /// If an option is wrong, or the node cannot start, or its disk fails.
     fn serve(&self, node: NodeId, place: &NodeConfig) -> io::Result<()>;
-}
-
-/// A program to start, with its arguments.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NodeProgram {
-    pub program: PathBuf,
-    pub args: Vec<OsString>,
-    /// What it sees of the machine's files.
-    pub files: Files,
 }
 
 /// The size and options of a cluster.

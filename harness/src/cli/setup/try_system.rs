@@ -117,21 +117,22 @@ impl TryInsideArgs {
                 CliError::harness(sentence)
             }
         };
-        let mut world = RealWorld::open_without_warm_up(&**system, &config).map_err(refuse)?;
+        let processes = system.processes().map_err(refuse)?;
+        let mut world = RealWorld::open_without_warm_up(processes, &config).map_err(refuse)?;
         let took = machine_time().saturating_sub(begin);
         let mut text =
             format!("{}: {} nodes serve after {:.1} s\n", system.name(), self.nodes, took.as_secs_f64());
         text += &nodes(&mut world);
         if let Some((custom, file)) = custom.zip(self.workload.as_ref()) {
-            let tried = smoke_test::of_workload(&custom, &**system, &mut world).map_err(refuse)?;
+            let tried = smoke_test::of_workload(&custom, processes, &mut world).map_err(refuse)?;
             let next = format!("tribunal run --system {} --workload {}", shell(&self.called), shell(file));
-            let tried = tried + &values::of(&**system, &mut world, &self.folder, begin).map_err(refuse)?;
+            let tried = tried + &values::of(processes, &mut world, &self.folder, begin).map_err(refuse)?;
             print(&format!("{text}{tried}next: {next}\n"))?;
             return Ok(0);
         }
         let mut smoke_tests = Vec::new();
         for (object, functions) in objects {
-            smoke_tests.push(SmokeTest::of(object, &functions, &**system, &mut world).map_err(refuse)?);
+            smoke_tests.push(SmokeTest::of(object, &functions, processes, &mut world).map_err(refuse)?);
         }
         smoke_tests.retain(|smoke_test| !smoke_test.known.is_empty());
         text.extend(
@@ -140,7 +141,7 @@ impl TryInsideArgs {
                 .map(|smoke_test| row(smoke_test.object.name(), &smoke_test.outcomes.join(", "))),
         );
         text.extend(copies(object, &mut world).map(|copies| row("replicas", &of_copies(&copies))));
-        text += &values::of(&**system, &mut world, &self.folder, begin).map_err(refuse)?;
+        text += &values::of(processes, &mut world, &self.folder, begin).map_err(refuse)?;
         text += &self.next(&smoke_tests);
         print(&text)?;
         Ok(0)

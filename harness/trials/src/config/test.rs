@@ -3,15 +3,17 @@
 mod execution;
 mod workload;
 
-use std::fmt;
 use std::ops::Deref;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
+use std::{fmt, io};
 
 use contract::observations::Observations;
 use contract::user_file::ManifestError;
-use contract::{ClientsConfig, Conditions, Delivery, Locks, NodeOptions, Object, Setting, System};
+use contract::{
+    ClientsConfig, Conditions, Delivery, Locks, NodeOptions, Object, ProcessSystem, Setting, System,
+};
 use histories::journal::Header;
 use histories::transactions::Level;
 use histories::{Function, ModelName};
@@ -557,6 +559,14 @@ impl<S, W> Test<S, W> {
 }
 
 impl SystemUnderTest {
+    /// The same system, for a run of processes.
+    ///
+    /// # Errors
+    /// When it can only be simulated in this process.
+    pub fn processes(&self) -> io::Result<&dyn ProcessSystem> {
+        self.as_processes().ok_or_else(|| io::Error::other(format!("{self} can only be simulated")))
+    }
+
     /// A system that may have no name on the command line.
     #[must_use]
     pub fn of(system: impl System + 'static) -> Self {

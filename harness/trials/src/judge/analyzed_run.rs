@@ -6,12 +6,14 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use contract::NotSimulated;
 use contract::message::HELLO;
 use contract::observations::Observations;
 use contract::{BrokenProgram, Message};
 use histories::History;
 use histories::format::{certificate, edn};
 use record::fault::FaultRecord;
+use record::results::Repetition;
 use record::results::latency::Latency;
 use record::results::{Cause, Results, VerdictKind};
 use record::store::RunFolder;
@@ -20,9 +22,6 @@ use record::text::quoting::shell;
 use record::{NodeOutput, OperationNaming, Story};
 use report::Run;
 use serde_json::Value;
-
-use record::results::Repetition;
-use worlds::NotSimulated;
 
 use crate::config::case::Case;
 use crate::judge::run_log::RunLog;

@@ -39,7 +39,7 @@ pub(crate) fn log_checker_of(
     faults: &[FaultRecord],
 ) -> Option<Box<dyn LogChecker>> {
     let roster = test.roster();
-    let mut log_checker = test.system.examiner(&roster)?;
+    let mut log_checker = test.system.as_processes()?.log_checker(&roster)?;
     log_checker.allow_aborts(shortages);
     log_checker.note_faults(faults);
     for node in roster.all_nodes() {

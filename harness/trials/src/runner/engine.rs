@@ -63,7 +63,7 @@ impl Engine {
         if interrupted.load(Ordering::Relaxed) {
             return Err(io::ErrorKind::Interrupted.into());
         }
-        let mut world = RealWorld::open(&*test.system, &config(case, folder))?;
+        let mut world = RealWorld::open(test.system.processes()?, &config(case, folder))?;
         let setup = since(Duration::from_nanos(self.started_ns));
         let began_ns = nanos(machine_time().saturating_sub(world.now()));
         let recorder = &mut Journal::create(journal, &test.header(began_ns))?;
@@ -74,8 +74,8 @@ impl Engine {
             execute(case, &mut load, FaultContext { world: &mut world, recorder }, &mut progress, anomalies)?;
 
         drop(watch);
-        test.system.flush_logs(&test.roster(), folder.path())?;
-        let totals = test.system.message_totals(&test.roster(), folder.path());
+        test.system.processes()?.flush_logs(&test.roster(), folder.path())?;
+        let totals = test.system.processes()?.message_totals(&test.roster(), folder.path());
         let shortages = world.shortages();
         let disk_states = world.disk_states();
         drop(load);

@@ -124,6 +124,7 @@ impl NodeArtifacts for Artifacts<'_> {
     }
 
     fn messages(&self, times: &[RangeInclusive<i64>]) -> Vec<Message> {
-        self.ended.network.map(|network| network.messages(&*self.test.system, times)).unwrap_or_default()
+        let captured = self.ended.network.zip(self.test.system.as_processes());
+        captured.map(|(network, system)| network.messages(system, times)).unwrap_or_default()
     }
 }

@@ -66,7 +66,10 @@ impl SimRun {
             recording,
             interrupted,
         };
-        let mut world = test.system.simulate(&test.setting(), config)?;
+        let system = test.system.as_simulated();
+        let system =
+            system.ok_or_else(|| io::Error::other(format!("{} cannot be simulated", test.system)))?;
+        let mut world = system.simulate(&test.setting(), config)?;
         let header = test.header(world.began_ns());
         let mut run = |recorder: &mut dyn Recorder| {
             let context = FaultContext { world: &mut *world, recorder: &mut SizeLimited::new(recorder) };

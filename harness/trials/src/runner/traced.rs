@@ -106,8 +106,8 @@ pub(super) fn serve_clients(directory: &Path, registry: &Registry) -> io::Result
     let test = TestFile::read(&RunFolder::open(directory))?.load(registry)?;
     let roster = test.roster();
     let addresses = client_host::addresses(&roster);
-    test.system.prepare_clients(&addresses);
-    client_host::serve(test.system.clients(&roster, &addresses, test.setting().clients))
+    test.system.processes()?.prepare_clients(&addresses);
+    client_host::serve(test.system.processes()?.clients(&roster, &addresses, test.setting().clients))
 }
 
 fn attempt(
@@ -134,13 +134,13 @@ fn attempt(
     world.export_logs(folder.path())?;
     let Simulated { observations, trace, journal } = simulated?;
     Recorded::new(case, &observations, &trace).write(folder)?;
-    test.system.flush_logs(&test.roster(), folder.path())?;
+    test.system.processes()?.flush_logs(&test.roster(), folder.path())?;
     let ended = Ended {
         began_ns: nanos(world.began()),
         network: None,
         shortages: world.shortages(),
         disk_states: world.disk_states(),
-        totals: test.system.message_totals(&test.roster(), folder.path()),
+        totals: test.system.processes()?.message_totals(&test.roster(), folder.path()),
     };
     let mut analyzed = processes::judge(case, folder, &observations, ended, &interrupted()?)?;
     let is_valid = analyzed.results.verdict == VerdictKind::Valid;
@@ -186,7 +186,7 @@ fn new_world(Case { test, schedule }: &Case) -> io::Result<TracedWorld> {
         write_client_files: &|directory| test_file::write(&for_clients, &RunFolder::open(directory)),
         interrupted: interrupted()?,
     };
-    TracedWorld::new(&*test.system, &config)
+    TracedWorld::new(test.system.processes()?, &config)
 }
 
 fn compare_with(world: &mut TracedWorld, earlier: &RunFolder) -> io::Result<()> {
@@ -208,7 +208,7 @@ fn simulate(
     let run = || {
         let mut load = test.operations();
         load.prepare(&interrupted()?);
-        world.start(&*test.system)?;
+        world.start(test.system.processes()?)?;
         let header = header(test, world);
         let mut journal = Journal::create(Tee { file, copy: &copy }, &header)?;
         let mut check = PeriodicCheck::new(test, &copy);

@@ -25,13 +25,13 @@ pub(crate) mod in_root {
     }
 }
 
-#[cfg(feature = "processes")]
+#[cfg(target_os = "linux")]
 impl crate::real::RealWorld {
     /// The former name of [`Self::open_without_warm_up`].
     #[doc(hidden)]
     #[deprecated(note = "use `open_without_warm_up`")]
     pub fn open_unrehearsed(
-        system: &dyn contract::System,
+        system: &dyn contract::ProcessSystem,
         config: &crate::real::RealConfig,
     ) -> std::io::Result<Self> {
         Self::open_without_warm_up(system, config)

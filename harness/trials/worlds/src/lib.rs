@@ -1,33 +1,23 @@
-//! The worlds in which a run can take place.
+//! The worlds whose nodes are processes.
 //!
-//! [`real`] starts processes in network namespaces of their own; [`sim`] runs the same protocol code in one thread under virtual time;
-//! [`traced`] runs unmodified programs under virtual time. All offer the interpreter the same [`contract::World`], so that generators,
-//! schedules, faults and judges cannot tell them apart.
-#![cfg_attr(
-    not(feature = "processes"),
-    expect(dead_code, reason = "some of it is only for the other worlds")
-)]
+//! `real` starts them in network namespaces of their own, and `traced` runs them under virtual time. [`sim`] is re-exported from
+//! `simulator`. All offer the interpreter the same [`contract::World`], so that generators, schedules, faults and judges cannot tell them
+//! apart.
 
-mod active_faults;
 pub mod builtin;
-mod cluster;
 mod compat;
-#[cfg(feature = "processes")]
+#[cfg(target_os = "linux")]
 mod disk_states;
-mod member_changes;
-#[cfg(feature = "processes")]
 pub mod node_args;
-mod not_simulated;
-#[cfg(feature = "processes")]
+#[cfg(target_os = "linux")]
 pub mod real;
-pub mod sim;
-#[cfg(feature = "processes")]
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub mod traced;
-mod trigger_watch;
 
-#[cfg(feature = "processes")]
+pub use contract::NotSimulated;
+#[cfg(target_os = "linux")]
 pub use disk_states::DiskState;
-pub use not_simulated::NotSimulated;
+pub use simulator::world as sim;
 
 #[doc(hidden)]
 pub use crate::compat::in_root::*;

@@ -25,8 +25,9 @@ use std::time::{Duration, Instant};
 
 use contract::log_checker::Shortage;
 use contract::observations::{Starvation, UnexpectedExit};
-use contract::{Addresses, Pause, ReplicaStates, Setting, System, World};
+use contract::{Addresses, Pause, ProcessSystem, ReplicaStates, Setting, World};
 use histories::{Completion, Invocation, Key, Process};
+use nemesis::machine::Machine;
 use nemesis::{Cluster, Verification};
 use replication::NodeId;
 use rustix::time::{ClockId, clock_gettime};
@@ -36,7 +37,6 @@ use self::clients::ClientThread;
 use self::cluster::RealCluster;
 use self::starvation::StarvationMonitor;
 use crate::DiskState;
-use crate::cluster::Machine;
 
 pub use contract::event_log;
 
@@ -106,7 +106,7 @@ impl RealWorld {
     /// # Errors
     /// When the lab fails, a node exits, the cluster does not serve in time, or a client fails its warm-up; [`io::ErrorKind::Interrupted`]
     /// when the user ends the run.
-    pub fn open(system: &dyn System, config: &RealConfig) -> io::Result<Self> {
+    pub fn open(system: &dyn ProcessSystem, config: &RealConfig) -> io::Result<Self> {
         let world = Self::open_without_warm_up(system, config)?;
         if let Err(reason) = world.clients.rehearse(|| world.check_running())? {
             // A client may fail because its node has just ended.
@@ -124,7 +124,7 @@ impl RealWorld {
     ///
     /// # Errors
     /// The same.
-    pub fn open_without_warm_up(system: &dyn System, config: &RealConfig) -> io::Result<Self> {
+    pub fn open_without_warm_up(system: &dyn ProcessSystem, config: &RealConfig) -> io::Result<Self> {
         let interrupted = Arc::new(AtomicBool::new(false));
         for signal in [SIGINT, SIGTERM, SIGHUP] {
             signal_hook::flag::register(signal, Arc::clone(&interrupted))?;

@@ -19,8 +19,9 @@ use std::time::Duration;
 
 use contract::log_checker::Shortage;
 use contract::observations::UnexpectedExit;
-use contract::{BrokenProgram, Pause, ReplicaStates, Setting, System, World};
+use contract::{BrokenProgram, Pause, ProcessSystem, ReplicaStates, Setting, World};
 use histories::{Completion, Invocation, Key, Process};
+use nemesis::machine::Machine;
 use nemesis::{Cluster, Verification};
 use procsim::{Input, MONOTONIC_AT_START, Simulation, Summary};
 use replication::NodeId;
@@ -29,10 +30,9 @@ use self::clients::ClientChannel;
 use self::cluster::TracedCluster;
 use self::protocol::{Reply, Request};
 use crate::DiskState;
-use crate::cluster::Machine;
 use crate::real::Disks;
 
-pub use crate::not_simulated::NotSimulated;
+pub use contract::NotSimulated;
 
 /// While the clients' host has not taken all requests, the simulation is interrupted this often to pass more.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(1);
@@ -77,7 +77,7 @@ impl TracedWorld {
     ///
     /// # Errors
     /// When the machine cannot run simulations, or a file cannot be written.
-    pub fn new(system: &dyn System, config: &TracedConfig<'_>) -> io::Result<Self> {
+    pub fn new(system: &dyn ProcessSystem, config: &TracedConfig<'_>) -> io::Result<Self> {
         Ok(Self {
             cluster: TracedCluster::new(system, config)?,
             clients: ClientChannel::new()?,
@@ -96,7 +96,7 @@ impl TracedWorld {
     ///
     /// # Errors
     /// When a node exits, the cluster does not serve in time, a client fails, or a program cannot be simulated.
-    pub fn start(&mut self, system: &dyn System) -> io::Result<()> {
+    pub fn start(&mut self, system: &dyn ProcessSystem) -> io::Result<()> {
         self.cluster.start_all()?;
         let limit = system.forms_within();
         while !self.cluster.observer().formed() {

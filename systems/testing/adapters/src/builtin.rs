@@ -20,8 +20,9 @@ mod tests {
     use systems::codec::{Hello, Initiator};
     use systems::pb::{Message, ViewNumber};
 
+    use contract::ProcessSystem;
+    use contract::Framed;
     use contract::message::HELLO;
-    use contract::{Framed, System};
     use systems::NodeId;
     use systems::codec::{self, Position};
 

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
-use contract::{BrokenProgram, ClientsConfig, Locks, Object, System, World};
+use contract::{BrokenProgram, ClientsConfig, Locks, Object, ProcessSystem, World};
 use foreign::client::{NOT_OFFERED, REFUSED, is_client_bug};
 use histories::{Completion, Function, Invocation, Key, Outcome, Process};
 use serde_json::{Value, json};
@@ -96,7 +96,7 @@ pub(super) const fn clients(object: Object, nodes: usize) -> ClientsConfig {
 /// Does each operation of a custom workload once. Returns a line for each.
 pub(super) fn of_workload(
     custom: &CustomWorkload,
-    system: &dyn System,
+    system: &dyn ProcessSystem,
     world: &mut RealWorld,
 ) -> io::Result<String> {
     let mut context = SmokeTestContext::open(Object::Own, system, world)?;
@@ -124,7 +124,7 @@ impl SmokeTest {
     pub(super) fn of(
         object: Object,
         functions: &[Function],
-        system: &dyn System,
+        system: &dyn ProcessSystem,
         world: &mut RealWorld,
     ) -> io::Result<Self> {
         let clients = world.cluster().roster().replicas.len() as u64;
@@ -166,7 +166,7 @@ struct SmokeTestContext<'a> {
 }
 
 impl<'a> SmokeTestContext<'a> {
-    fn open(object: Object, system: &dyn System, world: &'a mut RealWorld) -> io::Result<Self> {
+    fn open(object: Object, system: &dyn ProcessSystem, world: &'a mut RealWorld) -> io::Result<Self> {
         let roster = world.cluster().roster().clone();
         let config = clients(object, roster.replicas.len());
         let clients = ClientThread::start(system.clients(&roster, world.addresses(), config))?;

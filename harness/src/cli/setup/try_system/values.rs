@@ -7,7 +7,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use contract::log_checker::{LogChecker, RunFacts};
-use contract::{Lifetime, System, World};
+use contract::{Lifetime, ProcessSystem, World};
 use histories::{History, plain};
 use nemesis::Roster;
 use record::NodeOutput;
@@ -32,7 +32,7 @@ const VIOLATIONS_MAX: usize = 5;
 
 /// The rows about the cluster in `folder`, which was started when the machine's clock showed `began`.
 pub(super) fn of(
-    system: &dyn System,
+    system: &dyn ProcessSystem,
     world: &mut RealWorld,
     folder: &Path,
     began: Duration,
@@ -60,8 +60,8 @@ pub(super) fn of(
     }
 }
 
-fn read_logs(system: &dyn System, roster: &Roster, folder: &Path) -> io::Result<Option<Box<dyn LogChecker>>> {
-    let Some(mut log_checker) = system.examiner(roster) else { return Ok(None) };
+fn read_logs(system: &dyn ProcessSystem, roster: &Roster, folder: &Path) -> io::Result<Option<Box<dyn LogChecker>>> {
+    let Some(mut log_checker) = system.log_checker(roster) else { return Ok(None) };
     let logs = NodeOutput::read(folder)?.logs;
     for node in &roster.replicas {
         let log = logs.get(node.as_str()).map(|log| String::from_utf8_lossy(log));

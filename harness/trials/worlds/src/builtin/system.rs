@@ -7,23 +7,20 @@ use std::time::Duration;
 use contract::log_checker::LogChecker;
 use contract::message::HELLO;
 use contract::oracle::LogFileChecker;
-use contract::system::is_key_value_function;
 use contract::{
-    Addresses, Administration, Clients, ClientsConfig, FlawNote, FlawSettings, Framed, LogObserver,
-    NodeConfig, NodeProgram, Setting, SimConfig, Simulation, System,
+    Addresses, Administration, Clients, ClientsConfig, FlawNote, Framed, LogObserver, NodeConfig,
+    NodeProgram, ProcessSystem, Setting, SimConfig, SimulatedSystem, Simulation, System,
 };
-use histories::{Function, Process};
+use histories::Function;
 use nemesis::Roster;
 use nemesis::node_files::Files;
 use replication::NodeId;
 use replication::claims::Claims;
 use replication::codec::{self, FRAME_HEADER_LENGTH, FRAME_PAYLOAD_MAX, Parsed, Position};
-use replication::flaw::Description;
 
-use crate::builtin::{BuiltinSystem, tcp};
-use crate::sim::SimWorld;
+use crate::builtin::{BuiltinSystem, description, tcp};
 
-/// A built-in system, as a [`System`].
+/// A system under test whose nodes are processes of this program, or values in the simulator.
 pub struct Builtin<S>(pub S);
 
 impl<S: BuiltinSystem> Debug for Builtin<S> {
@@ -42,21 +39,11 @@ impl<S: BuiltinSystem> System for Builtin<S> {
     }
 
     fn flaws(&self) -> Vec<FlawNote> {
-        let note = |(flaw, settings): (&Description, Option<FlawSettings>)| FlawNote {
-            system: S::CLAIMS.system,
-            name: flaw.name,
-            description: flaw.summary,
-            source: flaw.source,
-            anomaly: flaw.anomaly,
-            settings,
-            trial: settings.map(FlawSettings::options),
-            variant_of: S::variant_of(flaw.name),
-        };
-        S::flaws().into_iter().map(note).collect()
+        description::flaws::<S>()
     }
 
     fn offers(&self, f: Function) -> bool {
-        !S::has_custom_operations() && is_key_value_function(f)
+        description::offers::<S>(f)
     }
 
     fn offers_custom_operations(&self) -> bool {
@@ -68,19 +55,34 @@ impl<S: BuiltinSystem> System for Builtin<S> {
     }
 
     fn detector(&self) -> Duration {
-        S::detector(&S::config(&self.roster(S::CLAIMS.servers_default)))
+        description::detector::<S>()
     }
 
     fn roster(&self, nodes: usize) -> Roster {
-        Roster {
-            replicas: (1..=nodes).map(NodeId::replica).collect(),
-            reserve: Vec::new(),
-            services: S::services(),
-            clients: "clients".parse().expect("this is a valid name"),
-            spares: S::CLAIMS.spares.of(nodes),
-        }
+        description::roster::<S>(nodes)
     }
 
+    fn as_simulated(&self) -> Option<&dyn SimulatedSystem> {
+        Some(self)
+    }
+
+    fn as_processes(&self) -> Option<&dyn ProcessSystem> {
+        Some(self)
+    }
+}
+
+impl<S: BuiltinSystem> SimulatedSystem for Builtin<S> {
+    fn simulate(&self, setting: &Setting, config: SimConfig) -> io::Result<Box<dyn Simulation>> {
+        description::simulate(
+            &self.0,
+            self.roster_with_reserve(setting.nodes, setting.reserve),
+            setting,
+            config,
+        )
+    }
+}
+
+impl<S: BuiltinSystem> ProcessSystem for Builtin<S> {
     fn node_program(&self, node: NodeId, place: &NodeConfig) -> io::Result<NodeProgram> {
         let args = place.arguments(vec!["own".into(), self.name().into()], node);
         Ok(NodeProgram { program: std::env::current_exe()?, args, files: Files::Shared })
@@ -94,11 +96,11 @@ impl<S: BuiltinSystem> System for Builtin<S> {
         tcp::administration::<S>(roster, addresses)
     }
 
-    fn witness(&self, roster: &Roster) -> Box<dyn LogObserver> {
+    fn observer(&self, roster: &Roster) -> Box<dyn LogObserver> {
         Box::new(S::witness(roster))
     }
 
-    fn examiner(&self, roster: &Roster) -> Option<Box<dyn LogChecker>> {
+    fn log_checker(&self, roster: &Roster) -> Option<Box<dyn LogChecker>> {
         let oracle = S::oracle(&S::config(roster));
         Some(Box::new(LogFileChecker::<S::Replica, S::Oracle>::new(oracle)))
     }
@@ -112,21 +114,4 @@ impl<S: BuiltinSystem> System for Builtin<S> {
         let kind = S::KINDS.get(usize::from(*bytes.get(FRAME_HEADER_LENGTH)?));
         Some(Framed { kind: (*kind.unwrap_or(&HELLO)).into(), bytes: length })
     }
-
-    fn simulate(&self, setting: &Setting, sim: SimConfig) -> io::Result<Box<dyn Simulation>> {
-        let roster = self.roster_with_reserve(setting.nodes, setting.reserve);
-        Ok(Box::new(SimWorld::open_instrumented(&self.0, roster, setting, sim)?))
-    }
-}
-
-/// The replicas, in the order in which the client of `process` tries them. Clients start with different replicas.
-///
-/// # Panics
-/// When there are none.
-#[must_use]
-pub fn replicas_in_turn(roster: &Roster, process: Process) -> Vec<NodeId> {
-    let mut replicas = roster.replicas.clone();
-    let first = process.0 % replicas.len() as u64;
-    replicas.rotate_left(first as usize);
-    replicas
 }

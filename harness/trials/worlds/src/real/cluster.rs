@@ -15,14 +15,17 @@ use contract::log_checker::Shortage;
 use contract::observations::{self, UnexpectedExit};
 use contract::rng::{Purpose, stream};
 use contract::system::EVENT_LOG;
-use contract::{Addresses, BrokenProgram, ClusterObserver, LogObserver, NodeConfig, NodeProgram, System};
+use contract::{
+    Addresses, BrokenProgram, ClusterObserver, LogObserver, NodeConfig, NodeProgram, ProcessSystem,
+};
 use nemesis::lab::{
     Capture, CpuWaits, Evidence, FeatureUse, Impairment, Lab, LabConfig, LabError, NodeCommand, NodeExit,
     NodeFileEvent, NodeState, ProbeResult, safe_open,
 };
+use nemesis::machine::LinkState;
+use nemesis::machine::{DesiredState, Machine, Membership, Resources};
 use nemesis::{
-    Action, Cluster, ClusterState, Damage, Disturbance, Event, Failure, FaultId, Limit, Limits, Link, Loss,
-    Occurrence, Roster, Shift, Trigger, Verification,
+    Cluster, Damage, Disturbance, Event, Failure, FaultId, Limit, Limits, Link, Loss, Roster, Shift,
 };
 use rand::Rng;
 use replication::NodeId;
@@ -33,8 +36,6 @@ use super::packets::impairment;
 use super::readiness::{Readiness, Starts};
 use super::shortages::Shortages;
 use super::{Clocks, Disks, POLL_INTERVAL, RealConfig, continue_unless, machine_time};
-use crate::active_faults::LinkState;
-use crate::cluster::{self, DesiredState, Machine};
 use crate::disk_states::DiskStates;
 
 /// Every node listens on this port, at an address of its own.
@@ -91,7 +92,7 @@ pub(super) struct RealCluster {
 
 impl RealCluster {
     /// A network for the nodes of `system`, none of which runs yet.
-    pub(super) fn open(system: &dyn System, config: &RealConfig) -> io::Result<Self> {
+    pub(super) fn open(system: &dyn ProcessSystem, config: &RealConfig) -> io::Result<Self> {
         let roster = system.roster_with_reserve(config.setting.nodes, config.setting.reserve);
         let nodes = roster.all_nodes();
         let seed = stream(config.seed, Purpose::Packets).next_u64();
@@ -132,7 +133,7 @@ impl RealCluster {
             demands: DesiredState::default(),
             outputs: Vec::new(),
             logs: nodes.iter().map(log).collect(),
-            observer: system.witness(&roster),
+            observer: system.observer(&roster),
             starts: Starts::new(
                 nodes.clone(),
                 system.manifest().map_or(Readiness::AtFirstLine, |_| Readiness::Reported),
@@ -186,7 +187,7 @@ impl RealCluster {
     }
 
     /// Starts the administrator's thread, if the members of `system` can change.
-    pub(super) fn start_administrator(&mut self, system: &dyn System) -> io::Result<()> {
+    pub(super) fn start_administrator(&mut self, system: &dyn ProcessSystem) -> io::Result<()> {
         let administration = system.administration(&self.roster, &self.addresses);
         self.admin = administration.map(AdminThread::start).transpose()?;
         Ok(())
@@ -353,7 +354,7 @@ fn add_disk(lab: &mut Lab, node: NodeId, command: &NodeCommand) -> io::Result<()
 
 /// The command that starts each node. Creates the nodes' directories.
 fn commands(
-    system: &dyn System,
+    system: &dyn ProcessSystem,
     config: &RealConfig,
     roster: &Roster,
     addresses: &Addresses,
@@ -380,6 +381,10 @@ fn commands(
 }
 
 impl Machine for RealCluster {
+    fn nodes(&self) -> &Roster {
+        &self.roster
+    }
+
     fn kinds(&self) -> &'static [&'static str] {
         &[]
     }
@@ -400,10 +405,6 @@ impl Machine for RealCluster {
     fn observer(&mut self) -> &dyn ClusterObserver {
         self.read_logs();
         &*self.observer
-    }
-
-    fn has_administrator(&self) -> bool {
-        self.admin.is_some()
     }
 
     fn set_node(&mut self, node: NodeId, wanted: NodeState) -> io::Result<()> {
@@ -446,12 +447,6 @@ impl Machine for RealCluster {
         self.set_impairments(&disturbance.links)
     }
 
-    fn ask_for_members(&mut self, members: &BTreeSet<NodeId>) {
-        if let Some(admin) = &self.admin {
-            admin.request(members.clone());
-        }
-    }
-
     fn lose_power(&mut self, id: FaultId, nodes: &BTreeSet<NodeId>, loss: Loss) -> io::Result<()> {
         for (node, cut) in self.lab.cut_power(nodes, loss).map_err(io::Error::other)? {
             self.disk_states.note_loss(id, node, cut);
@@ -475,18 +470,6 @@ impl Machine for RealCluster {
 
     fn set_clock(&mut self, node: NodeId, shift: Shift) -> io::Result<()> {
         self.lab.set_clock(node, shift).map_err(io::Error::other)
-    }
-
-    fn set_limits(&mut self, node: NodeId, limits: Limits) -> io::Result<()> {
-        self.collect_exits();
-        if limits.end_programs() {
-            self.limited.insert(node, Duration::MAX);
-            self.without_resources.begin(node, machine_time());
-        } else if let Some(until) = self.limited.get_mut(&node).filter(|until| **until == Duration::MAX) {
-            *until = machine_time() + EXIT_TIMEOUT;
-            self.without_resources.end(node, machine_time() + LOG_TIMEOUT);
-        }
-        self.lab.set_limits(node, limits).map_err(io::Error::other)
     }
 
     fn settled(&mut self, node: NodeId, wanted: NodeState) -> Result<NodeState, String> {
@@ -515,10 +498,6 @@ impl Machine for RealCluster {
         }
     }
 
-    fn check_limit(&mut self, node: NodeId, limit: Limit) -> Result<(), String> {
-        self.lab.check_limit(node, limit).map_err(|seen| seen.to_string())
-    }
-
     fn check_clock(&mut self, node: NodeId) -> Result<(), String> {
         self.lab.check_clock(node).map_err(|seen| seen.to_string())
     }
@@ -535,38 +514,26 @@ impl Machine for RealCluster {
             }
         })
     }
-}
 
-impl Cluster for RealCluster {
-    fn roster(&self) -> &Roster {
-        &self.roster
-    }
-
-    fn standing(&mut self) -> ClusterState {
-        cluster::standing(self)
-    }
-
-    fn inject(&mut self, id: FaultId, action: &Action) -> io::Result<()> {
-        cluster::inject(self, id, action)
-    }
-
-    fn verify(&mut self, id: FaultId, action: &Action) -> Verification {
-        cluster::verify(self, id, action)
-    }
-
-    fn uses_datagrams(&self) -> bool {
+    fn has_sent_datagrams(&self) -> bool {
         let replicas = &self.roster.replicas;
         let mut links = replicas.iter().flat_map(|&from| replicas.iter().map(move |&to| Link { from, to }));
         links.any(|link| self.lab.sent(link).is_ok_and(|sent| 0 < sent.datagrams))
     }
 
-    fn watch(&mut self, triggers: Vec<Trigger>) {
-        let was_reading = self.demands.watch.wants(Event::Log);
-        self.lab.watch_files(&triggers);
-        self.demands.watch.set(triggers);
+    fn take_disk_damage(&mut self) -> Damage {
+        self.disk_states.take_damage()
+    }
+
+    fn has_repairable_disks(&self) -> bool {
+        true
+    }
+
+    fn on_new_triggers(&mut self) {
+        self.lab.watch_files(self.demands.watch.triggers());
         if !self.demands.watch.wants(Event::Log) {
             self.outputs.clear();
-        } else if !was_reading {
+        } else if self.outputs.is_empty() {
             let outputs = self.commands.iter().flat_map(|(node, command)| {
                 [&command.stdout, &command.stderr].map(|file| (*node, EventLog::new(file.clone())))
             });
@@ -576,26 +543,43 @@ impl Cluster for RealCluster {
         }
     }
 
-    fn occurrences(&mut self) -> Vec<Occurrence> {
+    fn on_events_taken(&mut self) {
         self.pass_reported_files();
         self.reported = std::mem::take(&mut self.held);
-        self.demands.watch.take()
     }
 
-    fn take_damage(&mut self) -> Damage {
-        self.disk_states.take_damage()
+    fn membership(&mut self) -> Option<&mut dyn Membership> {
+        if self.admin.is_some() { Some(self) } else { None }
     }
 
-    fn can_repair(&self, action: &Action) -> bool {
-        cluster::can_repair(self, action)
+    fn resources(&mut self) -> Option<&mut dyn Resources> {
+        Some(self)
+    }
+}
+
+impl Membership for RealCluster {
+    fn ask_for_members(&mut self, members: &BTreeSet<NodeId>) {
+        if let Some(admin) = &self.admin {
+            admin.request(members.clone());
+        }
+    }
+}
+
+impl Resources for RealCluster {
+    fn set_limits(&mut self, node: NodeId, limits: Limits) -> io::Result<()> {
+        self.collect_exits();
+        if limits.end_programs() {
+            self.limited.insert(node, Duration::MAX);
+            self.without_resources.begin(node, machine_time());
+        } else if let Some(until) = self.limited.get_mut(&node).filter(|until| **until == Duration::MAX) {
+            *until = machine_time() + EXIT_TIMEOUT;
+            self.without_resources.end(node, machine_time() + LOG_TIMEOUT);
+        }
+        self.lab.set_limits(node, limits).map_err(io::Error::other)
     }
 
-    fn repair(&mut self, id: FaultId, action: &Action) -> io::Result<()> {
-        cluster::repair(self, id, action)
-    }
-
-    fn heal(&mut self, id: FaultId, action: &Action) -> io::Result<()> {
-        cluster::heal(self, id, action)
+    fn check_limit(&mut self, node: NodeId, limit: Limit) -> Result<(), String> {
+        self.lab.check_limit(node, limit).map_err(|seen| seen.to_string())
     }
 }
 

@@ -9,7 +9,7 @@ use std::ops::RangeInclusive;
 use std::time::Instant;
 
 use contract::message::{HELLO, REQUEST, RESPONSE};
-use contract::{Framed, Message, System};
+use contract::{Framed, Message, ProcessSystem};
 use etherparse::{LaxSlicedPacket, TcpSlice, TransportSlice};
 use nemesis::Link;
 use nemesis::lab::{Capture, PROBE_PORT, Packet};
@@ -77,7 +77,7 @@ impl LastMessage {
 impl NetworkLog {
     /// The messages that were sent at one of `times`, which are nanoseconds since the load began.
     #[must_use]
-    pub fn messages(&self, system: &dyn System, times: &[RangeInclusive<i64>]) -> Vec<Message> {
+    pub fn messages(&self, system: &dyn ProcessSystem, times: &[RangeInclusive<i64>]) -> Vec<Message> {
         let framed = |bytes: &[u8]| system.framed(bytes);
         let body = |bytes: &[u8]| system.message_body(bytes);
         let mut reader =

@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use nemesis::lab::Impairment;
+use nemesis::machine::ActiveFaults;
 use nemesis::{Fate, Link};
-
-use crate::active_faults::ActiveFaults;
 
 /// The combined effect of the active `faults` on `link`.
 pub(crate) fn impairment(faults: &ActiveFaults, link: Link) -> Impairment {

@@ -10,19 +10,16 @@ use contract::event_log::EventLog;
 use contract::log_checker::Shortage;
 use contract::observations::{ExitReason, UnexpectedExit};
 use contract::system::EVENT_LOG;
-use contract::{BrokenProgram, ClusterObserver, LogObserver, System};
+use contract::{BrokenProgram, ClusterObserver, LogObserver, ProcessSystem};
 use nemesis::lab::{Evidence, FileTriggers, Impairment, NodeState};
-use nemesis::{
-    Action, Cluster, ClusterState, Damage, Disturbance, Event, Failure, FaultId, Limit, Limits, Link, Loss,
-    Occurrence, Release, Roster, Shift, Trigger, Verification,
-};
+use nemesis::machine::LinkState;
+use nemesis::machine::{DesiredState, Machine};
+use nemesis::{Cluster, Damage, Disturbance, Event, Failure, FaultId, Link, Loss, Release, Roster, Shift};
 use procsim::{Hold, HostId, LinkConditions, MONOTONIC_AT_START, Simulation};
 use replication::NodeId;
 
 use super::TracedConfig;
 use super::hosts::{self, DATA, Hosts, OUTPUTS, append_to};
-use crate::active_faults::LinkState;
-use crate::cluster::{self, DesiredState, Machine};
 use crate::disk_states::DiskStates;
 use crate::real::Disks;
 use crate::real::cluster::last_line;
@@ -31,8 +28,6 @@ use crate::real::shortages::Shortages;
 
 /// A thread that computes for longer without a system call makes the run unknown, unless it waits in a spin loop.
 const SPIN_LIMIT: Duration = Duration::from_secs(10);
-
-const NO_LIMITS: &str = "a simulation cannot limit resources";
 
 pub(super) struct TracedCluster {
     pub(super) simulation: Simulation,
@@ -57,7 +52,7 @@ pub(super) struct TracedCluster {
 }
 
 impl TracedCluster {
-    pub(super) fn new(system: &dyn System, config: &TracedConfig<'_>) -> io::Result<Self> {
+    pub(super) fn new(system: &dyn ProcessSystem, config: &TracedConfig<'_>) -> io::Result<Self> {
         let roster = system.roster_with_reserve(config.setting.nodes, config.setting.reserve);
         let mut simulation = Simulation::new(&procsim::Config {
             seed: config.seed,
@@ -81,7 +76,7 @@ impl TracedCluster {
         Ok(Self {
             simulation,
             hosts,
-            observer: system.witness(&roster),
+            observer: system.observer(&roster),
             roster,
             desired: DesiredState::default(),
             event_logs,
@@ -230,6 +225,10 @@ impl TracedCluster {
 }
 
 impl Machine for TracedCluster {
+    fn nodes(&self) -> &Roster {
+        &self.roster
+    }
+
     fn kinds(&self) -> &'static [&'static str] {
         &[]
     }
@@ -248,10 +247,6 @@ impl Machine for TracedCluster {
 
     fn observer(&mut self) -> &dyn ClusterObserver {
         &*self.observer
-    }
-
-    fn has_administrator(&self) -> bool {
-        false
     }
 
     fn set_node(&mut self, node: NodeId, wanted: NodeState) -> io::Result<()> {
@@ -300,9 +295,6 @@ impl Machine for TracedCluster {
         Ok(())
     }
 
-    /// The members of an external system do not change.
-    fn ask_for_members(&mut self, _: &BTreeSet<NodeId>) {}
-
     fn lose_power(&mut self, id: FaultId, nodes: &BTreeSet<NodeId>, loss: Loss) -> io::Result<()> {
         for node in nodes {
             let cut = self.simulation.lose_power(self.hosts.id(*node), loss);
@@ -327,10 +319,6 @@ impl Machine for TracedCluster {
     fn set_clock(&mut self, node: NodeId, shift: Shift) -> io::Result<()> {
         self.simulation.set_clock(self.hosts.id(node), shift);
         Ok(())
-    }
-
-    fn set_limits(&mut self, _: NodeId, _: Limits) -> io::Result<()> {
-        Err(io::Error::other(NO_LIMITS))
     }
 
     fn settled(&mut self, node: NodeId, _: NodeState) -> Result<NodeState, String> {
@@ -370,64 +358,30 @@ impl Machine for TracedCluster {
         }
     }
 
-    fn check_limit(&mut self, _: NodeId, _: Limit) -> Result<(), String> {
-        Err(NO_LIMITS.to_owned())
-    }
-}
-
-impl Cluster for TracedCluster {
-    fn roster(&self) -> &Roster {
-        &self.roster
-    }
-
-    fn standing(&mut self) -> ClusterState {
-        cluster::standing(self)
-    }
-
-    fn inject(&mut self, id: FaultId, action: &Action) -> io::Result<()> {
-        cluster::inject(self, id, action)
-    }
-
-    fn verify(&mut self, id: FaultId, action: &Action) -> Verification {
-        cluster::verify(self, id, action)
-    }
-
-    fn uses_datagrams(&self) -> bool {
+    fn has_sent_datagrams(&self) -> bool {
         let sends_datagrams = |from| {
             self.hosts.nodes().any(|(to, _)| to != from && 0 < self.simulation.traffic(from, to).datagrams)
         };
         self.hosts.nodes().any(|(from, _)| sends_datagrams(from))
     }
 
-    fn watch(&mut self, triggers: Vec<Trigger>) {
-        self.simulation.watch_disks(FileTriggers::of(&triggers).map(|filter| Box::new(filter) as _));
-        self.desired.watch.set(triggers);
+    fn take_disk_damage(&mut self) -> Damage {
+        self.disk_states.take_damage()
+    }
+
+    fn has_repairable_disks(&self) -> bool {
+        true
+    }
+
+    fn on_new_triggers(&mut self) {
+        let filter = FileTriggers::of(self.desired.watch.triggers());
+        self.simulation.watch_disks(filter.map(|filter| Box::new(filter) as _));
         if !self.desired.watch.wants(Event::Log) {
             self.outputs.clear();
         } else if self.outputs.is_empty() {
             // Without the lines, the fault begins or ends at its latest time.
             drop(self.follow_outputs());
         }
-    }
-
-    fn occurrences(&mut self) -> Vec<Occurrence> {
-        self.desired.watch.take()
-    }
-
-    fn take_damage(&mut self) -> Damage {
-        self.disk_states.take_damage()
-    }
-
-    fn can_repair(&self, action: &Action) -> bool {
-        cluster::can_repair(self, action)
-    }
-
-    fn repair(&mut self, id: FaultId, action: &Action) -> io::Result<()> {
-        cluster::repair(self, id, action)
-    }
-
-    fn heal(&mut self, id: FaultId, action: &Action) -> io::Result<()> {
-        cluster::heal(self, id, action)
     }
 }
 

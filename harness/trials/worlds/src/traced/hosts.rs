@@ -13,7 +13,7 @@ use std::process::{Command, Stdio};
 
 use contract::rng::{Purpose, stream};
 use contract::system::{EVENT_LOG, SIMULATED_VARIABLE};
-use contract::{Addresses, NodeConfig, NodeProgram, System};
+use contract::{Addresses, NodeConfig, NodeProgram, ProcessSystem};
 use nemesis::Roster;
 use nemesis::lab::FileView;
 use nemesis::lab::{Access, Files, Folder, name_hosts, program_folders};
@@ -58,7 +58,7 @@ pub(super) fn addresses(nodes: &[NodeId]) -> Addresses {
     )
 }
 
-pub(super) fn configs(system: &dyn System, roster: &Roster) -> Vec<HostConfig> {
+pub(super) fn configs(system: &dyn ProcessSystem, roster: &Roster) -> Vec<HostConfig> {
     let of_nodes = system.preempt_one_in().map_or(Preemption::Seeded, Preemption::OneIn);
     let nodes = roster.all_nodes().into_iter().map(|node| (node, of_nodes));
     let hosts = (0..).zip(nodes.chain([(roster.clients, Preemption::Never)]));
@@ -75,7 +75,7 @@ impl Hosts {
     /// Writes the files of every host to its storage.
     pub(super) fn install(
         simulation: &Simulation,
-        system: &dyn System,
+        system: &dyn ProcessSystem,
         roster: &Roster,
         config: &TracedConfig<'_>,
     ) -> io::Result<Self> {

@@ -1,0 +1,103 @@
+//! A system whose nodes are processes, real or simulated.
+
+use std::ffi::OsString;
+use std::io;
+use std::num::NonZeroU32;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use nemesis_policy::Roster;
+use nemesis_policy::node_files::Files;
+use replication_core::NodeId;
+
+use crate::log_checker::LogChecker;
+use crate::{
+    Addresses, Administration, Clients, ClientsConfig, Framed, LogObserver, MessageTotals, NodeConfig, System,
+};
+
+/// How long a real cluster may take to be formed, unless its system says otherwise.
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// How the nodes of a system are started, how clients reach them, and how their event logs are read.
+pub trait ProcessSystem: System {
+    /// How long a real cluster may take to be formed after its processes were started.
+    fn forms_within(&self) -> Duration {
+        STARTUP_TIMEOUT
+    }
+
+    /// Prepares the lab before the first node of a real cluster is started. `folder` is that of the run.
+    ///
+    /// # Errors
+    /// When the lab cannot be prepared.
+    fn prepare(&self, _addresses: &Addresses, _folder: &Path) -> io::Result<()> {
+        Ok(())
+    }
+
+    /// The part of [`Self::prepare`] that the process of the clients needs, where that is another one.
+    fn prepare_clients(&self, _addresses: &Addresses) {}
+
+    /// When its programs are simulated, a thread is stalled shortly after one in so many system calls. `None` if the seed decides.
+    fn preempt_one_in(&self) -> Option<NonZeroU32> {
+        None
+    }
+
+    /// The program that runs `node`.
+    ///
+    /// # Errors
+    /// When the program cannot be found.
+    fn node_program(&self, node: NodeId, place: &NodeConfig) -> io::Result<NodeProgram>;
+
+    /// The clients of a real cluster.
+    fn clients(&self, roster: &Roster, addresses: &Addresses, config: ClientsConfig) -> Box<dyn Clients>;
+
+    /// The administration of a real cluster, if its members can change.
+    fn administration(&self, _roster: &Roster, _addresses: &Addresses) -> Option<Administration> {
+        None
+    }
+
+    /// An observer that derives the state of the cluster from its nodes' event logs.
+    fn observer(&self, roster: &Roster) -> Box<dyn LogObserver>;
+
+    /// A checker of its nodes' event logs, if there is one for this protocol.
+    fn log_checker(&self, _roster: &Roster) -> Option<Box<dyn LogChecker>> {
+        None
+    }
+
+    /// The message between two nodes that `bytes` of a connection begin with, if this program knows the protocol. A long message may be
+    /// cut short.
+    fn framed(&self, _bytes: &[u8]) -> Option<Framed> {
+        None
+    }
+
+    /// The beginning of the body of that message, if its messages are text.
+    fn message_body(&self, _bytes: &[u8]) -> Option<String> {
+        None
+    }
+
+    /// How many messages were sent in the real run in `folder`, if its nodes count them.
+    fn message_totals(&self, _roster: &Roster, _folder: &Path) -> Option<MessageTotals> {
+        None
+    }
+
+    /// Completes the event logs of the real run in `folder`, just before its nodes are killed.
+    ///
+    /// # Errors
+    /// When a log cannot be read or written.
+    fn flush_logs(&self, _roster: &Roster, _folder: &Path) -> io::Result<()> {
+        Ok(())
+    }
+
+    /// The directory in which its client programs write their logs, if its clients are programs.
+    fn client_logs(&self) -> Option<PathBuf> {
+        None
+    }
+}
+
+/// A program to start, with its arguments.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NodeProgram {
+    pub program: PathBuf,
+    pub args: Vec<OsString>,
+    /// What it sees of the machine's files.
+    pub files: Files,
+}

@@ -1,0 +1,79 @@
+//! What follows from a [`BuiltinSystem`] for its [`System`](contract::System), whether or not its nodes can be processes.
+
+use std::io;
+use std::time::Duration;
+
+use contract::system::is_key_value_function;
+use contract::{FlawNote, FlawSettings, Setting, SimConfig, Simulation};
+use histories::{Function, Process};
+use nemesis_policy::Roster;
+use replication_core::NodeId;
+use replication_core::flaw::Description;
+
+use crate::builtin::BuiltinSystem;
+use crate::world::SimWorld;
+
+/// The flaws that can be injected into it.
+#[must_use]
+pub fn flaws<S: BuiltinSystem>() -> Vec<FlawNote> {
+    let note = |(flaw, settings): (&Description, Option<FlawSettings>)| FlawNote {
+        system: S::CLAIMS.system,
+        name: flaw.name,
+        description: flaw.summary,
+        source: flaw.source,
+        anomaly: flaw.anomaly,
+        settings,
+        trial: settings.map(FlawSettings::options),
+        variant_of: S::variant_of(flaw.name),
+    };
+    S::flaws().into_iter().map(note).collect()
+}
+
+/// Whether its clients can do `f`.
+#[must_use]
+pub fn offers<S: BuiltinSystem>(f: Function) -> bool {
+    !S::has_custom_operations() && is_key_value_function(f)
+}
+
+/// The timeout of its failure detector.
+#[must_use]
+pub fn detector<S: BuiltinSystem>() -> Duration {
+    S::detector(&S::config(&roster::<S>(S::CLAIMS.servers_default)))
+}
+
+/// The nodes of a cluster with `nodes` replicas.
+#[must_use]
+pub fn roster<S: BuiltinSystem>(nodes: usize) -> Roster {
+    Roster {
+        replicas: (1..=nodes).map(NodeId::replica).collect(),
+        reserve: Vec::new(),
+        services: S::services(),
+        clients: "clients".parse().expect("this is a valid name"),
+        spares: S::CLAIMS.spares.of(nodes),
+    }
+}
+
+/// A simulated cluster of `system` with the nodes of `roster`.
+///
+/// # Errors
+/// When an option of `setting` is wrong, or the cluster does not form.
+pub fn simulate<S: BuiltinSystem>(
+    system: &S,
+    roster: Roster,
+    setting: &Setting,
+    config: SimConfig,
+) -> io::Result<Box<dyn Simulation>> {
+    Ok(Box::new(SimWorld::open_instrumented(system, roster, setting, config)?))
+}
+
+/// The replicas, in the order in which the client of `process` tries them. Clients start with different replicas.
+///
+/// # Panics
+/// When there are none.
+#[must_use]
+pub fn replicas_in_turn(roster: &Roster, process: Process) -> Vec<NodeId> {
+    let mut replicas = roster.replicas.clone();
+    let first = process.0 % replicas.len() as u64;
+    replicas.rotate_left(first as usize);
+    replicas
+}

@@ -1,0 +1,117 @@
+//! What a world provides so that faults can be applied to it. Every [`Machine`] is a [`Cluster`](crate::Cluster).
+
+mod active_faults;
+mod cluster;
+mod member_changes;
+mod trigger_watch;
+
+use std::collections::BTreeSet;
+use std::io;
+use std::time::Duration;
+
+use replication_core::NodeId;
+
+use self::member_changes::MemberChanges;
+use crate::observer::ClusterObserver;
+use crate::{Damage, Disturbance, Failure, FaultId, Limit, Limits, Link, Loss, NodeState, Roster, Shift};
+
+pub use active_faults::{ActiveFaults, LinkState};
+pub use trigger_watch::TriggerWatch;
+
+/// What the active faults demand of the cluster.
+#[derive(Debug, Default)]
+pub struct DesiredState {
+    pub faults: ActiveFaults,
+    members: MemberChanges,
+    /// The events for which faults wait.
+    pub watch: TriggerWatch,
+}
+
+/// The means to change nodes and links. A new kind of fault needs one method here, and so one place in each world. The error of a
+/// check says what was seen instead.
+pub trait Machine {
+    /// The nodes of the run.
+    fn nodes(&self) -> &Roster;
+    /// Names of the message kinds that faults can select.
+    fn kinds(&self) -> &'static [&'static str];
+
+    fn demands(&mut self) -> &mut DesiredState;
+    /// The clock by which faults are timed.
+    fn time(&self) -> Duration;
+    /// Nodes that have not been killed.
+    fn running(&self) -> BTreeSet<NodeId>;
+    /// The observer, after it has read everything that the nodes reported.
+    fn observer(&mut self) -> &dyn ClusterObserver;
+
+    fn set_node(&mut self, node: NodeId, wanted: NodeState) -> io::Result<()>;
+    /// Asks a node to shut down.
+    fn stop(&mut self, node: NodeId) -> io::Result<()>;
+    fn set_link(&mut self, link: Link, wanted: LinkState) -> io::Result<()>;
+    fn disturb(&mut self, id: FaultId, disturbance: &Disturbance) -> io::Result<()>;
+    fn end_disturbance(&mut self, id: FaultId, disturbance: &Disturbance) -> io::Result<()>;
+
+    /// These nodes lose power at once, and with it their unsynced data.
+    fn lose_power(&mut self, id: FaultId, nodes: &BTreeSet<NodeId>, loss: Loss) -> io::Result<()>;
+    /// Replaces the active failures of a node's disk.
+    fn set_disk_failures(&mut self, node: NodeId, failures: Vec<Failure>) -> io::Result<()>;
+
+    /// Sets the clock of a node, which only it reads.
+    fn set_clock(&mut self, node: NodeId, shift: Shift) -> io::Result<()>;
+
+    /// The state of a node, once it had time to reach `wanted`.
+    fn settled(&mut self, node: NodeId, wanted: NodeState) -> Result<NodeState, String>;
+    /// Tests with a message whether `link` is cut.
+    fn check_cut(&mut self, link: Link) -> Result<(), String>;
+    fn check_disturbed(&mut self, id: FaultId, disturbance: &Disturbance) -> Result<(), String>;
+    /// Checks that a node has no power.
+    fn check_lost(&mut self, node: NodeId) -> Result<(), String>;
+    /// Tests whether the disk of a node fails like this.
+    fn check_disk(&mut self, node: NodeId, failure: Failure) -> Result<(), String>;
+    /// Lets a program read the clock of a node.
+    fn check_clock(&mut self, node: NodeId) -> Result<(), String>;
+
+    /// The means to change the members, if the system has an administrator.
+    fn membership(&mut self) -> Option<&mut dyn Membership> {
+        None
+    }
+
+    /// The means to limit the resources of nodes, if this world has them.
+    fn resources(&mut self) -> Option<&mut dyn Resources> {
+        None
+    }
+
+    /// Whether the failure of a disk can end while a program goes on using it.
+    fn has_repairable_disks(&self) -> bool {
+        false
+    }
+
+    /// See [`Cluster::uses_datagrams`](crate::Cluster::uses_datagrams).
+    fn has_sent_datagrams(&self) -> bool {
+        false
+    }
+
+    /// See [`Cluster::take_damage`](crate::Cluster::take_damage).
+    fn take_disk_damage(&mut self) -> Damage {
+        Damage::default()
+    }
+
+    /// Called after the triggers of [`DesiredState::watch`] have changed.
+    fn on_new_triggers(&mut self) {}
+
+    /// Called before the nemesis takes the watched events that have happened.
+    fn on_events_taken(&mut self) {}
+}
+
+/// Changes the members of a group.
+pub trait Membership {
+    /// Asks for `members`, until the group has them or others are asked for.
+    fn ask_for_members(&mut self, members: &BTreeSet<NodeId>);
+}
+
+/// Limits the CPU, the memory and the file descriptors of nodes.
+pub trait Resources {
+    /// Sets the resource limits of a node.
+    fn set_limits(&mut self, node: NodeId, limits: Limits) -> io::Result<()>;
+    /// Checks whether the processes of a node have this limit.
+    fn check_limit(&mut self, node: NodeId, limit: Limit) -> Result<(), String>;
+}

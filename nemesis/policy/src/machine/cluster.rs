@@ -1,0 +1,248 @@
+//! How faults are applied, checked and ended, in every world.
+//!
+//! Faults overlap: a link stays cut, and a node stays down or paused, as long as at least one active fault demands it.
+
+use std::collections::BTreeSet;
+use std::io;
+
+use replication_core::NodeId;
+
+use super::{ActiveFaults, Machine, Resources};
+use crate::observer::Health;
+use crate::{
+    Action, ClusterState, Damage, Failure, FaultId, Loss, NodeState, Occurrence, Roster, Trigger,
+    Verification,
+};
+
+impl<M: Machine> crate::Cluster for M {
+    fn roster(&self) -> &Roster {
+        self.nodes()
+    }
+
+    fn standing(&mut self) -> ClusterState {
+        standing(self)
+    }
+
+    fn inject(&mut self, id: FaultId, action: &Action) -> io::Result<()> {
+        inject(self, id, action)
+    }
+
+    fn verify(&mut self, id: FaultId, action: &Action) -> Verification {
+        verify(self, id, action)
+    }
+
+    fn uses_datagrams(&self) -> bool {
+        self.has_sent_datagrams()
+    }
+
+    fn watch(&mut self, triggers: Vec<Trigger>) {
+        self.demands().watch.set(triggers);
+        self.on_new_triggers();
+    }
+
+    fn occurrences(&mut self) -> Vec<Occurrence> {
+        self.on_events_taken();
+        self.demands().watch.take()
+    }
+
+    fn take_damage(&mut self) -> Damage {
+        self.take_disk_damage()
+    }
+
+    fn can_repair(&self, action: &Action) -> bool {
+        self.has_repairable_disks() && can_repair(self, action)
+    }
+
+    fn repair(&mut self, id: FaultId, action: &Action) -> io::Result<()> {
+        repair(self, id, action)
+    }
+
+    fn heal(&mut self, id: FaultId, action: &Action) -> io::Result<()> {
+        heal(self, id, action)
+    }
+}
+
+/// The current primaries, members and expendable nodes.
+fn standing<M: Machine>(machine: &mut M) -> ClusterState {
+    let running = machine.running();
+    let now = machine.time();
+    let roster = machine.nodes().clone();
+    let faults = &machine.demands().faults;
+    let sound = running.iter().copied().filter(|node| faults.is_sound(*node, now, roster.clients)).collect();
+    let health = Health { running, sound };
+    let kinds = machine.kinds().to_vec();
+    let state = ClusterState { kinds, ..machine.observer().standing(&health) };
+    if machine.membership().is_none() {
+        return state;
+    }
+    machine.demands().members.apply_to(state, &roster, &health.sound)
+}
+
+/// Applies `action` as fault `id`.
+fn inject(machine: &mut impl Machine, id: FaultId, action: &Action) -> io::Result<()> {
+    let now = machine.time();
+    let demands = machine.demands();
+    demands.faults.add(id, action);
+    demands.members.add(now, id, action);
+    match action {
+        Action::Stop(nodes) => return nodes.iter().try_for_each(|&node| machine.stop(node)),
+        Action::Disturb(disturbance) => machine.disturb(id, disturbance)?,
+        Action::LosePower { nodes, loss } => machine.lose_power(id, nodes, *loss)?,
+        Action::Cut(_)
+        | Action::Pause(_)
+        | Action::Freeze { .. }
+        | Action::Kill(_)
+        | Action::FailDisk { .. }
+        | Action::SetClock { .. }
+        | Action::Limit { .. }
+        | Action::Change(_) => {}
+    }
+    apply(machine, action)
+}
+
+/// Whether `action` is a failure of disks that can pass, and one of their nodes has outlived it.
+fn can_repair(machine: &impl Machine, action: &Action) -> bool {
+    let Action::FailDisk { nodes, failure } = action else { return false };
+    let can_pass = matches!(failure, Failure::FailedSync | Failure::Full | Failure::ReadOnly);
+    can_pass && !nodes.is_disjoint(&machine.running())
+}
+
+/// Makes the disks of fault `id` work again. A node that has ended stays down until the fault is healed.
+fn repair<M: Machine>(machine: &mut M, id: FaultId, action: &Action) -> io::Result<()> {
+    let Action::FailDisk { nodes, .. } = action else { return Ok(()) };
+    machine.demands().faults.repair(id);
+    set(machine, nodes, ActiveFaults::disk_failures, M::set_disk_failures)
+}
+
+/// Ends fault `id`.
+fn heal(machine: &mut impl Machine, id: FaultId, action: &Action) -> io::Result<()> {
+    let now = machine.time();
+    let demands = machine.demands();
+    demands.faults.remove(now, id);
+    demands.members.remove(now, id);
+    match action {
+        // A node may still be shutting down.
+        Action::Stop(nodes) => set(machine, nodes, |_, _| NodeState::Down, Machine::set_node)?,
+        Action::Limit { nodes, limit } if limit.needs_new_start() => {
+            set(machine, nodes, |_, _| NodeState::Down, Machine::set_node)?;
+        }
+        Action::Disturb(disturbance) => machine.end_disturbance(id, disturbance)?,
+        Action::FailDisk { nodes, failure } if failure.ends_programs() => {
+            machine.lose_power(id, nodes, Loss::Whole)?
+        }
+        Action::Cut(_)
+        | Action::Pause(_)
+        | Action::Freeze { .. }
+        | Action::Kill(_)
+        | Action::LosePower { .. }
+        | Action::FailDisk { .. }
+        | Action::SetClock { .. }
+        | Action::Limit { .. }
+        | Action::Change(_) => {}
+    }
+    apply(machine, action)
+}
+
+/// Puts every node and link that `action` affects into the state that the active faults demand.
+fn apply<M: Machine>(machine: &mut M, action: &Action) -> io::Result<()> {
+    let set_nodes = |machine, nodes| set(machine, nodes, ActiveFaults::node_state, M::set_node);
+    match action {
+        Action::Pause(nodes)
+        | Action::Kill(nodes)
+        | Action::Stop(nodes)
+        | Action::LosePower { nodes, .. } => set_nodes(machine, nodes),
+        Action::Cut(links) => set(machine, links, ActiveFaults::link_state, M::set_link),
+        Action::Freeze { nodes, links } => {
+            set(machine, links, ActiveFaults::link_state, M::set_link)?;
+            set_nodes(machine, nodes)
+        }
+        Action::FailDisk { nodes, .. } => {
+            set(machine, nodes, ActiveFaults::disk_failures, M::set_disk_failures)?;
+            set_nodes(machine, nodes)
+        }
+        Action::Limit { nodes, .. } => {
+            set(machine, nodes, ActiveFaults::limits, |machine, node, limits| {
+                resources(machine)?.set_limits(node, limits)
+            })?;
+            set_nodes(machine, nodes)
+        }
+        Action::SetClock { nodes, .. } => set(machine, nodes, ActiveFaults::clock, M::set_clock),
+        Action::Disturb(_) => Ok(()),
+        Action::Change(_) => {
+            let roster = machine.nodes().clone();
+            let members = machine.demands().members.goal(&roster);
+            if let Some(membership) = machine.membership() {
+                membership.ask_for_members(&members);
+            }
+            Ok(())
+        }
+    }
+}
+
+/// A test is refused before it starts if its world lacks a family of its faults, so this fails only after a bug.
+fn resources(machine: &mut impl Machine) -> io::Result<&mut dyn Resources> {
+    machine.resources().ok_or_else(|| io::Error::other("this world cannot limit resources"))
+}
+
+/// Gives each of some nodes or links the state that is `demanded` of it.
+fn set<M: Machine, Part: Copy, State>(
+    machine: &mut M,
+    parts: &BTreeSet<Part>,
+    demanded: fn(&ActiveFaults, Part) -> State,
+    change: fn(&mut M, Part, State) -> io::Result<()>,
+) -> io::Result<()> {
+    parts.iter().try_for_each(|&part| {
+        let state = demanded(&machine.demands().faults, part);
+        change(machine, part, state)
+    })
+}
+
+/// Checks whether fault `id` is in effect.
+fn verify(machine: &mut impl Machine, id: FaultId, action: &Action) -> Verification {
+    let checked = match action {
+        Action::Cut(links) => each(links, |link| machine.check_cut(link)),
+        Action::Pause(nodes) => each(nodes, |node| check_node(machine, node, NodeState::Paused)),
+        Action::Freeze { nodes, links } => {
+            let paused = each(nodes, |node| check_node(machine, node, NodeState::Paused));
+            paused.and(each(links, |link| machine.check_cut(link)))
+        }
+        Action::Limit { nodes, limit } => each(nodes, |node| {
+            resources(machine).map_err(|error| error.to_string())?.check_limit(node, *limit)
+        }),
+        Action::Kill(nodes) => each(nodes, |node| check_node(machine, node, NodeState::Down)),
+        Action::LosePower { nodes, .. } => {
+            each(nodes, |node| check_node(machine, node, NodeState::Down).and(machine.check_lost(node)))
+        }
+        Action::FailDisk { nodes, failure } => each(nodes, |node| machine.check_disk(node, *failure)),
+        Action::SetClock { nodes, .. } => each(nodes, |node| machine.check_clock(node)),
+        Action::Disturb(disturbance) => machine.check_disturbed(id, disturbance),
+        // A node may take longer to end than the fault lasts.
+        Action::Stop(nodes) => {
+            let late = |node| format!("{node} did not end in time after SIGTERM, and was killed");
+            let late = nodes.intersection(&machine.running()).next().copied().map(late);
+            return late.map_or(Verification::Holds, Verification::NotYet);
+        }
+        Action::Change(_) => {
+            let now = machine.time();
+            let group = machine.observer().group().unwrap_or_default();
+            return machine.demands().members.check(now, id, &group);
+        }
+    };
+    checked.map_or_else(Verification::DoesNot, |()| Verification::Holds)
+}
+
+/// Checks all of some nodes or links. The error is that of the first.
+fn each<Part: Copy>(
+    parts: &BTreeSet<Part>,
+    check: impl FnMut(Part) -> Result<(), String>,
+) -> Result<(), String> {
+    let checks: Vec<Result<(), String>> = parts.iter().copied().map(check).collect();
+    checks.into_iter().collect()
+}
+
+fn check_node(machine: &mut impl Machine, node: NodeId, wanted: NodeState) -> Result<(), String> {
+    let state = machine.settled(node, wanted)?;
+    // A node that another fault has killed does not run either.
+    let holds = state == wanted || state == NodeState::Down;
+    if holds { Ok(()) } else { Err(format!("{node} was {state} instead of {wanted}")) }
+}
