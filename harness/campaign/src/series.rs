@@ -13,9 +13,9 @@ use record::results::Cause;
 use record::store::Store;
 use trials::config::template::CaseTemplate;
 use trials::config::test::Execution;
+use trials::runner::interrupt;
 use trials::runner::progress::ProgressLine;
 use trials::runner::sim::SimRunOptions;
-use trials::runner::{interrupt, real};
 use trials::{Case, RunOptions, Settings, StoredRun};
 
 use crate::event::{Event, Reporter};
@@ -44,7 +44,7 @@ impl Series {
             (Execution::InProcess, 1) => self.single(&mut totals, reporter)?,
             (Execution::InProcess, _) => sweep::run(self, &mut totals, reporter)?,
             (Execution::Traced, _) => {
-                real::check(&[self.template.case(totals.seed(0), 0)?], self.options)?;
+                trials::check(&[self.template.case(totals.seed(0), 0)?], self.options)?;
                 sweep::run(self, &mut totals, reporter)?;
             }
         }
@@ -55,7 +55,7 @@ impl Series {
     fn one_by_one(&self, totals: &mut Totals, reporter: &mut dyn Reporter) -> io::Result<()> {
         let cases = (0..self.count).map(|number| self.template.case(totals.seed(number), 0));
         let cases: Vec<Case> = cases.collect::<Result<_, _>>()?;
-        real::check(&cases, self.options)?;
+        trials::check(&cases, self.options)?;
         for case in &cases {
             if interrupt::came_during_a_real_run() {
                 totals.interrupt();

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use contract::log_checker::{InvolvedNodes, RunFacts};
 use contract::oracle::{Findings, Oracle};
 use histories::{Anomaly, AnomalyKind};
-use replication::EventLine;
-use replication::group::Response;
-use replication::{ClientId, NodeId};
+use replication_core::EventLine;
+use replication_core::group::Response;
+use replication_core::{ClientId, NodeId};
 
 use crate::event::Event;
 use crate::hosted::Hosted;

@@ -1,6 +1,6 @@
 //! The event log of a node that runs a user's protocol.
 
-use replication::NodeId;
+use replication_core::NodeId;
 use serde::{Deserialize, Serialize};
 
 /// Reports know these names from the logs of external systems.

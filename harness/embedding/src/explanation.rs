@@ -4,17 +4,17 @@ use std::path::PathBuf;
 use std::{env, fs};
 
 use contract::Recording;
+use engine::Case;
+use engine::config::test::SystemUnderTest;
+use engine::judge::analyzed_run::AnalyzedRun;
+use engine::runner::progress::NoProgress;
+use engine::runner::sim::{SimRun, SimRunOptions, Simulator};
+use engine::shrink::{Shrinker, SingleAttempt};
 use record::aggregate::failure::Failure;
 use record::results::Results;
 use record::store::{RunFolder, Store};
 use simulator::builtin::Simulated;
 use tracing::subscriber::with_default;
-use trials::Case;
-use trials::config::test::SystemUnderTest;
-use trials::judge::analyzed_run::AnalyzedRun;
-use trials::runner::progress::NoProgress;
-use trials::runner::sim::{SimRun, SimRunOptions};
-use trials::shrink::{Attempts, Shrinker};
 
 use crate::excerpt::Excerpt;
 use crate::log_capture::LogCapture;
@@ -89,7 +89,8 @@ fn confirm(
 
 fn smallest(failed: &AnalyzedRun) -> Option<(Case, Results)> {
     let failure = Failure::of(&failed.results)?;
-    let mut reproducer = Attempts { seeds: 1, ..Attempts::new(Store::at(env::temp_dir()), None) };
+    let mut reproducer =
+        SingleAttempt { executor: Simulator::default(), scratch: Store::at(env::temp_dir()) };
     let shrunk = Shrinker::new(&mut reproducer, failure, SMALLER_MAX).shrink(&failed.case, |_, _| {});
     shrunk.ok().flatten().map(|shrunk| (shrunk.case, shrunk.results))
 }

@@ -6,6 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use engine::generator::{self, Generator, Next};
+use engine::workload::custom::WorkloadCode;
 use histories::history::Ending;
 use histories::journal::Index;
 use histories::promise::Consistency;
@@ -14,10 +16,8 @@ use histories::{
     Process, Verdict, explain_sequential_within, explain_within,
 };
 use rand_chacha::ChaCha12Rng;
-use replication::ClientId;
+use replication_core::ClientId;
 use serde::Deserialize;
-use trials::generator::{self, Generator, Next};
-use trials::workload::custom::WorkloadCode;
 
 use crate::draw::Draw;
 use crate::operation::{Operation, decode, encode};

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use contract::{ClusterObserver, EventObserver, Group, Health};
-use nemesis::{ClusterState, Roster};
-use replication::NodeId;
-use replication::claims::Spares;
+use nemesis_policy::{ClusterState, Roster};
+use replication_core::NodeId;
+use replication_core::claims::Spares;
 
 use crate::event::Event;
 
@@ -49,17 +49,17 @@ impl Observer {
 impl EventObserver for Observer {
     type Event = Event;
 
-    fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis::Event> {
+    fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis_policy::Event> {
         match event {
             Event::Started => self.note_death(node),
             Event::Ready => {
                 self.ready.insert(node);
-                return Some(nemesis::Event::Ready);
+                return Some(nemesis_policy::Event::Ready);
             }
             Event::BecamePrimary => {
                 self.leadership = Leadership::Seen;
                 self.leaders.insert(node);
-                return Some(nemesis::Event::NewPrimary);
+                return Some(nemesis_policy::Event::NewPrimary);
             }
             Event::LostPrimary => drop(self.leaders.remove(&node)),
             Event::Members { epoch, members } if self.epoch < *epoch => {

@@ -7,15 +7,15 @@ use std::fmt::Debug;
 use std::iter;
 
 use contract::Object;
+use engine::workload::custom::Step;
 use histories::{Invocation, Outcome};
-use replication::Conclusion;
-use replication::service::kv;
+use replication_core::Conclusion;
+use replication_core::service::kv;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde::de::value::{MapAccessDeserializer, MapDeserializer};
 use serde_json::{Map, Value};
 use simulator::builtin::WorkloadOp;
-use trials::workload::custom::Step;
 
 /// The name of an operation that is not a variant of an enum.
 const UNNAMED: &str = "operation";

@@ -4,16 +4,16 @@ use std::time::Duration;
 use std::{env, thread};
 
 use contract::message::RESPONSE;
-use nemesis::trigger::RANDOM;
-use nemesis::{Event, Family, Schedule, Selection};
+use engine::Test;
+use engine::config::consistency::Consistency;
+use engine::config::swarm::Choice;
+use engine::config::test::{RESERVE, SystemUnderTest, WorldKind, families};
+use nemesis_policy::trigger::RANDOM;
+use nemesis_policy::{Event, Family, Schedule, Selection};
 use record::aggregate::tally::{Conclusion, Thresholds};
 use record::text::quantity::Count;
-use replication::service::kv::Op;
+use replication_core::service::kv::Op;
 use simulator::builtin::Simulated;
-use trials::Test;
-use trials::config::consistency::Consistency;
-use trials::config::swarm::Choice;
-use trials::config::test::{RESERVE, SystemUnderTest, WorldKind, families};
 
 use crate::explanation::explain;
 use crate::io::Io;

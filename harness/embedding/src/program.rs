@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use contract::BuiltinNode;
-use replication::service::kv::Op;
+use replication_core::service::kv::Op;
 use worlds::builtin::Builtin;
 
 use crate::operation::Operation;

@@ -7,7 +7,10 @@
 use std::time::Duration;
 
 use contract::Conditions;
-use nemesis::{
+use engine::Test;
+use engine::config::swarm::{Choice, Randomized};
+use engine::config::template::CaseTemplate;
+use nemesis_policy::{
     COMMON_NODE, Family, LATE_VOTES, Nemesis, QUICK_RESTARTS, ROUND, Roster, Schedule, Selection, TURNS,
     UNRELIABLE_NETWORK, catalogue,
 };
@@ -15,10 +18,7 @@ use rand::SeedableRng;
 use rand::seq::IndexedRandom;
 use rand_chacha::{ChaCha8Rng, ChaCha12Rng};
 use record::text::quantity::{Count, Rate};
-use replication::group::Routing;
-use trials::Test;
-use trials::config::swarm::{Choice, Randomized};
-use trials::config::template::CaseTemplate;
+use replication_core::group::Routing;
 
 const NODES: [u64; 8] = [3, 3, 3, 3, 3, 3, 4, 5];
 const KEYS: [u64; 4] = [1, 1, 2, 5];

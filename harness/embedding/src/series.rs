@@ -7,12 +7,12 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
 
 use contract::Recording;
+use engine::judge::analyzed_run::AnalyzedRun;
+use engine::runner::progress::NoProgress;
+use engine::runner::sim::SimRunOptions;
 use record::aggregate::tally::Tally;
 use record::results::{Cause, VerdictKind};
 use tracing::subscriber::{NoSubscriber, with_default};
-use trials::judge::analyzed_run::AnalyzedRun;
-use trials::runner::progress::NoProgress;
-use trials::runner::sim::SimRunOptions;
 
 use crate::panics;
 use crate::search::Search;

@@ -4,10 +4,10 @@ use std::fmt::Debug;
 use std::marker::PhantomData;
 use std::path::Path;
 
+use engine::workload::Workload as BuiltinWorkload;
+use engine::workload::custom::{CustomGenerator, CustomWorkload, WorkloadChoice};
 use histories::Model;
-use replication::service::kv::Op;
-use trials::workload::Workload as BuiltinWorkload;
-use trials::workload::custom::{CustomGenerator, CustomWorkload, WorkloadChoice};
+use replication_core::service::kv::Op;
 
 use crate::draw::Draw;
 use crate::model_workload::ModelWorkload;

@@ -16,8 +16,6 @@ pub mod antithesis;
 pub mod client;
 mod compat;
 pub mod event;
-pub mod json;
-pub mod line_protocol;
 mod log_checker;
 pub mod maelstrom;
 pub mod manifest;
@@ -28,7 +26,6 @@ mod printed;
 mod reply;
 pub mod report;
 pub mod scaffold;
-mod shell;
 pub mod shipped;
 mod state_file;
 pub mod system;
@@ -36,6 +33,7 @@ mod template;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+pub use contract::{json, line_protocol};
 pub use manifest::{Manifest, ManifestError};
 pub use package::{Package, is_manifest};
 pub use system::ExternalSystem;

@@ -38,9 +38,9 @@ use crate::event::{Event, EventLog};
 use crate::maelstrom::relay::Relay;
 #[cfg(feature = "maelstrom")]
 use crate::manifest::Protocol;
-use crate::package::create_parent;
 use crate::template::Template;
 use crate::{Manifest, Package, antithesis};
+use contract::program_files::create_parent;
 
 /// The longest time between two checks of a server that prints nothing.
 const IDLE_TIME_MAX: Duration = Duration::from_millis(250);

@@ -72,7 +72,7 @@ fn words_for_any_machine(command: &str) -> Vec<String> {
             "pb".clone_into(&mut words[at]);
         }
         if words[at - 1] == "--workload" && words[at].ends_with(".toml") {
-            words[at] = format!("{}/trials/workloads/{}", env!("CARGO_MANIFEST_DIR"), words[at]);
+            words[at] = format!("{}/engine/workloads/{}", env!("CARGO_MANIFEST_DIR"), words[at]);
         }
     }
     words

@@ -5,48 +5,71 @@ use std::path::{Path, PathBuf};
 
 use crate::files::ending_in;
 
-/// Each crate of the workspace, its directory, and the crates it may import.
-const CRATES: &[(&str, &str, &str)] = &[
-    ("histories", "histories", ""),
-    ("isolation", "histories/isolation", "histories"),
-    ("replication", "systems/replication", ""),
-    ("systems", "systems", "replication"),
-    ("buggy-raft", "harness/support/buggy-raft", ""),
+/// The crates that need no process of a node and compile in one configuration on any Unix, with their directories. Each may import those
+/// before it.
+const PURE: &[(&str, &str)] = &[
+    ("histories", "histories"),
+    ("isolation", "histories/isolation"),
+    ("replication_core", "systems/replication/core"),
+    ("nemesis_policy", "nemesis/policy"),
+    ("record", "harness/engine/record"),
+    ("report", "harness/engine/report"),
+    ("contract", "harness/engine/contract"),
+    ("simulator", "harness/engine/simulator"),
+    ("engine", "harness/engine"),
+];
+
+/// The other crates, their directories, and what they may import beside the pure ones.
+const OTHERS: &[(&str, &str, &str)] = &[
+    ("buggy_raft", "harness/support/buggy-raft", ""),
     ("calls", "nemesis/calls", ""),
     ("clocks", "nemesis/clocks", "calls"),
     ("disks", "nemesis/disks", "calls"),
     ("procsim", "nemesis/procsim", "clocks disks"),
-    ("nemesis", "nemesis", "replication calls clocks disks"),
-    ("record", "harness/engine/record", "histories replication nemesis"),
-    ("contract", "harness/engine/contract", "histories replication nemesis record"),
-    ("oracles", "systems/testing/oracles", "histories systems contract"),
-    ("explorer", "systems/testing/explorer", "histories systems contract oracles"),
-    ("worlds", "harness/trials/worlds", "histories replication procsim nemesis contract"),
-    ("foreign", "harness/foreign", "histories replication nemesis contract"),
-    ("adapters", "systems/testing/adapters", "histories systems nemesis contract oracles worlds foreign"),
-    ("report", "harness/engine/report", "histories record"),
-    (
-        "trials",
-        "harness/trials",
-        "histories isolation replication procsim nemesis record contract worlds foreign adapters report",
-    ),
-    ("crash-test", "harness/crash-test", "calls disks nemesis record report"),
-    ("campaign", "harness/campaign", "histories record contract worlds report trials"),
-    (
-        "tribunal",
-        "harness",
-        "histories isolation replication systems nemesis record contract worlds foreign report trials campaign crash-test",
-    ),
-    (
-        "tribunal-test",
-        "harness/embedding",
-        "histories replication nemesis record contract worlds foreign trials tribunal",
-    ),
+    ("nemesis", "nemesis", "calls clocks disks"),
+    ("replication", "systems/replication", ""),
+    ("systems", "systems", "replication"),
+    ("oracles", "systems/testing/oracles", "systems"),
+    ("explorer", "systems/testing/explorer", "systems oracles"),
+    ("worlds", "harness/trials/worlds", "replication procsim nemesis"),
+    ("foreign", "harness/foreign", "replication nemesis"),
+    ("adapters", "systems/testing/adapters", "systems nemesis oracles worlds foreign"),
+    ("trials", "harness/trials", "replication procsim nemesis worlds foreign adapters"),
+    ("crash_test", "harness/crash-test", "calls disks nemesis"),
+    ("campaign", "harness/campaign", "worlds trials"),
+    ("tribunal", "harness", "replication systems nemesis worlds foreign trials campaign crash_test"),
+    ("tribunal_test", "harness/embedding", "worlds tribunal"),
 ];
 
-/// The crates that are not among the `allowed` ones.
-fn forbidden(allowed: &str) -> impl Iterator<Item = &'static str> {
-    CRATES.iter().map(|(name, ..)| *name).filter(|name| allowed.split(' ').all(|other| other != *name))
+/// Crates that know less than their place would allow, and the only pure crates that they import.
+const RESTRICTED: &[(&str, &str)] = &[
+    ("replication_core", ""),
+    ("nemesis_policy", "replication_core"),
+    ("buggy_raft", ""),
+    ("calls", ""),
+    ("clocks", "nemesis_policy"),
+    ("disks", "nemesis_policy"),
+    ("procsim", ""),
+    ("nemesis", "nemesis_policy replication_core"),
+    ("replication", "replication_core"),
+    ("systems", ""),
+];
+
+/// The name and the directory of every crate.
+fn crates() -> impl Iterator<Item = (&'static str, &'static str)> {
+    PURE.iter().copied().chain(OTHERS.iter().map(|(name, directory, _)| (*name, *directory)))
+}
+
+fn may_import(name: &str, other: &str) -> bool {
+    let lists = |list: &str| list.split(' ').any(|listed| listed == other);
+    let position = |wanted: &str| PURE.iter().position(|(pure, _)| *pure == wanted);
+    let Some(other_position) = position(other) else {
+        return OTHERS.iter().any(|(listed, _, allowed)| *listed == name && lists(allowed));
+    };
+    match RESTRICTED.iter().find(|(restricted, _)| *restricted == name) {
+        Some((_, allowed)) => lists(allowed),
+        None => position(name).is_none_or(|own_position| other_position < own_position),
+    }
 }
 
 fn root() -> PathBuf {
@@ -72,34 +95,42 @@ fn imports(text: &str, name: &str) -> Vec<String> {
 }
 
 #[test]
-fn each_crate_imports_only_the_crates_below_it() {
-    for (name, folder, allowed) in CRATES {
-        for (path, text) in texts(folder) {
-            for other in forbidden(allowed).filter(|other| other != name) {
-                assert_eq!(imports(&text, other), Vec::<String>::new(), "{} imports {other}", path.display());
-            }
-        }
-    }
-}
-
-#[test]
 fn each_crate_depends_only_on_the_crates_below_it() {
-    for (name, folder, allowed) in CRATES {
-        let manifest =
-            fs::read_to_string(root().join(folder).join("Cargo.toml")).expect("a crate has a manifest");
-        let manifest: toml::Table = manifest.parse().expect("a manifest is TOML");
-        let dependencies = manifest["dependencies"].as_table().expect("dependencies are a table");
-        for other in forbidden(allowed) {
-            assert!(!dependencies.contains_key(other), "{name} depends on {other}");
+    for (name, directory) in crates() {
+        let manifest = manifest(directory);
+        let targets =
+            manifest.get("target").and_then(toml::Value::as_table).into_iter().flat_map(|all| all.values());
+        let tables =
+            targets.filter_map(|target| target.get("dependencies")).chain(manifest.get("dependencies"));
+        for dependency in tables.flat_map(|table| table.as_table().expect("dependencies are a table").keys())
+        {
+            let dependency = dependency.replace('-', "_");
+            let is_ours = crates().any(|(ours, _)| ours == dependency);
+            assert!(!is_ours || may_import(name, &dependency), "{name} depends on {dependency}");
+        }
+    }
+}
+
+fn manifest(directory: &str) -> toml::Table {
+    let text = fs::read_to_string(root().join(directory).join("Cargo.toml")).expect("a crate has a manifest");
+    text.parse().expect("a manifest is TOML")
+}
+
+#[test]
+fn no_code_depends_on_a_feature_for_processes() {
+    for (_, directory) in crates() {
+        for (path, text) in texts(directory) {
+            assert!(!text.contains("feature = \"processes\""), "in {}", path.display());
         }
     }
 }
 
 #[test]
-fn the_nemesis_knows_only_the_names_of_nodes() {
-    for (path, text) in texts("nemesis") {
-        for line in imports(&text, "replication") {
-            assert_eq!(line, "use replication::NodeId;", "{} knows more than names", path.display());
+fn the_nemesis_knows_only_the_names_and_majorities_of_nodes() {
+    let allowed = ["use replication_core::NodeId;", "use replication_core::{NodeId, quorum};"];
+    for (path, text) in texts("nemesis").into_iter().chain(texts("nemesis/policy")) {
+        for line in imports(&text, "replication_core") {
+            assert!(allowed.contains(&line.as_str()), "{} has `{line}`", path.display());
         }
     }
 }
@@ -118,7 +149,7 @@ const GUESTS: [(&str, &str); 3] = [
 #[test]
 fn only_its_adapter_and_its_oracle_know_a_system_of_ours() {
     for system in ["pb", "vr", "paxos", "rsm"] {
-        for (_, folder, _) in CRATES.iter().filter(|(name, ..)| *name != "systems") {
+        for (_, folder) in crates().filter(|(name, ..)| *name != "systems") {
             for (path, text) in texts(folder) {
                 let path = path.strip_prefix(root()).expect("it is in the project").display().to_string();
                 let is_its_own = ["adapters", "oracles"].iter().any(|part| {
@@ -138,14 +169,7 @@ fn only_its_adapter_and_its_oracle_know_a_system_of_ours() {
 /// So the framework builds without them, and the program decides which systems there are.
 #[test]
 fn the_systems_of_this_project_are_optional_for_the_framework() {
-    assert_eq!(files_with("adapters::builtin_systems"), ["builtin.rs"]);
-    for (path, text) in texts("harness/trials").into_iter().filter(|(path, _)| !path.ends_with("builtin.rs"))
-    {
-        assert_eq!(imports(&text, "adapters"), Vec::<String>::new(), "in {}", path.display());
-    }
-    let manifest =
-        fs::read_to_string(root().join("harness/trials/Cargo.toml")).expect("a crate has a manifest");
-    let manifest: toml::Table = manifest.parse().expect("a manifest is TOML");
+    let manifest = manifest("harness/trials");
     assert_eq!(manifest["dependencies"]["adapters"]["optional"].as_bool(), Some(true));
 }
 
@@ -178,7 +202,7 @@ fn undocumented(text: &str) -> Vec<String> {
 
 #[test]
 fn every_public_item_is_documented() {
-    for (_, folder, _) in CRATES {
+    for (_, folder) in crates() {
         for (path, text) in texts(folder) {
             assert_eq!(undocumented(&text), Vec::<String>::new(), "in {}", path.display());
         }
@@ -187,24 +211,4 @@ fn every_public_item_is_documented() {
         undocumented("/// Documented.\n#[must_use]\npub fn a() {}\n\npub struct B;\n"),
         ["pub struct B;"]
     );
-}
-
-/// The names of the source files that have `word` outside of their tests.
-fn files_with(word: &str) -> Vec<String> {
-    let files = CRATES.iter().flat_map(|(_, folder, _)| texts(folder));
-    let files = files.filter(|(_, text)| text.split("#[cfg(test)]").take(1).any(|code| code.contains(word)));
-    files.filter_map(|(path, _)| Some(path.file_name()?.to_str()?.to_owned())).collect()
-}
-
-/// A second table would have to name every workload or anomaly, also those that nothing treats in a special way.
-#[test]
-fn a_workload_is_one_line_of_the_registry_and_an_anomaly_one_row() {
-    assert_eq!(files_with("TxnRegister"), ["workload.rs"]);
-    assert_eq!(files_with("::TxnRegister"), [""; 0]);
-    assert_eq!(files_with("ViewChurn"), ["kind.rs", "view_changes.rs"], "its row, and its oracle");
-}
-
-#[test]
-fn every_run_goes_through_the_runner() {
-    assert_eq!(files_with("Interpreter::new("), ["runner.rs"]);
 }

@@ -104,7 +104,7 @@ pub(crate) mod in_root {
     #[doc(hidden)]
     #[deprecated(note = "use `trials::runner::real`")]
     pub mod lab {
-        pub use crate::runner::real::check;
+        pub use crate::check;
     }
 
     #[doc(hidden)]
@@ -231,12 +231,16 @@ pub(crate) mod in_shrink {
     pub type Tries = crate::shrink::Attempts;
 }
 
-impl crate::config::test::WorldKind {
-    /// The former name of [`Self::visibility`].
-    #[doc(hidden)]
-    #[deprecated(note = "use `visibility`")]
-    #[must_use]
-    pub const fn sight(self) -> nemesis::Visibility {
-        self.visibility()
+/// The registry of the functions that take none.
+fn default_registry() -> crate::Registry {
+    cfg_select! {
+        feature = "builtin" => crate::Registry::builtin(),
+        _ => crate::Registry::new(Vec::new()),
     }
 }
+
+inventory::submit!(engine::DefaultSystems {
+    builtin: || default_registry().systems(),
+    look_up: |name| default_registry().look_up(name),
+    of_manifest: crate::config::registry::of_manifest,
+});

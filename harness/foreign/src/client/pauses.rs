@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 
 use contract::Pause;
+use contract::shell::signal;
 use histories::Process;
 use nemesis::lab::{NodeState, group_state};
 use rustix::process::{Pid, Signal};
-
-use crate::shell::signal;
 
 #[derive(Debug, Default)]
 pub(super) struct Pauses {

@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::time::{Duration, Instant};
 
+use contract::shell::end;
 use contract::system::SIMULATED_VARIABLE;
 
 use super::wakeup::POLL_INTERVAL;
-use crate::shell::end;
 
 /// By how much a command may slow down in a simulation.
 const SLOWDOWN_MAX: u32 = 5;

@@ -12,7 +12,6 @@ use jiff::Timestamp;
 use record::text::quantity::Count;
 use report::terminal;
 use trials::config::test::{SystemUnderTest, WorldKind};
-use trials::runner::real;
 use trials::{Registry, RunOptions, SystemName};
 
 use crate::cli::{CliError, duration};
@@ -171,7 +170,7 @@ impl Selection {
             file.cases(first_seed, registry).map_err(CliError::arguments)?
         };
         cases.retain(|case| case.test.execution().has_processes());
-        real::check(&cases, RunOptions::SILENT)?;
+        trials::check(&cases, RunOptions::SILENT)?;
         let systems = goals
             .builds
             .keys()

@@ -13,8 +13,6 @@ use std::time::Duration;
 
 use campaign::pool::processors;
 use clap::Args;
-use conditions::unusual;
-use goal::Goal;
 use jiff::Timestamp;
 use record::aggregate::failure::Failure;
 use record::counted;
@@ -28,7 +26,7 @@ use report::shrink::{Confidence, Reduction, Search, Size, SmallestCase, nothing_
 use report::terminal;
 use trials::config::test::Execution;
 use trials::judge::analyzed_run::rewrite_page;
-use trials::runner::{interrupt, real};
+use trials::runner::interrupt;
 use trials::shrink::{Attempts, End, Jobs, Repeated, Reproducer, Shrinker, Shrunk};
 use trials::{Case, RunOptions, StoredRun, Test};
 
@@ -36,6 +34,8 @@ use super::replay::find;
 use crate::cli::output::next_steps;
 use crate::cli::{CliError, duration};
 use crate::summary;
+use conditions::unusual;
+use goal::Goal;
 
 /// The most repetitions of a real case.
 const REPETITIONS_MAX: u64 = 1_000;
@@ -113,7 +113,7 @@ impl ShrinkArgs {
         if original.case.test.execution() == Execution::InProcess {
             return Ok(self.simulated(&original, scratch)?);
         }
-        real::check(slice::from_ref(&original.case), RunOptions::SILENT)?;
+        trials::check(slice::from_ref(&original.case), RunOptions::SILENT)?;
         fs_err::create_dir_all(&self.store)?;
         // This fails if it exists, so everything in it is from this command.
         fs_err::create_dir(scratch.root())?;
@@ -126,7 +126,7 @@ impl ShrinkArgs {
     fn run_until_failure(&self, case: &Case) -> Result<StoredRun, CliError> {
         terminal::print("the case has no results, so it is run first\n")?;
         if case.test.execution().has_processes() {
-            real::check(slice::from_ref(case), RunOptions::SILENT)?;
+            trials::check(slice::from_ref(case), RunOptions::SILENT)?;
         }
         let attempts = if case.test.execution() == Execution::Lab { self.repetitions.get() } else { 1 };
         let store = Store::at(&self.store);

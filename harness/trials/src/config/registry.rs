@@ -3,12 +3,12 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use contract::BuiltinNode;
+use contract::{BuiltinNode, System};
 use foreign::{ExternalSystem, ManifestError, Package};
 use nemesis::UnknownName;
 
-use crate::SystemName;
 use crate::config::test::{SystemError, SystemUnderTest};
+use crate::{SystemLookup, SystemName};
 
 /// Finds systems by name. Besides those that it was given, it knows the manifests that come with tribunal.
 #[derive(Debug, Clone)]
@@ -41,7 +41,7 @@ impl Registry {
     /// Every built-in system.
     #[must_use]
     pub fn systems(&self) -> Vec<SystemUnderTest> {
-        self.all_compiled().map(|system| SystemUnderTest(system.clone())).collect()
+        self.all_compiled().map(|system| SystemUnderTest::from(system.clone() as Arc<dyn System>)).collect()
     }
 
     /// The systems whose manifests come with tribunal.
@@ -57,17 +57,17 @@ impl Registry {
     /// When there is no such system, or its manifest has an error.
     pub fn look_up(&self, name: &SystemName) -> Result<SystemUnderTest, SystemError> {
         if let Some(path) = name.manifest() {
-            return Ok(SystemUnderTest::of_manifest(path)?);
+            return Ok(of_manifest(path)?);
         }
-        if let Some(system) = self.compiled(&name.0) {
-            return Ok(SystemUnderTest(system.clone()));
+        if let Some(system) = self.compiled(name.as_str()) {
+            return Ok(SystemUnderTest::from(system.clone() as Arc<dyn System>));
         }
         let shipped = Self::shipped();
-        if let Some(system) = shipped.iter().find(|system| system.name() == name.0) {
+        if let Some(system) = shipped.iter().find(|system| system.name() == name.as_str()) {
             return Ok(system.clone());
         }
         let known = self.systems().into_iter().chain(shipped).map(|system| system.to_string());
-        Err(UnknownName::new("system", &name.0, known).into())
+        Err(UnknownName::new("system", name.as_str(), known).into())
     }
 
     /// The same for a system that is about to be started. This runs the commands in `needs` of its manifest.
@@ -89,14 +89,15 @@ impl Registry {
     }
 }
 
-impl SystemUnderTest {
-    /// The system that the manifest at `path` describes. This executes no command, and the system need not be installed.
-    ///
-    /// # Errors
-    /// When the manifest cannot be read, or has an error.
-    pub fn of_manifest(path: &Path) -> Result<Self, ManifestError> {
-        Ok(Self::of(ExternalSystem::new(Package::load(path)?)))
+impl SystemLookup for Registry {
+    fn look_up(&self, name: &SystemName) -> Result<SystemUnderTest, SystemError> {
+        self.look_up(name)
     }
+}
+
+/// The system that the manifest at `path` describes.
+pub(crate) fn of_manifest(path: &Path) -> Result<SystemUnderTest, ManifestError> {
+    Ok(SystemUnderTest::of(ExternalSystem::new(Package::load(path)?)))
 }
 
 #[cfg(test)]

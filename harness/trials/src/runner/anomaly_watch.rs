@@ -14,6 +14,8 @@ use std::time::Duration;
 use contract::World;
 use contract::log_checker::{RunFacts, Shortage};
 use contract::observations::{ExitReason, UnexpectedExit};
+use engine::runner::artifacts::log_checker_of;
+use engine::runner::stop_condition::StopCondition;
 use histories::journal::STOPPED_EARLY;
 use histories::{AnomalyKind, History, Limits, Verdict};
 use record::NodeOutput;
@@ -27,8 +29,6 @@ use worlds::real::machine_time;
 
 use crate::Test;
 use crate::config::fail_fast::FailFast;
-use crate::runner::artifacts::log_checker_of;
-use crate::runner::stop_condition::StopCondition;
 
 /// The shortest pause between two checks.
 const PAUSE_MIN: Duration = Duration::from_millis(200);

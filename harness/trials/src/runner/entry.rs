@@ -10,7 +10,7 @@ use histories::plain;
 use record::exit_code::{BAD_ARGUMENTS, HARNESS_FAILURE};
 
 use crate::Registry;
-use crate::runner::engine::Engine;
+use crate::runner::inside_lab::Engine;
 use crate::runner::node_command::{NodeCommand, NodeError};
 use crate::runner::traced::serve_clients;
 use crate::shrink::run_folder;

@@ -9,6 +9,8 @@ use std::{io, mem};
 use contract::MessageTotals;
 use contract::log_checker::{LogChecker, LogReport, RunFacts, Shortage};
 use contract::observations::Observations;
+use engine::runner::artifacts::{NodeArtifacts, log_checker_of};
+use engine::runner::finish;
 use histories::History;
 use histories::checker::progress::Window;
 use record::fault::FaultRecord;
@@ -23,8 +25,7 @@ use worlds::real::NetworkLog;
 use crate::config::case::Case;
 use crate::config::test::Test;
 use crate::judge::analyzed_run::{AnalyzedRun, RunRecord};
-use crate::runner::artifacts::{NodeArtifacts, log_checker_of};
-use crate::runner::{before_recovery, finish};
+use crate::runner::before_recovery;
 
 /// What a world knows beside the files, after its processes have ended.
 pub(super) struct Ended<'a> {

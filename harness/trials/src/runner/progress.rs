@@ -1,38 +1,71 @@
-//! Reports the progress of a run to a display.
-
-#[cfg(feature = "processes")]
-mod line;
+//! A line that shows the progress of a run on standard error.
 
 use std::time::Duration;
 
 use record::results::OpCounts;
+use report::progress_bar::{ProgressDisplay, ProgressMode};
 
 use crate::interpreter::faults::Faults;
 
-#[cfg(feature = "processes")]
-pub use line::ProgressLine;
+pub use engine::runner::progress::{NoProgress, Phase, Progress};
 
-/// Shows the progress of a run.
-pub trait Progress {
-    /// Called several times a second with the phase, the time since the start of the load, the outcomes, and the faults.
-    fn tick(&mut self, phase: Phase, now: Duration, tally: OpCounts, faults: &Faults);
+/// Time over which the rate is measured.
+const RATE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// A progress line on standard error.
+#[derive(Debug)]
+pub struct ProgressLine {
+    display: ProgressDisplay,
+    time_limit: Duration,
+    rate: Rate,
 }
 
-/// The parts of a run.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Phase {
-    /// Clients send operations, faults are injected.
-    Load,
-    /// Everything is healed and read.
-    LastReads,
-    /// The primary was killed, and everything is read again.
-    AfterPrimary,
+/// Successes per second, over about the last second.
+#[derive(Debug, Default)]
+struct Rate {
+    since: Duration,
+    ok: u64,
+    per_second: f64,
 }
 
-/// Shows nothing.
-#[derive(Debug, Clone, Copy)]
-pub struct NoProgress;
+impl ProgressLine {
+    /// A line in `mode` for a load of `time_limit`.
+    #[must_use]
+    pub fn new(mode: ProgressMode, time_limit: Duration) -> Self {
+        Self { display: ProgressDisplay::new(mode), time_limit, rate: Rate::default() }
+    }
+}
 
-impl Progress for NoProgress {
-    fn tick(&mut self, _: Phase, _: Duration, _: OpCounts, _: &Faults) {}
+impl Progress for ProgressLine {
+    fn tick(
+        &mut self,
+        phase: Phase,
+        now: Duration,
+        OpCounts { ok, fail, info, .. }: OpCounts,
+        faults: &Faults,
+    ) {
+        self.rate.note(now, ok);
+        self.display.show(now, || {
+            let phase = match phase {
+                Phase::Load => format!("of {:.0} s", self.time_limit.as_secs_f64()),
+                Phase::LastReads => "s, last reads".to_owned(),
+                Phase::AfterPrimary => "s, reads after the final kill".to_owned(),
+            };
+            let now = now.as_secs_f64();
+            let rate = self.rate.per_second;
+            let faults = faults.active();
+            let faults = if faults.is_empty() { "no fault".to_owned() } else { faults.join(" + ") };
+            format!("{now:5.1} {phase}  {rate:5.0} ok/s  ok {ok}  fail {fail}  info {info}  [{faults}]")
+        });
+    }
+}
+
+impl Rate {
+    fn note(&mut self, now: Duration, ok: u64) {
+        let span = now.saturating_sub(self.since);
+        if RATE_INTERVAL <= span {
+            self.per_second = ok.saturating_sub(self.ok) as f64 / span.as_secs_f64();
+            (self.since, self.ok) = (now, ok);
+        }
+    }
 }

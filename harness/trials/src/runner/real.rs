@@ -14,49 +14,64 @@ use record::store::{RunFolder, Store};
 use record::text::quoting::shell;
 use worlds::real::machine_time;
 
-use crate::config::test::Execution;
 use crate::judge::analyzed_run::RunRecord;
-use crate::{AnalyzedRun, Case, RunOptions, StoredRun};
+use crate::{AnalyzedRun, Case, Executor, RunOptions, StoredRun};
+
+#[doc(hidden)]
+#[deprecated(note = "use `trials::check`")]
+pub use crate::check;
 
 /// The exit codes of an engine that SIGHUP, SIGINT or SIGTERM ended before it could handle signals.
 const ENDED_BY_SIGNAL: [u8; 3] = [129, 130, 143];
 
-/// Checks whether this machine can run the `cases`.
-///
-/// # Errors
-/// When it lacks something: the message says what needs it, and how to enable it.
-pub fn check(cases: &[Case], options: RunOptions) -> io::Result<()> {
-    let needs = |is_needed: bool, by: &str, probe: fn() -> Result<(), _>| {
-        if is_needed { probe().map_err(|missing| io::Error::other(format!("{by}{missing}"))) } else { Ok(()) }
-    };
-    if cases.iter().any(|case| case.test.execution() == Execution::Traced) {
-        worlds::traced::check()?;
-    }
-    let cases: Vec<&Case> = cases.iter().filter(|case| case.test.execution() != Execution::Traced).collect();
-    needs(!cases.is_empty(), "", lab::check)?;
-    needs(
-        cases.iter().any(|case| case.schedule.needs_disks()),
-        "nemesis power and disk: ",
-        lab::check_disks,
-    )?;
-    needs(cases.iter().any(|case| case.schedule.needs_clocks()), "nemesis clock: ", lab::check_clocks)?;
-    needs(options.pcap, "--pcap: ", lab::check_namespaces)?;
-    needs(cases.iter().any(|case| case.test.tcp_rto_max.is_some()), "--tcp-rto-max: ", lab::check_tcp_waits)
+/// The executor of real runs.
+#[derive(Debug)]
+pub(crate) struct Lab {
+    pub(crate) options: RunOptions,
 }
 
-pub(crate) fn run(case: &Case, store: &Store, options: RunOptions) -> io::Result<StoredRun> {
-    let started = machine_time();
-    case.test.system.check_installed().map_err(io::Error::other)?;
-    let folder = case.create_in(store)?;
-    let results = run_in(case, &folder, started, options)?;
-    if case.test.system.is_external() {
-        // Databases leave a hundred megabytes a run, and after a valid one nobody looks at them.
-        if results.verdict == VerdictKind::Valid {
-            drop_data(&folder);
-        }
-        limit_disk_use(store, &folder);
+impl Executor for Lab {
+    fn check(&self, cases: &[&Case]) -> io::Result<()> {
+        let needs = |is_needed: bool, by: &str, probe: fn() -> Result<(), _>| {
+            if is_needed {
+                probe().map_err(|missing| io::Error::other(format!("{by}{missing}")))
+            } else {
+                Ok(())
+            }
+        };
+        needs(true, "", lab::check)?;
+        needs(
+            cases.iter().any(|case| case.schedule.needs_disks()),
+            "nemesis power and disk: ",
+            lab::check_disks,
+        )?;
+        needs(cases.iter().any(|case| case.schedule.needs_clocks()), "nemesis clock: ", lab::check_clocks)?;
+        needs(self.options.pcap, "--pcap: ", lab::check_namespaces)?;
+        needs(
+            cases.iter().any(|case| case.test.tcp_rto_max.is_some()),
+            "--tcp-rto-max: ",
+            lab::check_tcp_waits,
+        )
     }
-    Ok(StoredRun { folder, results })
+
+    fn run(&self, case: &Case, store: &Store) -> io::Result<StoredRun> {
+        let started = machine_time();
+        case.test.system.check_installed().map_err(io::Error::other)?;
+        let folder = case.create_in(store)?;
+        let results = run_in(case, &folder, started, self.options)?;
+        if case.test.system.is_external() {
+            // Databases leave a hundred megabytes a run, and after a valid one nobody looks at them.
+            if results.verdict == VerdictKind::Valid {
+                drop_data(&folder);
+            }
+            limit_disk_use(store, &folder);
+        }
+        Ok(StoredRun { folder, results })
+    }
+
+    fn run_in(&self, case: &Case, folder: &RunFolder) -> io::Result<Results> {
+        run_in(case, folder, machine_time(), self.options)
+    }
 }
 
 /// Shares the files of the run in `folder` with earlier runs, and removes the data of old ones.
@@ -67,12 +82,7 @@ pub(super) fn limit_disk_use(store: &Store, folder: &RunFolder) {
 }
 
 /// Runs `case`, which is in `folder` already. Its setup `started` at this time of the machine's clock.
-pub(crate) fn run_in(
-    case: &Case,
-    folder: &RunFolder,
-    started: Duration,
-    options: RunOptions,
-) -> io::Result<Results> {
+fn run_in(case: &Case, folder: &RunFolder, started: Duration, options: RunOptions) -> io::Result<Results> {
     // The processes of the lab have working directories of their own.
     let engine = command(fs_err::canonicalize(folder.path())?, started, options);
     let results = results(case, folder, lab::confine(&engine));

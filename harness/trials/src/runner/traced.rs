@@ -14,6 +14,8 @@ use std::time::Duration;
 
 use contract::World;
 use contract::observations::Observations;
+use engine::runner::execute;
+use engine::runner::size_limit::SizeLimited;
 use histories::journal::{Header, Journal};
 use procsim::{CallLog, MONOTONIC_AT_START};
 use record::results::{Repetition, Results, VerdictKind};
@@ -33,9 +35,8 @@ use crate::interpreter::faults::FaultContext;
 use crate::judge::analyzed_run::AnalyzedRun;
 use crate::runner::processes::{self, Ended};
 use crate::runner::progress::{NoProgress, Progress, ProgressLine};
-use crate::runner::size_limit::SizeLimited;
-use crate::runner::stored_run::{RunOptions, StoredRun};
-use crate::runner::{execute, interrupt, real};
+use crate::runner::{interrupt, real};
+use crate::{Executor, RunOptions, StoredRun};
 
 pub use recording::Recorded;
 
@@ -63,6 +64,26 @@ struct Simulated {
     journal: Vec<u8>,
 }
 
+/// The executor of simulated processes.
+#[derive(Debug)]
+pub(crate) struct Tracer {
+    pub(crate) options: RunOptions,
+}
+
+impl Executor for Tracer {
+    fn check(&self, _: &[&Case]) -> io::Result<()> {
+        worlds::traced::check()
+    }
+
+    fn run(&self, case: &Case, store: &Store) -> io::Result<StoredRun> {
+        run(case, store, self.options, &Replay::default())
+    }
+
+    fn run_in(&self, case: &Case, folder: &RunFolder) -> io::Result<Results> {
+        run_in(case, folder, self.options, &Replay::default())
+    }
+}
+
 /// Runs `case`, judges it, and writes the run to a new directory in `store`.
 ///
 /// # Errors
@@ -87,12 +108,7 @@ pub(crate) fn run_again(earlier: &RunFolder, store: &Store) -> io::Result<Stored
 }
 
 /// Runs `case`, which is in `folder` already.
-pub(crate) fn run_in(
-    case: &Case,
-    folder: &RunFolder,
-    options: RunOptions,
-    replay: &Replay<'_>,
-) -> io::Result<Results> {
+fn run_in(case: &Case, folder: &RunFolder, options: RunOptions, replay: &Replay<'_>) -> io::Result<Results> {
     let analyzed = attempt(case, folder, options, replay)
         .unwrap_or_else(|error| processes::failed(case, folder, &error));
     processes::write(&analyzed, folder)?;

@@ -3,10 +3,6 @@
 //! A simulated case is tried with its own seed and the next ones, because fewer clients draw other operations. If it fails once, it always
 //! fails. Real cases are tried side by side, and only the directory of the last run that failed stays.
 
-#[cfg(feature = "processes")]
-mod processes;
-#[cfg(not(feature = "processes"))]
-#[path = "attempts/no_processes.rs"]
 mod processes;
 
 use std::io;
@@ -14,19 +10,17 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use self::processes::machine_time;
-#[cfg(feature = "processes")]
-use super::Jobs;
-use super::{End, Reproducer, one_by_one};
-use crate::Case;
-use crate::config::test::Execution;
-use crate::runner::progress::NoProgress;
-use crate::runner::sim::{SimRun, SimRunOptions};
-use contract::Recording;
+use engine::shrink::{End, Reproducer, one_by_one};
 use record::aggregate::failure::Failure;
 use record::aggregate::signature::Signature;
 use record::results::Results;
 use record::store::{RunFolder, Store};
+
+use self::processes::machine_time;
+use super::Jobs;
+use crate::config::test::Execution;
+use crate::runner::sim::Simulator;
+use crate::{Case, Executor};
 
 /// How smaller cases are tried.
 #[derive(Debug)]
@@ -45,7 +39,6 @@ pub struct Attempts {
     /// The last real run that failed.
     pub failed: Option<RunFolder>,
     /// The real runs that are in progress.
-    #[cfg(feature = "processes")]
     pub jobs: Jobs,
 }
 
@@ -71,7 +64,6 @@ impl Attempts {
             until,
             interrupted,
             failed: None,
-            #[cfg(feature = "processes")]
             jobs: Jobs::new(1),
         }
     }
@@ -83,22 +75,24 @@ impl Attempts {
         is_same && (self.signature.is_none() || self.signature == Signature::of(results))
     }
 
-    fn simulated(&self, case: &Case, failure: &Failure) -> Option<(Case, Results)> {
-        let options =
-            SimRunOptions { recording: Recording::Nothing, interrupted: Arc::clone(&self.interrupted) };
-        (0..self.seeds).take_while(|_| self.stop().is_none()).find_map(|other| {
+    fn simulated(&self, case: &Case, failure: &Failure) -> io::Result<Option<(Case, Results)>> {
+        let simulator = Simulator { interrupted: Arc::clone(&self.interrupted) };
+        for other in (0..self.seeds).take_while(|_| self.stop().is_none()) {
             let mut case = case.clone();
             case.test.seed = case.test.seed.wrapping_add(other);
-            let results = SimRun::run(&case, &options, &mut NoProgress).judgement.results;
-            self.accepts(&case, failure, &results).then_some((case, results))
-        })
+            let results = simulator.attempt(&case, &self.store)?;
+            if self.accepts(&case, failure, &results) {
+                return Ok(Some((case, results)));
+            }
+        }
+        Ok(None)
     }
 }
 
 impl Reproducer for Attempts {
     fn reproduce(&mut self, case: &Case, failure: &Failure) -> io::Result<Option<(Case, Results)>> {
         match case.test.execution() {
-            Execution::InProcess => Ok(self.simulated(case, failure)),
+            Execution::InProcess => self.simulated(case, failure),
             Execution::Lab | Execution::Traced => {
                 self.real(&mut (0..self.repetitions).map(|_| case.clone()), failure)
             }

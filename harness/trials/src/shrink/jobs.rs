@@ -12,12 +12,8 @@ use record::store::layout;
 use record::store::tidy::remove_run;
 use record::store::{RunFolder, Store};
 use rustix::process::{Pid, Signal, kill_process, set_parent_process_death_signal};
-use worlds::real::machine_time;
 
-use crate::config::test::Execution;
-use crate::runner::real;
-use crate::runner::traced;
-use crate::{Case, Registry, RunOptions, StoredRun};
+use crate::{Case, Registry, RunOptions, StoredRun, executor};
 
 /// The program itself, even if its file was replaced meanwhile.
 const THIS_PROGRAM: &str = "/proc/self/exe";
@@ -119,11 +115,7 @@ pub(crate) fn run_folder(folder: &Path, registry: &Registry) -> io::Result<u8> {
     set_parent_process_death_signal(Some(Signal::KILL))?;
     let folder = RunFolder::open(folder);
     let case = Case::load(&folder, registry)?;
-    let results = if case.test.execution() == Execution::Traced {
-        traced::run_in(&case, &folder, RunOptions::SILENT, &traced::Replay::default())?
-    } else {
-        real::run_in(&case, &folder, machine_time(), RunOptions::SILENT)?
-    };
+    let results = executor(case.test.execution(), RunOptions::SILENT)?.run_in(&case, &folder)?;
     Ok(results.exit_code())
 }
 
@@ -132,12 +124,17 @@ mod tests {
     use nemesis::Schedule;
 
     use super::*;
-    use crate::fixtures;
+    use crate::Test;
+    use crate::config::test::WorldKind;
+    use crate::workload::Workload;
 
     #[test]
     fn a_run_that_is_cancelled_at_its_start_leaves_nothing() {
         let store = tempfile::tempdir().unwrap();
-        let case = Case { test: fixtures::test("pb"), schedule: Schedule::default() };
+        let case = Case {
+            test: Test::new("pb".parse().unwrap(), Workload::Append, WorldKind::Real),
+            schedule: Schedule::default(),
+        };
         let folder = case.create_in(&Store::at(store.path())).unwrap();
         fs_err::create_dir_all(folder.system()).unwrap();
         fs_err::write(folder.system().join("client.py"), "").unwrap();

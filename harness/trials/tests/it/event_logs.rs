@@ -39,7 +39,13 @@ fn case(system: &SystemUnderTest, flaw: Option<&str>, seed: u64) -> Case {
 fn examine(system: &str, flaw: Option<&str>, seed: u64) -> Vec<String> {
     let case = case(&system.parse().expect("it is one of ours"), flaw, seed);
     let run = SimRun::run(&case, &SimRunOptions::recording(Recording::Events), &mut NoProgress);
-    let mut log_checker = case.test.system.processes().expect("it runs as processes").log_checker(&case.test.roster()).expect("a system of ours has one");
+    let mut log_checker = case
+        .test
+        .system
+        .processes()
+        .expect("it runs as processes")
+        .log_checker(&case.test.roster())
+        .expect("a system of ours has one");
     for (node, log) in &run.events {
         let lines = std::str::from_utf8(log).expect("event logs are text").lines();
         lines.for_each(|line| log_checker.read(*node, line));

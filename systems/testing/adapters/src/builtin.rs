@@ -20,8 +20,8 @@ mod tests {
     use systems::codec::{Hello, Initiator};
     use systems::pb::{Message, ViewNumber};
 
-    use contract::ProcessSystem;
     use contract::Framed;
+    use contract::ProcessSystem;
     use contract::message::HELLO;
     use systems::NodeId;
     use systems::codec::{self, Position};

@@ -60,7 +60,11 @@ pub(super) fn of(
     }
 }
 
-fn read_logs(system: &dyn ProcessSystem, roster: &Roster, folder: &Path) -> io::Result<Option<Box<dyn LogChecker>>> {
+fn read_logs(
+    system: &dyn ProcessSystem,
+    roster: &Roster,
+    folder: &Path,
+) -> io::Result<Option<Box<dyn LogChecker>>> {
     let Some(mut log_checker) = system.log_checker(roster) else { return Ok(None) };
     let logs = NodeOutput::read(folder)?.logs;
     for node in &roster.replicas {

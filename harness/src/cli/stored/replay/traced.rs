@@ -12,7 +12,6 @@ use record::text::duration;
 use record::text::quoting::path;
 use report::terminal;
 use trials::config::test::COMMIT;
-use trials::runner::real;
 use trials::runner::traced::{self, LoggedCalls, Recorded, Replay};
 use trials::{Case, StoredRun};
 
@@ -27,7 +26,7 @@ const CHANGES_SHOWN_MAX: usize = 5;
 impl ReplayArgs {
     pub(super) fn traced(&self, folder: &RunFolder, mut case: Case) -> Result<u8, CliError> {
         crate::cli::run::check_for_simulation(self.engine)?;
-        real::check(slice::from_ref(&case), self.engine)?;
+        trials::check(slice::from_ref(&case), self.engine)?;
         // `latest` will soon be another run.
         let folder = RunFolder::open(fs_err::canonicalize(folder.path())?);
         let before = Results::read(&folder.results()).ok();

@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use contract::World;
 use contract::observations::UnexpectedExit;
+use engine::runner::stop_condition::StopCondition;
 use histories::AnomalyKind;
 use record::fault::FaultRecord;
 
 use crate::Test;
 use crate::runner::anomaly_watch::{anomalies_in, history_so_far};
-use crate::runner::stop_condition::StopCondition;
 
 /// The time between two checks is at least this, and a tenth of the run so far.
 const PAUSE_MIN: Duration = Duration::from_millis(500);

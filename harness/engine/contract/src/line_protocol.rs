@@ -1,0 +1,293 @@
+//! Programs that users write beside a workload: one draws operations, one for each request, another judges a whole history. What they write
+//! to standard error reaches the user.
+#![expect(clippy::disallowed_methods, reason = "they are real processes, with limits in time")]
+
+use std::collections::VecDeque;
+use std::fs::File;
+use std::io::{self, Read, Seek, Write};
+use std::os::fd::AsFd;
+use std::path::Path;
+use std::process::{Child, ChildStdin, ChildStdout, Stdio};
+use std::time::{Duration, Instant};
+
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::io::ioctl_fionbio;
+use serde_json::Value;
+
+use crate::shell::{end, shell};
+
+/// How long a program may take for an answer.
+const ANSWER_TIME_MAX: Duration = Duration::from_secs(10);
+
+/// How long it may take for its start and its first answer.
+const FIRST_ANSWER_TIME_MAX: Duration = Duration::from_secs(30);
+
+/// A program that has left this many bytes of requests unread gets no further ones.
+const UNSENT_BYTES_MAX: usize = 64 << 20;
+
+/// Time between two attempts to write to a full pipe.
+const RESEND_INTERVAL: Duration = Duration::from_millis(1);
+
+/// How long a program may take to judge a history.
+const JUDGE_TIME_MAX: Duration = Duration::from_secs(60);
+
+/// The longest answer, in bytes.
+const ANSWER_BYTES_MAX: usize = 1 << 20;
+
+/// Time between two checks whether to stop waiting for a program.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// A program that answers each line with a line.
+#[derive(Debug)]
+pub struct LineProtocol {
+    child: Child,
+    /// `None` once it is clear that the program does not read them. It may still print answers.
+    requests: Option<ChildStdin>,
+    /// The requests for which the pipe had no room.
+    unsent: VecDeque<u8>,
+    answers: ChildStdout,
+    /// What it has printed after its last answer.
+    unread_output: Vec<u8>,
+    has_answered: bool,
+}
+
+impl LineProtocol {
+    /// Starts `command` in a shell.
+    ///
+    /// # Errors
+    /// When there is no shell.
+    pub fn start(command: &str, folder: &Path) -> io::Result<Self> {
+        let mut child = shell(command, folder).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
+        let requests = child.stdin.take().expect("its standard input is a pipe");
+        let answers = child.stdout.take().expect("its standard output is a pipe");
+        ioctl_fionbio(&requests, true)?;
+        let requests = Some(requests);
+        Ok(Self {
+            child,
+            requests,
+            unsent: VecDeque::new(),
+            answers,
+            unread_output: Vec::new(),
+            has_answered: false,
+        })
+    }
+
+    /// The answer to `request`, one line.
+    ///
+    /// # Errors
+    /// A message, when the program has exited, or prints nothing.
+    pub fn ask(&mut self, request: &Value) -> Result<String, String> {
+        self.ask_while(request, &|| true)
+    }
+
+    /// The same, but it stops waiting when `should_continue` returns false.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn ask_while(
+        &mut self,
+        request: &Value,
+        should_continue: &dyn Fn() -> bool,
+    ) -> Result<String, String> {
+        let failed = |how: &str| format!("the program that draws operations {how}");
+        self.unsent.extend(format!("{request}\n").as_bytes());
+        let limit = if self.has_answered { ANSWER_TIME_MAX } else { FIRST_ANSWER_TIME_MAX };
+        let deadline = Instant::now() + limit;
+        loop {
+            self.send();
+            if let Some(end) = self.unread_output.iter().position(|byte| *byte == b'\n') {
+                let line: Vec<u8> = self.unread_output.drain(..=end).collect();
+                self.has_answered = true;
+                return Ok(String::from_utf8_lossy(&line).trim().to_owned());
+            }
+            if ANSWER_BYTES_MAX < self.unread_output.len() {
+                return Err(failed(&format!("printed a line of more than {ANSWER_BYTES_MAX} bytes")));
+            }
+            if deadline <= Instant::now() {
+                return Err(failed(&format!("gave no answer within {limit:?}; does it flush its output?")));
+            }
+            if !should_continue() {
+                return Err(failed("was interrupted"));
+            }
+            let wait = if self.unsent.is_empty() { POLL_INTERVAL } else { RESEND_INTERVAL };
+            if await_readable(&self.answers, wait).unwrap_or(false) {
+                let mut part = [0; 4096];
+                match self.answers.read(&mut part).map_err(|error| failed(&error.to_string()))? {
+                    0 => return Err(failed("has ended")),
+                    length => self.unread_output.extend(&part[..length]),
+                }
+            }
+        }
+    }
+
+    /// Writes as much as the pipe takes. It never blocks, because a program may print operations without reading anything.
+    fn send(&mut self) {
+        while let Some(requests) = &mut self.requests
+            && !self.unsent.is_empty()
+        {
+            match requests.write(self.unsent.as_slices().0) {
+                Ok(length) => drop(self.unsent.drain(..length)),
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                Err(error)
+                    if error.kind() == io::ErrorKind::WouldBlock && self.unsent.len() < UNSENT_BYTES_MAX =>
+                {
+                    return;
+                }
+                Err(_) => self.requests = None,
+            }
+        }
+        self.unsent.clear();
+    }
+}
+
+impl Drop for LineProtocol {
+    fn drop(&mut self) {
+        end(&mut self.child);
+    }
+}
+
+/// What `command` prints when it gets `input`.
+///
+/// # Errors
+/// A message, when it fails, takes too long, or prints too much.
+pub fn stdout_of(command: &str, folder: &Path, input: &[u8]) -> Result<String, String> {
+    stdout_of_while(command, folder, input, &|| true)
+}
+
+/// The same, but the program is ended when `should_continue` returns false.
+///
+/// # Errors
+/// The same.
+pub fn stdout_of_while(
+    command: &str,
+    folder: &Path,
+    input: &[u8],
+    should_continue: &dyn Fn() -> bool,
+) -> Result<String, String> {
+    let failed = |error: io::Error| format!("`{command}` cannot be run: {error}");
+    // Files, because two pipes could deadlock.
+    let mut given = file().map_err(failed)?;
+    given.write_all(input).and_then(|()| given.rewind()).map_err(failed)?;
+    let mut printed = file().map_err(failed)?;
+    let output = printed.try_clone().map_err(failed)?;
+    let mut child = shell(command, folder).stdin(given).stdout(output).spawn().map_err(failed)?;
+    let give_up = Instant::now() + JUDGE_TIME_MAX;
+    let status = loop {
+        let exit = child.try_wait().map_err(failed)?;
+        if let Some(status) = exit
+            && !has_too_much(&printed)
+        {
+            break status;
+        }
+        if give_up < Instant::now() || has_too_much(&printed) {
+            end(&mut child);
+            return Err(format!("`{command}` did not end within {JUDGE_TIME_MAX:?}, or printed too much"));
+        }
+        if !should_continue() {
+            end(&mut child);
+            return Err(format!("`{command}` was killed before it had judged the history"));
+        }
+        await_exit(&child).map_err(failed)?;
+    };
+    end(&mut child);
+    if !status.success() {
+        return Err(format!("`{command}` failed: {status}"));
+    }
+    let mut text = Vec::new();
+    printed.rewind().map_err(failed)?;
+    printed.take(ANSWER_BYTES_MAX as u64).read_to_end(&mut text).map_err(failed)?;
+    String::from_utf8(text).map_err(|_| format!("`{command}` printed something other than text"))
+}
+
+/// Waits at most for `limit` until a pipe has something to read, or a process has ended. Returns whether that is so.
+fn await_readable(source: impl AsFd, limit: Duration) -> io::Result<bool> {
+    let limit = Timespec::try_from(limit).expect("it is a few seconds");
+    match poll(&mut [PollFd::new(&source, PollFlags::IN)], Some(&limit)) {
+        Err(rustix::io::Errno::INTR) => Ok(false),
+        ready => Ok(0 < ready?),
+    }
+}
+
+/// Waits for a moment, or until `child` has ended.
+fn await_exit(child: &Child) -> io::Result<()> {
+    cfg_select! {
+        target_os = "linux" => {
+            use rustix::process::{Pid, PidfdFlags, pidfd_open};
+            await_readable(pidfd_open(Pid::from_child(child), PidfdFlags::empty())?, POLL_INTERVAL).map(drop)
+        }
+        _ => {
+            let _ = child;
+            std::thread::sleep(POLL_INTERVAL);
+            Ok(())
+        }
+    }
+}
+
+/// An empty file without a name.
+fn file() -> io::Result<File> {
+    cfg_select! {
+        target_os = "linux" => {
+            use rustix::fs::{MemfdFlags, memfd_create};
+            Ok(File::from(memfd_create("tribunal", MemfdFlags::CLOEXEC)?))
+        }
+        _ => tempfile::tempfile(),
+    }
+}
+
+fn has_too_much(printed: &File) -> bool {
+    printed.metadata().is_ok_and(|printed| ANSWER_BYTES_MAX as u64 <= printed.len())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_program_answers_each_question_with_a_line() {
+        let mut cat = LineProtocol::start("cat", Path::new("/")).expect("there is a shell");
+        for number in 0..3 {
+            assert_eq!(cat.ask(&json!({"n": number})), Ok(format!("{{\"n\":{number}}}")));
+        }
+        let mut gone = LineProtocol::start("exit 1", Path::new("/")).expect("there is a shell");
+        assert!(gone.ask(&json!(1)).is_err_and(|error| error.contains("has ended")));
+    }
+
+    #[test]
+    fn a_program_that_does_not_read_its_questions_blocks_nobody() {
+        // The requests are far more than a pipe holds.
+        let request = json!("x".repeat(10_000));
+        for command in ["yes 7", "exec <&-; yes 7"] {
+            let mut program = LineProtocol::start(command, Path::new("/")).expect("there is a shell");
+            for _ in 0..100 {
+                assert_eq!(program.ask(&request), Ok("7".to_owned()));
+            }
+        }
+    }
+
+    #[test]
+    fn a_long_question_arrives_whole() {
+        let request = json!("x".repeat(300_000));
+        let mut cat = LineProtocol::start("cat", Path::new("/")).expect("there is a shell");
+        assert_eq!(cat.ask(&request), Ok(request.to_string()));
+    }
+
+    #[test]
+    fn an_interruption_ends_the_wait_for_a_program() {
+        let mut silent = LineProtocol::start("sleep 1000", Path::new("/")).expect("there is a shell");
+        assert!(silent.ask_while(&json!(1), &|| false).is_err_and(|error| error.contains("interrupted")));
+        let judged = stdout_of_while("sleep 1000", Path::new("/"), b"", &|| false);
+        assert!(judged.is_err_and(|error| error.contains("was killed")));
+    }
+
+    #[test]
+    fn a_judge_that_fails_gives_no_judgement() {
+        let run = |command| stdout_of(command, Path::new("/"), b"3\n4\n");
+        assert_eq!(run("wc -l").map(|text| text.trim().to_owned()), Ok("2".to_owned()));
+        assert!(run("exit 3").is_err_and(|error| error.contains("failed")));
+        assert!(run("printf '\\377'").is_err_and(|error| error.contains("something other than text")));
+        assert!(run("head -c 1048600 /dev/zero").is_err_and(|error| error.contains("printed too much")));
+        assert!(run("yes").is_err_and(|error| error.contains("printed too much")));
+    }
+}

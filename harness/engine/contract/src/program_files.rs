@@ -1,0 +1,84 @@
+//! Finds and copies the files that a user's commands name, so that a run can be repeated elsewhere.
+
+use std::fs;
+use std::io::{self, Read};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Component, Path, PathBuf};
+
+/// What separates the words of a shell command.
+pub const SEPARATORS: &[char] = &[' ', '\t', '\n', '"', '\'', '=', ';', '&', '|', '(', ')', '<', '>', '`'];
+
+/// The path of the file `name` in `folder`. Creates its parent directories.
+///
+/// # Errors
+/// When they cannot be created.
+pub fn create_parent(folder: &Path, name: impl AsRef<Path>) -> io::Result<PathBuf> {
+    let path = folder.join(name);
+    path.parent().map_or(Ok(()), fs::create_dir_all)?;
+    Ok(path)
+}
+
+/// Lets everybody execute the copy of a program. Archives and stores for artifacts lose the mode of files.
+///
+/// # Errors
+/// When the file cannot be read or written.
+pub fn copy_file(source: &Path, path: &Path) -> io::Result<()> {
+    fs::copy(source, path)?;
+    let mut begin = Vec::new();
+    fs::File::open(path)?.take(4).read_to_end(&mut begin)?;
+    if begin.starts_with(b"#!") || begin == b"\x7fELF" {
+        let mode = fs::metadata(path)?.permissions().mode();
+        fs::set_permissions(path, fs::Permissions::from_mode(mode | 0o111))?;
+    }
+    Ok(())
+}
+
+/// Copies `files` from the directory `from` to the directory `to`.
+///
+/// # Errors
+/// When a file cannot be read or written.
+pub fn copy(files: &[PathBuf], from: &Path, to: &Path) -> io::Result<()> {
+    files.iter().try_for_each(|name| copy_file(&from.join(name), &create_parent(to, name)?))
+}
+
+/// The files in `folder` that `commands` name, and the `included` ones.
+///
+/// # Errors
+/// A sentence, when one of `included` cannot be read.
+pub fn needed_files<'a>(
+    commands: impl Iterator<Item = &'a str>,
+    included: &[PathBuf],
+    folder: &Path,
+) -> Result<Vec<PathBuf>, String> {
+    let words = commands.flat_map(|text| text.split(SEPARATORS));
+    let relative = words.filter_map(|word| inside(Path::new(word)));
+    let mut found: Vec<PathBuf> = relative.filter(|path| folder.join(path).is_file()).collect();
+    for include in included {
+        add(folder, include, &mut found)
+            .map_err(|error| format!("include {include:?} cannot be read: {error}"))?;
+    }
+    Ok(found)
+}
+
+/// `path` without `./`, if it stays inside its directory.
+#[must_use]
+pub fn inside(path: &Path) -> Option<PathBuf> {
+    let parts = path.components().filter(|part| *part != Component::CurDir);
+    let parts: Option<PathBuf> =
+        parts.map(|part| matches!(part, Component::Normal(_)).then_some(part)).collect();
+    parts.filter(|path| !path.as_os_str().is_empty())
+}
+
+/// Adds the file at `path` in `folder`, or all files of the directory there.
+fn add(folder: &Path, path: &Path, found: &mut Vec<PathBuf>) -> io::Result<()> {
+    let relative =
+        inside(path).ok_or_else(|| io::Error::other("it is not inside the manifest's directory"))?;
+    if fs::metadata(folder.join(&relative))?.is_file() {
+        found.push(relative);
+        return Ok(());
+    }
+    for entry in fs::read_dir(folder.join(&relative))? {
+        add(folder, &relative.join(entry?.file_name()), found)?;
+    }
+    Ok(())
+}

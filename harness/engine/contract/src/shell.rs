@@ -1,0 +1,27 @@
+//! Shells that run the commands of a user. Each leads a process group, so that what it starts ends with it.
+
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{Child, Command};
+
+use rustix::process::{Pid, Signal, kill_process_group};
+
+/// A shell that runs `command` in `folder`.
+#[must_use]
+pub fn shell(command: &str, folder: &Path) -> Command {
+    let mut shell = Command::new("sh");
+    shell.arg("-c").arg(command).current_dir(folder).process_group(0);
+    shell
+}
+
+/// Ends a shell and everything that it has started.
+pub fn end(shell: &mut Child) {
+    signal(Pid::from_child(shell), Signal::KILL);
+    let _ = shell.wait();
+}
+
+/// Sends `signal` to a shell and everything that it has started.
+pub fn signal(group: Pid, signal: Signal) {
+    // This fails only if all of them have ended.
+    let _ = kill_process_group(group, signal);
+}

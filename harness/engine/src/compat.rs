@@ -1,0 +1,100 @@
+//! Functions of earlier releases that find a system without being given a registry.
+//!
+//! Rust allows them only in the crate of their types, and that crate knows no system. So `trials`, which has always provided them, registers
+//! its systems when it is linked.
+
+use std::io;
+use std::path::Path;
+use std::str::FromStr;
+
+use contract::user_file::ManifestError;
+use nemesis_policy::UnknownName;
+use record::store::RunFolder;
+use serde::{Deserialize, Deserializer, de};
+
+use crate::config::test::{SystemError, SystemUnderTest};
+use crate::{Case, SystemLookup, SystemName};
+
+/// The systems of those functions.
+#[derive(Debug)]
+pub struct DefaultSystems {
+    pub builtin: fn() -> Vec<SystemUnderTest>,
+    pub look_up: fn(&SystemName) -> Result<SystemUnderTest, SystemError>,
+    pub of_manifest: fn(&Path) -> Result<SystemUnderTest, ManifestError>,
+}
+
+inventory::collect!(DefaultSystems);
+
+/// Looks systems up in the registered [`DefaultSystems`].
+struct Registered;
+
+impl SystemLookup for Registered {
+    fn look_up(&self, name: &SystemName) -> Result<SystemUnderTest, SystemError> {
+        match registered() {
+            Some(systems) => (systems.look_up)(name),
+            None => Err(UnknownName::new("system", name.as_str(), [""; 0]).into()),
+        }
+    }
+}
+
+fn registered() -> Option<&'static DefaultSystems> {
+    inventory::iter::<DefaultSystems>.into_iter().next()
+}
+
+impl Case {
+    /// [`Case::load`] for the built-in systems.
+    ///
+    /// # Errors
+    /// When a file cannot be read, or has an error.
+    #[deprecated(note = "use `Case::load` with the registry of the program")]
+    pub fn read(folder: &RunFolder) -> io::Result<Self> {
+        Self::load(folder, &Registered)
+    }
+}
+
+impl SystemUnderTest {
+    /// Every built-in system.
+    #[must_use]
+    pub fn all() -> Vec<Self> {
+        registered().map(|systems| (systems.builtin)()).unwrap_or_default()
+    }
+
+    /// The system that the manifest at `path` describes. This executes no command, and the system need not be installed.
+    ///
+    /// # Errors
+    /// When the manifest cannot be read, or has an error.
+    ///
+    /// # Panics
+    /// In a program without the crate `trials`, which reads manifests.
+    pub fn of_manifest(path: &Path) -> Result<Self, ManifestError> {
+        (registered().expect("the crate trials is part of this program").of_manifest)(path)
+    }
+}
+
+/// A built-in system or a manifest, if it is installed.
+impl FromStr for SystemUnderTest {
+    type Err = SystemError;
+
+    fn from_str(name: &str) -> Result<Self, SystemError> {
+        let system = Registered.look_up(&name.into())?;
+        system.check_installed()?;
+        Ok(system)
+    }
+}
+
+/// A built-in system or a manifest, which need not be installed.
+impl<'de> Deserialize<'de> for SystemUnderTest {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Registered.look_up(&SystemName::deserialize(deserializer)?).map_err(de::Error::custom)
+    }
+}
+
+impl crate::config::test::WorldKind {
+    /// The former name of [`Self::visibility`].
+    #[doc(hidden)]
+    #[deprecated(note = "use `visibility`")]
+    #[must_use]
+    pub const fn sight(self) -> nemesis_policy::Visibility {
+        self.visibility()
+    }
+}

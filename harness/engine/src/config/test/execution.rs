@@ -1,0 +1,49 @@
+//! How the nodes of a test are executed, which follows from its world and its system.
+
+use contract::System;
+use nemesis_policy::{Family, Visibility};
+
+use super::{WorldKind, families};
+
+/// How the nodes of a test are executed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Execution {
+    /// As processes in real time.
+    Lab,
+    /// As processes in virtual time. This is the simulated world of a system with a manifest.
+    Traced,
+    /// As values in one thread of this program. This is the simulated world of a system that is compiled into it.
+    InProcess,
+}
+
+impl Execution {
+    /// How the nodes of `system` are executed in `world`.
+    #[must_use]
+    pub fn of(world: WorldKind, system: &dyn System) -> Self {
+        match (world, system.is_external()) {
+            (WorldKind::Real, _) => Self::Lab,
+            (WorldKind::Sim, true) => Self::Traced,
+            (WorldKind::Sim, false) => Self::InProcess,
+        }
+    }
+
+    /// Whether the nodes are processes. They are then known only by their logs, and faults are drawn while they run.
+    #[must_use]
+    pub const fn has_processes(self) -> bool {
+        matches!(self, Self::Lab | Self::Traced)
+    }
+
+    /// How much of the system's internals a nemesis can observe.
+    pub(crate) const fn visibility(self) -> Visibility {
+        if self.has_processes() { Visibility::Outside } else { Visibility::Inside }
+    }
+
+    /// The families of faults that can be injected into `system`.
+    pub fn families(self, system: &dyn System) -> Vec<Family> {
+        let mut families = families(system);
+        if self == Self::Traced {
+            families.retain(|family| *family != Family::Resource);
+        }
+        families
+    }
+}

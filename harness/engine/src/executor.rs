@@ -1,0 +1,37 @@
+//! What runs a case. Shrinking, campaigns and `tribunal-test` know a world only through it.
+
+use std::io;
+
+use record::results::Results;
+use record::store::tidy::remove_run;
+use record::store::{RunFolder, Store};
+
+use crate::Case;
+
+/// Runs cases in one kind of world, and judges them.
+///
+/// Its methods fail if the run cannot be written, or the world cannot be set up. Any other failure of the harness is in the results.
+pub trait Executor {
+    /// Checks whether this machine can run `cases`. The error says what is missing, and how to enable it.
+    fn check(&self, cases: &[&Case]) -> io::Result<()>;
+
+    /// Runs `case`, and writes the run to a new directory in `store`.
+    fn run(&self, case: &Case, store: &Store) -> io::Result<StoredRun>;
+
+    /// Runs `case`, which has been written to `folder` already.
+    fn run_in(&self, case: &Case, folder: &RunFolder) -> io::Result<Results>;
+
+    /// Runs `case` only for its results. Whatever it writes to `scratch` is removed again.
+    fn attempt(&self, case: &Case, scratch: &Store) -> io::Result<Results> {
+        let StoredRun { folder, results } = self.run(case, scratch)?;
+        remove_run(&folder);
+        Ok(results)
+    }
+}
+
+/// A run in a store.
+#[derive(Debug)]
+pub struct StoredRun {
+    pub folder: RunFolder,
+    pub results: Results,
+}

@@ -1,0 +1,377 @@
+//! The main loop of a run: draws operations, records their start and end, injects the faults, and reads all keys at the end.
+//!
+//! Completions are recorded before new operations are drawn. Otherwise the harness itself would make intervals longer and hide anomalies.
+
+mod displaced_clients;
+pub mod faults;
+mod final_answers;
+mod final_generator;
+mod final_phase;
+mod final_reads;
+mod latest_primary;
+mod primary_watch;
+mod process_pool;
+mod used_keys;
+
+use std::collections::BTreeSet;
+use std::io;
+use std::time::Duration;
+
+use contract::MALFORMED_REPLY;
+use contract::client::REFUSED;
+use contract::observations::Observations;
+use histories::history::PRECONDITION_FAILED;
+use histories::journal::STOPPED_EARLY;
+use histories::{Completion, Function, Invocation, Key, Outcome, Process};
+use record::results::OpCounts;
+use record::text::duration::nanos;
+use serde_json::Value;
+
+use crate::generator::{Generator, Load, Next, Op};
+use crate::interpreter::displaced_clients::DisplacedClients;
+use crate::interpreter::faults::{FaultContext, Faults};
+use crate::interpreter::final_answers::FinalAnswers;
+use crate::interpreter::latest_primary::LatestPrimary;
+use crate::interpreter::primary_watch::PrimaryWatch;
+use crate::interpreter::process_pool::ProcessPool;
+use crate::interpreter::used_keys::UsedKeys;
+use crate::runner::progress::{Phase, Progress};
+use crate::runner::stop_condition::StopCondition;
+use crate::workload::Recovered;
+use crate::{Case, Test};
+
+/// The error of an operation that was open when all nodes lost power.
+const ABANDONED: &str = "timeout: no answer before the power came back";
+
+/// The longest wait. It ensures that the progress line is updated.
+const TICK: Duration = Duration::from_millis(100);
+
+/// Interval at which a paused client checks whether it may continue.
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// The longest time until a client must report the outcome of an operation: a minute for the operation, and as long to start a client's
+/// program on a busy machine. After that the harness has failed.
+const OPERATION_TIME_MAX: Duration = Duration::from_secs(120);
+
+/// The object that is written after the last fault.
+pub const LAST_KEY: &str = "after-faults";
+
+/// Clients wait for a new primary for at most this multiple of the time in which the system claims to notice a silent node.
+const STANDBY_DETECTORS: u32 = 3;
+
+/// Executes a run in a world.
+pub struct Interpreter<'run> {
+    test: &'run Test,
+    context: FaultContext<'run>,
+    progress: &'run mut dyn Progress,
+    processes: ProcessPool,
+    faults: Faults,
+    tally: OpCounts,
+    phase: Phase,
+    touched: UsedKeys,
+    /// `None` if the clients of this workload do not read.
+    primaries: Option<PrimaryWatch>,
+    /// `None` unless each client talks to one node.
+    displaced: Option<DisplacedClients>,
+    /// The processes that may hold a lock, which a successor could not release.
+    lock_holders: BTreeSet<Process>,
+    /// The key of the last successful write. Only in real runs, because recorded simulations read other keys.
+    last_written: Option<Key>,
+    observations: Observations,
+    /// Outcomes that clients have not received, because they are paused.
+    undelivered: Vec<Completion>,
+    /// `Some` while the last operations of a custom workload are in progress.
+    final_answers: Option<FinalAnswers>,
+    /// `None` unless the run stops at an anomaly.
+    anomalies: Option<&'run mut dyn StopCondition>,
+}
+
+impl<'run> Interpreter<'run> {
+    /// An interpreter with the clients and the faults of a case.
+    pub fn new(
+        case @ Case { test, .. }: &'run Case,
+        context: FaultContext<'run>,
+        progress: &'run mut dyn Progress,
+    ) -> Self {
+        let reads = test.workload.definition().recovered == Recovered::Answers(Function::Read);
+        Self {
+            test,
+            context,
+            progress,
+            processes: ProcessPool::new(test.concurrency.get()),
+            faults: Faults::new(case),
+            tally: OpCounts::default(),
+            phase: Phase::Load,
+            touched: UsedKeys::default(),
+            primaries: reads.then(PrimaryWatch::default),
+            displaced: test.system.manifest().map(|_| DisplacedClients::default()),
+            lock_holders: BTreeSet::new(),
+            last_written: None,
+            observations: Observations::default(),
+            undelivered: Vec::new(),
+            final_answers: None,
+            anomalies: None,
+        }
+    }
+
+    /// The same interpreter, which stops when `anomalies` says so.
+    pub(crate) fn stopped_by(self, anomalies: Option<&'run mut dyn StopCondition>) -> Self {
+        Self { anomalies, ..self }
+    }
+
+    /// Executes the whole run: operations and faults, healing, last reads, the final kill of the primary, and the same reads again.
+    ///
+    /// # Errors
+    /// When an event cannot be recorded, a fault cannot be injected or healed, or a client never reports an outcome. What was recorded
+    /// until then stays recorded.
+    pub fn run(mut self, load: &mut dyn Generator) -> io::Result<Observations> {
+        self.load(load)?;
+        self.observations.load = self.now();
+        let never_began = self.observations.generator_failure.is_some() && self.tally.invoked == 0;
+        let was_stopped = self.observations.was_cut_short() || self.observations.has_malformed_reply;
+        if !was_stopped && !never_began && self.test.load != Load::Idle {
+            self.observations.aftermath = self.final_phase(load)?;
+            self.faults.heal_all(&mut self.context)?;
+        }
+        if self.observations.stopped_early.is_some() {
+            self.context.recorder.note(nanos(self.context.world.now()), STOPPED_EARLY, &Value::Null)?;
+        }
+        self.observations.recover = self.since(self.observations.load);
+        self.observations.departures.extend(self.context.world.departures());
+        self.observations.starvations = self.context.world.starvations();
+        self.observations.notes = self.context.world.notes();
+        self.observations.drawn = self.faults.take_drawn();
+        self.observations.faults = self.faults.into_records();
+        self.context.recorder.flush()?;
+        Ok(self.observations)
+    }
+
+    fn now(&self) -> Duration {
+        self.context.world.now()
+    }
+
+    fn since(&self, begin: Duration) -> Duration {
+        self.now().saturating_sub(begin)
+    }
+
+    fn load(&mut self, load: &mut dyn Generator) -> io::Result<()> {
+        loop {
+            self.faults.due(&mut self.context)?;
+            self.abandon_unanswerable(load)?;
+            if let Some(primaries) = &mut self.primaries {
+                if self.faults.primary().is_some_and(LatestPrimary::take_change) {
+                    primaries.check_now();
+                }
+                primaries.look(self.context.world, self.processes.size());
+            }
+            let draw = if self.must_stop() { Draw::Done } else { self.draw(load)? };
+            let learn = |invocation: &_, completion: &_| load.learn(invocation, completion);
+            match draw {
+                Draw::Drawn => self.take(self.now(), learn)?,
+                Draw::Later(until) => self.wait(until, learn)?,
+                Draw::Done if !self.awaits_clients() => break,
+                Draw::Done => self.wait(self.now() + TICK, learn)?,
+            }
+        }
+        self.observations.generator_failure = load.failure();
+        self.faults.skip_remaining(self.now());
+        self.faults.heal_all(&mut self.context)
+    }
+
+    /// Gives up the operations that were open when all nodes lost power, once the nodes are back. Their connections are dead, but nobody
+    /// tells the clients. Otherwise all of them could wait for their timeouts, while nothing tests the recovery.
+    fn abandon_unanswerable(&mut self, load: &mut dyn Generator) -> io::Result<()> {
+        let Some(lost_at) = self.faults.take_blackout() else { return Ok(()) };
+        // The clients of built-in systems retry by themselves.
+        if self.test.system.manifest().is_none() {
+            return Ok(());
+        }
+        for process in self.processes.busy_since(lost_at) {
+            let completion =
+                Completion { process, outcome: Outcome::Info { error: ABANDONED.to_owned() }, node: None };
+            if let Some(invocation) = self.processes.complete(&completion) {
+                self.complete(&invocation, &completion)?;
+                load.learn(&invocation, &completion);
+            }
+        }
+        Ok(())
+    }
+
+    /// Waits for completions or the next fault, at most until `until`. Records the completions, and passes them to `learn`.
+    fn wait(&mut self, until: Duration, learn: impl FnMut(&Invocation, &Completion)) -> io::Result<()> {
+        self.context.recorder.flush()?;
+        self.progress.tick(self.phase, self.now(), self.tally, &self.faults);
+        let next_tick = self.now() + TICK;
+        let due = self.faults.next_due().map_or(next_tick, |due| due.min(next_tick));
+        self.take(until.min(due), learn)
+    }
+
+    /// Lets time pass while no operation is in progress.
+    fn idle(&mut self, until: Duration) {
+        self.context.world.wait(until.min(self.now() + TICK));
+    }
+
+    /// Whether the run was interrupted at any time, by the user or by an anomaly.
+    fn is_interrupted(&mut self) -> bool {
+        self.observations.interrupted |= self.context.world.interrupted();
+        if let Some(anomalies) = &mut self.anomalies
+            && anomalies.says_stop(self.context.world, &self.observations.departures, self.faults.so_far())
+        {
+            self.anomalies = None;
+            self.observations.stopped_early = Some(self.now());
+        }
+        self.observations.was_cut_short()
+    }
+
+    /// Whether to begin no further operation. After a malformed reply the verdict is certain, and the user wants to see it at once.
+    fn must_stop(&mut self) -> bool {
+        self.is_interrupted() || self.observations.has_malformed_reply
+    }
+
+    /// Whether operations are in progress and will be waited for. Those of an interrupted run stay open.
+    fn awaits_clients(&mut self) -> bool {
+        0 < self.processes.busy() && !self.is_interrupted()
+    }
+
+    fn draw(&mut self, load: &mut dyn Generator) -> io::Result<Draw> {
+        let now = self.now();
+        let Some(process) = self.processes.free(now) else {
+            let rested = self.processes.next_rested().unwrap_or(Duration::MAX);
+            return Ok(Draw::Later(rested.min(now + TICK)));
+        };
+        if self.faults.pause().includes(process) || self.awaits_failover(process) {
+            self.processes.rest(process, now + POLL_INTERVAL);
+        } else if self.returns_to_its_node(process) {
+            self.context.world.retire(process);
+            self.processes.restart(process, self.test.nodes.get());
+        } else if let Some(read) = self.read_by_new_client(process) {
+            self.invoke(read)?;
+        } else {
+            match load.next(now, process) {
+                Next::Op(op) => self.invoke(op.by(process))?,
+                Next::Rest(until) => {
+                    self.observations.rested += until.saturating_sub(now);
+                    self.processes.rest(process, until);
+                }
+                Next::Pending(until) => return Ok(Draw::Later(until)),
+                Next::Done => return Ok(Draw::Done),
+            }
+        }
+        Ok(Draw::Drawn)
+    }
+
+    /// Whether `process` holds back its next operation until there is a new primary. Every fourth client does. Otherwise all of them
+    /// would wait for a timeout at the old primary, and nobody would ask the new one while it is still catching up.
+    fn awaits_failover(&mut self, process: Process) -> bool {
+        let since = self.faults.primary().and_then(|primary| primary.failing_over_since());
+        self.processes.place(process) % 4 == 1
+            && since.is_some_and(|since| self.since(since) < STANDBY_DETECTORS * self.test.system.detector())
+    }
+
+    fn returns_to_its_node(&mut self, process: Process) -> bool {
+        let place = self.processes.place(process);
+        let now = self.now();
+        let active_faults = self.faults.active_count();
+        !self.lock_holders.contains(&process)
+            && self.displaced.as_mut().is_some_and(|displaced| displaced.returns(place, now, active_faults))
+    }
+
+    /// After a change of primary: the first read of the client that replaces `process`.
+    fn read_by_new_client(&mut self, process: Process) -> Option<Invocation> {
+        let place = self.processes.place(process);
+        if !self.primaries.as_mut()?.replaces(place) {
+            return None;
+        }
+        let key = self.last_written.as_ref().or_else(|| self.touched.recent(place))?.clone();
+        self.context.world.retire(process);
+        let op = Op { f: Function::Read, key, value: Value::Null };
+        Some(op.by(self.processes.replace(process)))
+    }
+
+    fn invoke(&mut self, invocation: Invocation) -> io::Result<()> {
+        self.context.recorder.invoke(nanos(self.now()), &invocation)?;
+        self.tally.invoked += 1;
+        self.touched.note(&invocation.key);
+        self.context.world.invoke(&invocation);
+        self.processes.start(self.now(), invocation);
+        Ok(())
+    }
+
+    fn take(&mut self, until: Duration, mut learn: impl FnMut(&Invocation, &Completion)) -> io::Result<()> {
+        let mut completions = self.context.world.wait(until);
+        if completions.is_empty() {
+            self.check_open_operations()?;
+        }
+        if !self.undelivered.is_empty() {
+            completions.splice(..0, self.undelivered.drain(..));
+        }
+        for completion in completions {
+            if self.faults.pause().includes(completion.process) {
+                self.undelivered.push(completion);
+            } else if let Some(invocation) = self.processes.complete(&completion) {
+                self.complete(&invocation, &completion)?;
+                learn(&invocation, &completion);
+            }
+        }
+        self.observations.departures.append(&mut self.context.world.departures());
+        Ok(())
+    }
+
+    fn complete(&mut self, invocation: &Invocation, completion: &Completion) -> io::Result<()> {
+        self.context.recorder.complete(nanos(self.now()), invocation, completion)?;
+        self.tally.count(&completion.outcome);
+        if let Some(answers) = &mut self.final_answers {
+            answers.note(invocation, completion);
+        }
+        match &completion.outcome {
+            Outcome::Ok(_) => self.note_success(invocation),
+            Outcome::Fail { error, .. } if error == PRECONDITION_FAILED => {}
+            Outcome::Fail { error, .. } => {
+                self.faults.not_served();
+                if error == REFUSED {
+                    self.note_move(completion.process);
+                }
+            }
+            Outcome::Info { error } => {
+                self.faults.not_served();
+                self.note_move(completion.process);
+                self.lock_holders.remove(&completion.process);
+                self.observations.has_malformed_reply |= error.starts_with(MALFORMED_REPLY);
+                self.context.world.retire(completion.process);
+            }
+        }
+        Ok(())
+    }
+
+    fn note_success(&mut self, Invocation { process, f, key, .. }: &Invocation) {
+        self.faults.acknowledged(*f, self.now());
+        match f {
+            Function::Acquire => drop(self.lock_holders.insert(*process)),
+            Function::Release => drop(self.lock_holders.remove(process)),
+            Function::Read => {}
+            _ if self.test.execution().has_processes() => self.last_written = Some(key.clone()),
+            _ => {}
+        }
+    }
+
+    fn note_move(&mut self, process: Process) {
+        let place = self.processes.place(process);
+        let now = self.now();
+        self.displaced.iter_mut().for_each(|displaced| displaced.note_move(place, now));
+    }
+
+    fn check_open_operations(&self) -> io::Result<()> {
+        match self.processes.oldest().filter(|(since, _)| OPERATION_TIME_MAX < self.since(*since)) {
+            Some((_, Invocation { process, f, key, .. })) => Err(io::Error::other(format!(
+                "the client of process {process} has not reported the outcome of its {f} of {key} within {OPERATION_TIME_MAX:?}"
+            ))),
+            None => Ok(()),
+        }
+    }
+}
+
+enum Draw {
+    Drawn,
+    Later(Duration),
+    Done,
+}

@@ -1,0 +1,289 @@
+//! Injects the faults of a schedule. When a fault is due, its target is resolved; then it is recorded, injected, verified and healed. The
+//! faults of a reactive schedule take the same path, when its nemesis asks for them.
+
+mod injection;
+mod reactive;
+mod repair;
+mod triggers;
+
+use std::collections::BTreeMap;
+use std::io;
+use std::time::Duration;
+
+use contract::{Pause, World};
+use histories::{Function, Recorder};
+use nemesis_policy::trigger::WRITE;
+use nemesis_policy::{
+    Action, Agenda, Episode, Event, Family, FaultId, Occurrence, Phase, Reactive, Renaming, Schedule, Target,
+    Trigger,
+};
+use record::fault::{FINAL_KILL, FaultRecord};
+use record::text::duration::nanos;
+
+use crate::Case;
+use crate::config::test::Execution;
+use crate::generator::is_read;
+use crate::interpreter::latest_primary::LatestPrimary;
+
+/// Why a fault was skipped that had not begun when the load ended.
+const NOT_DUE: &str = "the load was over before it was due";
+
+/// Time between two checks whether the primary may be killed.
+const RETRY: Duration = Duration::from_millis(20);
+
+/// Where a run takes executor, and where its events are written.
+pub struct FaultContext<'run> {
+    pub world: &'run mut dyn World,
+    pub recorder: &'run mut dyn Recorder,
+}
+
+/// The faults of a run: those to come, the active ones, and the records of all that began.
+#[derive(Debug)]
+pub struct Faults {
+    agenda: Agenda,
+    /// `None` unless the schedule is reactive and the load is in progress.
+    reactive: Option<Reactive>,
+    /// What `reactive` has drawn, once the load is over.
+    drawn: Option<Schedule>,
+    /// `None` in runs that do not need to know it.
+    primary: Option<LatestPrimary>,
+    renaming: Renaming,
+    execution: Execution,
+    /// The triggers that the world was given last.
+    watched: Vec<Trigger>,
+    active: BTreeMap<FaultId, Active>,
+    /// The active disk faults whose disks work again, and when each is healed.
+    repaired: BTreeMap<FaultId, Duration>,
+    /// When all replicas lost power, once they have it again.
+    blackout: Option<Duration>,
+    records: Vec<FaultRecord>,
+    last_id: FaultId,
+    /// Faults that wait for an event to begin or to end.
+    waiting: Vec<Waiting>,
+    /// Successful operations. The world does not report them as events.
+    acknowledgements: Vec<Occurrence>,
+    /// Number of clients at a time.
+    clients: u64,
+}
+
+#[derive(Debug)]
+struct Waiting {
+    episode: Episode,
+    phase: Phase,
+    trigger: Trigger,
+    /// How many more of these events must happen.
+    left: u32,
+}
+
+#[derive(Debug)]
+struct Active {
+    action: Action,
+    executor: Executor,
+    family: Family,
+    /// Index of its record.
+    record: usize,
+}
+
+/// Who executes a fault.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Executor {
+    World,
+    /// The clients, and the interpreter, which gives them their operations.
+    Clients,
+}
+
+impl Faults {
+    /// The faults of a case, before the first one.
+    pub(crate) fn new(Case { test, schedule }: &Case) -> Self {
+        let last_id = schedule.episodes().iter().map(|episode| episode.id).max().unwrap_or(FaultId(0));
+        let has_roles =
+            schedule.episodes().iter().any(|episode| matches!(episode.target, Target::Relative { .. }));
+        let has_processes_and_faults = test.execution().has_processes() && !schedule.families().is_empty();
+        Self {
+            agenda: Agenda::new(schedule),
+            reactive: schedule.reactive_nemeses().map(|nemeses| reactive::nemesis_of(test, nemeses)),
+            drawn: None,
+            primary: (has_roles || has_processes_and_faults).then(LatestPrimary::default),
+            renaming: Renaming::default(),
+            execution: test.execution(),
+            watched: Vec::new(),
+            active: BTreeMap::new(),
+            repaired: BTreeMap::new(),
+            blackout: None,
+            records: Vec::new(),
+            last_id,
+            waiting: Vec::new(),
+            acknowledgements: Vec::new(),
+            clients: test.concurrency.get(),
+        }
+    }
+
+    /// When the next fault begins or ends.
+    pub(crate) fn next_due(&self) -> Option<Duration> {
+        let healing = self.repaired.values().min().copied();
+        match &self.reactive {
+            Some(reactive) => healing.or_else(|| reactive.next_due()),
+            None => healing.into_iter().chain(self.agenda.next_due()).min(),
+        }
+    }
+
+    /// Number of active faults.
+    pub fn active_count(&self) -> usize {
+        self.active.len()
+    }
+
+    /// What is known of the primary in a real run with faults.
+    pub(crate) fn primary(&mut self) -> Option<&mut LatestPrimary> {
+        if self.execution.has_processes() { self.primary.as_mut() } else { None }
+    }
+
+    /// The records of the faults that have begun.
+    pub(crate) fn so_far(&self) -> &[FaultRecord] {
+        &self.records
+    }
+
+    /// When all replicas lost power, if they have restarted since the last call.
+    pub(crate) const fn take_blackout(&mut self) -> Option<Duration> {
+        self.blackout.take()
+    }
+
+    /// The names of the active faults.
+    pub fn active(&self) -> Vec<String> {
+        self.active.values().map(|fault| self.records[fault.record].fault.clone()).collect()
+    }
+
+    /// The clients that the active faults stop.
+    pub(crate) fn pause(&self) -> Pause {
+        let stops = self.active.values().any(|fault| fault.executor == Executor::Clients);
+        if stops { Pause::EverySecondOf(self.clients) } else { Pause::Nobody }
+    }
+
+    /// Begins and ends the faults that are due.
+    pub(crate) fn due(&mut self, context: &mut FaultContext<'_>) -> io::Result<()> {
+        if self.primary.is_some() && self.watched.is_empty() {
+            self.watch(context);
+        }
+        self.heal_repaired(context)?;
+        while let Some(edge) = self.agenda.take_due(context.world.now()) {
+            match edge.phase {
+                Phase::Begin => match edge.episode.triggers.on.clone() {
+                    Some(trigger) => self.wait_for(trigger, Phase::Begin, edge.episode, context),
+                    None => self.begin(&edge.episode, None, context)?,
+                },
+                Phase::End => {
+                    self.give_up_waiting(&edge.episode, context);
+                    self.end(edge.episode.id, context)?;
+                }
+            }
+        }
+        let mut occurrences = std::mem::take(&mut self.acknowledgements);
+        occurrences.append(&mut context.world.cluster().occurrences());
+        occurrences.iter().try_for_each(|occurrence| self.react(occurrence, context))?;
+        self.run_reactive_commands(context)
+    }
+
+    /// Records that a client's operation has succeeded at `now`. Faults may wait for that.
+    pub(crate) fn acknowledged(&mut self, f: Function, now: Duration) {
+        let is_write = !is_read(f);
+        if is_write && let Some(primary) = &mut self.primary {
+            primary.note_write(now);
+        }
+        let is_awaited = self.waiting.iter().any(|waiting| waiting.trigger.event == Event::Acknowledgement);
+        if is_awaited || self.reactive.is_some() {
+            let detail = if is_write { WRITE } else { "" }.to_owned();
+            self.acknowledgements.push(Occurrence { event: Event::Acknowledgement, detail, node: None });
+        }
+    }
+
+    /// Records that the system has refused an operation, or not answered it.
+    pub(crate) fn not_served(&mut self) {
+        self.reactive.iter_mut().for_each(Reactive::note_failure);
+    }
+
+    /// Records that a fault was skipped.
+    fn skip(&mut self, episode: &Episode, now: Duration, reason: String) {
+        let begin_ns = nanos(now);
+        let end_ns = nanos(now);
+        self.records.push(FaultRecord { begin_ns, end_ns, skipped: Some(reason), ..blank(episode) });
+    }
+
+    /// Heals all active faults.
+    pub(crate) fn heal_all(&mut self, context: &mut FaultContext<'_>) -> io::Result<()> {
+        self.waiting.clear();
+        self.primary = None;
+        self.watch(context);
+        for id in self.active.keys().copied().collect::<Vec<_>>() {
+            self.heal(id, context)?;
+        }
+        Ok(())
+    }
+
+    /// Records the faults that have not begun as skipped, because the load is over at `now`.
+    pub(crate) fn skip_remaining(&mut self, now: Duration) {
+        if let Some(reactive) = self.reactive.take() {
+            if self.records.is_empty() {
+                self.skip_nemeses(reactive.nemeses(), now);
+            }
+            self.drawn = Some(reactive.schedule(now));
+        }
+        while let Some(edge) = self.agenda.take_due(Duration::MAX) {
+            if edge.phase == Phase::Begin {
+                self.skip(&edge.episode, now, NOT_DUE.to_owned());
+            }
+        }
+        for waiting in std::mem::take(&mut self.waiting) {
+            if waiting.phase == Phase::Begin {
+                self.skip(&waiting.episode, now, NOT_DUE.to_owned());
+            }
+        }
+    }
+
+    /// Kills a primary permanently as soon as the system claims to survive that. Returns false if that does not happen within `bound`.
+    pub(crate) fn kill_primary(
+        &mut self,
+        context: &mut FaultContext<'_>,
+        bound: Duration,
+    ) -> io::Result<bool> {
+        let give_up = context.world.now() + bound;
+        loop {
+            let state = context.world.cluster().standing();
+            let primary = state.primaries.iter().find(|(node, _)| state.expendable.contains(node));
+            if let Some((node, role)) = primary {
+                self.last_id.0 += 1;
+                let record = FaultRecord {
+                    id: self.last_id.0,
+                    fault: FINAL_KILL.to_owned(),
+                    family: Family::Kill.name().to_owned(),
+                    target: "primaries".to_owned(),
+                    resolved: format!("{node} was {role}"),
+                    nodes: vec![*node],
+                    ..FaultRecord::default()
+                };
+                return self
+                    .inject(Family::Kill, Action::Kill([*node].into()), record, context)
+                    .map(|()| true);
+            }
+            // The clock of an interrupted simulation stands still.
+            if give_up <= context.world.now() || context.world.interrupted() {
+                return Ok(false);
+            }
+            context.world.wait(context.world.now() + RETRY);
+        }
+    }
+
+    /// A schedule that repeats the faults, if they were drawn during the load.
+    pub(crate) fn take_drawn(&mut self) -> Option<Schedule> {
+        self.drawn.take()
+    }
+
+    /// The faults as they happened.
+    pub(crate) fn into_records(self) -> Vec<FaultRecord> {
+        self.records
+    }
+}
+
+fn blank(Episode { id, fault, target, .. }: &Episode) -> FaultRecord {
+    let family = fault.family().name().to_owned();
+    let fault = fault.name().to_owned();
+    FaultRecord { id: id.0, family, fault, target: target.to_string(), ..FaultRecord::default() }
+}

@@ -1,0 +1,168 @@
+//! Begins and ends single faults: resolves the target, writes the journal, applies the fault and verifies it.
+
+use std::io;
+use std::time::Duration;
+
+use contract::Pause;
+use histories::journal::{self, FaultEdge};
+use nemesis_policy::{
+    Action, ClusterState, Damage, Episode, Event, Family, FaultId, Impact, Phase, Plan, Target, Trigger,
+    Verification,
+};
+use record::fault::FaultRecord;
+use record::text::duration::nanos;
+use replication_core::NodeId;
+use serde_json::{Value, json};
+
+use super::{Active, Executor, FaultContext, Faults, blank};
+
+impl Faults {
+    pub(super) fn begin(
+        &mut self,
+        episode: &Episode,
+        that_node: Option<NodeId>,
+        context: &mut FaultContext<'_>,
+    ) -> io::Result<()> {
+        let state = context.world.cluster().standing();
+        let needs_primary = matches!(episode.target, Target::Primaries | Target::Backups);
+        // Recorded simulations depend on such a fault being skipped.
+        if needs_primary && state.primaries.is_empty() && self.execution.has_processes() {
+            self.wait_for(Trigger::next(Event::NewPrimary), Phase::Begin, episode.clone(), context);
+            return Ok(());
+        }
+        let primary = self.primary.as_mut().and_then(|primary| primary.node(&state));
+        let episode = Episode { target: self.renaming.apply(&episode.target, primary), ..episode.clone() };
+        self.begin_in(&episode, &state, that_node, context)?;
+        if self.active.contains_key(&episode.id)
+            && let Some(trigger) = episode.triggers.off.clone()
+        {
+            self.wait_for(trigger, Phase::End, episode, context);
+        }
+        Ok(())
+    }
+
+    pub(super) fn begin_in(
+        &mut self,
+        episode: &Episode,
+        state: &ClusterState,
+        that_node: Option<NodeId>,
+        context: &mut FaultContext<'_>,
+    ) -> io::Result<()> {
+        let plan = nemesis_policy::resolve(episode, context.world.cluster().roster(), state, that_node);
+        let Plan { action, nodes, words, impact } = match plan {
+            Ok(plan) => plan,
+            Err(reason) => {
+                self.skip(episode, context.world.now(), reason);
+                return Ok(());
+            }
+        };
+        let with_trigger = |words: String| match &episode.triggers.on {
+            Some(trigger) => format!("at {trigger}: {words}"),
+            None => words,
+        };
+        let resolved = with_trigger(words);
+        let impact = impact.map(|Impact { why, effect }| Impact { why: with_trigger(why), effect });
+        let record = FaultRecord { nodes: nodes.into_iter().collect(), resolved, impact, ..blank(episode) };
+        if let Some(primary) = &mut self.primary {
+            primary.node(state);
+            primary.note_fault(episode.id, &action, &record.nodes, context.world.now());
+        }
+        self.inject(episode.fault.family(), action, record, context)
+    }
+
+    pub(super) fn inject(
+        &mut self,
+        family: Family,
+        action: Action,
+        mut record: FaultRecord,
+        context: &mut FaultContext<'_>,
+    ) -> io::Result<()> {
+        let id = FaultId(record.id);
+        record.begin_ns = nanos(context.world.now());
+        record.action = Some(action.clone());
+        let value = json!({"fault": record.fault, "action": action, "resolved": record.resolved});
+        context.recorder.fault(record.begin_ns, &edge(id, family, Phase::Begin, value, None))?;
+        let clients = context.world.cluster().roster().clients;
+        let executor = if record.nodes == [clients] { Executor::Clients } else { Executor::World };
+        match executor {
+            Executor::World => context.world.cluster().inject(id, &action)?,
+            Executor::Clients => context.world.pause_clients(Pause::EverySecondOf(self.clients)),
+        }
+        match executor.verify(id, &action, context) {
+            Verification::Holds => record.verified = true,
+            Verification::DoesNot(seen) => record.seen_instead = Some(seen),
+            Verification::NotYet(_) => {}
+        }
+        note_damage(&mut record, context);
+        self.records.push(record);
+        self.active.insert(id, Active { action, executor, family, record: self.records.len() - 1 });
+        Ok(())
+    }
+
+    pub(super) fn heal(&mut self, id: FaultId, context: &mut FaultContext<'_>) -> io::Result<()> {
+        let Some(active) = self.active.remove(&id) else { return Ok(()) };
+        self.primary.iter_mut().for_each(|primary| primary.note_end(id));
+        self.repaired.remove(&id);
+        let pause = self.pause();
+        let record = &mut self.records[active.record];
+        if record.repaired_ns.is_none() {
+            active.verify_again(id, record, context);
+        }
+        let Active { action, executor, family, .. } = active;
+        match executor {
+            Executor::World => context.world.cluster().heal(id, &action)?,
+            Executor::Clients => context.world.pause_clients(pause),
+        }
+        note_damage(record, context);
+        record.end_ns = nanos(context.world.now());
+        let replicas = &context.world.cluster().roster().replicas;
+        if !record.losses.is_empty() && replicas.iter().all(|replica| record.nodes.contains(replica)) {
+            let lost_ns = if record.ends_with_power_loss() { record.end_ns } else { record.begin_ns };
+            self.blackout = Some(Duration::from_nanos(lost_ns));
+        }
+        let value = json!({"fault": record.fault, "action": action});
+        context.recorder.fault(record.end_ns, &edge(id, family, Phase::End, value, Some(record.verified)))
+    }
+}
+
+impl Active {
+    /// Checks that the fault is still in effect at its end.
+    pub(super) fn verify_again(&self, id: FaultId, record: &mut FaultRecord, context: &mut FaultContext<'_>) {
+        match self.executor.verify(id, &self.action, context) {
+            // The check at its beginning may have been too early to say.
+            Verification::Holds => record.verified = record.seen_instead.is_none(),
+            Verification::DoesNot(seen) => {
+                record.verified = false;
+                record.seen_instead = Some(seen);
+            }
+            Verification::NotYet(reason) => record.skipped = Some(reason),
+        }
+    }
+}
+
+impl Executor {
+    fn verify(self, id: FaultId, action: &Action, context: &mut FaultContext<'_>) -> Verification {
+        match self {
+            Self::World => context.world.cluster().verify(id, action),
+            Self::Clients => context.world.verify_pause(),
+        }
+    }
+}
+
+/// Records what the beginning or the end of a fault has just done to disks.
+fn note_damage(record: &mut FaultRecord, context: &mut FaultContext<'_>) {
+    let Damage { losses, seen_instead } = context.world.cluster().take_damage();
+    record.losses.extend(losses);
+    if seen_instead.is_some() {
+        record.verified = false;
+        record.seen_instead = seen_instead;
+    }
+}
+
+fn edge(id: FaultId, family: Family, phase: Phase, value: Value, verified: Option<bool>) -> FaultEdge {
+    let recorded = match phase {
+        Phase::Begin => journal::Phase::Begin,
+        Phase::End => journal::Phase::End,
+    };
+    FaultEdge { fault: id.0, name: family.event(phase).to_owned(), phase: recorded, value, verified }
+}

@@ -1,0 +1,87 @@
+//! Runs the commands of a reactive nemesis.
+
+use std::io;
+use std::time::Duration;
+
+use nemesis_policy::reactive::{Command, LastCopy, ReactiveConfig, Snapshot};
+use nemesis_policy::{Action, FaultId, Reactive, Selection, Verification};
+use record::fault::FaultRecord;
+use record::text::duration::nanos;
+
+use super::{Active, FaultContext, Faults};
+use crate::Test;
+
+/// Why a reactive nemesis has no fault in a run.
+const NO_TARGET: &str = "the nemesis found nothing to affect before the load was over";
+
+impl Faults {
+    /// Begins and ends the faults that a reactive nemesis asks for now.
+    pub(super) fn run_reactive_commands(&mut self, context: &mut FaultContext<'_>) -> io::Result<()> {
+        if self.reactive.as_ref().and_then(Reactive::next_due).is_none_or(|due| context.world.now() < due) {
+            return Ok(());
+        }
+        // The nemesis takes a repaired fault for ended, so it must not go on before that is true.
+        while self.repaired.is_empty() {
+            let snapshot = self.snapshot(context);
+            let state = snapshot.standing.clone();
+            match self.reactive.as_mut().and_then(|reactive| reactive.step(snapshot)) {
+                Some(Command::Begin { episode, that_node }) => {
+                    self.last_id = episode.id;
+                    // Otherwise the test of a disk could be blocked for an event that nobody waits for any more.
+                    self.watch(context);
+                    self.begin_in(&episode, &state, that_node, context)?;
+                }
+                Some(Command::End(id)) => self.end(id, context)?,
+                None => break,
+            }
+        }
+        self.watch(context);
+        Ok(())
+    }
+
+    fn snapshot(&self, context: &mut FaultContext<'_>) -> Snapshot {
+        let cluster = context.world.cluster();
+        let is_pending = |(id, fault): &(&FaultId, &Active)| {
+            matches!(fault.action, Action::Stop(_) | Action::Change(_))
+                && matches!(cluster.verify(**id, &fault.action), Verification::NotYet(_))
+        };
+        let pending = self.active.iter().filter(is_pending).map(|(id, _)| *id).collect();
+        Snapshot {
+            standing: cluster.standing(),
+            pending,
+            uses_datagrams: cluster.uses_datagrams(),
+            now: context.world.now(),
+        }
+    }
+
+    /// Records a skipped fault for each of `nemeses`, none of which has drawn one. Otherwise the run would pass for one without a nemesis.
+    pub(super) fn skip_nemeses(&mut self, nemeses: &Selection, now: Duration) {
+        for nemesis in nemeses.nemeses() {
+            self.last_id.0 += 1;
+            self.records.push(FaultRecord {
+                id: self.last_id.0,
+                family: nemesis.family.name().to_owned(),
+                fault: nemesis.name.to_owned(),
+                begin_ns: nanos(now),
+                end_ns: nanos(now),
+                skipped: Some(NO_TARGET.to_owned()),
+                ..FaultRecord::default()
+            });
+        }
+    }
+}
+
+pub(super) fn nemesis_of(test: &Test, nemeses: &Selection) -> Reactive {
+    let config = ReactiveConfig {
+        nemeses: nemeses.clone(),
+        roster: test.roster(),
+        seed: test.seed,
+        time_limit: test.time_limit,
+        interval: test.nemesis_interval,
+        detector: test.system.detector(),
+        recovery: test.recovery,
+        // A manifest with `durable = false` is promised that.
+        last_copy: if test.system.manifest().is_some() { LastCopy::Spared } else { LastCopy::Risked },
+    };
+    Reactive::new(config).expect("the nemeses of a reactive schedule can affect the system of its test")
+}

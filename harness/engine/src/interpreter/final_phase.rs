@@ -1,0 +1,242 @@
+//! What follows the load: the final write, the final reads, the comparison of the replicas, and the kill of the primary.
+
+use std::cell::Cell;
+use std::io;
+use std::time::Duration;
+
+use contract::ReplicaStates;
+use contract::observations::{AppliedIndexes, FinalPhase, FinalReads, FinalWrite, PrimaryKill, SilentNodes};
+use contract::replica_states::REPLICA_STATES_EVENT;
+use histories::{Completion, Function, Key, Outcome};
+use record::text::duration::nanos;
+use replication_core::NodeId;
+
+use super::faults::FaultContext;
+use super::final_answers::FinalAnswers;
+use super::final_reads::Reads;
+use super::{Interpreter, LAST_KEY, TICK};
+use crate::generator::{Generator, Op};
+use crate::runner::progress::Phase;
+use crate::workload::custom::File;
+use crate::workload::{Attempt, Recovered};
+
+/// A system that has lost its data permanently is asked for this share of the time in which others must recover.
+const LOST_DATA_WAIT_DIVISOR: u32 = 3;
+
+/// The longest pause before a node that has not answered the last operations is asked again.
+const RETRY_PAUSE_MAX: Duration = Duration::from_secs(2);
+
+impl Interpreter<'_> {
+    pub(super) fn final_phase(&mut self, load: &dyn Generator) -> io::Result<FinalPhase> {
+        self.phase = Phase::LastReads;
+        let definition = self.test.workload.definition();
+        // Simulated runs stay as they were recorded.
+        let write = if self.test.execution().has_processes() { definition.last_write } else { None };
+        let written = write.map(|attempt| self.write_once(attempt)).transpose()?;
+        let keys = std::mem::take(&mut self.touched).keys;
+        let reads = match definition.recovered {
+            Recovered::Answers(f) => Reads::of(&keys, f),
+            Recovered::Level => Reads::of(&keys, Function::Read),
+            Recovered::Settled => self.settled(
+                self.test.own.as_ref().expect("a test that was checked has the file of its workload").file(),
+            ),
+        };
+        let mut healed = self.read_all(reads.clone())?;
+        let equal_nodes = self.equal_nodes();
+        let silent_nodes =
+            if healed.unread.is_empty() { self.reach_all(&equal_nodes, &reads)? } else { None };
+        self.final_answers = None;
+        self.run_final_generator(load, &mut healed)?;
+        let level = (definition.recovered == Recovered::Level).then(|| self.await_convergence());
+        let copies = if reads.show_whole_objects() && self.observations.stopped_early.is_none() {
+            self.copies(&keys)?
+        } else {
+            None
+        };
+        let primary_killed = self.kill_primary(reads, load)?;
+        let excuse = self.context.world.excuse();
+        Ok(FinalPhase { written, healed, equal_nodes, silent_nodes, primary_killed, level, copies, excuse })
+    }
+
+    /// The replicas of a system whose manifest does not say how to find a primary. The cluster takes each of them for one.
+    fn equal_nodes(&mut self) -> Vec<NodeId> {
+        if self.test.system.manifest().is_none() {
+            return Vec::new();
+        }
+        let cluster = self.context.world.cluster();
+        let replicas = cluster.roster().replicas.clone();
+        let primaries = cluster.standing().primaries;
+        if replicas.iter().all(|node| primaries.contains_key(node)) { replicas } else { Vec::new() }
+    }
+
+    /// Repeats the last operations of a workload whose nodes must converge, until each of `equal_nodes` has answered them. Returns the
+    /// replicas that have not.
+    fn reach_all(&mut self, equal_nodes: &[NodeId], reads: &Reads) -> io::Result<Option<SilentNodes>> {
+        let can_reach_all = self.test.nodes.get() <= self.processes.size();
+        let converges = self.test.own.as_ref().is_some_and(|custom| custom.file().converges());
+        let begin = self.now();
+        let mut pause = Duration::ZERO;
+        let mut were_asked = self.final_answers.as_mut().is_some_and(FinalAnswers::take_failure);
+        while converges && can_reach_all && !self.silent(equal_nodes).is_empty() && self.should_retry(begin) {
+            self.sleep(pause);
+            self.replace_clients();
+            self.read_all(reads.clone())?;
+            were_asked = self.final_answers.as_mut().is_some_and(FinalAnswers::take_failure);
+            if !were_asked {
+                break;
+            }
+            pause = (2 * pause).clamp(TICK, RETRY_PAUSE_MAX);
+        }
+        let nodes = self.silent(&self.test.roster().replicas);
+        Ok((!nodes.is_empty()).then_some(SilentNodes { nodes, were_asked }))
+    }
+
+    fn silent(&self, nodes: &[NodeId]) -> Vec<NodeId> {
+        self.final_answers.as_ref().map(|answers| answers.silent(nodes)).unwrap_or_default()
+    }
+
+    /// Replaces all clients by new ones, which are spread over the nodes. A client that was refused may have moved to another node.
+    fn replace_clients(&mut self) {
+        self.processes.align().into_iter().for_each(|retired| self.context.world.retire(retired));
+        for process in self.processes.all_free(self.now()) {
+            self.context.world.retire(process);
+            self.processes.replace(process);
+        }
+    }
+
+    fn sleep(&mut self, span: Duration) {
+        let until = self.now() + span;
+        while self.now() < until && !self.is_interrupted() {
+            self.progress.tick(self.phase, self.now(), self.tally, &self.faults);
+            self.idle(until);
+        }
+    }
+
+    /// Reads what each replica holds by itself, and records where they differ.
+    fn copies(&mut self, keys: &[Key]) -> io::Result<Option<ReplicaStates>> {
+        let FaultContext { world, recorder } = &mut self.context;
+        let copies = world.excuse().is_none().then(|| world.copies(keys, self.test.recovery)).flatten();
+        if let Some(copies) = &copies {
+            recorder.note(
+                nanos(world.now()),
+                REPLICA_STATES_EVENT,
+                &serde_json::to_value(copies.only_differing())?,
+            )?;
+        }
+        Ok(copies)
+    }
+
+    /// Waits until a system may have caught up. Returns the last operations of a custom workload.
+    fn settled(&mut self, File { settle, last, .. }: &File) -> Reads {
+        self.sleep(*settle);
+        self.final_answers = Some(FinalAnswers::default());
+        self.processes.align().into_iter().for_each(|retired| self.context.world.retire(retired));
+        Reads::by_each(self.processes.size(), last)
+    }
+
+    /// Repeats a write until it succeeds, each time with another value. A system can answer reads and never accept a write again.
+    fn write_once(&mut self, Attempt { f, value }: Attempt) -> io::Result<FinalWrite> {
+        let begin = self.now();
+        let mut tries = 0;
+        let accepted = Cell::new(false);
+        let learn =
+            |_: &_, end: &Completion| accepted.set(accepted.get() || matches!(end.outcome, Outcome::Ok(_)));
+        while !accepted.get() && self.should_retry(begin) {
+            let free = self.processes.free(self.now());
+            if let Some(process) = free
+                && self.processes.busy() == 0
+            {
+                tries += 1;
+                self.invoke(Op { f, key: LAST_KEY.into(), value: value(LAST_KEY, tries) }.by(process))?;
+            }
+            self.wait(begin + self.test.recovery, learn)?;
+            if !accepted.get() && self.processes.busy() == 0 {
+                self.idle(Duration::MAX);
+            }
+        }
+        while self.awaits_clients() {
+            self.wait(Duration::MAX, learn)?;
+        }
+        Ok(FinalWrite { begin, took: self.since(begin), accepted: accepted.get() })
+    }
+
+    /// Waits until all nodes have applied the same number of log positions, at most for the recovery time.
+    fn await_convergence(&mut self) -> AppliedIndexes {
+        let begin = self.now();
+        loop {
+            let level = AppliedIndexes { applied: self.context.world.applied(), waited: self.since(begin) };
+            if level.converged() || self.test.recovery <= level.waited || self.is_interrupted() {
+                return level;
+            }
+            self.idle(Duration::MAX);
+        }
+    }
+
+    fn kill_primary(&mut self, reads: Reads, load: &dyn Generator) -> io::Result<PrimaryKill> {
+        // Without a read afterwards the kill would show nothing.
+        if reads.are_answered() || self.context.world.cluster().roster().spares == 0 {
+            return Ok(PrimaryKill::Spared);
+        }
+        if self.must_stop() {
+            return Ok(PrimaryKill::NotReached);
+        }
+        self.phase = Phase::AfterPrimary;
+        if self.faults.kill_primary(&mut self.context, self.test.recovery)? {
+            let mut after_kill = self.read_all(reads)?;
+            self.run_final_generator(load, &mut after_kill)?;
+            Ok(PrimaryKill::Killed(after_kill))
+        } else if self.context.world.interrupted() {
+            self.observations.interrupted = true;
+            Ok(PrimaryKill::NotReached)
+        } else {
+            Ok(PrimaryKill::NoneExpendable)
+        }
+    }
+
+    /// Whether a system that has been silent since `begin` gets more time. One that says that it can never answer again gets a share of the
+    /// recovery time, because some bugs let it answer with an empty state.
+    fn should_retry(&mut self, begin: Duration) -> bool {
+        let silence = self.since(begin);
+        let bound = self.test.recovery;
+        silence < bound
+            && (silence < bound / LOST_DATA_WAIT_DIVISOR || self.context.world.excuse().is_none())
+            && !self.must_stop()
+    }
+
+    /// Repeats `reads` until all are answered, at most for the recovery time.
+    fn read_all(&mut self, mut reads: Reads) -> io::Result<FinalReads> {
+        let begin = self.now();
+        while !reads.are_answered() && self.should_retry(begin) {
+            self.issue_reads(&mut reads)?;
+            let mut refused = Vec::new();
+            self.wait(begin + self.test.recovery, |read, end| {
+                reads.learn(read, end);
+                if matches!(end.outcome, Outcome::Fail { .. }) {
+                    refused.push(end.process);
+                }
+            })?;
+            // A node without a leader may refuse at once, thousands of times a second. Built-in clients pause by themselves.
+            if self.test.system.manifest().is_some() {
+                let until = self.now() + TICK;
+                refused.into_iter().for_each(|process| self.processes.rest(process, until));
+            }
+        }
+        let took = self.since(begin);
+        while self.awaits_clients() {
+            self.wait(Duration::MAX, |read, end| reads.learn(read, end))?;
+        }
+        Ok(FinalReads { begin, took, unread: reads.into_unread() })
+    }
+
+    fn issue_reads(&mut self, reads: &mut Reads) -> io::Result<()> {
+        for release in reads.take_releases() {
+            self.invoke(release)?;
+        }
+        for process in self.processes.all_free(self.now()) {
+            if let Some(read) = reads.take(process, self.processes.place(process)) {
+                self.invoke(read)?;
+            }
+        }
+        Ok(())
+    }
+}

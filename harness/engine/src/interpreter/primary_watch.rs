@@ -1,0 +1,74 @@
+//! Notices when another node becomes primary. Then every second client is replaced by a new one, which reads at once.
+//!
+//! Clients begin with different nodes, so every node is asked, also the old primary. If it still answers, clients see a stale value.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use contract::World;
+use replication_core::NodeId;
+
+/// Time between two checks.
+const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The primaries, and the clients that have not yet been replaced since they changed.
+#[derive(Debug, Default)]
+pub(crate) struct PrimaryWatch {
+    /// When to check next; `None` before the first check.
+    due: Option<Duration>,
+    primaries: BTreeSet<NodeId>,
+    /// By client index.
+    to_replace: BTreeSet<u64>,
+}
+
+impl PrimaryWatch {
+    /// Checks who is primary, if a check is due. There are `clients` at a time.
+    pub(crate) fn look(&mut self, world: &mut dyn World, clients: u64) {
+        let now = world.now();
+        if now < self.due.unwrap_or(CHECK_INTERVAL) {
+            return;
+        }
+        self.due = Some(now + CHECK_INTERVAL);
+        self.note(world.cluster().standing().primaries.into_keys().collect(), clients);
+    }
+
+    /// Makes the next check due, because a node has just become primary.
+    pub(crate) fn check_now(&mut self) {
+        self.due = Some(Duration::ZERO);
+    }
+
+    fn note(&mut self, primaries: BTreeSet<NodeId>, clients: u64) {
+        let is_new = !primaries.is_subset(&self.primaries);
+        if is_new && !self.primaries.is_empty() {
+            self.to_replace = (1..clients).step_by(2).collect();
+        }
+        if !primaries.is_empty() {
+            self.primaries = primaries;
+        }
+    }
+
+    /// Whether the client at `place` is to be replaced now.
+    pub(crate) fn replaces(&mut self, place: u64) -> bool {
+        self.to_replace.remove(&place)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_second_client_is_replaced_once_when_another_node_becomes_primary() {
+        let mut watch = PrimaryWatch::default();
+        let mut check = |primaries: &[usize], replaced: &[u64]| {
+            watch.note(primaries.iter().map(|number| NodeId::replica(*number)).collect(), 6);
+            let places: Vec<u64> = (0..6).filter(|place| watch.replaces(*place)).collect();
+            assert_eq!(places, replaced, "{primaries:?}");
+        };
+        check(&[1], &[]);
+        check(&[], &[]);
+        check(&[1, 2], &[1, 3, 5]);
+        check(&[2], &[]);
+        check(&[3], &[1, 3, 5]);
+    }
+}

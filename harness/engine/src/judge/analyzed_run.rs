@@ -1,0 +1,243 @@
+//! A run with everything that is known about it. The terminal, JSON and HTML show it; none of them reads the journal again.
+
+use std::io;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+use contract::NotSimulated;
+use contract::message::HELLO;
+use contract::observations::Observations;
+use contract::{BrokenProgram, Message};
+use histories::History;
+use histories::format::{certificate, edn};
+use record::fault::FaultRecord;
+use record::results::Repetition;
+use record::results::latency::Latency;
+use record::results::{Cause, Results, VerdictKind};
+use record::store::RunFolder;
+use record::store::files;
+use record::text::quoting::shell;
+use record::{NodeOutput, OperationNaming, Story};
+use report::Run;
+use serde_json::Value;
+
+use crate::config::case::Case;
+use crate::judge::run_log::RunLog;
+use crate::judge::{Budget, transactions};
+
+/// If nothing went wrong, the page of a program written for Maelstrom shows the first messages of this time.
+const FIRST_MESSAGES_NS: RangeInclusive<i64> = i64::MIN..=3_000_000_000;
+const FIRST_MESSAGES_MAX: usize = 2_000;
+
+/// What was recorded of a run.
+#[derive(Debug, Clone)]
+pub struct RunRecord {
+    /// The journal, line by line as it was written; empty if the run is not to be kept.
+    pub journal: Vec<u8>,
+    /// What the clock of the event logs showed when the load began.
+    pub began_ns: Option<u64>,
+    /// The operations of the clients.
+    pub history: History,
+}
+
+/// A judged run.
+#[derive(Debug, Clone)]
+pub struct AnalyzedRun {
+    /// What was run.
+    pub case: Case,
+    pub record: RunRecord,
+    /// `None` if the harness failed before the run could be judged.
+    pub log: Option<RunLog>,
+    /// The verdict, its evidence, and the faults as they happened.
+    pub results: Results,
+    /// The same for reports, with what the nodes left behind; see [`AnalyzedRun::explain`].
+    run: Option<Run>,
+    /// Ends the searches for evidence that follow the verdict.
+    interrupted: Arc<AtomicBool>,
+}
+
+impl Default for RunRecord {
+    /// Nothing.
+    fn default() -> Self {
+        Self { journal: Vec::new(), began_ns: None, history: History::builder().finish() }
+    }
+}
+
+impl RunRecord {
+    /// What is in `journal`.
+    ///
+    /// # Errors
+    /// When it is not a journal.
+    pub fn read(journal: Vec<u8>) -> io::Result<Self> {
+        if journal.is_empty() {
+            return Ok(Self::default());
+        }
+        let parsed = History::parse(&journal[..], "journal.jsonl").map_err(io::Error::other)?;
+        let began_ns = parsed.header.and_then(|header| header.began_ns);
+        Ok(Self { journal, began_ns, history: parsed.history })
+    }
+}
+
+impl AnalyzedRun {
+    /// A run of `case` that could not be judged because of `error`, with the `record` until then.
+    pub fn failed(case: &Case, error: &io::Error, record: RunRecord) -> Self {
+        let (cause, reason) = match error.kind() {
+            io::ErrorKind::Interrupted => (Cause::Interrupted, "the run was interrupted".to_owned()),
+            _ if BrokenProgram::caused(error) => (Cause::BrokenProgram, error.to_string()),
+            _ if NotSimulated::caused(error) => (Cause::Unsupported, error.to_string()),
+            _ => (Cause::Harness, error.to_string()),
+        };
+        // It lasted at least until the last call.
+        let last = record.history.operations().iter().next_back().map_or(0, |operation| operation.call.0);
+        let mut results =
+            case.test.results(&Observations { load: Duration::from_nanos(last), ..Observations::default() });
+        results.count(&record.history);
+        Self::new(case, record, Results { cause: Some(cause), reason: Some(reason), ..results })
+    }
+
+    /// A run of `case` that was judged.
+    pub(crate) fn new(case: &Case, record: RunRecord, results: Results) -> Self {
+        Self {
+            case: case.clone(),
+            results: Results { began_ns: record.began_ns, ..results },
+            record,
+            log: None,
+            run: None,
+            interrupted: Arc::default(),
+        }
+    }
+
+    /// The same, with a flag that ends the searches for cycles, certificates and the orders on its page.
+    pub(crate) fn interrupted_by(self, interrupted: &Arc<AtomicBool>) -> Self {
+        Self { interrupted: Arc::clone(interrupted), ..self }
+    }
+
+    /// A search for evidence has the budget of a checker.
+    fn budget(&self) -> Budget<'_> {
+        Budget::of(self.case.test.world, &self.interrupted)
+    }
+
+    /// Adds to the results what people look for: latencies, and what went wrong as the `traces` of the nodes show it. `messages` finds those
+    /// of the times that matter.
+    pub(crate) fn explain(
+        &mut self,
+        traces: NodeOutput,
+        messages: impl FnOnce(&[RangeInclusive<i64>]) -> Vec<Message>,
+    ) {
+        let faults: Vec<_> = self.results.injected().map(|fault| fault.begin_ns..fault.end_ns).collect();
+        let load_ns = (self.results.durations_ms.load * 1e6) as u64;
+        let naming =
+            if self.case.test.own.is_some() { OperationNaming::Key } else { OperationNaming::Function };
+        self.results.latency = Latency::by_function(&self.record.history, naming, load_ns, &faults);
+        if self.results.verdict == VerdictKind::Invalid
+            && let Some(level) = self.case.test.level()
+        {
+            let budget = self.budget();
+            self.results.cycles = transactions::cycles_while(&self.record.history, level, &|| budget.lasts());
+        }
+        let mut run = self.for_reports(traces);
+        let mut times = Vec::new();
+        if self.results.verdict != VerdictKind::Valid {
+            times = run.times_to_explain(self.results.story.insert(run.story()));
+        }
+        if times.is_empty() && self.results.net.is_some() {
+            run.messages = messages(&[FIRST_MESSAGES_NS]);
+            run.messages.retain(|message| message.body.is_some() && message.kind != HELLO);
+            run.messages.truncate(FIRST_MESSAGES_MAX);
+        } else if self.results.verdict != VerdictKind::Valid {
+            run.messages = messages(&times);
+        }
+        self.run = Some(run);
+    }
+
+    /// Replaces the records of the faults by ones that say more, and tells the story anew.
+    pub fn replace_faults(&mut self, faults: Vec<FaultRecord>) {
+        if let Some(run) = &mut self.run {
+            run.results.faults.clone_from(&faults);
+            self.results.story = Some(run.story());
+        }
+        self.results.faults = faults;
+    }
+
+    /// Records how the run compares with another one of its case.
+    pub fn set_repetition(&mut self, repetition: Option<Repetition>) {
+        if let Some(run) = &mut self.run {
+            run.results.repetition.clone_from(&repetition);
+        }
+        self.results.repetition = repetition;
+    }
+
+    fn for_reports(&self, traces: NodeOutput) -> Run {
+        Run::new(self.results.clone(), self.record.history.clone(), self.case.test.concurrency.get(), traces)
+            .interrupted_by(Arc::clone(&self.interrupted))
+    }
+
+    /// Writes the run log and everything that is derived from the journal to `folder`: results, page, messages, certificates, and the history in Jepsen's
+    /// form.
+    ///
+    /// # Errors
+    /// When a file cannot be written.
+    pub fn write(&self, folder: &RunFolder) -> io::Result<()> {
+        // First the verdict, so that it is not lost if writing another file fails.
+        files::write(&folder.results(), files::json(&self.results)?)?;
+        if let Some(log) = &self.log {
+            files::write(&folder.run_log(), serde_json::to_string(log)? + "\n")?;
+        }
+        let Self { case: Case { test, .. }, record: RunRecord { journal, .. }, results, .. } = self;
+        if !journal.is_empty() {
+            // Warnings about the journal appear where it is judged.
+            files::write_with(&folder.edn(), |out| {
+                edn::export(&journal[..], "journal.jsonl", out).map(drop).map_err(io::Error::other)
+            })?;
+        }
+        if !results.certificates.is_empty() {
+            files::write_with(&folder.certificate(), |out| {
+                certificate::write(
+                    out,
+                    test.model(),
+                    results.ops.invoked,
+                    &Value::Null,
+                    &results.certificates,
+                )
+            })?;
+        }
+        let budget = self.budget();
+        if self.results.verdict == VerdictKind::Valid
+            && let Some(level) = self.case.test.level()
+            && let Some(certificate) =
+                transactions::certificate_while(&self.record.history, level, &|| budget.lasts())
+        {
+            files::write_with(&folder.certificate(), |out| certificate.write(out))?;
+        }
+        match &self.run {
+            Some(run) => self.write_reports(run, folder),
+            None => self.write_reports(&self.for_reports(NodeOutput::read(folder.path())?), folder),
+        }
+    }
+
+    fn write_reports(&self, run: &Run, folder: &RunFolder) -> io::Result<()> {
+        if !run.messages.is_empty() {
+            let lines =
+                run.messages.iter().map(|message| serde_json::to_string(message).map(|line| line + "\n"));
+            files::write(&folder.messages(), lines.collect::<Result<String, _>>()?)?;
+        }
+        write_page(folder, run, &self.results.story.clone().unwrap_or_else(|| run.story()))
+    }
+}
+
+fn write_page(folder: &RunFolder, run: &Run, story: &Story) -> io::Result<()> {
+    // The name, not the path: the store may be moved.
+    let again = format!("tribunal replay {}", shell(folder.name()));
+    files::write(&folder.report(), report::page::page_in(folder.path(), run, story, &again))
+}
+
+/// Writes the page of the run in `folder` anew, because something beside the run has changed.
+///
+/// # Errors
+/// When a file cannot be read or written.
+pub fn rewrite_page(folder: &RunFolder) -> io::Result<()> {
+    let run = Run::read(folder.path())?;
+    write_page(folder, &run, &run.story())
+}

@@ -1,0 +1,228 @@
+//! Finds the times in which a quorum of nodes was up and connected according to the faults, and whether clients were answered then.
+//!
+//! A system that replicates to majorities claims to answer whenever any majority is connected. It does not claim to answer clients that
+//! cannot reach the leader, and any node may lead; so it need not answer while a node is cut off from the clients. What counts is how long
+//! *one* set of nodes was undisturbed. After the first membership change, nothing is required any more.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use histories::checker::availability::Outage;
+use histories::checker::progress::Window;
+use histories::history::Time;
+use nemesis_policy::{Action, Link, Roster};
+use record::fault::FaultRecord;
+use record::text::duration::nanos;
+use replication_core::NodeId;
+
+use super::conflicts::{Conflicts, Members};
+
+/// How long messages on a disturbed link may still arrive after the fault: the longest queue of a slow link.
+const QUEUE_DRAIN_TIME: Duration = Duration::from_secs(2);
+
+/// A quorum that was connected.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct ConnectedQuorum {
+    pub(super) nodes: Vec<NodeId>,
+    /// The time without a fault that affects them.
+    pub(super) window: Window,
+}
+
+/// A time without an answer to any client, while a quorum was connected.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct QuorumOutage {
+    pub(super) outage: Outage,
+    pub(super) quorum: ConnectedQuorum,
+}
+
+/// What a fault affects, and when, in nanoseconds.
+#[derive(Debug)]
+struct Disruption {
+    conflicts: Conflicts,
+    from: u64,
+    to: u64,
+}
+
+/// The longest part of an outage during which one of `quorums` was connected, as `length_ns` measures it.
+pub(super) fn longest_outage(
+    outages: &[Outage],
+    quorums: &[ConnectedQuorum],
+    length_ns: impl Fn(Outage) -> u64,
+) -> Option<QuorumOutage> {
+    let during = outages
+        .iter()
+        .flat_map(|outage| quorums.iter().filter_map(|quorum| Some((outage.within(quorum.window)?, quorum))));
+    let (outage, quorum) = during.max_by_key(|(outage, _)| length_ns(*outage))?;
+    Some(QuorumOutage { outage, quorum: quorum.clone() })
+}
+
+/// The longest times until `end` in which the same `size` replicas were connected, each with such replicas. None lies within another.
+pub(super) fn connected(
+    faults: &[FaultRecord],
+    roster: &Roster,
+    size: usize,
+    end: Time,
+) -> Vec<ConnectedQuorum> {
+    let mut disruptions: Vec<Disruption> =
+        faults.iter().filter_map(|fault| disruption(fault, roster)).collect();
+    disruptions.sort_by_key(|disruption| disruption.from);
+    // A longest time begins with the run, or when a fault ends.
+    let starts: BTreeSet<u64> = disruptions.iter().map(|disruption| disruption.to).chain([0]).collect();
+    let mut quorums: Vec<ConnectedQuorum> = Vec::new();
+    for &from in starts.range(..end.0) {
+        disruptions.retain(|disruption| from < disruption.to);
+        let Some((members, to)) = longest_lasting(&disruptions, roster.replicas.len(), size) else {
+            continue;
+        };
+        let window = Window { from: Time(from), to: to.min(end) };
+        if window.from < window.to && quorums.last().is_none_or(|last| last.window.to < window.to) {
+            let nodes = members.indexes().map(|index| roster.replicas[index]).collect();
+            quorums.push(ConnectedQuorum { nodes, window });
+        }
+    }
+    quorums
+}
+
+/// The `size` of `replicas` that stay clear of `disruptions` for the longest time, and when the first one affects them.
+fn longest_lasting(disruptions: &[Disruption], replicas: usize, size: usize) -> Option<(Members, Time)> {
+    let mut conflicts = Conflicts::none(replicas);
+    let mut members = conflicts.quorum(size)?;
+    for disruption in disruptions {
+        conflicts.add(&disruption.conflicts);
+        if conflicts.allow(members) {
+            continue;
+        }
+        match conflicts.quorum(size) {
+            Some(others) => members = others,
+            None => return Some((members, Time(disruption.from))),
+        }
+    }
+    Some((members, Time(u64::MAX)))
+}
+
+fn disruption(fault: &FaultRecord, roster: &Roster) -> Option<Disruption> {
+    let mut conflicts = Conflicts::none(roster.replicas.len());
+    let mut to = fault.end_ns;
+    match fault.action.as_ref()? {
+        Action::Cut(links) => cut(&mut conflicts, links, roster),
+        Action::Disturb(disturbance) => {
+            cut(&mut conflicts, &disturbance.links, roster);
+            to += nanos(QUEUE_DRAIN_TIME);
+        }
+        Action::Pause(nodes)
+        | Action::Kill(nodes)
+        | Action::Stop(nodes)
+        | Action::LosePower { nodes, .. }
+        | Action::FailDisk { nodes, .. }
+        | Action::SetClock { nodes, .. }
+        | Action::Freeze { nodes, .. }
+        | Action::Limit { nodes, .. } => {
+            nodes.iter().filter_map(|node| index(*node, roster)).for_each(|node| conflicts.exclude(node));
+        }
+        // After this, the members and the quorum can no longer be derived from the faults.
+        Action::Change(_) => {
+            conflicts.exclude_all();
+            to = u64::MAX;
+        }
+    }
+    Some(Disruption { conflicts, from: fault.begin_ns, to })
+}
+
+fn cut(conflicts: &mut Conflicts, links: &BTreeSet<Link>, roster: &Roster) {
+    for &Link { from, to } in links {
+        if from == roster.clients || to == roster.clients {
+            conflicts.exclude_all();
+        } else if let (Some(from), Some(to)) = (index(from, roster), index(to, roster)) {
+            conflicts.separate(from, to);
+        }
+    }
+}
+
+fn index(node: NodeId, roster: &Roster) -> Option<usize> {
+    roster.replicas.iter().position(|replica| *replica == node)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const S: u64 = 1_000_000_000;
+
+    fn roster(replicas: usize) -> Roster {
+        crate::fixtures::test("vr").system.roster(replicas)
+    }
+
+    fn fault(from_s: u64, to_s: u64, action: Action) -> FaultRecord {
+        FaultRecord { begin_ns: from_s * S, end_ns: to_s * S, action: Some(action), ..FaultRecord::default() }
+    }
+
+    fn pause(node: usize) -> Action {
+        Action::Pause(BTreeSet::from([NodeId::replica(node)]))
+    }
+
+    fn cut(from: NodeId, to: NodeId) -> Action {
+        Action::Cut(BTreeSet::from([Link { from, to }]))
+    }
+
+    /// Each set of nodes with its window, in seconds.
+    fn windows(faults: &[FaultRecord], replicas: usize, enough: usize) -> Vec<String> {
+        let text = |ConnectedQuorum { nodes, window: Window { from, to } }| {
+            let nodes: String = nodes.iter().map(NodeId::as_str).collect();
+            format!("{nodes} {}-{}", from.0 / S, to.0 / S)
+        };
+        connected(faults, &roster(replicas), enough, Time(20 * S)).into_iter().map(text).collect()
+    }
+
+    #[test]
+    fn a_quorum_counts_for_as_long_as_the_same_nodes_are_undisturbed() {
+        assert_eq!(windows(&[fault(2, 5, pause(3))], 3, 2), ["n1n2 0-20"]);
+        let faults = [fault(2, 5, pause(1)), fault(8, 9, pause(2)), fault(12, 13, pause(3))];
+        assert_eq!(windows(&faults, 3, 2), ["n2n3 0-8", "n1n3 5-12", "n1n2 9-20"]);
+    }
+
+    #[test]
+    fn the_largest_cluster_is_judged_too() {
+        let side = |numbers: std::ops::RangeInclusive<usize>| numbers.map(NodeId::replica);
+        let split = |minority| {
+            let links =
+                side(1..=minority).flat_map(|from| side(minority + 1..=50).map(move |to| Link { from, to }));
+            let quorums =
+                connected(&[fault(2, 5, Action::Cut(links.collect()))], &roster(50), 26, Time(20 * S));
+            quorums
+                .iter()
+                .map(|quorum| [quorum.window.from.0 / S, quorum.window.to.0 / S])
+                .collect::<Vec<_>>()
+        };
+        assert_eq!(split(24), [[0, 20]]);
+        assert_eq!(split(25), [[0, 2], [5, 20]]);
+    }
+
+    #[test]
+    fn a_cut_in_one_direction_disconnects_two_nodes() {
+        let [one, two, clients] = [NodeId::replica(1), NodeId::replica(2), roster(2).clients];
+        assert_eq!(windows(&[fault(2, 5, cut(two, one))], 2, 2), ["n1n2 0-2", "n1n2 5-20"]);
+        assert_eq!(windows(&[fault(0, 5, cut(clients, one)), fault(4, 20, pause(1))], 2, 2), [""; 0]);
+    }
+
+    #[test]
+    fn no_answers_are_required_while_clients_cannot_reach_a_possible_leader() {
+        let cut_off = fault(3, 20, cut(NodeId::replica(2), roster(2).clients));
+        assert_eq!(windows(&[cut_off, fault(0, 1, pause(3))], 2, 1), ["n1 0-3"]);
+    }
+
+    #[test]
+    fn faults_that_overlap_end_with_the_last_of_them() {
+        let faults = [fault(1, 9, pause(1)), fault(2, 4, pause(1)), fault(8, 12, pause(2))];
+        assert_eq!(windows(&faults, 2, 2), ["n1n2 0-1", "n1n2 12-20"]);
+    }
+
+    #[test]
+    fn an_outage_counts_as_long_as_the_same_nodes_are_connected() {
+        let window = |from: u64, to: u64| Window { from: Time(from * S), to: Time(to * S) };
+        let quorum = |from, to| ConnectedQuorum { nodes: Vec::new(), window: window(from, to) };
+        let outages = [Outage { from: Time(2 * S), to: Time(10 * S) }];
+        let longest = longest_outage(&outages, &[quorum(0, 4), quorum(5, 9)], Outage::length_ns);
+        assert_eq!(longest.expect("there is one").outage.length_ns(), 4 * S);
+        assert_eq!(longest_outage(&outages, &[quorum(0, 2)], Outage::length_ns), None);
+    }
+}

@@ -1,0 +1,65 @@
+//! The steps of every run, in every world: [`execute`] the case, then [`finish`] by judging what was recorded.
+
+pub mod artifacts;
+pub mod progress;
+pub mod sim;
+pub mod size_limit;
+pub mod stop_condition;
+
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use contract::observations::Observations;
+
+use crate::generator::Generator;
+use crate::interpreter::Interpreter;
+use crate::interpreter::faults::FaultContext;
+use crate::judge::analyzed_run::RunRecord;
+use crate::judge::run_log::RunLog;
+use crate::judge::{Checking, Recorded, analyze};
+use crate::runner::artifacts::NodeArtifacts;
+use crate::runner::progress::Progress;
+use crate::runner::stop_condition::StopCondition;
+use crate::{AnalyzedRun, Case};
+
+/// Executes a run in the world of `context`. An [`Executor`](crate::Executor) does the first and the last step:
+///
+/// 1. Start the nodes, and wait until the cluster has formed.
+/// 2. Let the clients invoke the operations of `load`, and record each invocation and completion.
+/// 3. Meanwhile inject each fault when it is due, verify it, and heal it at its end.
+/// 4. At the time limit, or when the watch for `anomalies` has seen one, heal what is left.
+/// 5. Read every object, kill the primary, and read every object again.
+/// 6. Stop the nodes, and [`finish`]: judge the history and the nodes' logs, and explain a failure.
+///
+/// # Errors
+/// When the harness fails, for example if a fault cannot be injected or the journal cannot be written.
+pub fn execute<'a>(
+    case: &'a Case,
+    load: &mut dyn Generator,
+    context: FaultContext<'a>,
+    progress: &'a mut dyn Progress,
+    anomalies: Option<&'a mut dyn StopCondition>,
+) -> io::Result<Observations> {
+    Interpreter::new(case, context, progress).stopped_by(anomalies).run(load)
+}
+
+/// Judges the run, and explains what went wrong.
+pub fn finish(
+    case: &Case,
+    observations: Observations,
+    record: RunRecord,
+    artifacts: &mut impl NodeArtifacts,
+    interrupted: &Arc<AtomicBool>,
+) -> AnalyzedRun {
+    let log = RunLog::of(&case.test, &record.history, observations, artifacts);
+    let recorded = Recorded::Run { test: &case.test.named(), log: &log };
+    let mut results = analyze(recorded, &record.history, &Checking::after_run(interrupted));
+    artifacts.add_measurements(&record.history, &mut results);
+    let mut analyzed = AnalyzedRun::new(case, record, results).interrupted_by(interrupted);
+    analyzed.log = Some(log);
+    if let Some(traces) = artifacts.traces() {
+        analyzed.explain(traces, |times| artifacts.messages(times));
+    }
+    analyzed
+}

@@ -1,0 +1,12 @@
+//! Ends the load of a run early.
+
+use contract::World;
+use contract::observations::UnexpectedExit;
+use record::fault::FaultRecord;
+
+/// Tells the interpreter when to stop.
+pub trait StopCondition {
+    /// Whether the run should stop now, after these `departures` and `faults`.
+    fn says_stop(&mut self, world: &dyn World, departures: &[UnexpectedExit], faults: &[FaultRecord])
+    -> bool;
+}

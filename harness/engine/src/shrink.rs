@@ -1,0 +1,190 @@
+//! Shrinking: the smallest case that still fails in the same way, with fewer and shorter faults, fewer clients, keys and operations, and
+//! default conditions.
+//!
+//! Each reduction proposes smaller cases, the largest steps first. The first case that still fails is kept. When no proposal fails any
+//! more, the case is a local minimum. (After Zeller and Hildebrandt, *Simplifying and isolating failure-inducing input*, 2002.)
+//!
+//! A simulated attempt takes milliseconds and is deterministic, so every reduction is tried. A real attempt takes seconds and can pass by
+//! chance, so `real` tries likely cases first.
+
+mod evidence;
+mod real;
+mod reduction;
+mod single_attempt;
+
+use std::io;
+use std::time::Duration;
+
+use record::aggregate::failure::Failure;
+use record::results::Results;
+
+use self::evidence::Evidence;
+use self::real::Proposals;
+use self::reduction::{smaller_than, with_test};
+use crate::config::case::Case;
+use crate::config::fail_fast::FailFast;
+use crate::config::test::Execution;
+
+pub use record::shrink::End;
+pub use single_attempt::SingleAttempt;
+
+/// Runs cases to see whether they fail.
+pub trait Reproducer {
+    /// Runs `case`, if necessary several times. Returns the first run that failed in the same way as `failure`.
+    ///
+    /// # Errors
+    /// When the case cannot be run.
+    fn reproduce(&mut self, case: &Case, failure: &Failure) -> io::Result<Option<(Case, Results)>>;
+
+    /// Tries `cases` in their order until one fails like `failure`, or [`Self::stop`] says so. If cases run side by side, the result may also
+    /// be one from an earlier call that has fewer faults than all results since.
+    ///
+    /// # Errors
+    /// When a case cannot be run.
+    fn first_failing(
+        &mut self,
+        cases: &mut dyn Iterator<Item = Case>,
+        failure: &Failure,
+    ) -> io::Result<Option<(Case, Results)>> {
+        one_by_one(self, cases, failure)
+    }
+
+    /// How often a smaller real case is proposed.
+    fn repetitions(&self) -> u64 {
+        1
+    }
+
+    /// Why shrinking should stop now and return the smallest case so far.
+    fn stop(&self) -> Option<End> {
+        None
+    }
+}
+
+/// The result of shrinking.
+#[derive(Debug)]
+pub struct Shrunk {
+    /// The smallest case that fails.
+    pub case: Case,
+    pub results: Results,
+    /// Number of cases tried.
+    pub tried: u64,
+    pub end: End,
+}
+
+/// Makes a case smaller.
+#[derive(Debug)]
+pub struct Shrinker<'a, C> {
+    reproducer: &'a mut C,
+    failure: Failure,
+    tried: u64,
+    tries_max: u64,
+}
+
+impl<'a, C: Reproducer> Shrinker<'a, C> {
+    /// Tries at most `tries_max` cases with `reproducer`. Each must fail in the same way as `failure`.
+    pub fn new(reproducer: &'a mut C, failure: Failure, tries_max: u64) -> Self {
+        Self { reproducer, failure, tried: 0, tries_max }
+    }
+
+    /// Shrinks `case`. Returns `None` if it does not fail. `watch` is called with every new smallest case.
+    ///
+    /// # Errors
+    /// When a case cannot be run.
+    pub fn shrink(mut self, case: &Case, watch: impl FnMut(&Case, u64)) -> io::Result<Option<Shrunk>> {
+        let failing = self.reproduce(case)?;
+        failing.map(|(case, results)| self.shrink_failing(case, results, watch)).transpose()
+    }
+
+    /// Shrinks `case`, whose run failed with these `results`. It is not run again.
+    ///
+    /// # Errors
+    /// When a case cannot be run.
+    pub fn shrink_failing(
+        mut self,
+        case: Case,
+        results: Results,
+        watch: impl FnMut(&Case, u64),
+    ) -> io::Result<Shrunk> {
+        let (case, results) = match case.test.execution() {
+            Execution::InProcess => self.simulated(case, results, watch)?,
+            Execution::Lab | Execution::Traced => self.real(case, results, watch)?,
+        };
+        let out_of_tries = (self.tries_max <= self.tried).then_some(End::OutOfTries);
+        let end = self.reproducer.stop().or(out_of_tries).unwrap_or(End::LocalMinimum);
+        Ok(Shrunk { case, results, tried: self.tried, end })
+    }
+
+    /// Any change can alter the rest of a simulated run, and an attempt takes milliseconds. So every step is tried.
+    fn simulated(
+        &mut self,
+        mut case: Case,
+        mut results: Results,
+        mut watch: impl FnMut(&Case, u64),
+    ) -> io::Result<(Case, Results)> {
+        let first_shown = results.anomalies.iter().filter_map(|anomaly| anomaly.at_ns).min();
+        let marked = with_test(&case, |test| test.shrunk = true);
+        let trimmed = Evidence { results: &results, failure: &self.failure }.trim(&marked);
+        let first = (trimmed != marked).then_some(trimmed);
+        let mut proposals =
+            first.into_iter().chain(smaller_than(marked, first_shown.map(Duration::from_nanos)));
+        while let Some(failing) = self.first_failing(proposals)? {
+            (case, results) = failing;
+            watch(&case, self.tried);
+            proposals = None.into_iter().chain(smaller_than(case.clone(), None));
+        }
+        Ok((case, results))
+    }
+
+    /// What did not happen before the anomaly of a real run is dropped without an attempt.
+    fn real(
+        &mut self,
+        mut case: Case,
+        mut results: Results,
+        mut watch: impl FnMut(&Case, u64),
+    ) -> io::Result<(Case, Results)> {
+        let failure = self.failure.clone();
+        (case.test.shrunk, case.test.fail_fast) = (true, FailFast::AnyOf(failure.kinds.clone()));
+        let mut proposals = Proposals::new(self.reproducer.repetitions());
+        loop {
+            let evidence = Evidence { results: &results, failure: &failure };
+            case = evidence.trim(&case);
+            watch(&case, self.tried);
+            let failing = self.first_failing(proposals.smaller_than(&case, evidence))?;
+            let Some(failing) = failing else { return Ok((case, results)) };
+            (case, results) = failing;
+        }
+    }
+
+    fn first_failing(&mut self, cases: impl Iterator<Item = Case>) -> io::Result<Option<(Case, Results)>> {
+        let left = usize::try_from(self.tries_max.saturating_sub(self.tried)).unwrap_or(usize::MAX);
+        let mut cases = cases.take(left).inspect(|_| self.tried += 1);
+        self.reproducer.first_failing(&mut cases, &self.failure)
+    }
+
+    fn reproduce(&mut self, case: &Case) -> io::Result<Option<(Case, Results)>> {
+        self.tried += 1;
+        self.reproducer.reproduce(case, &self.failure)
+    }
+}
+
+/// What [`Reproducer::first_failing`] does unless cases run side by side.
+///
+/// # Errors
+/// When a case cannot be run.
+pub fn one_by_one(
+    reproducer: &mut (impl Reproducer + ?Sized),
+    cases: &mut dyn Iterator<Item = Case>,
+    failure: &Failure,
+) -> io::Result<Option<(Case, Results)>> {
+    while reproducer.stop().is_none()
+        && let Some(case) = cases.next()
+    {
+        if let Some(failing) = reproducer.reproduce(&case, failure)? {
+            return Ok(Some(failing));
+        }
+    }
+    Ok(None)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,79 @@
+//! What a failing run tells about the faults that its failure needs.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use nemesis_policy::{Episode, FaultId};
+use record::Moment;
+use record::aggregate::failure::Failure;
+use record::results::Results;
+use replication_core::NodeId;
+
+use super::reduction::{AFTER_SHOWN, load_until, with_faults};
+use crate::Case;
+use crate::config::test::Execution;
+
+/// How long a real load continues after the time at which the anomaly showed. Real processes may show it later the next time.
+const AFTER_SHOWN_REAL: Duration = Duration::from_secs(2);
+
+/// A run that failed, and the failure in question.
+#[derive(Clone, Copy)]
+pub(super) struct Evidence<'a> {
+    pub results: &'a Results,
+    pub failure: &'a Failure,
+}
+
+impl Evidence<'_> {
+    /// `case` without the faults that were skipped or began after the anomaly, and with a load that ends soon after it.
+    pub(super) fn trim(self, case: &Case) -> Case {
+        let shown = self.shown();
+        let is_needed = |episode: &&Episode| {
+            let record = self.results.faults.iter().find(|fault| fault.id == episode.id.0);
+            let begin = record.map_or(episode.from, |fault| Duration::from_nanos(fault.begin_ns));
+            // A fault that was injected and then had no effect has an end of its own.
+            let was_skipped =
+                record.is_some_and(|fault| fault.skipped.is_some() && fault.begin_ns == fault.end_ns);
+            !was_skipped && shown.is_none_or(|shown| begin <= shown)
+        };
+        let needed = case.schedule.episodes().iter().filter(is_needed).cloned().collect();
+        let case = with_faults(case, needed).unwrap_or_else(|| case.clone());
+        let after = match case.test.execution() {
+            Execution::InProcess => AFTER_SHOWN,
+            Execution::Lab | Execution::Traced => AFTER_SHOWN_REAL,
+        };
+        load_until(&case, shown.map(|at| at + after)).pop().unwrap_or(case)
+    }
+
+    /// The faults that the report names as causes.
+    pub(super) fn suspects(self) -> BTreeSet<FaultId> {
+        let mut stories = self.results.story.iter().flat_map(|story| story.with_others());
+        let story = stories
+            .find(|story| story.own_findings().any(|finding| self.failure.kinds.contains(&finding.kind)));
+        story.into_iter().flat_map(|story| &story.fault_ids).copied().map(FaultId).collect()
+    }
+
+    /// When a fault ended. With a trigger, that may be long before its latest end.
+    pub(super) fn end(self, episode: &Episode) -> Duration {
+        let record = self.results.faults.iter().find(|fault| fault.id == episode.id.0);
+        record.map_or(episode.until, |fault| episode.until.min(Duration::from_nanos(fault.end_ns)))
+    }
+
+    /// The nodes that a fault hit.
+    pub(super) fn nodes(&self, FaultId(id): FaultId) -> &[NodeId] {
+        self.results.faults.iter().find(|fault| fault.id == id).map_or(&[], |fault| &fault.nodes)
+    }
+
+    /// When the failure first showed. Only a story has the times of anomalies that operations prove.
+    fn shown(self) -> Option<Duration> {
+        let anomalies = self
+            .results
+            .anomalies
+            .iter()
+            .map(|anomaly| (anomaly.kind, anomaly.at_ns.map(Moment::after_begin)));
+        let findings = self.results.story.iter().flat_map(|story| &story.findings);
+        let all = anomalies.chain(findings.map(|finding| (finding.kind, finding.at)));
+        let Moment(ns) =
+            all.filter(|(kind, _)| self.failure.kinds.contains(kind)).filter_map(|(_, at)| at).min()?;
+        Some(Duration::from_nanos(ns.max(0).unsigned_abs()))
+    }
+}
