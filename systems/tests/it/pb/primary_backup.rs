@@ -51,8 +51,9 @@ fn check_hundred_appends(world: World<Pb>) {
 
 // MIT 6.824 lab 2B.
 
+/// PB3.
 #[test]
-fn pb3_clients_do_not_ask_the_view_service_for_every_operation() {
+fn clients_do_not_ask_the_view_service_for_every_operation() {
     let mut world = formed(2);
     let client = world.new_client_does(put("k", "0"));
     let asked = world.count(is_question);
@@ -62,23 +63,26 @@ fn pb3_clients_do_not_ask_the_view_service_for_every_operation() {
     assert_eq!(world.counted(asked), 0, "without faults, never");
 }
 
+/// PB6.
 #[test]
-fn pb6_every_append_takes_effect_once_even_if_requests_and_replies_get_lost() {
+fn every_append_takes_effect_once_even_if_requests_and_replies_get_lost() {
     let mut world = formed(2);
     world.lose_some(10, is_do);
     world.lose_some(20, is_done);
     check_hundred_appends(world);
 }
 
+/// PB9, PB11, and dslabs 10 and 12.
 #[test]
-fn pb9_pb11_dslabs_10_and_12_concurrent_puts_to_the_same_keys_leave_the_same_values_on_both() {
+fn concurrent_puts_to_the_same_keys_leave_the_same_values_on_both() {
     for chances in networks() {
         concurrently(chances, put, &["a", "b"]);
     }
 }
 
+/// PB10, PB11, and dslabs 11 and 13.
 #[test]
-fn pb10_pb11_dslabs_11_and_13_concurrent_appends_take_effect_once_and_in_the_order_of_each_client() {
+fn concurrent_appends_take_effect_once_and_in_the_order_of_each_client() {
     for chances in networks() {
         concurrently(chances, append, &["a"]);
     }
@@ -125,16 +129,18 @@ fn put_then_get(client: usize, i: usize) -> Op {
     if i.is_multiple_of(2) { put(key, &i.to_string()) } else { get(key) }
 }
 
+/// PB12.
 #[test]
-fn pb12_repeated_crashes_lose_nothing() {
+fn repeated_crashes_lose_nothing() {
     let mut world = repeated_crashes(20, FaultRates::default(), put_then_get);
     world.check();
     let client = world.new_client_does(put("aaa", "bbb"));
     assert_eq!(world.ask(client, get("aaa")), value("bbb"));
 }
 
+/// PB13.
 #[test]
-fn pb13_repeated_crashes_and_an_unreliable_network_lose_no_append() {
+fn repeated_crashes_and_an_unreliable_network_lose_no_append() {
     let mut world =
         repeated_crashes(20, FaultRates::UNRELIABLE, |client, i| append("k", &format!("c{client}i{i} ")));
     world.new_client_does(get("k"));

@@ -23,8 +23,9 @@ fn executed_by(world: &World<Pb>, node: usize) -> usize {
     world.events_of(n(node)).filter(|event| matches!(event, Event::Executed { .. })).count()
 }
 
+/// P2.
 #[test]
-fn p2_operations_and_the_synchronisation_have_the_same_order_on_both_servers() {
+fn operations_and_the_synchronisation_have_the_same_order_on_both_servers() {
     let mut world = World::<Pb>::formed(3, Config { sync_piece_bytes_max: 16, ..config(3, None) }, 1);
     let clients = world.clients(5);
     for i in 0..400 {
@@ -46,8 +47,9 @@ fn p2_operations_and_the_synchronisation_have_the_same_order_on_both_servers() {
     world.check();
 }
 
+/// P6.
 #[test]
-fn p6_a_long_synchronisation_does_not_make_a_primary_seem_dead() {
+fn a_long_synchronisation_does_not_make_a_primary_seem_dead() {
     let mut world = formed(1);
     world.new_client_does(put("x", "1"));
     let held = world.start_backup_slowly();
@@ -59,8 +61,9 @@ fn p6_a_long_synchronisation_does_not_make_a_primary_seem_dead() {
     world.wait_formed();
 }
 
+/// P8.
 #[test]
-fn p8_an_operation_refused_by_the_backup_is_not_executed() {
+fn an_operation_refused_by_the_backup_is_not_executed() {
     let mut world = formed(2);
     let client = world.client(HASTY);
     world.ask(client, put("x", "1"));
@@ -77,9 +80,9 @@ fn p8_an_operation_refused_by_the_backup_is_not_executed() {
     assert_eq!(known.number.0, 3, "the refusal showed n1 that it was replaced");
 }
 
-/// An append waits at n1 for the confirmation of n2 when n2 becomes primary. n1 is idle afterwards; in the script of P11 it is backup.
+/// P11: an append waits at n1 for the confirmation of n2 when n2 becomes primary. n1 is idle afterwards; in the script of P11 it is backup.
 #[test]
-fn p11_an_operation_that_waits_at_a_replaced_primary_is_answered_by_the_next_one() {
+fn an_operation_that_waits_at_a_replaced_primary_is_answered_by_the_next_one() {
     let mut world = formed(3);
     let client = world.new_client_does(get("a"));
     let between = world.cut(n(1), n(2));
@@ -100,8 +103,9 @@ fn p11_an_operation_that_waits_at_a_replaced_primary_is_answered_by_the_next_one
     world.check();
 }
 
+/// P12.
 #[test]
-fn p12_an_empty_key_is_refused_and_nothing_is_stored() {
+fn an_empty_key_is_refused_and_nothing_is_stored() {
     let (mut world, client) = formed(2).with_client();
     assert_eq!(world.ask(client, put("", "v")), Answer::Refused(Rule::EmptyKey));
 
@@ -116,8 +120,9 @@ fn p12_an_empty_key_is_refused_and_nothing_is_stored() {
     assert_eq!((world.counted(refused), executed_by(&world, 1)), (1, before));
 }
 
+/// P13.
 #[test]
-fn p13_the_client_table_is_bounded_and_the_same_on_both() {
+fn the_client_table_is_bounded_and_the_same_on_both() {
     let mut world = World::<Pb>::formed(1, Config { clients_max: 8, ..config(3, None) }, 2);
     for i in 0..50 {
         world.new_client_does(append("a", &format!("t{i} ")));

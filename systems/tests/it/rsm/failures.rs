@@ -81,52 +81,61 @@ fn check_steps(nodes: usize, steps: &[Step], expected: &[&[usize]]) {
     assert!(before + 20 < tester.check(), "the locks are still given out");
 }
 
+/// R8.
 #[test]
-fn r8_clients_work_while_no_node_fails() {
+fn clients_are_served_while_no_node_fails() {
     check_steps(3, &[], &[]);
 }
 
+/// R9.
 #[test]
-fn r9_a_backup_dies() {
+fn the_service_survives_the_death_of_a_backup() {
     check_steps(3, &[Kill(3), Work(1_000)], &[&[1, 2]]);
 }
 
+/// R3 and R10.
 #[test]
-fn r3_and_r10_a_backup_dies_and_joins_again_after_a_restart() {
+fn a_backup_dies_and_joins_again_after_a_restart() {
     check_steps(3, &[Kill(3), Work(1_000), Start(3)], &[&[1, 2], &[1, 2, 3]]);
 }
 
+/// R11.
 #[test]
-fn r11_the_primary_dies() {
+fn the_service_survives_the_death_of_the_primary() {
     check_steps(3, &[Kill(1), Work(1_000)], &[&[2, 3]]);
 }
 
+/// R12.
 #[test]
-fn r12_the_primary_dies_when_the_first_backup_has_answered_and_restarts() {
+fn the_service_survives_a_restart_of_the_primary_when_only_one_backup_has_answered() {
     let steps = [HoldAnswersOf(3), Work(20), Kill(1), Heal, Work(1_000), Start(1)];
     check_steps(3, &steps, &[&[2, 3], &[1, 2, 3]]);
 }
 
+/// R13.
 #[test]
-fn r13_a_backup_dies_when_it_has_executed_and_restarts() {
+fn the_service_survives_a_restart_of_a_backup_that_has_just_executed() {
     let steps = [DieAfterExecuting(3), Work(1_000), Start(3)];
     check_steps(3, &steps, &[&[1, 2], &[1, 2, 3]]);
 }
 
+/// R14.
 #[test]
-fn r14_a_second_backup_dies_during_the_view_change() {
+fn the_service_survives_the_death_of_a_second_backup_during_the_view_change() {
     let steps = [DieAfterExecuting(4), DieInViewChange(5), Work(2_000)];
     check_steps(5, &steps, &[&[1, 2, 3, 5], &[1, 2, 3]]);
 }
 
+/// R15.
 #[test]
-fn r15_the_primary_dies_during_the_view_change() {
+fn the_service_survives_the_death_of_the_primary_during_the_view_change() {
     let steps = [DieAfterExecuting(5), DieInViewChange(1), Work(2_000)];
     check_steps(5, &steps, &[&[1, 2, 3, 4], &[2, 3, 4]]);
 }
 
+/// R16.
 #[test]
-fn r16_the_primary_cuts_itself_off_and_returns() {
+fn a_primary_that_was_cut_off_is_replaced_and_joins_again() {
     let steps = [IsolatePrimary, Work(1_500), Heal];
     check_steps(3, &steps, &[&[2, 3], &[1, 2, 3]]);
 }

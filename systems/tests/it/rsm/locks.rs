@@ -121,8 +121,9 @@ fn granted(call: &Call<LockClient<Node<KeyValue>>>) -> Option<(&str, Section)> {
     }
 }
 
+/// T1.
 #[test]
-fn t1_a_client_takes_a_lock_and_another_one_inside() {
+fn a_client_takes_a_lock_and_another_one_inside() {
     let mut tester = Tester::on(3, 1);
     let client = ClientId(1);
     let call = |lock: &str| LockCall::Acquire(lock.to_owned());
@@ -137,8 +138,9 @@ fn t1_a_client_takes_a_lock_and_another_one_inside() {
     assert_eq!(tester.world.counted(requests), 0, "and asked no server");
 }
 
+/// T2.
 #[test]
-fn t2_every_client_gets_a_lock_that_each_holds_for_a_second() {
+fn every_client_gets_a_lock_that_each_holds_for_a_second() {
     let mut tester = Tester::on(3, 6);
     tester.run(&["a"], ms(1_000), ms(20_000));
     tester.check();
@@ -146,8 +148,9 @@ fn t2_every_client_gets_a_lock_that_each_holds_for_a_second() {
     assert_eq!(served.len(), 6);
 }
 
+/// T3.
 #[test]
-fn t3_clients_take_one_lock_and_many_as_fast_as_they_can() {
+fn clients_take_one_lock_and_many_as_fast_as_they_can() {
     for (locks, most) in [(&["a"][..], 100), (&["a", "b", "c", "d"][..], 300)] {
         let mut tester = Tester::on(3, 6);
         tester.run(locks, Duration::ZERO, ms(5_000));
@@ -156,8 +159,9 @@ fn t3_clients_take_one_lock_and_many_as_fast_as_they_can() {
     }
 }
 
+/// T4 and T5.
 #[test]
-fn t4_and_t5_threads_of_one_client_and_other_clients_exclude_each_other() {
+fn threads_of_one_client_and_other_clients_exclude_each_other() {
     let mut world = Tester::on(3, 2).world;
     let client = ClientId(1);
     let other = ClientId(2);

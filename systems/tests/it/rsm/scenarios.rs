@@ -94,8 +94,9 @@ fn a_node_that_can_send_but_not_receive_does_not_become_a_member() {
     world.check();
 }
 
+/// R0.
 #[test]
-fn r0_nodes_join_one_after_another() {
+fn nodes_join_one_after_another() {
     let (mut world, client) = formed(3).with_client();
     assert_eq!(views(&world), [vec![1], vec![1, 2], vec![1, 2, 3]]);
     assert_eq!(world.ask(client, append("a", "x ")), Answer::Done);
@@ -103,8 +104,9 @@ fn r0_nodes_join_one_after_another() {
     world.settle();
 }
 
+/// R1 and R2.
 #[test]
-fn r1_and_r2_a_dead_node_leaves_and_the_lowest_one_follows_a_dead_primary() {
+fn a_dead_node_leaves_and_the_lowest_one_follows_a_dead_primary() {
     for (dead, rest) in [(3, [1, 2]), (1, [2, 3])] {
         let mut world = formed(3);
         let died = world.now;
@@ -117,8 +119,9 @@ fn r1_and_r2_a_dead_node_leaves_and_the_lowest_one_follows_a_dead_primary() {
     }
 }
 
+/// R4.
 #[test]
-fn r4_a_view_needs_a_majority_of_the_previous_one() {
+fn a_view_needs_a_majority_of_the_previous_one() {
     let mut world = formed(3);
     world.kill(n(3));
     world.wait_for_view(&[1, 2]);
@@ -133,8 +136,9 @@ fn r4_a_view_needs_a_majority_of_the_previous_one() {
     world.check();
 }
 
+/// R5.
 #[test]
-fn r5_the_proposer_dies_before_any_node_has_accepted() {
+fn the_next_view_comes_about_although_its_proposer_dies_before_any_node_has_accepted() {
     let mut world = without_proposer(3, asks_to_accept);
     world.expect_no_view_for(ms(5_000));
     world.start(n(3));
@@ -142,8 +146,9 @@ fn r5_the_proposer_dies_before_any_node_has_accepted() {
     world.check();
 }
 
+/// R6.
 #[test]
-fn r6_a_view_that_was_accepted_by_a_majority_is_the_next_one() {
+fn a_view_that_was_accepted_by_a_majority_is_the_next_one() {
     let mut world = without_proposer(4, tells_new_view);
     world.expect_no_view_for(ms(5_000));
     world.start(n(4));
@@ -152,8 +157,9 @@ fn r6_a_view_that_was_accepted_by_a_majority_is_the_next_one() {
     world.check();
 }
 
+/// R7.
 #[test]
-fn r7_an_accepted_view_survives_the_death_of_every_acceptor() {
+fn an_accepted_view_survives_the_death_of_every_acceptor() {
     let mut world = without_proposer(4, tells_new_view);
     for node in [2, 3] {
         world.restart(n(node));

@@ -14,8 +14,9 @@ use crate::kv::{append, token};
 use crate::timeouts::{PATIENT, STUBBORN};
 use crate::world::{World, ms, n};
 
+/// N1.
 #[test]
-fn n1_a_log_holds_the_requests_themselves() {
+fn a_log_holds_the_requests_themselves() {
     let mut world = World::gathered(config(3, None));
     world.new_client_does(token(1));
     world.settle();
@@ -25,8 +26,9 @@ fn n1_a_log_holds_the_requests_themselves() {
     }
 }
 
+/// N3.
 #[test]
-fn n3_an_idle_primary_sends_its_commit_number_as_heartbeat() {
+fn an_idle_primary_sends_its_commit_number_as_heartbeat() {
     let mut world = World::gathered(config(3, None));
     world.new_client_does(token(1));
     world.run(ms(200));
@@ -35,8 +37,9 @@ fn n3_an_idle_primary_sends_its_commit_number_as_heartbeat() {
     assert!(world.is_in(n(2), 0), "an idle primary was missed");
 }
 
+/// N4.
 #[test]
-fn n4_a_command_waits_for_the_earlier_ones_and_one_backup_of_two_is_enough() {
+fn a_command_waits_for_the_earlier_ones_and_one_backup_of_two_is_enough() {
     let mut world = World::gathered(config(3, None));
     world.kill(n(3));
     let lost = world.lose(is_prepare);
@@ -51,8 +54,9 @@ fn n4_a_command_waits_for_the_earlier_ones_and_one_backup_of_two_is_enough() {
     world.check();
 }
 
+/// N7.
 #[test]
-fn n7_a_backup_that_confirms_twice_counts_once() {
+fn a_backup_that_confirms_twice_counts_once() {
     let mut world = World::gathered(config(5, None));
     world.lose(|packet| is_prepare(packet) && !packet.goes_to(n(2)));
     world.double(usize::MAX, is_prepare_ok);
@@ -63,8 +67,9 @@ fn n7_a_backup_that_confirms_twice_counts_once() {
     assert!(world.conclusion(call).is_none(), "two of five have it");
 }
 
+/// N7.
 #[test]
-fn n7_a_new_primary_uses_the_greatest_reported_commit_number() {
+fn a_new_primary_uses_the_greatest_reported_commit_number() {
     let (mut world, client) = World::gathered(config(3, None)).with_client();
     // n3 knows that it is committed, n2 does not.
     world.lose(|packet| is_beat(packet) && packet.goes(n(1), n(2)));
@@ -77,8 +82,9 @@ fn n7_a_new_primary_uses_the_greatest_reported_commit_number() {
     assert_eq!(world.replica(n(2)).commit(), Slot(1));
 }
 
+/// N8.
 #[test]
-fn n8_a_replica_that_missed_a_whole_view_catches_up() {
+fn a_replica_that_missed_a_whole_view_catches_up() {
     let mut world = World::gathered(config(3, None));
     let client = world.client_of(n(2), STUBBORN);
     let cut = world.isolate(n(1));
@@ -89,8 +95,9 @@ fn n8_a_replica_that_missed_a_whole_view_catches_up() {
     world.settle();
 }
 
+/// N9.
 #[test]
-fn n9_a_repeated_start_of_the_current_view_changes_nothing() {
+fn a_repeated_start_of_the_current_view_changes_nothing() {
     let mut world = World::gathered(config(3, None));
     world.kill(n(1));
     let again = world.hold(|packet| is_start_view(packet) && packet.goes(n(2), n(3)));
@@ -104,8 +111,9 @@ fn n9_a_repeated_start_of_the_current_view_changes_nothing() {
     world.check();
 }
 
+/// N14.
 #[test]
-fn n14_lost_messages_are_repeated() {
+fn lost_messages_are_repeated() {
     let mut world = World::gathered(config(3, None));
     world.lose_next(2, is_prepare);
     let client = world.client(PATIENT);
@@ -114,8 +122,9 @@ fn n14_lost_messages_are_repeated() {
     assert!(world.conclusion(call).is_some());
 }
 
+/// N14.
 #[test]
-fn n14_the_size_of_a_log_is_limited() {
+fn the_size_of_a_log_is_limited() {
     let (mut world, client) = World::gathered(Config { checkpoint_ops: 10, ..config(3, None) }).with_client();
     for _ in 0..100 {
         world.ask(client, append("x", ""));
@@ -127,8 +136,9 @@ fn n14_the_size_of_a_log_is_limited() {
     }
 }
 
+/// N14.
 #[test]
-fn n14_a_replica_that_lacks_dropped_entries_gets_a_snapshot() {
+fn a_replica_that_lacks_dropped_entries_gets_a_snapshot() {
     let mut world = World::gathered(Config { checkpoint_ops: 10, piece_bytes_max: 100, ..config(3, None) });
     let client = world.client(STUBBORN);
     let cut = world.lose(|packet| packet.concerns(n(3)));
@@ -147,8 +157,9 @@ fn n14_a_replica_that_lacks_dropped_entries_gets_a_snapshot() {
     world.settle();
 }
 
+/// N14.
 #[test]
-fn n14_newer_snapshots_do_not_interrupt_a_slow_fetch() {
+fn newer_snapshots_do_not_interrupt_a_slow_fetch() {
     let mut world = World::gathered(Config { checkpoint_ops: 5, piece_bytes_max: 20, ..config(3, None) });
     let client = world.client(STUBBORN);
     let cut = world.lose(|packet| packet.concerns(n(3)));
@@ -160,8 +171,9 @@ fn n14_newer_snapshots_do_not_interrupt_a_slow_fetch() {
     world.settle();
 }
 
+/// N15.
 #[test]
-fn n15_the_replicas_become_primary_in_the_order_of_their_names() {
+fn the_replicas_become_primary_in_the_order_of_their_names() {
     let mut world = World::gathered(config(3, None));
     for view in 1..=4_u64 {
         let primary = world.wait_for_primary();
