@@ -151,9 +151,12 @@ impl Execution {
 
     /// The same, but it prefers a message that is not in the `usual` output of the command.
     pub(crate) fn summary_beyond(&self, usual: &[u8]) -> String {
+        if self.exit == Exit::TooMuchOutput {
+            return self.exit.to_string();
+        }
         match error_message(&self.stderr, &self.stdout, usual) {
-            Some(line) if self.exit != Exit::TooMuchOutput => format!("{}: {line}", self.exit),
-            Some(_) | None => self.exit.to_string(),
+            Some(line) => format!("{}: {line}", self.exit),
+            None => self.exit.to_string(),
         }
     }
 }
