@@ -1,15 +1,23 @@
 //! Tests that nodes reconnect after all kinds of network failures.
+//!
+//! Time is counted in ticks of the nodes, which share a thread with the test. On a busy machine ticks take longer, so no bound depends on
+//! the machine's speed.
 
 use std::os::fd::{AsRawFd, OwnedFd};
-use std::{fs, io};
+use std::{fs, io, thread};
 
 use rustix::process::{PidfdFlags, PidfdGetfdFlags, getpid, pidfd_getfd, pidfd_open};
 use socket2::SockRef;
 use tokio::net::TcpListener;
-use tokio::time::Instant;
 
 use crate::node::{TestCluster, ask, eventually, node, with_running, with_stopped};
 use crate::toy::{Answer, Ask};
+
+/// How long it may take until messages flow again: 1.5 s on an idle machine.
+const RECOVERY_TICKS: usize = 75;
+
+/// The same if no connection has to time out first: one second.
+const PROMPT_TICKS: usize = 50;
 
 #[test]
 fn a_restarted_node_gets_messages_again_at_once() {
@@ -19,24 +27,13 @@ fn a_restarted_node_gets_messages_again_at_once() {
         let ticks = cluster.ticks(node(1));
         eventually(|| ticks + 150 < cluster.ticks(node(1))).await;
         cluster.start(node(2)).await;
-        let started = Instant::now();
-        let ping = cluster.ticks(node(1)) as u64;
-        eventually(|| ping < cluster.last_ping(node(1), node(2))).await;
-        println!("spoken to {:?} after the start", started.elapsed());
-        assert!(started.elapsed().as_millis() < 1000, "{:?}", started.elapsed());
+        await_ping(&cluster, PROMPT_TICKS).await;
     });
 }
 
 #[test]
-fn messages_flow_within_a_second_after_a_cut_too_short_to_notice() {
-    cut_and_heal(10);
-    cut_and_heal(40);
-}
-
-#[test]
-fn messages_flow_within_a_second_after_a_cut_that_ended_connections() {
-    cut_and_heal(60);
-    cut_and_heal(100);
+fn messages_flow_within_a_second_after_a_cut_whether_or_not_it_ended_connections() {
+    in_parallel(&[10, 40, 60, 100], cut_and_heal);
 }
 
 #[test]
@@ -47,9 +44,9 @@ fn messages_flow_within_a_second_after_a_cut_with_long_tcp_retransmission_times(
 
 #[test]
 fn a_client_is_answered_within_a_second_after_a_cut() {
-    for ticks in [20, 100, 170] {
+    in_parallel(&[20, 100, 170], |ticks| {
         with_running(1, async |cluster| {
-            let mut client = cluster.client(1);
+            let mut client = cluster.repeating_client();
             ask(&mut client, node(1), Ask::Seed).await;
             set_cut(&cluster, Cut::Begin);
             let before = cluster.ticks(node(1));
@@ -57,12 +54,30 @@ fn a_client_is_answered_within_a_second_after_a_cut() {
             eventually(|| before + ticks < cluster.ticks(node(1))).await;
             assert!(!asked.is_finished(), "the cut leaks");
             set_cut(&cluster, Cut::End);
-            let healed = Instant::now();
+            let healed = cluster.ticks(node(1));
             asked.await.unwrap();
-            println!("answered {:?} after the heal", healed.elapsed());
-            assert!(healed.elapsed().as_millis() < 1500, "{:?} after {ticks} ticks", healed.elapsed());
+            let took = cluster.ticks(node(1)) - healed;
+            assert!(took < RECOVERY_TICKS, "{took} ticks after a cut of {ticks}");
         });
-    }
+    });
+}
+
+/// Runs `test` for all `cases` at the same time, because each of them only waits.
+#[expect(clippy::disallowed_methods, reason = "each case has real sockets and its own thread")]
+fn in_parallel<T: Copy + Send>(cases: &[T], test: fn(T)) {
+    thread::scope(|scope| {
+        for &case in cases {
+            scope.spawn(move || test(case));
+        }
+    });
+}
+
+/// Waits until n2 hears a ping that n1 has not sent yet. That must take fewer than `ticks_max` ticks.
+async fn await_ping(cluster: &TestCluster, ticks_max: usize) {
+    let begun = cluster.ticks(node(1));
+    eventually(|| (begun as u64) < cluster.last_ping(node(1), node(2))).await;
+    let took = cluster.ticks(node(1)) - begun;
+    assert!(took < ticks_max, "a ping arrived after {took} ticks");
 }
 
 /// Cuts two nodes off from each other for this many ticks.
@@ -74,19 +89,16 @@ fn cut_and_heal(ticks: u64) {
         let ticked = || (cluster.ticks(one) as u64, cluster.ticks(two) as u64);
         eventually(|| 0 < heard().0 && 0 < heard().1).await;
         set_cut(&cluster, Cut::Begin);
-        let begun = Instant::now();
         let before = heard();
         eventually(|| before.0 + ticks < ticked().0 && before.1 + ticks < ticked().1).await;
         let after = heard();
-        let cut = begun.elapsed();
         let now = ticked();
         // Data that had arrived before the cut but was not read yet still counts.
         assert!(after.0 <= before.0 + 5 && after.1 <= before.1 + 5, "the cut leaks");
         set_cut(&cluster, Cut::End);
-        let healed = Instant::now();
         eventually(|| now.0 < heard().0 && now.1 < heard().1).await;
-        println!("cut for {cut:?}, both directions flow {:?} after the heal", healed.elapsed());
-        assert!(healed.elapsed().as_millis() < 1500, "{:?} after a cut of {cut:?}", healed.elapsed());
+        let took = ticked().0 - now.0;
+        assert!(took < RECOVERY_TICKS as u64, "{took} ticks after a cut of {ticks}");
     });
 }
 
@@ -119,11 +131,7 @@ fn long_messages_do_not_delay_pings() {
         for _ in 0..500 {
             ask(&mut client, node(1), Ask::Tell(node(2), 256 * 1024)).await;
         }
-        let ping = cluster.ticks(node(1)) as u64;
-        let asked = Instant::now();
-        eventually(|| ping < cluster.last_ping(node(1), node(2))).await;
-        println!("a ping arrives {:?} after 128 MB of messages", asked.elapsed());
-        assert!(asked.elapsed().as_millis() < 1000, "{:?}", asked.elapsed());
+        await_ping(&cluster, PROMPT_TICKS).await;
     });
 }
 

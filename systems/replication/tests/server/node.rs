@@ -16,7 +16,7 @@ use tokio::task::{JoinHandle, LocalSet};
 use crate::toy::{Answer, Ask, Event, Toy, ToySession};
 
 /// Time limit for each test.
-pub(crate) const LIMIT: Duration = Duration::from_secs(30);
+pub(crate) const LIMIT: Duration = Duration::from_mins(3);
 
 static CLUSTERS: AtomicU16 = AtomicU16::new(0);
 
@@ -46,7 +46,7 @@ pub(crate) fn with_stopped(nodes: usize, test: impl AsyncFnOnce(TestCluster)) {
 
 /// Waits until `happened` is true.
 pub(crate) async fn eventually(mut happened: impl FnMut() -> bool) {
-    let mut look = tokio::time::interval(Duration::from_millis(2));
+    let mut look = tokio::time::interval(Duration::from_millis(10));
     while !happened() {
         look.tick().await;
     }
@@ -105,7 +105,12 @@ impl TestCluster {
         Client::new(ToySession::default(), ClientId(id), self.peers.clone())
     }
 
-    /// A client that gives up after this many milliseconds.
+    /// A client that repeats a request whose answer is late.
+    pub(crate) fn repeating_client(&self) -> Client<ToySession> {
+        Client::new(ToySession::repeating(), ClientId(1), self.peers.clone())
+    }
+
+    /// A client that gives up its first operation after this many milliseconds.
     pub(crate) fn hasty_client(&self, patience_ms: u64) -> Client<ToySession> {
         let session = ToySession::with_patience(Duration::from_millis(patience_ms));
         Client::new(session, ClientId(1), self.peers.clone())

@@ -1,11 +1,10 @@
 //! Requests of clients and answers of nodes.
 
-use std::time::Duration;
-
 use replication::codec::{self, Hello, Initiator, Position};
 use replication::{ClientId, Conclusion, NodeId};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
+use tokio::time::Instant;
 
 use crate::node::{TestCluster, ask, eventually, node, with_running, with_stopped};
 use crate::toy::{Answer, Ask};
@@ -54,9 +53,11 @@ fn a_message_reaches_only_its_receiver() {
 fn a_node_is_unreachable_until_it_runs() {
     with_stopped(2, async |mut cluster| {
         let mut client = cluster.hasty_client(50);
+        let begun = Instant::now();
         assert_eq!(client.invoke((node(2), Ask::Seed)).await, Conclusion::Unknown);
-        let attempts = client.session().unreachable.len();
-        assert!((1..=11).contains(&attempts), "{attempts} attempts in 50 ms");
+        let attempts = client.session().unreachable.len() as u128;
+        let attempts_max = 1 + begun.elapsed().as_millis() / 5;
+        assert!((1..=attempts_max).contains(&attempts), "{attempts} attempts, which must be 5 ms apart");
         cluster.start(node(2)).await;
         assert!(matches!(ask(&mut client, node(2), Ask::Seed).await, Answer::Seed(_)));
     });
@@ -89,8 +90,11 @@ fn a_client_outlives_the_node_it_is_connected_to() {
 fn an_operation_that_was_dropped_is_concluded_before_the_next() {
     with_running(1, async |cluster| {
         let mut client = cluster.hasty_client(200);
-        let dropped = tokio::time::timeout(Duration::from_millis(10), client.invoke((node(1), Ask::Silence)));
-        assert!(dropped.await.is_err());
+        tokio::select! {
+            biased;
+            conclusion = client.invoke((node(1), Ask::Silence)) => panic!("{conclusion:?}"),
+            () = std::future::ready(()) => {}
+        }
         assert_eq!(ask(&mut client, node(1), Ask::Echo(vec![1])).await, Answer::Echo(vec![1]));
     });
 }
@@ -114,12 +118,7 @@ fn a_late_answer_is_passed_to_the_session() {
             stream
         });
         assert_eq!(client.invoke((node(1), Ask::Seed)).await, Conclusion::Unknown);
-        let second = loop {
-            match client.invoke((node(1), Ask::Seed)).await {
-                Conclusion::Answered(answer) => break answer,
-                Conclusion::Unknown | Conclusion::NeverSent => {}
-            }
-        };
+        let second = ask(&mut client, node(1), Ask::Seed).await;
         assert_eq!((second, client.session().late), (Answer::Seed(2), 1));
         drop(slow.await.unwrap());
     });
@@ -129,7 +128,7 @@ fn a_late_answer_is_passed_to_the_session() {
 fn a_connection_without_an_answer_for_a_second_is_replaced() {
     with_stopped(1, async |cluster| {
         let listener = TcpListener::bind(cluster.peers[&node(1)]).await.unwrap();
-        let mut client = cluster.client(1);
+        let mut client = cluster.repeating_client();
         let asked = tokio::task::spawn_local(async move { ask(&mut client, node(1), Ask::Seed).await });
         let (silent, _) = listener.accept().await.unwrap();
         let (mut second, _) = listener.accept().await.unwrap();

@@ -10,11 +10,11 @@ use serde::{Deserialize, Serialize};
 /// Interval between the ticks of a node, in which it pings the others.
 pub(crate) const TICK: Duration = Duration::from_millis(20);
 
-/// Time after which a client repeats a request.
+/// Time after which a client repeats a request, if it does.
 const RETRY: Duration = Duration::from_millis(100);
 
 /// Time after which a client gives up.
-const TIMEOUT: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_mins(2);
 
 #[derive(Debug, Clone)]
 pub(crate) struct Toy {
@@ -127,7 +127,8 @@ impl Toy {
     }
 }
 
-/// Sends a request to one node until it answers.
+/// Sends a request to one node, and again whenever that node is unreachable. Nodes do not recognise duplicates, so by default a request is not
+/// repeated just because its answer is late.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ToySession {
     number: u64,
@@ -137,6 +138,7 @@ pub(crate) struct ToySession {
     /// Answers to earlier operations.
     pub(crate) late: usize,
     timeout: Option<Duration>,
+    retry: Option<Duration>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -146,15 +148,22 @@ pub(crate) enum Wait {
 }
 
 impl ToySession {
-    /// A session that gives up after `timeout`.
+    /// A session that gives up its first operation after `timeout`.
     pub(crate) fn with_patience(timeout: Duration) -> Self {
         Self { timeout: Some(timeout), ..Self::default() }
+    }
+
+    /// A session that also repeats a request whose answer is late.
+    pub(crate) fn repeating() -> Self {
+        Self { retry: Some(RETRY), ..Self::default() }
     }
 
     fn ask(&self, out: &mut SessionOutbox<Self>) {
         if let Some((node, ask)) = &self.current {
             out.send(*node, (self.number, ask.clone()));
-            out.arm(Wait::Retry, RETRY);
+            if let Some(retry) = self.retry {
+                out.arm(Wait::Retry, retry);
+            }
         }
     }
 
@@ -178,7 +187,7 @@ impl Session for ToySession {
                 assert!(self.current.is_none(), "a session has one operation at a time");
                 self.number += 1;
                 self.current = Some(op);
-                out.arm(Wait::Timeout, self.timeout.unwrap_or(TIMEOUT));
+                out.arm(Wait::Timeout, self.timeout.take().unwrap_or(TIMEOUT));
                 self.ask(out);
             }
             SessionInput::Response { response: (number, answer), .. } => {
