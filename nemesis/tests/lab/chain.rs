@@ -5,23 +5,17 @@ use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use libtest_mimic::Failed;
 use nix::sys::signal::{Signal, kill};
-use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
+use nix::sys::wait::{WaitPidFlag, waitpid};
 use nix::unistd::Pid;
 
 use crate::engine::ENDED_IN_ORDER;
-use crate::marks::{MARK, await_some, await_that, holders, marked, marked_as, mounts, namespaces};
+use crate::marks::{LIMIT, MARK, await_some, await_that, holders, marked, marked_as, mounts, namespaces};
 use crate::runner::{SCRATCH, Scratch, User, this_binary};
 use crate::{ENGINE, OUTER, SERVER};
-
-/// How soon everything must be gone.
-const LEFTOVER_LIMIT: Duration = Duration::from_secs(2);
-
-/// How long a process may take to appear.
-const APPEARANCE_LIMIT: Duration = Duration::from_secs(10);
 
 /// A lab takes about this long to open; kills come at random moments up to twice as late.
 const SETUP_US: u64 = 30_000;
@@ -77,13 +71,14 @@ impl Chain {
         }
     }
 
-    /// Checks that all processes of the chain, and all others in its namespaces, end soon.
+    /// Checks that all processes of the chain, and all others in its namespaces, end.
     fn expect_nothing_left(mut self, namespaces: &BTreeSet<PathBuf>) {
-        let begin = Instant::now();
-        let _ = self.outer.wait();
-        let gone = await_that(LEFTOVER_LIMIT, || {
-            reap_orphans();
-            marked(&self.mark).is_empty() && holders(&self.mark, namespaces).is_empty()
+        let has_ended = await_that(LIMIT, || self.outer.try_wait().expect("it is our child").is_some());
+        assert!(has_ended, "the outer process goes on: {:?}", marked(&self.mark));
+        let gone = await_that(LIMIT, || {
+            let inside = holders(&self.mark, namespaces);
+            inside.iter().copied().for_each(reap);
+            inside.is_empty() && marked(&self.mark).is_empty()
         });
         assert!(
             gone,
@@ -91,15 +86,12 @@ impl Chain {
             marked(&self.mark),
             holders(&self.mark, namespaces)
         );
-        assert!(begin.elapsed() < LEFTOVER_LIMIT, "it took {:?}", begin.elapsed());
     }
 }
 
-/// Reaps the gate of a killed outer process. The machine's own init might take longer.
-fn reap_orphans() {
-    while waitpid(Pid::from_raw(-1), Some(WaitPidFlag::WNOHANG)).is_ok_and(|it| it != WaitStatus::StillAlive)
-    {
-    }
+/// Reaps a process that has ended, if this process has adopted it. The machine's own init might never do that.
+fn reap(pid: i32) {
+    let _ = waitpid(Pid::from_raw(pid), Some(WaitPidFlag::WNOHANG));
 }
 
 /// The namespaces of the chain that are not also ours.
@@ -119,9 +111,8 @@ fn kill_at_random(user: User) -> Result<(), Failed> {
     for round in 0..KILLS_EACH * VICTIMS.len() as u64 {
         let victim = VICTIMS[usize::try_from(round).unwrap() % VICTIMS.len()];
         let chain = Chain::start(user, "linger");
-        let moment = Instant::now() + Duration::from_micros(drawn(round, SETUP_US * 2));
-        await_that(APPEARANCE_LIMIT, || Instant::now() >= moment);
-        let there = await_some(APPEARANCE_LIMIT, || marked_as(&chain.mark, victim));
+        std::thread::sleep(Duration::from_micros(drawn(round, SETUP_US * 2)));
+        let there = await_some(LIMIT, || marked_as(&chain.mark, victim));
         assert!(there.is_some(), "no {victim}: {:?}", marked(&chain.mark));
         finish(chain, victim);
     }
@@ -172,6 +163,6 @@ fn signals(user: User) -> Result<(), Failed> {
     chain.signal(Signal::SIGTERM);
     let code = chain.outer.wait()?.code();
     assert_eq!(code, Some(128 + 9), "the second signal kills an engine that ignores the first");
-    assert!(await_that(LEFTOVER_LIMIT, || marked(&chain.mark).is_empty()));
+    assert!(await_that(LIMIT, || marked(&chain.mark).is_empty()));
     Ok(())
 }

@@ -7,6 +7,7 @@ use nemesis::lab::{Ahead, Drift, Lab, LabError, NodeState, Shift};
 use replication_core::NodeId;
 
 use crate::engine::{lab_of, server};
+use crate::marks::LIMIT;
 use crate::nodes::pause_while_starting;
 
 fn n1() -> NodeId {
@@ -48,7 +49,7 @@ pub(crate) fn leaving() {
         let mut command = server("");
         (command.program, command.args) = (program.into(), vec!["-c".into(), args.into()]);
         lab.start(n1(), &command).unwrap();
-        let exit = lab.exits().recv_timeout(Duration::from_secs(5)).expect("it exits at once");
+        let exit = lab.exits().recv_timeout(LIMIT).expect("it exits at once");
         let status = exit.status.expect("the supervisor reports it");
         assert_eq!((status.code(), status.signal()), expected);
         assert_eq!(lab.state(n1()).unwrap(), NodeState::Down);

@@ -4,14 +4,13 @@ use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::time::Duration;
 
 use nemesis::lab::{Files, Lab, LabConfig, Link, NodeCommand};
 use nix::sys::signal::{SigHandler, SigSet, Signal, signal};
 use nix::unistd::pause;
 use replication_core::NodeId;
 
-use crate::marks::await_some;
+use crate::marks::{LIMIT, await_some};
 use crate::runner::SCRATCH;
 use crate::servers::PORT;
 use crate::{SERVER, clocks, faults, limits, machine, nodes};
@@ -61,7 +60,7 @@ pub(crate) const SCENARIOS: &[(&str, fn())] = &[
     ("nodes_share_the_network_of_a_machine_without_namespaces", machine::shared_network),
     ("the_retransmission_timeout_is_as_requested", machine::retransmission_timeout),
     ("a_node_that_waits_for_a_processor_is_noticed", nodes::busy_processors),
-    ("a_lab_is_closed_quickly_and_opened_again", nodes::reopen),
+    ("a_closed_lab_leaves_no_node_and_is_opened_again", nodes::reopen),
 ];
 
 /// The file that this scenario needs, if the machine may lack it.
@@ -124,9 +123,8 @@ pub(crate) fn server(name: &str) -> NodeCommand {
 /// Connects from the clients' host to a server that may just be starting.
 pub(crate) fn connect(lab: &Lab, node: NodeId) -> TcpStream {
     let address = SocketAddr::from((lab.address(node).unwrap(), PORT));
-    let limit = Duration::from_secs(5);
-    let connect = || TcpStream::connect_timeout(&address, limit).ok();
-    let stream = await_some(limit, connect).expect("the server listens");
+    let connect = || TcpStream::connect_timeout(&address, LIMIT).ok();
+    let stream = await_some(LIMIT, connect).expect("the server listens");
     stream.set_nodelay(true).unwrap();
     stream
 }

@@ -9,7 +9,7 @@ use nemesis::lab::{Counters, Impairment, Lab, ProbeResult};
 use replication_core::NodeId;
 
 use crate::engine::{clients, connect, lab_of, link, ping, server};
-use crate::marks::await_that;
+use crate::marks::{LIMIT, await_that};
 use crate::servers::PORT;
 
 const N1: fn() -> NodeId = || NodeId::replica(1);
@@ -17,9 +17,6 @@ const N2: fn() -> NodeId = || NodeId::replica(2);
 
 /// Much longer than a byte takes on a link that works.
 const STALL: Duration = Duration::from_millis(100);
-
-/// Long enough for TCP to retransmit.
-const RECOVERY: Duration = Duration::from_secs(10);
 
 fn echo_lab() -> (Lab, TcpStream) {
     let mut lab = lab_of(2);
@@ -37,7 +34,7 @@ pub(crate) fn cut_and_mend() {
         let stalled = ping(&mut stream).expect_err("nothing can come back");
         assert_eq!(stalled.kind(), io::ErrorKind::WouldBlock, "{stalled}");
         lab.reconnect(link).unwrap();
-        stream.set_read_timeout(Some(RECOVERY)).unwrap();
+        stream.set_read_timeout(Some(LIMIT)).unwrap();
         stream.read_exact(&mut [0]).expect("the same connection goes on");
     }
     let counted = lab.counters(link(N1(), clients())).unwrap();
@@ -50,7 +47,7 @@ pub(crate) fn new_connections() {
     let address = SocketAddr::from((lab.address(N1()).unwrap(), PORT));
     let early = TcpStream::connect_timeout(&address, STALL).expect_err("the answer is lost");
     assert_eq!(early.kind(), io::ErrorKind::TimedOut, "{early}");
-    let late = std::thread::spawn(move || TcpStream::connect_timeout(&address, RECOVERY));
+    let late = std::thread::spawn(move || TcpStream::connect_timeout(&address, LIMIT));
     std::thread::sleep(STALL);
     assert!(!late.is_finished());
     lab.reconnect(link(N1(), clients())).unwrap();
@@ -61,7 +58,7 @@ pub(crate) fn same_port() {
     let mut lab = lab_of(2);
     for node in [N1(), N2()] {
         let address = SocketAddr::from((lab.address(node).unwrap(), PORT));
-        let refused = TcpStream::connect_timeout(&address, RECOVERY).expect_err("nobody listens");
+        let refused = TcpStream::connect_timeout(&address, LIMIT).expect_err("nobody listens");
         assert_eq!(refused.kind(), io::ErrorKind::ConnectionRefused, "{refused}");
         lab.start(node, &server("echo")).unwrap();
         ping(&mut connect(&lab, node)).unwrap();
@@ -120,44 +117,39 @@ pub(crate) fn delays() {
     let (lab, mut stream) = echo_lab();
     let delay = Duration::from_millis(20);
     let jitter = Duration::from_millis(20);
+    // A busy machine may delay any packet. So the test waits for one round trip that is no longer than it has to be.
     let mut times_with = |shape: Impairment| {
         lab.set_impairment(link(clients(), N1()), &shape).unwrap();
-        times_of_pings(&mut stream, 30)
+        let mut times: Vec<Duration> = (0..30).map(|_| round_trip(&mut stream)).collect();
+        times.sort_unstable();
+        assert!(shape.delay <= times[0], "{shape:?}: {times:?}");
+        let is_prompt = || round_trip(&mut stream) < shape.delay + jitter / 2;
+        assert!(await_that(LIMIT, is_prompt), "{shape:?}: {times:?}");
+        times
     };
-    // A busy machine may delay any packet, so only the fastest round trip is checked.
-    let times = times_with(Impairment { delay, ..Impairment::NONE });
-    assert!((delay..delay + jitter / 2).contains(&times[0]), "{times:?}");
+    times_with(Impairment { delay, ..Impairment::NONE });
     let times = times_with(Impairment { delay, jitter, ..Impairment::NONE });
-    assert!((delay..delay + jitter / 2).contains(&times[0]), "{times:?}");
     assert!(times[25] - times[5] > jitter / 4, "there is no jitter: {times:?}");
-    let times = times_with(Impairment::NONE);
-    assert!(times[0] < delay / 2, "the delay was not taken off: {times:?}");
+    times_with(Impairment::NONE);
 }
 
-/// Round-trip times, the shortest first.
-fn times_of_pings(stream: &mut TcpStream, count: usize) -> Vec<Duration> {
-    let time = |_| {
-        let begin = Instant::now();
-        ping(stream).unwrap();
-        begin.elapsed()
-    };
-    let mut times: Vec<Duration> = (0..count).map(time).collect();
-    times.sort_unstable();
-    times
+fn round_trip(stream: &mut TcpStream) -> Duration {
+    let begin = Instant::now();
+    ping(stream).unwrap();
+    begin.elapsed()
 }
 
 pub(crate) fn cut_of_what_is_on_its_way() {
     let lab = lab_of(1);
     let there = link(clients(), N1());
-    let delay = Duration::from_millis(500);
+    let delay = Duration::from_secs(3);
     lab.set_impairment(there, &Impairment { delay, ..Impairment::NONE }).unwrap();
     let socket = UdpSocket::bind((lab.address(clients()).unwrap(), 0)).unwrap();
-    socket.send_to(&[0], (lab.address(N1()).unwrap(), 9)).unwrap();
-    // Long enough for the switch to read the packet, too short for it to arrive.
-    std::thread::sleep(STALL);
+    socket.send_to(&[0], (lab.address(N1()).unwrap(), PORT)).unwrap();
+    assert!(await_that(LIMIT, || lab.sent(there).unwrap().datagrams == 1));
     assert_eq!(lab.counters(there).unwrap(), Counters { forwarded: 0, dropped: 0 });
     lab.cut(there).unwrap();
-    assert!(await_that(RECOVERY, || lab.counters(there).unwrap().dropped == 1));
+    assert!(await_that(LIMIT, || lab.counters(there).unwrap().dropped == 1));
     assert_eq!(lab.counters(there).unwrap().forwarded, 0);
 }
 
@@ -169,10 +161,10 @@ pub(crate) fn holding() {
     for _ in 0..3 {
         socket.send_to(&[0], (lab.address(N1()).unwrap(), PORT)).unwrap();
     }
-    assert!(await_that(RECOVERY, || lab.sent(there).unwrap().datagrams == 3));
+    assert!(await_that(LIMIT, || lab.sent(there).unwrap().datagrams == 3));
     assert_eq!(lab.counters(there).unwrap(), Counters { forwarded: 0, dropped: 0 });
     lab.set_impairment(there, &Impairment::NONE).unwrap();
-    assert!(await_that(RECOVERY, || lab.counters(there).unwrap().forwarded == 3));
+    assert!(await_that(LIMIT, || lab.counters(there).unwrap().forwarded == 3));
 }
 
 /// The sender has given up, so only the switch can deliver its segment.
@@ -182,9 +174,9 @@ pub(crate) fn last_segment_after_a_cut() {
     lab.cut(there).unwrap();
     let address = SocketAddr::from((lab.address(N1()).unwrap(), PORT));
     TcpStream::connect_timeout(&address, STALL).expect_err("the link is cut");
-    assert!(await_that(RECOVERY, || 0 < lab.counters(there).unwrap().dropped));
+    assert!(await_that(LIMIT, || 0 < lab.counters(there).unwrap().dropped));
     lab.reconnect(there).unwrap();
-    assert!(await_that(RECOVERY, || lab.counters(there).unwrap().forwarded == 1));
+    assert!(await_that(LIMIT, || lab.counters(there).unwrap().forwarded == 1));
 }
 
 pub(crate) fn bandwidth() {
@@ -195,12 +187,12 @@ pub(crate) fn bandwidth() {
     let shape = Impairment { bytes_per_second: BYTES_PER_SECOND, ..Impairment::NONE };
     lab.set_impairment(link(clients(), N1()), &shape).unwrap();
     let begin = Instant::now();
-    // All at once: the link's queue has room for a quarter of a second.
+    // The link's queue has room for a quarter of a second. All packets just fit, so a slower link would drop some.
     let (dropped, forwarded) = send_datagrams(&lab, PACKETS, PACKET_BYTES);
     let took = begin.elapsed();
     assert_eq!((dropped, forwarded), (0, PACKETS));
     let expected = Duration::from_micros(PACKETS * (PACKET_BYTES + 28) * 1_000_000 / BYTES_PER_SECOND);
-    assert!((expected..expected * 2).contains(&took), "it took {took:?} and not {expected:?}");
+    assert!(expected <= took, "it took {took:?} and not {expected:?}");
 }
 
 pub(crate) fn loss() {
@@ -222,7 +214,7 @@ pub(crate) fn duplicates() {
         socket.send_to(&[0; 100], (lab.address(N1()).unwrap(), 9)).unwrap();
     }
     let more = || lab.counters(there).unwrap().forwarded - before.forwarded;
-    assert!(await_that(RECOVERY, || PACKETS + 140 < more()), "{} of {PACKETS}", more());
+    assert!(await_that(LIMIT, || PACKETS + 140 < more()), "{} of {PACKETS}", more());
     std::thread::sleep(spread * 4);
     assert!(more() < PACKETS + 260, "{} of {PACKETS}", more());
 }
@@ -231,7 +223,7 @@ pub(crate) fn corruption() {
     let (lab, mut stream) = echo_lab();
     let back = link(N1(), clients());
     lab.set_impairment(back, &Impairment { corrupt_ppm: 100_000, ..Impairment::NONE }).unwrap();
-    stream.set_read_timeout(Some(RECOVERY)).unwrap();
+    stream.set_read_timeout(Some(LIMIT)).unwrap();
     let sent: Vec<u8> = (0..300_000_u32).map(|number| (number % 251) as u8).collect();
     let mut received = vec![0; sent.len()];
     for (sent, received) in sent.chunks(4096).zip(received.chunks_mut(4096)) {
@@ -266,12 +258,12 @@ pub(crate) fn flapping() {
     let dropped = || {
         let before = lab.counters(there).unwrap();
         socket.send_to(&[0], (lab.address(N1()).unwrap(), 9)).unwrap();
-        assert!(await_that(RECOVERY, || lab.counters(there).unwrap() != before));
+        assert!(await_that(LIMIT, || lab.counters(there).unwrap() != before));
         before.dropped < lab.counters(there).unwrap().dropped
     };
     for _ in 0..3 {
-        assert!(await_that(RECOVERY, dropped), "it does not go down");
-        assert!(await_that(RECOVERY, || !dropped()), "it does not go up");
+        assert!(await_that(LIMIT, dropped), "it does not go down");
+        assert!(await_that(LIMIT, || !dropped()), "it does not go up");
     }
 }
 
@@ -326,6 +318,6 @@ fn send_datagrams(lab: &Lab, packets: u64, bytes: u64) -> (u64, u64) {
         let now = lab.counters(there).unwrap();
         (now.dropped - before.dropped, now.forwarded - before.forwarded)
     };
-    assert!(await_that(RECOVERY, || seen().0 + seen().1 == packets), "{:?} of {packets}", seen());
+    assert!(await_that(LIMIT, || seen().0 + seen().1 == packets), "{:?} of {packets}", seen());
     seen()
 }

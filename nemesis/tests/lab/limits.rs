@@ -8,10 +8,8 @@ use nemesis::lab::{Lab, Limit, Limits, NodeState};
 use replication_core::NodeId;
 
 use crate::engine::{connect, lab_of, ping, server};
-use crate::marks::await_that;
+use crate::marks::{LIMIT, await_that};
 use crate::servers::PORT;
-
-const LIMIT: Duration = Duration::from_secs(20);
 
 fn n1() -> NodeId {
     NodeId::replica(1)
@@ -45,8 +43,9 @@ pub(crate) fn processor() {
     let begin = Instant::now();
     let before = ran();
     assert!(await_that(LIMIT, || before + WORK < ran()), "it does not run");
-    let share = (ran() - before).as_secs_f64() / begin.elapsed().as_secs_f64();
-    assert!(share < 0.15, "it ran for {share} of the time");
+    // A busy machine may end one turn late, which evens out.
+    let share = || (ran() - before).as_secs_f64() / begin.elapsed().as_secs_f64();
+    assert!(await_that(LIMIT, || share() < 0.15), "it ran for {} of the time", share());
     lab.pause(n1()).unwrap();
     let paused = ran();
     assert_eq!(lab.settled(n1(), NodeState::Paused).unwrap(), NodeState::Paused);

@@ -71,7 +71,7 @@ const SHARED: [&str; 11] = [
     "a_node_runs_for_its_share_of_the_time",
     "a_node_gets_no_more_memory_than_allowed",
     "a_node_that_waits_for_a_processor_is_noticed",
-    "a_lab_is_closed_quickly_and_opened_again",
+    "a_closed_lab_leaves_no_node_and_is_opened_again",
 ];
 
 /// Takes the user namespaces away. Now the nodes share the network of this one.

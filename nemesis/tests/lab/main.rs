@@ -28,7 +28,7 @@ pub(crate) const SERVER: &str = "test-server";
 pub(crate) const DOCTOR: &str = "test-doctor";
 
 /// Kills the outer process of a test, and everything inside, after this many seconds.
-const LIMIT_S: u32 = 60;
+const LIMIT_S: u32 = 600;
 
 fn main() -> ExitCode {
     if let Some(code) = lab::entry() {

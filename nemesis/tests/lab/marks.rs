@@ -8,6 +8,9 @@ use std::time::{Duration, Instant};
 /// The variable that carries the mark.
 pub(crate) const MARK: &str = "LAB_TEST_MARK";
 
+/// How long a test waits for an event. It is generous, because the machine may be busy.
+pub(crate) const LIMIT: Duration = Duration::from_mins(1);
+
 /// A process that carries a mark.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Marked {
@@ -82,7 +85,7 @@ pub(crate) fn await_some<T>(limit: Duration, mut look: impl FnMut() -> Option<T>
         match look() {
             Some(seen) => return Some(seen),
             None if Instant::now() > end => return None,
-            None => std::thread::sleep(Duration::from_micros(200)),
+            None => std::thread::sleep(Duration::from_millis(1)),
         }
     }
 }

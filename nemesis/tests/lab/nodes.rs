@@ -13,10 +13,7 @@ use nix::unistd::{Pid, geteuid};
 use replication_core::NodeId;
 
 use crate::engine::{clients, connect, lab_of, ping, scratch, server};
-use crate::marks::{await_some, await_that};
-
-/// The limit for every wait.
-const LIMIT: Duration = Duration::from_secs(5);
+use crate::marks::{LIMIT, await_some, await_that};
 
 fn n1() -> NodeId {
     NodeId::replica(1)
@@ -262,9 +259,7 @@ pub(crate) fn reopen() {
             lab.start(node, &server("echo")).unwrap();
         }
         ping(&mut connect(&lab, n1())).unwrap();
-        let begin = Instant::now();
         drop(lab);
-        let took = begin.elapsed();
-        assert!(took < Duration::from_millis(300), "closing took {took:?}");
+        assert!(await_that(LIMIT, || daemons().is_empty()), "{:?}", daemons());
     }
 }

@@ -12,6 +12,9 @@ use nix::unistd::geteuid;
 
 use crate::{DOCTOR, OUTER, chain, engine};
 
+/// The tests wait for processes and packets most of the time.
+const AT_A_TIME: usize = 6;
+
 /// The id of `nobody`.
 const UNPRIVILEGED: u32 = 65_534;
 
@@ -38,8 +41,7 @@ pub(crate) fn run() -> ExitCode {
     let mut arguments = Arguments::from_args();
     // Tests that this machine cannot run stay ignored in the full suite.
     arguments.include_ignored = false;
-    // Tests measure times, and would disturb each other.
-    arguments.test_threads = Some(1);
+    arguments.test_threads.get_or_insert(AT_A_TIME);
     set_child_subreaper(true).expect("any process may adopt orphans");
     let mut trials = trials(User::Caller);
     if skipped::is_full_suite() {
@@ -120,7 +122,7 @@ impl Drop for Scratch {
 }
 
 fn confined(user: User, scenario: &str) -> Result<(), Failed> {
-    let scratch = Scratch::new(scenario);
+    let scratch = Scratch::new(&format!("{user:?}-{scenario}"));
     let mut command = this_binary(user);
     command.args([OUTER, scenario]).env(SCRATCH, &scratch.0).stdin(Stdio::null());
     let output = command.output()?;
