@@ -16,9 +16,6 @@ use tokio::runtime::{Builder, Runtime};
 /// A client repeats its request after this time without an answer.
 const RESEND_AFTER: Duration = Duration::from_millis(400);
 
-/// How long a client of a single server waits for an answer.
-const DIRECT_PATIENCE: Duration = Duration::from_secs(4);
-
 /// A client that waits for the end of each operation. By default it finds the primary and repeats its request, with the same request
 /// number, until its time limit.
 pub(crate) struct Client<S: Session = Retry<PrimaryFinder>> {
@@ -86,8 +83,8 @@ pub(crate) enum Reply {
 }
 
 impl Client<DirectSession> {
-    pub(crate) fn direct(id: ClientId, addresses: &Addresses, to: NodeId) -> Self {
-        Self::new(DirectSession { to, request: RequestNumber(0) }, id, addresses)
+    pub(crate) fn direct(id: ClientId, addresses: &Addresses, to: NodeId, patience: Duration) -> Self {
+        Self::new(DirectSession { to, patience, request: RequestNumber(0) }, id, addresses)
     }
 
     /// The server's reply to a get of `key`.
@@ -108,6 +105,8 @@ impl Client<DirectSession> {
 #[derive(Debug, Clone)]
 pub(crate) struct DirectSession {
     to: NodeId,
+    /// How long it waits for a reply.
+    patience: Duration,
     request: RequestNumber,
 }
 
@@ -121,7 +120,7 @@ impl Session for DirectSession {
         let message = match input {
             SessionInput::Invoke(op) => {
                 self.request = RequestNumber(self.request.0 + 1);
-                out.arm((), DIRECT_PATIENCE);
+                out.arm((), self.patience);
                 return out.send(self.to, Request::Do { request: self.request, op });
             }
             SessionInput::Response { response, .. } => match response {

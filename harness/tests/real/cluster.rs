@@ -71,7 +71,7 @@ impl Site {
         let works = |process: &Process| words.iter().all(|word| process.arguments.contains(word));
         harm(await_some(START_TIMEOUT, || processes().find(works)).expect("somebody works on the campaign"));
         // The campaign has failures.
-        submitted.end_of_many().exits(1);
+        submitted.end().exits(1);
         self.expect_the_same("shared");
     }
 

@@ -3,15 +3,13 @@
 pub(crate) mod controls;
 pub(crate) mod reports;
 
-use std::time::Duration;
-
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::foreign::block;
 use crate::program::{Ended, Place, Running};
 use crate::runner::Test;
-use crate::wait::await_that;
+use crate::wait::{LIMIT, await_that};
 
 pub(crate) const TESTS: &[Test] = &[
     ("crash_finds_the_missing_fsyncs_of_the_tutorial_and_passes_its_fix", || with_fuse(tutorial)),
@@ -320,9 +318,9 @@ fn confinement(place: &Place) {
 fn endless_checks(place: &Place) {
     let workload = "mkdir {data}/lock; rmdir {data}/lock";
     let check = |endless: &str| format!("! test -d {{data}}/lock || {endless}");
-    let waiting = start(place, workload, &check("sleep 600"), &["--check-timeout", "1s", "--fail-fast"]);
+    let waiting = start(place, workload, &check("sleep 600"), &["--check-timeout", "5s", "--fail-fast"]);
     let mark = waiting.mark.clone();
-    waiting.end().exits(1).says(&["did not end within 1.0 s"]);
+    waiting.end().exits(1).says(&["did not end within 5.0 s"]);
     assert_eq!(mark.processes(), []);
     crash(place, workload, &check("yes"), &["--fail-fast"]).exits(1).says(&["printed more than 64 MiB"]);
 }
@@ -348,7 +346,7 @@ fn budget(place: &Place) {
     let running = start(place, workload, check, &[]);
     let has_begun =
         || place.runs().iter().any(|run| !earlier.contains(run) && run.join("operations.log").exists());
-    assert!(await_that(Duration::from_mins(1), has_begun));
+    assert!(await_that(LIMIT, has_begun));
     running.signal(Signal::INT);
     running.end().exits(2).says(&["UNKNOWN (interrupted)"]);
 }

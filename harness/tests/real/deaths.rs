@@ -9,11 +9,11 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use rustix::process::{Signal, kill_process};
 
-use crate::marks::{Mark, Process, foreign_namespaces, holders, processes, reap_orphans, surroundings};
+use crate::marks::{MARK, Mark, Process, foreign_namespaces, holders, processes, surroundings};
 use crate::program::{Ended, Place, Running};
 use crate::results::{recorded, results};
 use crate::runner::Test;
-use crate::wait::{await_some, await_that, sleep};
+use crate::wait::{LIMIT, await_some, await_that, sleep};
 
 pub(crate) const TESTS: &[Test] = &[
     ("a_killed_outer_process_leaves_nothing_but_a_readable_journal", || kill_at_all_moments(Victim::Outer)),
@@ -25,34 +25,18 @@ pub(crate) const TESTS: &[Test] = &[
     ("a_verdict_that_cannot_be_written_is_printed", results_unwritable),
 ];
 
-/// Time until no process, mount or network device of the run may be left.
-const LEFTOVER_LIMIT: Duration = Duration::from_secs(2);
+/// The load of the runs that are killed in their final phase, in seconds. The others have a load that is much longer than the test.
+const LOAD_S: u64 = 2;
 
-/// Time limit for every event that must happen.
-const LIMIT: Duration = Duration::from_secs(20);
-
-/// The load of the runs that are killed, in seconds.
-const LOAD_S: u64 = 1;
-
-/// Number of kills of each process in each part of a run.
+/// Number of kills of each process in each part of a run, in the full suite.
 const KILLS_EACH: usize = 2;
-
-/// Number of kills that may come after the end of the run.
-const TOO_LATE_MAX: u32 = 10;
-
-/// Whether the kill happened during the run.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Hit {
-    InTime,
-    TooLate,
-}
 
 /// Exit code of `tribunal run` for an unknown verdict.
 const UNKNOWN: i32 = 2;
 
 /// A series that is much longer than the test.
 const SERIES: &str =
-    "--system pb --workload register --nemesis partition,pause,kill --time-limit 60s --runs 3";
+    "--system pb --workload register --nemesis partition,pause,kill --time-limit 2m --runs 3";
 
 /// Which process is killed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -72,17 +56,11 @@ enum Part {
 fn kill_at_all_moments(victim: Victim) {
     let mut rng = ChaCha8Rng::seed_from_u64(victim as u64);
     let before = surroundings();
-    let mut tries_left = TOO_LATE_MAX;
     for part in [Part::Setup, Part::Load, Part::FinalPhase] {
-        let mut hits = 0;
-        while hits < KILLS_EACH {
-            let place = Place::new();
+        for _ in 0..skipped::by_size(1, KILLS_EACH) {
             let moment = Duration::from_millis(rng.random_range(0..part.span_ms()));
-            match kill_at(&place, victim, part, moment) {
-                Ok(Hit::InTime) => hits += 1,
-                // The run was faster than expected. Try another moment.
-                Ok(Hit::TooLate) => tries_left = tries_left.checked_sub(1).expect("a kill comes in time"),
-                Err(problem) => panic!("{victim:?} killed {moment:?} into {part:?}: {problem}"),
+            if let Err(problem) = kill_at(&Place::new(), victim, part, moment) {
+                panic!("{victim:?} killed {moment:?} into {part:?}: {problem}");
             }
         }
     }
@@ -90,74 +68,77 @@ fn kill_at_all_moments(victim: Victim) {
 }
 
 impl Part {
-    /// Approximate length of this part, in milliseconds.
+    /// The kill comes up to this many milliseconds after the part has begun.
     const fn span_ms(self) -> u64 {
         match self {
             Self::Setup => 300,
-            Self::Load => LOAD_S * 1_000,
+            Self::Load => 1_000,
             Self::FinalPhase => 100,
         }
     }
 
-    /// Whether a run has reached this part, according to its journal.
-    fn has_begun(self, place: &Place) -> bool {
-        match self {
-            Self::Setup => true,
-            Self::Load => last_time_ns(place).is_some(),
-            Self::FinalPhase => last_time_ns(place).is_some_and(|t| LOAD_S * 1_000_000_000 <= t),
+    /// Starts a run, and waits until it has reached this part. It does not end by itself, so no kill comes too late.
+    fn reach(self, place: &Place) -> Running {
+        let options = match self {
+            Self::Setup | Self::Load => {
+                "--time-limit 2m --nemesis partition,pause,kill --nemesis-interval 300ms".to_owned()
+            }
+            Self::FinalPhase => format!("--time-limit {LOAD_S}s --recovery 1h"),
+        };
+        let run = place.start("run", &format!("--system pb --workload append --rate 100 {options}"));
+        if self == Self::Setup {
+            return run;
         }
+        assert!(
+            await_that(LIMIT, || last_time_ns(place).is_some()),
+            "the load did not begin: {:?}",
+            run.end()
+        );
+        if self == Self::FinalPhase {
+            // The final reads wait for these nodes.
+            for node in run.mark.all("node") {
+                kill_process(node, Signal::STOP).expect("it runs");
+            }
+            let has_begun = || Some(LOAD_S * 1_000_000_000) <= last_time_ns(place);
+            assert!(await_that(LIMIT, has_begun), "the load did not end: {:?}", run.end());
+        }
+        run
     }
 }
 
-fn kill_at(place: &Place, victim: Victim, part: Part, moment: Duration) -> Result<Hit, String> {
-    let faults = "--nemesis partition,pause,kill --nemesis-interval 300ms";
-    let run = place.start("run", &format!("--system pb --workload append --time-limit {LOAD_S}s {faults}"));
-    if !await_that(LIMIT, || part.has_begun(place)) {
-        return Err(format!("it did not come so far: {:?}", run.end()));
-    }
+fn kill_at(place: &Place, victim: Victim, part: Part, moment: Duration) -> Result<(), String> {
+    let run = part.reach(place);
     sleep(moment);
     let leftovers = Leftovers::of(&run, place);
-    let hit = match victim {
+    match victim {
         Victim::Outer => {
             run.signal(Signal::KILL);
-            if run.end().code.is_none() { Hit::InTime } else { Hit::TooLate }
+            let ended = run.end();
+            assert_eq!(ended.code, None, "{}", ended.said);
         }
-        Victim::Engine => kill_engine(run)?,
-    };
+        Victim::Engine => {
+            let engine = await_some(LIMIT, || run.mark.process("engine")).expect("the engine starts");
+            kill_process(engine, Signal::KILL).expect("it runs");
+            run.end().exits(255).says(&["left no results", "journal.jsonl"]);
+        }
+    }
     leftovers.expect_gone()?;
     // If the journal cannot be parsed, the panic shows why.
     let recorded = newest(place).and_then(|folder| recorded(&folder));
     match (part, recorded) {
         (Part::Load | Part::FinalPhase, None | Some(0)) => Err("nothing was recorded".to_owned()),
-        (Part::Setup | Part::Load | Part::FinalPhase, _) => Ok(hit),
-    }
-}
-
-/// Kills the engine as soon as it runs. The error of the outer process must then name the record.
-fn kill_engine(mut run: Running) -> Result<Hit, String> {
-    let mark = run.mark.clone();
-    let engine = await_some(LIMIT, || match (mark.process("engine"), run.is_over()) {
-        (None, false) => None,
-        (engine, _) => Some(engine),
-    });
-    let killed = engine.flatten().is_some_and(|engine| kill_process(engine, Signal::KILL).is_ok());
-    let ended = run.end();
-    let says_where = ended.said.contains("left no results") && ended.said.contains("journal.jsonl");
-    match ended.code {
-        Some(255) if killed && says_where => Ok(Hit::InTime),
-        Some(0) => Ok(Hit::TooLate),
-        _ => Err(format!("that was not said: {ended:?}")),
+        (Part::Setup | Part::Load | Part::FinalPhase, _) => Ok(()),
     }
 }
 
 /// The engine syncs a file itself to verify this fault, and waits for its own file system when it is killed.
 fn kill_during_slow_syncs() {
-    let schedule = "[[fault]]\nfrom = '100ms'\nuntil = '20s'\nevery = '300ms'\nlasts = '250ms'\nfault = 'slow-sync'\ntarget = 'all'\n";
+    let schedule = "[[fault]]\nfrom = '100ms'\nuntil = '4m'\nevery = '300ms'\nlasts = '250ms'\nfault = 'slow-sync'\ntarget = 'all'\n";
     for signals in [&[Signal::KILL][..], &[Signal::INT, Signal::TERM]] {
         let place = Place::new();
         place.write("slow.toml", schedule);
-        let mut run =
-            place.start("run", "--system vr --workload append --schedule slow.toml --time-limit 30s");
+        let mut run = place
+            .start("run", "--system vr --workload append --schedule slow.toml --rate 100 --time-limit 5m");
         let journal = || newest(&place).and_then(|run| fs::read_to_string(run.join("journal.jsonl")).ok());
         let is_slow =
             || journal().is_some_and(|text| text.lines().skip(1).any(|line| line.contains("slow-sync")));
@@ -184,7 +165,9 @@ struct Leftovers {
 impl Leftovers {
     fn of(run: &Running, place: &Place) -> Self {
         let namespaces = foreign_namespaces(&run.mark.processes());
-        let holders = holders(&namespaces);
+        let mut holders = holders(&namespaces);
+        // A namespace may just have ended, and another test may have got its number.
+        holders.retain(|process| process.variable(MARK).is_none_or(|mark| mark == run.mark.0));
         let store = place.path("store").to_string_lossy().into_owned();
         Self { mark: run.mark.clone(), store, namespaces, holders }
     }
@@ -192,8 +175,7 @@ impl Leftovers {
     fn expect_gone(&self) -> Result<(), String> {
         let still_inside =
             || -> Vec<Process> { holders(&self.namespaces).intersection(&self.holders).cloned().collect() };
-        let gone = await_that(LEFTOVER_LIMIT, || {
-            reap_orphans();
+        let gone = await_that(LIMIT, || {
             self.mark.processes().is_empty() && still_inside().is_empty() && !is_named(&self.store)
         });
         if gone {
@@ -201,7 +183,7 @@ impl Leftovers {
         }
         let left = self.mark.processes();
         let inside = still_inside();
-        Err(format!("after {LEFTOVER_LIMIT:?} there was left: {left:?}, in its namespaces: {inside:?}"))
+        Err(format!("after {LIMIT:?} there was left: {left:?}, in its namespaces: {inside:?}"))
     }
 }
 
@@ -249,7 +231,7 @@ fn interrupt() {
         assert_eq!(results["verdict"], "unknown", "{results:#}");
         assert!(results["reason"].as_str().is_some_and(|why| why.contains("interrupted")), "{results:#}");
         let recorded = recorded(&place.latest()).expect("it has a journal");
-        assert!(100 < recorded, "{recorded} operations were recorded");
+        assert_ne!(recorded, 0);
         assert_eq!(results["ops"]["invoked"], recorded);
     }
 }

@@ -1,84 +1,72 @@
 //! Flaws are found in real runs, and the same runs of the correct system are valid.
 
-use serde_json::Value;
-
-use crate::program::{Ended, Place};
+use crate::program::{Place, Running};
 use crate::results::{expect_fields, expect_messages, list, results};
 use crate::runner::Test;
 
+/// Each run gives its flaw several chances to show.
 pub(crate) const TESTS: &[Test] = &[
     ("a_restarted_backup_that_is_not_synchronised_is_found", || {
-        let options = "--workload append --schedule restarts.toml --time-limit 4s --nodes 2";
-        found("pb-restarted-backup-not-resynced", options);
+        found("pb-restarted-backup-not-resynced", "--workload append --schedule restarts.toml --nodes 2");
     }),
     ("a_sole_primary_that_serves_after_its_restart_is_found", || {
-        let options =
-            "--workload append --nemesis kill-all --time-limit 3s --nemesis-interval 1s --recovery 2s";
+        let options = "--workload append --nemesis kill-all --nemesis-interval 1s --recovery 2s";
         found("pb-sole-primary-restart-serves", options);
     }),
     ("a_view_service_that_forgets_is_found", || {
-        found("vs-volatile", "--workload append --schedule service.toml --time-limit 6s");
+        found("vs-volatile", "--workload append --schedule service.toml")
     }),
     ("a_primary_that_reads_locally_is_found", || {
-        let options = "--workload register --nemesis primaries --time-limit 5s --nemesis-interval 1s";
-        found("pb-get-local-read", options);
+        found("pb-get-local-read", "--workload register --nemesis primaries --nemesis-interval 1s");
     }),
 ];
 
-/// A flaw must be found with one of these seeds.
-const SEEDS: [u64; 3] = [1, 2, 3];
-
-/// One of two servers is restarted twice, each time before the other nodes notice. At the second time it is certainly the backup. Then the
-/// final kill of the run hits the primary.
+/// Again and again, the backup restarts before the other nodes notice, and then has to replace the primary.
 const RESTARTS: &str = r#"
 [[fault]]
 from = "1s"
-until = "1.15s"
+until = "8s"
+every = "3s"
+lasts = "150ms"
 fault = "kill"
-target = ["n1"]
+target = "backups"
 
 [[fault]]
-from = "2.5s"
-until = "2.65s"
+from = "1.6s"
+until = "8s"
+every = "3s"
+lasts = "1s"
 fault = "kill"
-target = ["n1"]
+target = "primaries"
 "#;
 
+/// Checks that clients see the flaw, and that a sentence names the operation.
 fn found(flaw: &str, options: &str) {
-    let place = Place::new();
-    place.write("restarts.toml", RESTARTS);
-    place.write("service.toml", include_str!("service.toml"));
-    let flaws = serde_json::from_str(&place.call("list flaws --json").printed).expect("--json gives JSON");
+    let [flawed, correct] = [Place::new(), Place::new()];
+    let flaws = serde_json::from_str(&flawed.call("list flaws --json").printed).expect("--json gives JSON");
     assert!(list(&flaws).iter().any(|note| note["name"] == flaw), "{flaw} is not listed: {flaws}");
-    let seeded = SEEDS.map(|seed| format!("{options} --seed {seed}"));
-    let caught = seeded.iter().find(|options| is_caught(&place, flaw, options));
-    let options = caught.unwrap_or_else(|| panic!("{flaw} was not found with {SEEDS:?}"));
-    let (_, results) = run(&place, options);
-    assert_ne!(results["verdict"], "invalid", "the correct system, {options}: {results:#}");
-}
+    let running = [start(&flawed, &format!("{options} --flaw {flaw}")), start(&correct, options)];
+    let [ended, _] = running.map(Running::end);
 
-fn run(place: &Place, options: &str) -> (Ended, Value) {
-    let ended = place.run(&format!("--system pb {options}"));
-    let results = results(&place.latest());
+    let of_correct = results(&correct.latest());
+    expect_fields(&of_correct);
+    assert_ne!(of_correct["verdict"], "invalid", "the correct system, {options}: {of_correct:#}");
+
+    let ended = ended.exits(1);
+    let results = results(&flawed.latest());
     expect_fields(&results);
-    (ended, results)
-}
-
-/// Whether the flaw is found for the right reason, with a sentence that names an operation.
-fn is_caught(place: &Place, flaw: &str, options: &str) -> bool {
-    let (ended, results) = run(place, &format!("{options} --flaw {flaw}"));
-    assert_eq!(results["flaw"], flaw);
-    if results["verdict"] != "invalid" || results["cause"] != "violation" {
-        return false;
-    }
-    ended.exits(1);
-    expect_messages(place);
-    // Findings of the oracles alone are not enough: clients must have seen the flaw.
-    let of_clients = list(&results["anomalies"]).iter().find(|anomaly| !list(&anomaly["ops"]).is_empty());
-    let Some(anomaly) = of_clients else { return false };
+    assert!(results["flaw"] == flaw && results["cause"] == "violation", "{}", ended.said);
+    expect_messages(&flawed);
+    let anomaly = list(&results["anomalies"]).iter().find(|anomaly| !list(&anomaly["ops"]).is_empty());
+    let anomaly = anomaly.unwrap_or_else(|| panic!("only the oracles saw the flaw: {}", ended.said));
     let sentence = anomaly["sentence"].as_str().expect("a sentence");
     let operation = ["read", "append", "write", "cas"].iter().any(|f| sentence.contains(f));
     assert!(operation, "the sentence names no operation: {anomaly}");
     assert!(anomaly["key"].as_str().is_some_and(|key| key.starts_with('k')), "no key: {anomaly}");
-    true
+}
+
+fn start(place: &Place, options: &str) -> Running {
+    place.write("restarts.toml", RESTARTS);
+    place.write("service.toml", include_str!("service.toml"));
+    place.start("run", &format!("--system pb --time-limit 8s --rate 100 --seed 1 {options}"))
 }

@@ -3,11 +3,10 @@
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use crate::program::Place;
 use crate::runner::Test;
-use crate::wait::await_that;
+use crate::wait::{LIMIT, await_that};
 
 pub(crate) const TESTS: &[Test] = &[
     ("a_try_removes_only_what_the_try_before_wrote", tried),
@@ -46,7 +45,7 @@ fn tried_twice() {
     let place = place("calm", 1);
     place.write("gated.toml", format!("nodes = 1\nrun = 'exec sleep 1000'\nready = 'test -e go'\n{CLIENT}"));
     let first = place.begin("try gated.toml --workload echo.toml");
-    assert!(await_that(Duration::from_mins(1), || place.path("store/try/n1/ready.log").exists()));
+    assert!(await_that(LIMIT, || place.path("store/try/n1/ready.log").exists()));
     place.call("try one.toml --workload echo.toml").exits(254).says(&["another `tribunal try` is using"]);
     place.write("store/try/n1/data/go", "");
     first.end().exits(0);

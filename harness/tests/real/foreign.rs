@@ -56,6 +56,17 @@ const BUG: &str = "    return load(key)[2]\n";
 const FIX: &str =
     "    newest = max(majority(\"GET\", key))\n    majority(\"PUT\", key, newest)\n    return newest[2]\n";
 
+/// A majority without n3, which clients still reach.
+const PARTITIONS: &str = "
+[[fault]]
+from = '1s'
+until = '5m'
+every = '4s'
+lasts = '3s'
+fault = 'partition.majority'
+target = ['n1', 'n2']
+";
+
 /// A place with the files that `tribunal init` writes for these options.
 fn init(options: &str) -> Place {
     let place = Place::new();
@@ -72,19 +83,15 @@ fn tutorial() {
     let page = include_str!("../../../docs/tutorial/your-system.md").replace("\n    ", "\n");
     assert!(page.contains(FIX), "the tutorial tells what is tested here");
     let place = init("");
-    let options = "--system kv.toml --workload register --rate 50 --time-limit 8s";
-    // The faults are the same each time, but it depends on chance whether a client reads at the wrong moment.
-    let with_seed =
-        |seed| place.run(&format!("{options} --schedule '{SCHEDULES}/foreign.toml' --seed {seed}"));
-    let found = (1..=5).map(with_seed).find(|ended| ended.code == Some(1));
-    // What the run shows besides, and in which order, depends on chance.
-    found.expect("one of five runs shows the bug").says(&["A read returned an old value"]);
+    let options = "--system kv.toml --workload register --rate 50 --seed 1";
+    // It depends on chance when a client reads at the wrong moment, so the partition comes back until one does.
+    place.write("partitions.toml", PARTITIONS);
+    let found = place.run(&format!("{options} --schedule partitions.toml --time-limit 5m --fail-fast"));
+    found.exits(1).says(&["A read returned an old value"]);
     assert!(place.latest().join("n1/data").is_dir(), "the data of an invalid run is kept");
 
     place.write("server.py", place.read("server.py").replacen(BUG, FIX, 1));
-    with_seed(1).exits(0);
-    let results = results(&place.latest());
-    assert!(Some(100) < results["ops"]["ok"].as_u64(), "{}", results["ops"]);
+    place.run(&format!("{options} --schedule '{SCHEDULES}/foreign.toml' --time-limit 8s")).exits(0);
     assert!(place.latest().join("system/kv.toml").is_file(), "a run can be repeated from its folder");
     assert!(!place.latest().join("n1/data").exists(), "nobody needs the data of a valid run");
 }

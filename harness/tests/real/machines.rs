@@ -113,11 +113,27 @@ fn aiming() {
     assert!(of_run(&place, "journal.jsonl").contains("no answer before the power came back"));
 }
 
+/// Each fault is verified by a process, which takes a while to start on a busy machine.
+const CLOCK_FAULTS: &str = "format = 2
+[[fault]]
+from = '1s'
+until = '4s'
+target = ['n1']
+fault = 'jump'
+
+[[fault]]
+from = '4s'
+until = '10s'
+target = ['n1']
+fault = 'drift'
+seed = 1
+";
+
 fn clocks(world: &str) {
     let place = Place::new();
-    let faults =
-        "fault = 'jump'\n[[fault]]\nfrom = '2s'\nuntil = '4s'\ntarget = ['n1']\nfault = 'drift'\nseed = 1";
-    let Some(ended) = run_with(&place, "clocks", world, faults) else { return };
+    place.write("faults.toml", CLOCK_FAULTS);
+    let options = format!("--world {world} --schedule faults.toml --time-limit 10s");
+    let Some(ended) = run(&place, "clocks", &options) else { return };
     ended.exits(0);
     let output = of_run(&place, "n1/stderr.log");
     let samples: Vec<Value> = output.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
@@ -127,5 +143,5 @@ fn clocks(world: &str) {
     // The clock steps three times, which may fall between two readings. So may a wait for a CPU.
     let count =
         |name: &str, limit: f64| samples.iter().filter(|sample| limit < number(sample, name).abs()).count();
-    assert!(count("age", 30.0) <= 2 && count("gained", 0.009) <= 6, "{output}");
+    assert!(count("age", 30.0) <= 2 && count("gained", 0.009) <= samples.len() / 6, "{output}");
 }

@@ -91,7 +91,7 @@ pub(crate) const TESTS: &[Test] = &[
             "--nemesis-interval=0",
             "--nemesis-interval=inf",
             "--concurrency=0n",
-            "--test-count=0",
+            "--runs=0",
             "--username=root",
             "--consistency-models=fast",
         ] {

@@ -27,6 +27,7 @@ mod maelstrom_protocol;
 mod marks;
 mod partitions;
 mod program;
+mod python;
 mod reactive;
 mod results;
 mod runner;
@@ -34,6 +35,7 @@ mod runs;
 mod scenario;
 mod traced;
 mod trial;
+mod turns;
 mod wait;
 
 use std::process::ExitCode;

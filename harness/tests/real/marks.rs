@@ -5,7 +5,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use rustix::process::{Pid, WaitOptions, waitpid};
+use rustix::process::Pid;
 
 /// The variable that carries the mark.
 pub(crate) const MARK: &str = "TRIBUNAL_TEST_MARK";
@@ -34,10 +34,15 @@ impl Mark {
         processes().filter(|process| process.variable(MARK).as_ref() == Some(&self.0)).collect()
     }
 
-    /// The process with this mark whose first argument is `role`.
-    pub(crate) fn process(&self, role: &str) -> Option<Pid> {
+    /// The processes with this mark whose first argument is `role`.
+    pub(crate) fn all(&self, role: &str) -> Vec<Pid> {
         let is = |process: &Process| process.arguments.get(1).is_some_and(|argument| argument == role);
-        self.processes().into_iter().find(is).and_then(|process| Pid::from_raw(process.pid))
+        self.processes().into_iter().filter(is).filter_map(|process| Pid::from_raw(process.pid)).collect()
+    }
+
+    /// The first of them.
+    pub(crate) fn process(&self, role: &str) -> Option<Pid> {
+        self.all(role).first().copied()
     }
 }
 
@@ -65,7 +70,9 @@ pub(crate) fn foreign_namespaces(marked: &[Process]) -> BTreeSet<PathBuf> {
 ///
 /// The kernel reuses the numbers of ended namespaces. So a process that was not in one of them at first does not belong to the run.
 pub(crate) fn holders(namespaces: &BTreeSet<PathBuf>) -> BTreeSet<Process> {
-    processes().filter(|process| !namespaces_of(process.pid).is_disjoint(namespaces)).collect()
+    // A zombie has no arguments.
+    let alive = processes().filter(|process| !process.arguments.is_empty());
+    alive.filter(|process| !namespaces_of(process.pid).is_disjoint(namespaces)).collect()
 }
 
 /// The mounts and network devices that this process sees.
@@ -74,11 +81,6 @@ pub(crate) fn surroundings() -> String {
     let devices: BTreeSet<_> = devices.map(|entry| entry.file_name()).collect();
     let mounts = fs::read_to_string("/proc/self/mountinfo").expect("/proc is mounted");
     format!("{devices:?}\n{mounts}")
-}
-
-/// Reaps orphans that this process has adopted. It must not wait for a child of its own at the same time.
-pub(crate) fn reap_orphans() {
-    while let Ok(Some(_)) = waitpid(None, WaitOptions::NOHANG) {}
 }
 
 /// The words in a `file` of a process.

@@ -3,23 +3,24 @@
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use nemesis::Release;
 use nemesis::lab::Impairment;
 use systems::NodeId;
 use systems::service::kv::Answer;
 
 use crate::clients::{Client, DirectSession, Reply};
-use crate::trial::{ClusterConfig, LIMIT, Pair, Trial};
-use crate::wait::await_that;
+use crate::trial::{ClusterConfig, Pair, Trial};
+use crate::wait::{LIMIT, await_that};
 
-/// Long enough for the view service to replace the old primary, and for a put at the new one.
-const UNDER_WAY: Duration = Duration::from_millis(3_000);
+/// How long a client waits for an answer that must not come.
+const SILENCE: Duration = Duration::from_secs(4);
 
 /// Starts a pair and puts 1 at `a`. Also returns a client that has read this value from the primary.
 fn pair_that_serves(servers: usize, flaw: Option<&'static str>) -> (Trial, Pair, Client<DirectSession>) {
     let mut trial = Trial::open(&ClusterConfig { servers, started: servers, flaw });
     let pair = trial.await_pair();
     trial.client().put("a", "1");
-    let mut direct = trial.direct(pair.primary);
+    let mut direct = trial.direct(pair.primary, if flaw.is_some() { LIMIT } else { SILENCE });
     assert_eq!(direct.ask("a"), answer("1"), "the primary serves");
     (trial, pair, direct)
 }
@@ -59,11 +60,10 @@ pub(crate) fn get_at_paused_primary() {
     expect_no_answer(&message);
     trial.client().expect("a", "111");
     // It also gives no answer to a second request, nor after it is connected to the view service again.
-    let mut direct = trial.direct(old);
-    expect_no_answer(&direct.ask("a"));
+    expect_no_answer(&trial.direct(old, SILENCE).ask("a"));
     trial.reconnect(old);
     trial.await_pair_that("the old primary is backup", |pair| pair.backup == old);
-    assert!(matches!(direct.ask("a"), Reply::Refusal(_)), "a backup refuses");
+    assert!(matches!(trial.direct(old, LIMIT).ask("a"), Reply::Refusal(_)), "a backup refuses");
     trial.client().expect("a", "111");
 }
 
@@ -75,15 +75,16 @@ pub(crate) fn get_answered_by_flawed_primary() {
 
 pub(crate) fn get_long_under_way() {
     let (mut trial, Pair { primary: old, backup: new }, direct) = pair_that_serves(2, None);
-    trial.shape_requests(old, &Impairment { delay: UNDER_WAY, ..Impairment::NONE });
+    trial.shape_requests(old, &Impairment { hold: Some(Release::InOrder), ..Impairment::NONE });
     let before = trial.requests_arrived(old);
     let pending = direct.ask_meanwhile("a");
     trial.cut(old);
     trial.await_primary(new);
     trial.client().put("a", "111");
     assert_eq!(trial.requests_arrived(old), before, "the get came too early: the scenario shows nothing");
+    trial.shape_requests(old, &Impairment::NONE);
     expect_no_answer(&pending.join().expect("a session concludes"));
-    assert!(before < trial.requests_arrived(old), "the get arrived in the end");
+    assert!(before < trial.requests_arrived(old), "the get never arrived");
     trial.client().expect("a", "111");
 }
 
@@ -101,6 +102,6 @@ pub(crate) fn successor_dies() {
     trial.client().expect("a", "2");
     trial.reconnect(old);
     trial.await_pair_that("the old primary is backup", |pair| pair == Pair { primary: third, backup: old });
-    assert!(matches!(trial.direct(old).ask("a"), Reply::Refusal(_)), "a backup refuses");
+    assert!(matches!(trial.direct(old, LIMIT).ask("a"), Reply::Refusal(_)), "a backup refuses");
     trial.client().expect("a", "2");
 }

@@ -12,6 +12,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::marks::{MARK, Mark};
+use crate::python;
 use crate::wait::await_that;
 
 /// The directory of the schedules that tests use.
@@ -20,8 +21,7 @@ pub(crate) const SCHEDULES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/r
 /// The id of a user without privileges.
 const UNPRIVILEGED: u32 = 65_534;
 
-/// Time limits for a run or a scenario, and for a command that may make many runs. Longer ones are ended.
-const RUN_TIME_MAX: Duration = Duration::from_secs(90);
+/// The time limit of a command. One that takes longer is ended.
 const COMMAND_TIME_MAX: Duration = Duration::from_mins(15);
 
 /// A directory in which the program is called. It is kept if the test fails.
@@ -56,7 +56,8 @@ pub(crate) struct Ended {
 impl Place {
     pub(crate) fn new() -> Self {
         let folder = tempfile::tempdir().expect("there is room for temporary files");
-        Self { folder, program: env!("CARGO_BIN_EXE_tribunal").into(), user: None, variables: Vec::new() }
+        let variables = vec![("PATH", python::search_path())];
+        Self { folder, program: env!("CARGO_BIN_EXE_tribunal").into(), user: None, variables }
     }
 
     /// A place of a user without privileges, with a copy of the program that this user may run. Only root can make it.
@@ -124,7 +125,7 @@ impl Place {
 
     /// Executes `tribunal` with the words of `line`, and waits for its end.
     pub(crate) fn call(&self, line: &str) -> Ended {
-        self.begin(line).end_of_many()
+        self.begin(line).end()
     }
 
     /// Starts `tribunal` with the words of `line`, as a shell would split it.
@@ -162,25 +163,16 @@ impl Drop for Place {
 }
 
 impl Running {
-    /// Waits for the end of a run or a scenario.
-    pub(crate) fn end(self) -> Ended {
-        self.end_within(RUN_TIME_MAX)
-    }
-
-    /// Waits for the end of a command that may make many runs.
-    pub(crate) fn end_of_many(self) -> Ended {
-        self.end_within(COMMAND_TIME_MAX)
-    }
-
-    fn end_within(mut self, limit: Duration) -> Ended {
-        let is_over = await_that(limit, || self.is_over());
+    /// Waits for its end.
+    pub(crate) fn end(mut self) -> Ended {
+        let is_over = await_that(COMMAND_TIME_MAX, || self.is_over());
         if !is_over {
             self.signal(Signal::KILL);
         }
         let code = self.outer.wait().expect("it is our child").code();
         let [printed, errors] = self.outputs.map(|path| fs::read_to_string(path).unwrap_or_default());
         let message = format!("{printed}{errors}");
-        assert!(is_over, "it was not over after {limit:?}:\n{message}");
+        assert!(is_over, "it was not over after {COMMAND_TIME_MAX:?}:\n{message}");
         Ended { code, printed, said: message }
     }
 

@@ -25,7 +25,7 @@ pub(crate) const TESTS: &[Test] = &[
     }),
     ("a_stale_read_from_a_deposed_leader_is_found_and_a_replay_injects_the_recorded_faults", || {
         let place = raft(Some(Bug::ReadWithoutQuorum));
-        place.run("-s raft.toml -w append -r 100 --nemesis primaries --time-limit 80s --fail-fast").exits(1);
+        place.run("-s raft.toml -w append -r 100 --nemesis primaries --time-limit 5m --fail-fast").exits(1);
         let original = place.latest();
         let schedule = place.read("store/latest/schedule.toml");
         // Whether a client asks the old leader in time is left to chance, so the verdict may differ.

@@ -1,25 +1,20 @@
 //! Runs several tests at a time. Those that this machine cannot run are reported as ignored, with the reason.
 
 use std::process::{Command, ExitCode};
-use std::sync::{LockResult, Mutex, PoisonError, RwLock};
 
 use libtest_mimic::{Arguments, Trial};
 use nemesis::lab;
-use rustix::process::{geteuid, getpid, set_child_subreaper};
+use rustix::process::geteuid;
 
+use crate::turns::Kind;
 use crate::{
-    DOCTOR, cluster, coverage, deaths, faulty_systems, flaws, folders, foreign, library, maelstrom, runs,
+    DOCTOR, cases, cluster, coverage, crash, deaths, fail_fast, faulty_systems, flaws, folders, foreign,
+    foreign_logs, invariants, kafka, library, machines, maelstrom, maelstrom_protocol, reactive, runs,
     scenario, traced,
 };
 
 /// A test: the claim that is its name, and the function that panics unless it holds.
 pub(crate) type Test = (&'static str, fn());
-
-/// Each test starts a cluster, and waits for it most of the time.
-const AT_A_TIME: usize = 4;
-
-/// The same in the full suite, which has heavier tests.
-const AT_A_TIME_IN_FULL_SUITE: usize = 3;
 
 /// The tests that only the full suite runs, in addition to those on a cluster. Shorter tests cover the same features.
 const LONG: &[&str] = &[
@@ -40,79 +35,74 @@ const LONG: &[&str] = &[
     "a_system_that_never_accepts_a_write_again_is_unavailable",
     "a_view_service_that_forgets_is_found",
     "clients_return_to_nodes_that_were_down",
-    "pb12_clients_read_their_own_writes_while_servers_die_and_restart",
+    "clients_read_their_own_writes_while_servers_die_and_restart",
     "the_error_of_the_bank_in_the_tutorial_is_found_and_its_fix_is_valid",
     "what_fails_on_the_base_branch_too_does_not_count",
 ];
 
-/// Tests that kill the program look for processes, mounts and devices that it left behind, so nothing else may run.
-static MACHINE: RwLock<()> = RwLock::new(());
+/// Tests that start a cluster, and wait for it most of the time.
+const WAITING: &[&[Test]] = &[
+    reactive::TESTS,
+    deaths::TESTS,
+    flaws::TESTS,
+    foreign::TESTS,
+    runs::TESTS,
+    cases::TESTS,
+    machines::TESTS,
+    faulty_systems::TESTS,
+    maelstrom::TESTS,
+    maelstrom_protocol::TESTS,
+    folders::TESTS,
+    coverage::TESTS,
+    foreign_logs::TESTS,
+    invariants::TESTS,
+    fail_fast::TESTS,
+    kafka::TESTS,
+    library::TESTS,
+];
 
-fn beside_others(name: &str, test: impl FnOnce() + Send + 'static) -> Trial {
-    Trial::test(name, || {
-        let _shared = in_turn(|| MACHINE.read());
-        test();
-        Ok(())
-    })
-}
-
-fn alone(&(name, test): &Test) -> Trial {
-    Trial::test(name, move || {
-        let _exclusive = in_turn(|| MACHINE.write());
-        test();
-        Ok(())
-    })
-}
-
-/// Lets nobody overtake a test that waits for the machine. Otherwise it can wait until the end, while all others share one thread.
-fn in_turn<Guard>(wait: impl FnOnce() -> LockResult<Guard>) -> Guard {
-    static NEXT: Mutex<()> = Mutex::new(());
-    let _next = NEXT.lock().unwrap_or_else(PoisonError::into_inner);
-    wait().unwrap_or_else(PoisonError::into_inner)
-}
+/// Tests that keep a CPU busy, and whose result does not depend on how much of it they get.
+const COMPUTING: &[&[Test]] = &[traced::TESTS, crash::TESTS, crash::controls::TESTS, crash::reports::TESTS];
 
 pub(crate) fn run() -> ExitCode {
     let mut arguments = Arguments::from_args();
     // Tests that this machine cannot run stay ignored in the full suite.
     arguments.include_ignored = false;
-    arguments.test_threads = Some(skipped::by_size(AT_A_TIME, AT_A_TIME_IN_FULL_SUITE));
-    set_child_subreaper(Some(getpid())).expect("any process may adopt orphans");
     let possible = arguments.list || is_possible();
-    let confined = scenario::ALL.iter().map(|(name, _)| beside_others(name, || scenario::confined(name)));
-    let whole =
-        [runs::TESTS, flaws::TESTS, foreign::TESTS, faulty_systems::TESTS, maelstrom::TESTS, library::TESTS];
-    let of_users =
-        [crate::foreign_logs::TESTS, crate::maelstrom_protocol::TESTS, folders::TESTS, coverage::TESTS];
-    let of_failures =
-        [crate::reactive::TESTS, crate::invariants::TESTS, crate::fail_fast::TESTS, crate::cases::TESTS];
-    let whole = whole
-        .into_iter()
-        .chain(of_users)
-        .chain(of_failures)
-        .chain([traced::TESTS, crate::machines::TESTS, crate::crash::TESTS])
-        .chain([crate::crash::controls::TESTS, crate::crash::reports::TESTS, crate::kafka::TESTS])
-        .flatten()
-        .map(|(name, test)| beside_others(name, test));
-    let everywhere = deaths::TESTS.iter().map(alone).chain(confined).chain(whole);
-    let has_other_users = arguments.list || runs::has_other_users();
-    let unprivileged = [
-        (runs::UNPRIVILEGED, has_other_users),
-        // A simulation needs no device, only another user.
-        (traced::UNPRIVILEGED, is_root() && skipped::is_full_suite()),
-    ];
-    let unprivileged = unprivileged
-        .map(|((name, test), can_run)| beside_others(name, test).with_ignored_flag(!possible || !can_run));
-    let on_cluster = cluster::TESTS.map(|it| {
-        let is_ignored = !skipped::is_full_suite()
-            || !arguments.list && skipped::unless((it.is_possible)(), it.needs, it.name);
-        beside_others(it.name, it.test).with_ignored_flag(is_ignored)
-    });
+    let confined =
+        scenario::ALL.iter().map(|(name, _)| trial(Kind::Waiting, name, || scenario::confined(name)));
+    let all = |kind, tests: &'static [&[Test]]| {
+        tests.iter().copied().flatten().map(move |(name, test)| trial(kind, name, test))
+    };
+    let everywhere = confined.chain(all(Kind::Waiting, WAITING)).chain(all(Kind::Computing, COMPUTING));
     let everywhere = everywhere.map(|trial| {
         let is_left_out = LONG.contains(&trial.name()) && !skipped::is_full_suite();
         trial.with_ignored_flag(!possible || is_left_out)
     });
-    let trials = everywhere.chain(unprivileged);
-    libtest_mimic::run(&arguments, trials.chain(on_cluster).collect()).exit_code()
+    let unprivileged = [
+        (Kind::Waiting, runs::UNPRIVILEGED, arguments.list || runs::has_other_users()),
+        // A simulation needs no device, only another user.
+        (Kind::Computing, traced::UNPRIVILEGED, is_root() && skipped::is_full_suite()),
+    ];
+    let unprivileged = unprivileged.map(|(kind, (name, test), can_run)| {
+        trial(kind, name, test).with_ignored_flag(!possible || !can_run)
+    });
+    let on_cluster = cluster::TESTS.map(|it| {
+        let is_ignored = !skipped::is_full_suite()
+            || !arguments.list && skipped::unless((it.is_possible)(), it.needs, it.name);
+        trial(Kind::Computing, it.name, it.test).with_ignored_flag(is_ignored)
+    });
+    let trials: Vec<Trial> = everywhere.chain(unprivileged).chain(on_cluster).collect();
+    // Each test has a thread, in which it waits for its turn.
+    arguments.test_threads.get_or_insert(trials.len());
+    libtest_mimic::run(&arguments, trials).exit_code()
+}
+
+fn trial(kind: Kind, name: &str, test: impl FnOnce() + Send + 'static) -> Trial {
+    Trial::test(name, move || {
+        kind.in_turn(test);
+        Ok(())
+    })
 }
 
 /// Prints on standard error what is missing, if anything is.

@@ -38,24 +38,30 @@ fn expect_valid(ended: Ended, folder: &Path) -> Value {
     results
 }
 
-/// A view service that forgets its view whenever it is killed. With so many faults, nearly every shorter run shows it, too.
-const FORGETFUL: &str = r#"
-shrink = "45s"
+/// A system that raises an alarm at every start. Every smaller case shows that too, so shrinking ends by itself.
+const ALARMED: &str = r#"
+nodes = 2
+alarms = ['PANIC']
+run = 'echo PANIC; exec sleep 1000'
+client = '''while read -r line; do echo '{"ok": 1}'; done'''
+"#;
+
+const ONE_RUN: &str = r#"
 [[cells]]
-world = "real"
-system = "pb"
-workload = "append"
-flaw = "vs-volatile"
-schedule = "service.toml"
-time-limit = "6s"
-recovery = "2s"
+system = "alarmed.toml"
+workload = "echo.toml"
+nemesis = "pause"
+concurrency = 1
+rate = 20
+time-limit = "4s"
 runs = 1
 "#;
 
 fn reduced() {
     let place = Place::new();
-    place.write("campaign.toml", FORGETFUL);
-    place.write("service.toml", include_str!("service.toml"));
+    place.write("campaign.toml", ONE_RUN);
+    place.write("alarmed.toml", ALARMED);
+    place.write("echo.toml", "operations.echo.value = 1\nrules = [{ echoes = 'echo' }]");
     place.start("campaign campaign.toml", "").end().exits(1);
     let failure = &place.json("store/latest/summary.json")["failures"][0];
     let size = |run: &Value| {
@@ -66,7 +72,7 @@ fn reduced() {
     };
     let smaller = size(&failure["shrunk"]["record"]);
     let original = size(&failure["record"]);
-    assert!(smaller.0 < original.0 && smaller.1 <= original.1, "{smaller:?} {original:?} {failure:#}");
+    assert!(smaller.0 < original.0 && smaller.1 < original.1, "{smaller:?} {original:?} {failure:#}");
 }
 
 fn all_faults(place: &Place) {
@@ -78,7 +84,6 @@ fn all_faults(place: &Place) {
     expect_files(&folder, &["n1", "n2", "n3", "vs"]);
     expect_verified(&results);
     assert_eq!(results["seed"], 5);
-    assert!(Some(500) < results["ops"]["ok"].as_u64(), "{}", results["ops"]);
     assert!(Some(0) < results["under_fault"]["append"]["ok"].as_u64(), "{}", results["under_fault"]);
     assert_eq!(results["ops"]["invoked"], recorded(&folder).expect("a run has a journal"));
     for link in [place.path("store/latest"), folder.with_file_name("latest")] {

@@ -12,36 +12,24 @@ use crate::{ENGINE, OUTER, crashes, failover, partitions};
 /// The environment variable with the directory where a scenario may write.
 const SCRATCH: &str = "TRIBUNAL_TEST_SCRATCH";
 
-/// What a scenario panics with if its faults exceeded what the system claims to survive. It has shown nothing then, and is repeated.
-pub(crate) const INCONCLUSIVE: &str = "the scenario is inconclusive";
-
-/// How often a scenario is tried until it is conclusive.
-const ATTEMPTS_MAX: usize = 5;
-
-/// All scenarios by name. A name states what must hold.
+/// All scenarios by name. A name states what must hold, and a comment which test of MIT 6.824 lab 2B it corresponds to.
 #[rustfmt::skip]
 pub(crate) const ALL: &[Test] = &[
-    ("pb4_the_backup_of_a_dead_primary_has_every_value", failover::primary_dies),
-    ("pb5_a_new_server_does_not_answer_after_the_last_one_died", failover::last_server_dies),
-    ("pb5_the_last_server_does_not_answer_after_it_restarts_empty", failover::last_server_returns),
-    ("pb12_clients_read_their_own_writes_while_servers_die_and_restart", crashes::repeated),
-    ("pb13_appends_take_effect_once_and_in_order_while_servers_die_and_packets_are_lost", crashes::repeated_and_unreliable),
-    ("pb14_a_paused_old_primary_does_not_answer_a_waiting_get", partitions::get_at_paused_primary),
-    ("pb14_an_old_primary_does_not_answer_a_delayed_get", partitions::get_long_under_way),
-    ("pb14_a_primary_that_reads_locally_answers_the_same_get", partitions::get_answered_by_flawed_primary),
-    ("pb15_a_partitioned_old_primary_does_not_answer_even_if_its_backup_died", partitions::successor_dies),
+    ("the_backup_of_a_dead_primary_has_every_value", failover::primary_dies), // PB4
+    ("a_new_server_does_not_answer_after_the_last_one_died", failover::last_server_dies), // PB5
+    ("the_last_server_does_not_answer_after_it_restarts_empty", failover::last_server_returns), // PB5
+    ("clients_read_their_own_writes_while_servers_die_and_restart", crashes::repeated), // PB12
+    ("appends_take_effect_once_and_in_order_while_servers_die_and_packets_are_lost", crashes::repeated_and_unreliable), // PB13
+    ("a_paused_old_primary_does_not_answer_a_waiting_get", partitions::get_at_paused_primary), // PB14
+    ("an_old_primary_does_not_answer_a_delayed_get", partitions::get_long_under_way), // PB14
+    ("a_primary_that_reads_locally_answers_the_same_get", partitions::get_answered_by_flawed_primary), // PB14
+    ("a_partitioned_old_primary_does_not_answer_even_if_its_backup_died", partitions::successor_dies), // PB15
 ];
 
 /// Runs a scenario in its own outer process.
 pub(crate) fn confined(name: &str) {
-    for attempt in 1..=ATTEMPTS_MAX {
-        let place = Place::new();
-        let ended = place.spawn(this_binary().args([OUTER, name]).env(SCRATCH, place.path(""))).end();
-        if attempt == ATTEMPTS_MAX || !ended.said.contains(INCONCLUSIVE) {
-            ended.exits(0);
-            return;
-        }
-    }
+    let place = Place::new();
+    place.spawn(this_binary().args([OUTER, name]).env(SCRATCH, place.path(""))).end().exits(0);
 }
 
 /// The outer process of a scenario.

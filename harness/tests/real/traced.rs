@@ -2,13 +2,12 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use rustix::process::Signal;
 
 use crate::program::{Ended, Place};
 use crate::runner::Test;
-use crate::wait::{await_some, await_that};
+use crate::wait::{LIMIT, await_some, await_that};
 
 pub(crate) const TESTS: &[Test] = &[
     ("a_simulated_stale_read_is_found_and_replays_exactly", || stale_read(&Place::new())),
@@ -41,8 +40,6 @@ const ISOLATION: &str = "[[fault]]\nfrom = '1s'\nuntil = '4s'\nfault = 'partitio
 /// One node, as [`one_node`] describes it.
 const ONE_NODE: &str =
     "--world sim --system one.toml --workload register --rate 10 --concurrency 2 --time-limit 2s";
-
-const WAIT_MAX: Duration = Duration::from_mins(1);
 
 /// Writes the manifest of a correct server on one node, which first runs `command`. `more` are further keys.
 fn one_node(place: &Place, command: &str, more: &str) {
@@ -185,16 +182,16 @@ fn sigkill() {
     let running = place.begin("run --world sim --system one.toml --workload register --time-limit 10h");
     let has_begun =
         || fs::metadata(place.path("store/latest/journal.jsonl")).is_ok_and(|file| 0 < file.len());
-    assert!(await_that(WAIT_MAX, has_begun));
+    assert!(await_that(LIMIT, has_begun));
     // Two processes of tribunal, the server, its daemon, and at least one client.
-    let traced = await_some(WAIT_MAX, || Some(tracees(running.id())).filter(|found| 5 <= found.len()));
+    let traced = await_some(LIMIT, || Some(tracees(running.id())).filter(|found| 5 <= found.len()));
     let traced = traced.expect("the programs are traced");
     running.signal(Signal::KILL);
     running.end();
     let is_gone = |process: &PathBuf| {
         fs::read_to_string(process.join("status")).map_or(true, |it| it.contains("(zombie)"))
     };
-    assert!(await_that(WAIT_MAX, || traced.iter().all(is_gone)), "some of {traced:?} are left");
+    assert!(await_that(LIMIT, || traced.iter().all(is_gone)), "some of {traced:?} are left");
 }
 
 fn maelstrom() {

@@ -18,13 +18,10 @@ use worlds::real::event_log::EventLog;
 
 use crate::clients::{Client, DirectSession};
 use crate::scenario::scratch;
-use crate::wait::{await_some, await_that};
+use crate::wait::{LIMIT, await_some, await_that};
 
 /// Every node listens on this port.
 const PORT: u16 = 7000;
-
-/// Time limit for everything that must happen.
-pub(crate) const LIMIT: Duration = Duration::from_secs(20);
 
 /// A cluster, its logs, and the faults that can be injected into it.
 pub(crate) struct Trial {
@@ -100,9 +97,11 @@ impl Trial {
         self.lab.set_impairment(Link { from: clients(), to: node }, shape).expect("there is such a link");
     }
 
-    /// Impairs every link, including those of the clients.
+    /// Impairs all links between servers and clients. Those of the view service are spared: it would take a server whose pings are lost
+    /// for dead, and together with a kill that is more than the system claims to survive.
     pub(crate) fn shape_all(&self, shape: &Impairment) {
-        let hosts: Vec<NodeId> = self.addresses.0.keys().copied().chain([clients()]).collect();
+        let servers = self.addresses.0.keys().copied().filter(|node| *node != Pb::service());
+        let hosts: Vec<NodeId> = servers.chain([clients()]).collect();
         for from in &hosts {
             for to in hosts.iter().filter(|to| *to != from) {
                 self.lab.set_impairment(Link { from: *from, to: *to }, shape).expect("there is such a link");
@@ -174,10 +173,10 @@ impl Trial {
         self.client_for(LIMIT)
     }
 
-    /// A client that talks only to `node`.
-    pub(crate) fn direct(&mut self, node: NodeId) -> Client<DirectSession> {
+    /// A client that talks only to `node`, and waits at most `patience` for a reply.
+    pub(crate) fn direct(&mut self, node: NodeId, patience: Duration) -> Client<DirectSession> {
         self.clients_opened += 1;
-        Client::direct(ClientId(self.clients_opened), &self.addresses, node)
+        Client::direct(ClientId(self.clients_opened), &self.addresses, node, patience)
     }
 
     /// The observer, after it has read everything that the nodes reported.

@@ -2,8 +2,11 @@
 
 use std::time::{Duration, Instant};
 
+/// How long a test waits for an event. It is generous, because the machine may be busy.
+pub(crate) const LIMIT: Duration = Duration::from_mins(2);
+
 /// Time between two checks.
-const POLL_INTERVAL: Duration = Duration::from_millis(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Waits for `look` to return a value; `None` after the limit.
 pub(crate) fn await_some<T>(limit: Duration, mut look: impl FnMut() -> Option<T>) -> Option<T> {
@@ -24,5 +27,5 @@ pub(crate) fn await_that(limit: Duration, mut look: impl FnMut() -> bool) -> boo
 
 /// Lets `span` pass, for scenarios that depend on a certain time.
 pub(crate) fn sleep(span: Duration) {
-    await_that(span, || false);
+    std::thread::sleep(span);
 }

@@ -59,6 +59,9 @@ fn is_possible() -> bool {
 fn campaign() {
     let mut site = Site::new();
     fs::create_dir(site.place.path("server")).expect("the folder can be written");
+    // The first Python of this path has the module.
+    let path = std::env::var("PATH").expect("there is a path");
+    site.place.variables.push(("PATH", format!("{}:{path}", site.place.path("").display())));
     let mut python = site.place.command("python3");
     python.args(["-c", CLUSTER]).stdin(Stdio::piped()).stdout(Stdio::piped());
     let cluster = site.daemons.push_mut(python.spawn().expect("it is installed"));
@@ -67,7 +70,5 @@ fn campaign() {
 
     site.place.write("hq", HQ);
     site.place.set_mode("hq", 0o755);
-    let path = std::env::var("PATH").expect("there is a path");
-    site.place.variables.push(("PATH", format!("{}:{path}", site.place.path("").display())));
     site.submit("hyperqueue", |worker| kill(worker.pid));
 }
