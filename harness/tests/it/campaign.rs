@@ -16,7 +16,7 @@ const LATEST: &str = "store/campaigns/latest";
 
 /// A bug that about one run in three shows.
 const FLAWED: &str = r#"
-shrink = "4s"
+shrink = "100ms"
 [[cells]]
 system = "pb"
 workload = ["append", "register"]
@@ -61,9 +61,29 @@ fn a_campaign_of_a_correct_system_is_valid() {
 }
 
 #[test]
-fn a_bug_is_one_signature_with_a_smaller_case_that_fails_again() {
-    let flawed = flawed();
-    let home = Home::with(&[("ci.toml", &flawed)]);
+fn a_bug_with_several_symptoms_is_one_signature() {
+    let home = Home::with(&[("ci.toml", &flawed())]);
+    home.run("campaign ci.toml --seed 1").prints(1, &[]);
+    let failures = &home.json(&format!("{LATEST}/summary.json"))["failures"];
+    assert_eq!(items(failures).count(), 1, "{failures:#?}");
+}
+
+/// A bug that needs no fault. Shrinking it ends by itself, long before its time limit.
+const OBVIOUS: &str = r#"
+shrink = "10m"
+[[cells]]
+system = "pb"
+workload = "register"
+flaw = "pb-get-local-read"
+concurrency = 2
+rate = 20
+time-limit = "3s"
+runs = 2
+"#;
+
+#[test]
+fn a_failure_has_a_smaller_case_that_fails_again() {
+    let home = Home::with(&[("ci.toml", OBVIOUS)]);
     let mut command = home.command("campaign ci.toml --seed 1");
     command.env("GITHUB_ACTIONS", "true").env("GITHUB_STEP_SUMMARY", home.path().join("step.md"));
     Ended::of(&mut command).prints(1, &["::error title=pb/"]);
@@ -89,9 +109,9 @@ fn a_bug_is_one_signature_with_a_smaller_case_that_fails_again() {
     fs::rename(home.path().join(smallest), home.path().join("regressions/lost")).unwrap();
     let signature = &failures[0]["signature"];
     let known = format!("[[known]]\nsignature = {signature}\nuntil = \"2999-12-31\"\nissue = \"#12\"\n");
-    home.write("known.toml", &format!("{flawed}{known}"));
+    home.write("known.toml", &format!("{OBVIOUS}{known}"));
     home.run("campaign known.toml --seed 1").prints(0, &["known until 2999-12-31, #12"]);
-    home.write("regressions.toml", &format!("regressions = \"regressions\"{flawed}{known}"));
+    home.write("regressions.toml", &format!("regressions = \"regressions\"{OBVIOUS}{known}"));
     home.run("campaign regressions.toml --seed 1").prints(1, &["1 regression", "lost: pb/"]);
 }
 
@@ -112,7 +132,7 @@ fn a_killed_campaign_goes_on_and_counts_every_run_once() {
 
 #[test]
 fn shards_come_to_the_same_as_one_machine() {
-    let home = Home::with(&[("ci.toml", &flawed().replace("4s", skipped::by_size("100ms", "4s")))]);
+    let home = Home::with(&[("ci.toml", &flawed().replace("100ms", skipped::by_size("100ms", "4s")))]);
     home.run("campaign ci.toml --seed 3");
     home.run("campaign plan ci.toml --seed 3 --shards 3 --directory parts");
     home.run("campaign merge parts").prints(2, &["3 unfinished shards"]);

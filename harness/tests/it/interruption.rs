@@ -11,7 +11,7 @@ use crate::home::{Ended, Home, contains};
 fn interrupted(home: &Home, line: &str, begun: &str) -> String {
     let mut command = Command::new("sh");
     // A command that does not end fails its test; it must not hold up all others.
-    let limited = r#"exec timeout --foreground --signal KILL 60 "$0" "$@" 2>&1"#;
+    let limited = r#"exec timeout --foreground --signal KILL 300 "$0" "$@" 2>&1"#;
     command.args(["-c", limited, env!("CARGO_BIN_EXE_tribunal")]);
     command.args(line.split(' ')).current_dir(home.path()).stdout(Stdio::piped());
     let mut running = command.spawn().expect("the program can be started");

@@ -69,7 +69,8 @@ fn printed_commands_work_when_they_are_pasted() {
 #[test]
 fn a_check_without_memory_ends_with_a_sentence() {
     let value = "x".repeat(80_000_000);
-    let event = |kind| json!({"type": kind, "process": 0, "f": "write", "key": "k", "value": value});
+    let event =
+        |kind| format!(r#"{{"type": "{kind}", "process": 0, "f": "write", "key": "k", "value": "{value}"}}"#);
     let lines = format!("{{\"format\":1}}\n{}\n{}\n", event("invoke"), event("ok"));
     let ended =
         pasted(&Home::with(&[("wide.jsonl", &lines)]), "ulimit -d 64000; exec tribunal check wide.jsonl");

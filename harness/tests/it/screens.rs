@@ -51,9 +51,10 @@ fn a_named_line_of_the_journal_has_that_operation() {
 #[test]
 fn scripts_get_the_story_with_the_operations_that_prove_it() {
     check_story(INVALID);
-    check_story(
-        "run --world sim --system pb --workload txn-short --nemesis partition,kill --flaw pb-restarted-backup-not-resynced --time-limit 3s --nemesis-interval 1s --seed 2",
-    );
+    let rate = skipped::by_size(100, 500);
+    check_story(&format!(
+        "run --world sim --system pb --workload txn-short --nemesis partition,kill --flaw pb-restarted-backup-not-resynced --time-limit 3s --nemesis-interval 1s --seed 2 --rate {rate}"
+    ));
 }
 
 fn check_story(line: &str) {

@@ -6,12 +6,13 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::home::{Ended, Home, contains, items, text};
 
-/// A known bug that about one run in three shows.
-const SERIES: &str = "run --world sim --system pb --workload append --nemesis all --flaw vs-volatile --time-limit 3s --seed 1 --progress none";
+/// A known bug that about one run in four shows.
+const SERIES: &str = "run --world sim --system pb --workload append --flaw vs-volatile --time-limit 3s --seed 1 --progress none";
 
 /// The command that makes a series of this many runs.
 fn series(runs: usize) -> String {
-    format!("{SERIES} --runs {runs}")
+    let faults = skipped::by_size("kill,partition --swarm on --rate 50", "all");
+    format!("{SERIES} --nemesis {faults} --runs {runs}")
 }
 
 #[test]

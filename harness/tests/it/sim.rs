@@ -153,8 +153,6 @@ fn every_drawn_cluster_can_lose_a_server() {
 fn correct_systems_are_never_invalid() {
     let seeds = skipped::by_size(100..101, 100..130);
     for system in SystemUnderTest::all() {
-        let mut runs_of_system = 0;
-        let mut valid_of_system = 0;
         for workload in Workload::WITH_READS.into_iter().chain([Workload::Lock]) {
             let mut valid = 0;
             for seed in seeds.clone() {
@@ -164,11 +162,8 @@ fn correct_systems_are_never_invalid() {
                 valid += usize::from(verdict == VerdictKind::Valid);
             }
             let runs = seeds.clone().count();
-            assert!(runs * 2 / 3 <= valid, "{system} {workload}: only {valid} of {runs} runs are valid");
-            runs_of_system += runs;
-            valid_of_system += valid;
+            assert!(2 * runs <= 3 * valid, "{system} {workload}: only {valid} of {runs} runs are valid");
         }
-        assert!(runs_of_system / 2 <= valid_of_system, "{system}: only {valid_of_system} runs are valid");
     }
 }
 
@@ -194,6 +189,10 @@ fn clients_that_keep_their_locks_exclude_each_other() {
 fn reads_locally(seed: u64, reads: Option<&str>) -> bool {
     let mut case = drawn_of(&system("vr"), Workload::Register, seed);
     case.test.reads = reads.map(str::to_owned);
+    if !skipped::is_full_suite() {
+        case.test.rate = Rate::new(20.0);
+        case.test.concurrency = Count::new(3);
+    }
     let trial = hold(&case, Recording::Events);
     assert_eq!(trial.judgement.results.verdict, VerdictKind::Valid, "{:?}", trial.judgement.results.reason);
     has_logged(&trial, "read-locally")
@@ -240,7 +239,8 @@ fn a_node_can_be_killed_at_every_kind_of_event() {
         for event in
             ["before-send", "after-send random", "before-write", "after-write", "view-change", "new-primary"]
         {
-            let test = test(&system, Workload::Append, 7);
+            let test =
+                Test { rate: Rate::new(skipped::by_size(20.0, 100.0)), ..test(&system, Workload::Append, 7) };
             // The primary of pb has the only copy at these events, and is spared.
             let (event, target) = match (name, event) {
                 ("pb", "after-send random") => ("after-send at vs", "that-node"),
@@ -347,8 +347,9 @@ fn nodes_that_never_catch_up_are_reported() {
 /// Runs the program with its store in `home` and with these environment variables. Returns the directory of the run.
 fn run_program(home: &Home, environment: &[(&str, &str)], seed: u64) -> PathBuf {
     let line = "run --world sim --system pb --workload append --nemesis all --time-limit 5s --progress none --store .";
+    let load = skipped::by_size("--rate 30 --concurrency 3", "");
     let run = Ended::of(
-        home.command(&format!("{line} --seed {seed}")).env_clear().envs(environment.iter().copied()),
+        home.command(&format!("{line} --seed {seed} {load}")).env_clear().envs(environment.iter().copied()),
     );
     assert!(run.code <= 2, "{run:?}");
     home.path().join("latest").canonicalize().expect("the run was kept")
@@ -371,7 +372,7 @@ fn a_new_process_in_another_environment_and_under_load_writes_the_same_files() {
     for seed in skipped::seeds(7..9) {
         // Another size of the environment moves the stack; another process has other hash seeds and addresses.
         let one = files(&run_program(&homes[0], &[], seed));
-        let other = under_load(4, || run_program(&homes[1], &environment, seed));
+        let other = under_load(skipped::by_size(2, 4), || run_program(&homes[1], &environment, seed));
         assert!(5 < one.len());
         assert_eq!(one, files(&other), "seed {seed}");
     }
