@@ -6,7 +6,7 @@ use crate::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
     ("a_cas_that_never_compares_is_invalid", || {
-        maelstrom("-w lin-kv", "blind-cas").exits(1);
+        maelstrom("-w lin-kv --time-limit 4", "blind-cas").exits(1);
     }),
     ("an_operation_that_is_not_offered_is_named_and_counted_over_all_runs", || {
         let ended = maelstrom("-w lin-kv --runs 2", "no-cas").exits(0);

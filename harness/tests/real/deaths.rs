@@ -97,7 +97,8 @@ impl Part {
         if self == Self::FinalPhase {
             // The final reads wait for these nodes.
             for node in run.mark.all("node") {
-                kill_process(node, Signal::STOP).expect("it runs");
+                // On a busy machine, the final kill of the primary may come first.
+                _ = kill_process(node, Signal::STOP);
             }
             let has_begun = || Some(LOAD_S * 1_000_000_000) <= last_time_ns(place);
             assert!(await_that(LIMIT, has_begun), "the load did not end: {:?}", run.end());

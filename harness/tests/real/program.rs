@@ -170,7 +170,8 @@ impl Running {
             self.signal(Signal::KILL);
         }
         let code = self.outer.wait().expect("it is our child").code();
-        let [printed, errors] = self.outputs.map(|path| fs::read_to_string(path).unwrap_or_default());
+        let [printed, errors] =
+            self.outputs.each_ref().map(|path| fs::read_to_string(path).unwrap_or_default());
         let message = format!("{printed}{errors}");
         assert!(is_over, "it was not over after {COMMAND_TIME_MAX:?}:\n{message}");
         Ended { code, printed, said: message }
@@ -189,6 +190,15 @@ impl Running {
     /// Sends a signal to the process that was started.
     pub(crate) fn signal(&self, signal: Signal) {
         kill_process(Pid::from_child(&self.outer), signal).expect("it has not been waited for");
+    }
+}
+
+impl Drop for Running {
+    /// A test that fails leaves no run behind.
+    fn drop(&mut self) {
+        // Both have no effect if it has ended.
+        _ = self.outer.kill();
+        _ = self.outer.wait();
     }
 }
 

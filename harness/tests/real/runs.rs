@@ -27,7 +27,7 @@ pub(crate) const UNPRIVILEGED: Test =
 /// A short run with fixed faults. In so few seconds, drawn faults might keep all clients from being answered, and such a run shows nothing.
 fn short(seed: u64) -> String {
     let faults = format!("--nemesis partition,pause,kill --schedule '{SCHEDULES}/mild.toml'");
-    format!("--system pb --workload append --time-limit 5s --seed {seed} {faults}")
+    format!("--system pb --workload append --rate 100 --time-limit 5s --seed {seed} {faults}")
 }
 
 /// Checks that the run in `folder` was valid. Returns its results.
@@ -100,7 +100,7 @@ fn all_faults(place: &Place) {
 /// There are no other faults, so every membership change takes place.
 fn changing_members() {
     let place = Place::new();
-    let options = "--system vr --workload append --time-limit 9s --seed 5";
+    let options = "--system vr --workload append --rate 50 --time-limit 9s --seed 5";
     let ended = place.run(&format!("{options} --schedule '{SCHEDULES}/members.toml'"));
     let faults = &expect_valid(ended, &place.latest())["faults"];
     let changes = || list(faults).iter().filter(|fault| fault["family"] == "membership");
@@ -164,7 +164,7 @@ fn side_by_side() {
 
 fn run_again() {
     let place = Place::new();
-    let options = "--system pb --workload register --time-limit 2s --seed 31";
+    let options = "--system pb --workload register --rate 50 --time-limit 2s --seed 31";
     let first = place.run(&format!("{options} --schedule '{SCHEDULES}/repeated.toml' --pcap"));
     let folder = place.latest();
     let packets = fs::read(folder.join("packets.pcapng")).expect("--pcap writes the packets");

@@ -46,9 +46,9 @@ pub(crate) fn with_stopped(nodes: usize, test: impl AsyncFnOnce(TestCluster)) {
 
 /// Waits until `happened` is true.
 pub(crate) async fn eventually(mut happened: impl FnMut() -> bool) {
-    let mut look = tokio::time::interval(Duration::from_millis(10));
     while !happened() {
-        look.tick().await;
+        // The nodes run during this pause. An interval would leave them none if looking takes longer than its period.
+        tokio::time::sleep(Duration::from_millis(10)).await;
     }
 }
 
