@@ -15,6 +15,7 @@ jobs:
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-deny,cargo-semver-checks
+      - run: rustup target add aarch64-apple-darwin aarch64-unknown-linux-gnu
       # Ubuntu 24.04 does not let unprivileged users create user namespaces. Without root the lab needs them.
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       # Root installs what the tests need, and runs them once more without privileges.

@@ -15,7 +15,10 @@ const LAZY_BYTES_MIN: usize = 16 << 20;
 const PAGE_BYTES_MAX: usize = 64 << 10;
 
 /// Simulated runs allocate a lot, and are a tenth faster with `MiMalloc`.
-pub(crate) struct Allocator;
+struct Allocator;
+
+#[global_allocator]
+static ALLOCATOR: Allocator = Allocator;
 
 // SAFETY: every call is passed on, and memory that was not given is never returned.
 unsafe impl GlobalAlloc for Allocator {

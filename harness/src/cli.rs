@@ -1,6 +1,7 @@
 //! The command line.
 
 pub mod campaign;
+#[cfg(target_os = "linux")]
 pub mod crash;
 pub mod detect;
 pub mod error;
@@ -11,6 +12,8 @@ mod instances;
 pub mod maelstrom;
 pub mod manual;
 pub mod memory;
+#[cfg(not(target_os = "linux"))]
+mod needs_linux;
 mod output;
 pub mod run;
 pub mod setup;
@@ -20,6 +23,11 @@ use clap::{Parser, Subcommand};
 use trials::Registry;
 use trials::config::test::VERSION_AND_COMMIT;
 use trials::runner::node_command::NodeCommand;
+
+#[cfg(not(target_os = "linux"))]
+use self::needs_linux::{CrashArgs, DoctorArgs, TryArgs};
+#[cfg(target_os = "linux")]
+use self::{crash::CrashArgs, setup::doctor::DoctorArgs, setup::try_system::TryArgs};
 
 pub use error::CliError;
 use record::text::duration;
@@ -42,7 +50,7 @@ enum Command {
     /// Executes thousands of runs within a time budget, groups the failures, and reports to CI
     Campaign(Box<campaign::CampaignArgs>),
     /// Tests a storage engine at every point at which the power can fail, without a server or a manifest
-    Crash(Box<crash::CrashArgs>),
+    Crash(Box<CrashArgs>),
     /// Replays a recorded run
     Replay(stored::replay::ReplayArgs),
     /// Finds the smallest case that fails in the same way as a recorded run
@@ -63,11 +71,11 @@ enum Command {
     /// Lists the systems, workloads, nemeses or flaws
     List(setup::list::ListArgs),
     /// Checks whether this machine can run real clusters, and prints how to enable what is missing
-    Doctor(setup::doctor::DoctorArgs),
+    Doctor(DoctorArgs),
     /// Writes a manifest and a client for a system of your own
     Init(setup::init::InitArgs),
     /// Starts a system once and does every operation once
-    Try(setup::try_system::TryArgs),
+    Try(TryArgs),
     /// Tests a program written for Maelstrom, with the options of Maelstrom's own `test`
     #[cfg(feature = "maelstrom")]
     Maelstrom(maelstrom::MaelstromArgs),
@@ -82,6 +90,7 @@ enum Command {
     Detect(detect::DetectArgs),
     /// Tries a system inside the lab
     #[command(hide = true)]
+    #[cfg(target_os = "linux")]
     TryInside(setup::try_system::TryInsideArgs),
     /// Runs a node of one of the built-in systems
     #[command(hide = true, subcommand)]
@@ -134,6 +143,7 @@ impl Cli {
             Command::Completions(args) => args.execute(),
             Command::Man(args) => args.execute(),
             Command::Detect(args) => args.execute(registry),
+            #[cfg(target_os = "linux")]
             Command::TryInside(args) => args.execute(registry),
             Command::Node(Node::OfSystem(node)) => Ok(trials::runner::entry::node(node, registry)),
             #[cfg(feature = "builtin")]

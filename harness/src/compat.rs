@@ -36,6 +36,7 @@ pub(crate) mod in_cli {
 
     #[doc(hidden)]
     #[deprecated(note = "use `tribunal::cli::setup::doctor`")]
+    #[cfg(target_os = "linux")]
     pub mod doctor {
         pub use crate::cli::setup::doctor::DoctorArgs;
     }
@@ -107,6 +108,7 @@ pub(crate) mod in_cli {
 
     #[doc(hidden)]
     #[deprecated(note = "use `tribunal::cli::setup::try_system`")]
+    #[cfg(target_os = "linux")]
     pub mod try_system {
         pub use crate::cli::setup::try_system::{TryArgs, TryInsideArgs};
     }

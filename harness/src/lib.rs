@@ -34,7 +34,11 @@ pub fn registry() -> Registry {
 /// The whole program with the systems of `registry`. Call it before there is a second thread.
 #[must_use]
 pub fn main_with(registry: &Registry) -> ExitCode {
-    if let Some(code) = crash_test::entry().or_else(|| trials::entry_with(registry)) {
+    #[cfg(target_os = "linux")]
+    if let Some(code) = crash_test::entry() {
+        return code;
+    }
+    if let Some(code) = trials::entry_with(registry) {
         return code;
     }
     match Cli::try_parse() {

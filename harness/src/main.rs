@@ -1,13 +1,9 @@
 //! The program `tribunal`.
 
+#[cfg(target_os = "linux")]
 mod allocator;
 
 use std::process::ExitCode;
-
-use allocator::Allocator;
-
-#[global_allocator]
-static ALLOCATOR: Allocator = Allocator;
 
 fn main() -> ExitCode {
     tribunal::main()

@@ -7,6 +7,7 @@
 mod compat;
 #[cfg(target_os = "linux")]
 pub mod lab;
+pub mod programs;
 
 #[cfg(target_os = "linux")]
 pub use disks::{PowerCut, Volume};

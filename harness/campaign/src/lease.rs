@@ -28,9 +28,12 @@ pub(crate) struct Lease {
 impl Lease {
     /// Acquires the lease in the file at `path`. `None` if another process renews it within `timeout`.
     pub(crate) fn take(path: &Path, timeout: Duration) -> io::Result<Option<Self>> {
-        // Machines have different boot ids, and the processes of a machine different pids.
-        let start = fs_err::read_to_string("/proc/sys/kernel/random/boot_id")?;
-        let owner = format!("{} {}", start.trim(), process::id());
+        // Machines have different boot ids, or at least different names, and the processes of a machine different pids.
+        let machine = match fs_err::read_to_string("/proc/sys/kernel/random/boot_id") {
+            Ok(boot_id) => boot_id.trim().to_owned(),
+            Err(_) => nix::unistd::gethostname()?.display().to_string(),
+        };
+        let owner = format!("{machine} {}", process::id());
         // The lease is constructed only once the file is ours, because dropping it removes the file.
         match File::create_new(path) {
             Ok(mut file) => file.write_all(text(&owner, 0).as_bytes())?,

@@ -241,7 +241,7 @@ impl Program {
     /// # Errors
     /// When its file cannot be read.
     pub fn this() -> io::Result<Self> {
-        let digest = format!("{:016x}", XxHash64::oneshot(0, &fs_err::read("/proc/self/exe")?));
+        let digest = format!("{:016x}", XxHash64::oneshot(0, &fs_err::read(worlds::host::this_program()?)?));
         Ok(Self { commit: COMMIT.to_owned(), digest })
     }
 }

@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use std::{io, thread};
 
-use worlds::real::machine_time;
+use worlds::host::machine_time;
 
 use crate::job::{Answer, Job, Setup};
 use crate::worker::{self, Worker};

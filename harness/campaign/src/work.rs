@@ -17,7 +17,7 @@ use record::store::RunFolder;
 use record::store::tidy::remove_run;
 use trials::config::test::WorldKind::{Real, Sim};
 use trials::runner::interrupt;
-use worlds::real::machine_time;
+use worlds::host::machine_time;
 
 use self::cells::Cells;
 use self::checks::Checks;

@@ -11,9 +11,6 @@ use rustix::io::Errno;
 
 use crate::job::{Answer, Job, Setup};
 
-/// The program itself, even if its file was replaced meanwhile.
-const THIS_PROGRAM: &str = "/proc/self/exe";
-
 /// The number of this signal on Linux.
 const SIGKILL: i32 = 9;
 
@@ -49,7 +46,7 @@ impl Worker {
     /// Starts a process with the command `worker`.
     pub(crate) fn start(setup: &Setup) -> io::Result<Self> {
         let errors = tempfile::tempfile()?;
-        let mut command = Command::new(THIS_PROGRAM);
+        let mut command = Command::new(worlds::host::this_program()?);
         command.arg("worker").stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(errors.try_clone()?);
         // In a group of its own: Ctrl-C is the campaign's to handle.
         let mut process = command.process_group(0).spawn()?;

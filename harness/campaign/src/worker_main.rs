@@ -5,6 +5,8 @@ use std::io::{self, Write};
 use std::time::Duration;
 
 use contract::Recording;
+use nix::sys::resource::{UsageWho, getrusage};
+use nix::sys::time::TimeValLike;
 use record::aggregate::failure::Failure;
 use record::aggregate::outcome::{Outcome, digest_of};
 use record::aggregate::shard::{Finding, Shrunk};
@@ -12,7 +14,6 @@ use record::aggregate::signature::Signature;
 use record::results::{Cause, Results};
 use record::store::tidy::remove_run;
 use record::store::{RunFolder, Store};
-use rustix::process::{Signal, set_parent_process_death_signal};
 use rustix::time::{ClockId, clock_gettime};
 use trials::config::template::CaseTemplate;
 use trials::config::test::Execution;
@@ -22,7 +23,7 @@ use trials::runner::progress::NoProgress;
 use trials::runner::sim::SimRunOptions;
 use trials::shrink::{Attempts, Shrinker};
 use trials::{Case, Registry, RunOptions, Settings, StoredRun};
-use worlds::real::machine_time;
+use worlds::host::machine_time;
 
 use crate::excuse::beyond;
 use crate::expected_flaw::ExpectedFlaw;
@@ -34,9 +35,6 @@ const SHRINK_TRIES_MAX: u64 = 10_000;
 
 /// How many real runs are replaced by one of the next seed because they showed nothing.
 const REDRAWN_MAX: u32 = 2;
-
-/// The unit of CPU times in /proc, on every Linux machine.
-const TICKS_PER_S: f64 = 100.0;
 
 /// How long clients send operations in the runs of an expected flaw.
 const FLAW_TIME_LIMIT: Duration = Duration::from_secs(10);
@@ -61,7 +59,7 @@ struct Cell {
 /// When a line is malformed or cannot be read or written, or the settings of a cell cannot be used here.
 pub fn serve(registry: &Registry) -> io::Result<()> {
     // A campaign that is killed leaves no process behind.
-    set_parent_process_death_signal(Some(Signal::KILL))?;
+    worlds::host::end_with_parent()?;
     let Some(setup) = io::stdin().lines().next() else { return Ok(()) };
     let Setup { cells, known, store } = serde_json::from_str(&setup?)?;
     let cell = |settings: &Settings| {
@@ -196,9 +194,6 @@ fn cpu_s() -> f64 {
 
 /// CPU time of all processes so far that this one has started, and those have started, and so on.
 fn children_cpu_s() -> io::Result<f64> {
-    let status = fs_err::read_to_string("/proc/self/stat")?;
-    // After the name of the program, which may contain spaces: the 14th and 15th number, in ticks.
-    let numbers = status.rsplit(')').next().unwrap_or_default().split_whitespace().skip(13).take(2);
-    let ticks: u64 = numbers.filter_map(|number| number.parse::<u64>().ok()).sum();
-    Ok(ticks as f64 / TICKS_PER_S)
+    let usage = getrusage(UsageWho::RUSAGE_CHILDREN)?;
+    Ok((usage.user_time() + usage.system_time()).num_microseconds() as f64 / 1e6)
 }

@@ -27,6 +27,12 @@ pub trait Executor {
         remove_run(&folder);
         Ok(results)
     }
+
+    /// Makes a run in `store` of an `earlier` one that was only a trial.
+    fn adopt(&self, earlier: &RunFolder, store: &Store) -> io::Result<StoredRun> {
+        let folder = store.take(earlier)?;
+        Ok(StoredRun { results: Results::read(&folder.results())?, folder })
+    }
 }
 
 /// A run in a store.

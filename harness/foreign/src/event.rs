@@ -10,7 +10,7 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use nemesis::lab::safe_open;
+use nemesis::safe_open;
 use replication::NodeId;
 use replication::replica::Incarnation;
 use replication::server::{EventLine, machine_time};
@@ -20,6 +20,7 @@ use crate::antithesis::Evaluation;
 use crate::report::{Report, VALUE_CHARS_MAX};
 
 // The server asks for the clock that the lab offers. Neither crate knows the other.
+#[cfg(target_os = "linux")]
 const _: () = assert!(nemesis::lab::MACHINE_CLOCK == replication::server::MACHINE_CLOCK);
 
 /// The most reports of one incarnation.

@@ -11,6 +11,10 @@
 //! after the run.
 //!
 //! Clients are programs that answer requests in JSON, one line each ([`client`]). Programs written for Maelstrom need none ([`maelstrom`]).
+#![cfg_attr(
+    not(target_os = "linux"),
+    allow(dead_code, unused_imports, reason = "manifests can be read, but not run")
+)]
 
 pub mod antithesis;
 pub mod client;
@@ -19,6 +23,7 @@ pub mod event;
 mod log_checker;
 pub mod maelstrom;
 pub mod manifest;
+#[cfg(target_os = "linux")]
 pub mod node;
 pub mod observer;
 pub mod package;

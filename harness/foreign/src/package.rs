@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::io::{self, Read};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use contract::program_files::{SEPARATORS, copy_file, create_parent, inside};
-use nemesis::lab::program_folders;
+use nemesis::programs::program_folders;
 use nemesis::toml_error;
 
 use crate::{Manifest, ManifestError};

@@ -5,7 +5,7 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-use nemesis::lab::safe_open;
+use nemesis::safe_open;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 

@@ -1,37 +1,27 @@
 //! Implements [`System`] for a system that a manifest describes.
 
-use std::num::NonZeroU32;
+#[cfg(target_os = "linux")]
+mod processes;
+
+use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 #[cfg(feature = "maelstrom")]
 use std::sync::OnceLock;
 use std::time::Duration;
-use std::{fs, io};
 
-use contract::log_checker::LogChecker;
-use contract::system::EVENT_LOG;
-use contract::{
-    Addresses, Clients, ClientsConfig, Delivery, FlawNote, LogObserver, NodeConfig, NodeProgram,
-    ProcessSystem, System,
-};
-#[cfg(feature = "maelstrom")]
-use contract::{Framed, MessageTotals};
+use contract::{Delivery, FlawNote, System};
 use histories::Function;
 use nemesis::Roster;
-use nemesis::lab::{Access, Files, Folder, can_isolate, is_installed, name_hosts};
+use nemesis::programs::is_installed;
 use replication::NodeId;
 use replication::claims::{Claims, FaultKind, Promise, Spares, Survival};
 
 use crate::Package;
-use crate::client::{CLIENT_LOGS, ExternalClients, Pool};
-use crate::log_checker::ExternalLogChecker;
 #[cfg(feature = "maelstrom")]
-use crate::maelstrom::{MaelstromClients, Router, console, counter, message};
+use crate::maelstrom::Router;
 use crate::manifest::Protocol;
-use crate::node::assertions;
-use crate::node::output::catch_up;
-use crate::observer::{Durability, ExternalObserver, Leadership};
 
 #[doc(hidden)]
 pub use crate::compat::in_system::*;
@@ -83,25 +73,6 @@ impl ExternalSystem {
         }
     }
 
-    /// A node's view of the machine's files: it can write to its data, its assertions and its private directories. Beside its data lie
-    /// logs, which its servers can only read.
-    fn files(&self, place: &NodeConfig) -> io::Result<Files> {
-        let home = place.data.parent().unwrap_or(&place.data);
-        let folder = |path: PathBuf, access| Folder { path: path.clone(), source: path, access };
-        let readable = self.package.manifest.readable.iter().cloned().chain([self.folder()]);
-        let mut folders: Vec<Folder> = readable.map(|path| folder(path, Access::ReadOnly)).collect();
-        folders.push(folder(home.to_owned(), Access::Entrusted));
-        folders.push(folder(place.data.clone(), Access::Writable));
-        fs::create_dir_all(home.join(assertions::FOLDER))?;
-        folders.push(folder(home.join(assertions::FOLDER), Access::Writable));
-        for path in &self.package.manifest.private {
-            let source = home.join("private").join(path.strip_prefix("/").unwrap_or(path));
-            fs::create_dir_all(&source)?;
-            folders.push(Folder { path: path.clone(), source, access: Access::Writable });
-        }
-        Ok(Files::Isolated(folders))
-    }
-
     /// Directory of the manifest. Each run has its own copy.
     fn folder(&self) -> PathBuf {
         self.package.folder.clone().unwrap_or_default()
@@ -147,7 +118,8 @@ impl System for ExternalSystem {
     }
 
     fn missing_program(&self) -> Option<String> {
-        if let Err(old) = can_isolate() {
+        #[cfg(target_os = "linux")]
+        if let Err(old) = nemesis::lab::can_isolate() {
             return Some(format!("{} cannot run: {old}", self.name()));
         }
         let missing = self.package.manifest.needs.iter().filter(|(needed, _)| !is_here(needed));
@@ -213,94 +185,9 @@ impl System for ExternalSystem {
         self.package.save(folder).map(Some)
     }
 
-    fn as_processes(&self) -> Option<&dyn ProcessSystem> {
+    #[cfg(target_os = "linux")]
+    fn as_processes(&self) -> Option<&dyn contract::ProcessSystem> {
         Some(self)
-    }
-}
-
-impl ProcessSystem for ExternalSystem {
-    fn forms_within(&self) -> Duration {
-        self.package.manifest.starts_within.0
-    }
-
-    /// Makes the names of all nodes resolve, for nodes and clients alike.
-    fn prepare(&self, addresses: &Addresses, folder: &Path) -> io::Result<()> {
-        let hosts = folder.join("hosts");
-        fs::write(&hosts, addresses.hosts_file())?;
-        self.prepare_clients(addresses);
-        #[cfg(feature = "maelstrom")]
-        if let Some(Protocol::Maelstrom) = self.package.manifest.protocol {
-            console::follow(&self.package.manifest.maelstrom, addresses, folder);
-        }
-        name_hosts(&hosts)
-    }
-
-    #[cfg(feature = "maelstrom")]
-    fn prepare_clients(&self, addresses: &Addresses) {
-        if let Some(Protocol::Maelstrom) = self.package.manifest.protocol {
-            self.router.get_or_init(|| Router::open(addresses, self.package.manifest.maelstrom.topology));
-        }
-    }
-
-    fn preempt_one_in(&self) -> Option<NonZeroU32> {
-        self.package.manifest.preempt_one_in
-    }
-
-    fn node_program(&self, node: NodeId, place: &NodeConfig) -> io::Result<NodeProgram> {
-        let manifest = self.package.path.clone().unwrap_or_default();
-        let args = place.arguments(vec!["foreign".into(), "--manifest".into(), manifest.into()], node);
-        // The node may have a private directory in the place where this program lies.
-        Ok(NodeProgram { program: "/proc/self/exe".into(), args, files: self.files(place)? })
-    }
-
-    fn clients(&self, roster: &Roster, addresses: &Addresses, config: ClientsConfig) -> Box<dyn Clients> {
-        let manifest = &self.package.manifest;
-        let nodes = roster.replicas.clone();
-        #[cfg(feature = "maelstrom")]
-        if let Some(router) = self.router.get().cloned() {
-            return Box::new(MaelstromClients { router, nodes, config, timeout: manifest.timeout.0 });
-        }
-        let pool = Arc::new(Pool::new(manifest.clone(), addresses.clone(), self.folder()));
-        Box::new(ExternalClients { config, nodes, pool })
-    }
-
-    fn observer(&self, roster: &Roster) -> Box<dyn LogObserver> {
-        let manifest = &self.package.manifest;
-        let leadership = if manifest.primary.is_some() { Leadership::Known } else { Leadership::Unknown };
-        let durability = if manifest.durable { Durability::Durable } else { Durability::Volatile };
-        let has_probe = manifest.ready.is_some() || manifest.setup.is_some();
-        let protocol = if has_probe { None } else { manifest.protocol };
-        Box::new(ExternalObserver::new(roster, leadership, durability).speaking(protocol))
-    }
-
-    fn log_checker(&self, _: &Roster) -> Option<Box<dyn LogChecker>> {
-        Some(Box::new(ExternalLogChecker::of(&self.package.manifest)))
-    }
-
-    #[cfg(feature = "maelstrom")]
-    fn framed(&self, bytes: &[u8]) -> Option<Framed> {
-        self.package.manifest.protocol.and_then(|Protocol::Maelstrom| message::framed(bytes))
-    }
-
-    #[cfg(feature = "maelstrom")]
-    fn message_body(&self, bytes: &[u8]) -> Option<String> {
-        self.package.manifest.protocol.and_then(|Protocol::Maelstrom| message::shown_body(bytes))
-    }
-
-    #[cfg(feature = "maelstrom")]
-    fn message_totals(&self, roster: &Roster, folder: &Path) -> Option<MessageTotals> {
-        self.package.manifest.protocol.map(|Protocol::Maelstrom| counter::totals(&roster.replicas, folder))
-    }
-
-    fn flush_logs(&self, roster: &Roster, folder: &Path) -> io::Result<()> {
-        for node in &roster.replicas {
-            catch_up(&self.package.manifest, *node, &folder.join(node.as_str()).join(EVENT_LOG))?;
-        }
-        Ok(())
-    }
-
-    fn client_logs(&self) -> Option<PathBuf> {
-        Some(self.package.folder.as_ref()?.join(CLIENT_LOGS))
     }
 }
 
@@ -327,7 +214,7 @@ mod tests {
         }));
         let missing = system.missing_program().expect("it cannot run");
         assert!(
-            can_isolate().is_err() || missing.contains("/no/such/directory is in `readable`"),
+            nemesis::lab::can_isolate().is_err() || missing.contains("/no/such/directory is in `readable`"),
             "{missing}"
         );
     }

@@ -233,10 +233,10 @@ pub(crate) mod in_shrink {
 
 /// The registry of the functions that take none.
 fn default_registry() -> crate::Registry {
-    cfg_select! {
-        feature = "builtin" => crate::Registry::builtin(),
-        _ => crate::Registry::new(Vec::new()),
-    }
+    #[cfg(feature = "builtin")]
+    return crate::Registry::builtin();
+    #[cfg(not(feature = "builtin"))]
+    return crate::Registry::new(Vec::new());
 }
 
 inventory::submit!(engine::DefaultSystems {

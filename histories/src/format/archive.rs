@@ -2,8 +2,6 @@
 
 #[cfg(feature = "archives")]
 mod packed;
-#[cfg(not(feature = "archives"))]
-mod unsupported;
 
 use std::cell::Cell;
 use std::io::{BufRead, BufReader, Read, Seek};
@@ -66,9 +64,16 @@ pub(super) fn unpack<T>(
     let read = match Packing::of(head) {
         Packing::Plain if member.is_none() => reader(&mut file, name),
         Packing::Plain => Err(packed.refuse("this is not an archive")),
+        #[cfg(feature = "archives")]
         Packing::Zip => packed.read_zip(file),
+        #[cfg(feature = "archives")]
         Packing::Tar => packed.read_plain_tar(file),
+        #[cfg(feature = "archives")]
         Packing::Gzip => packed.read_gzip(file),
+        #[cfg(not(feature = "archives"))]
+        Packing::Zip | Packing::Tar | Packing::Gzip => Err(packed.refuse(
+            "this file is compressed; extract it first, or enable the feature `archives` of the crate histories",
+        )),
     };
     Ok((read?, packed.choice.take()))
 }

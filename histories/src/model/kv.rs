@@ -221,13 +221,12 @@ impl Kv {
     }
 
     fn datum(&mut self, operation: &Operation, datum: Datum<'_>, values: &Values) -> Result<Text, Mismatch> {
-        match datum {
-            Datum::One(symbol) if let Some(content) = values.text(symbol) => Ok(self.text(content)),
-            Datum::One(_) | Datum::Many(_) => {
-                let reason = format!("needs a string in a `{}`", operation.f);
-                Err(ModelName::Kv.mismatch(operation, reason))
-            }
+        if let Datum::One(symbol) = datum
+            && let Some(content) = values.text(symbol)
+        {
+            return Ok(self.text(content));
         }
+        Err(ModelName::Kv.mismatch(operation, format!("needs a string in a `{}`", operation.f)))
     }
 }
 

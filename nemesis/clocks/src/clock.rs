@@ -25,7 +25,7 @@ pub(crate) const PAGE_BYTES: usize = 4096;
 
 const SETTING_WORDS: usize = size_of::<Setting>() / size_of::<i64>();
 
-/// The shared memory. The code in [`code`](crate::code) reads it too.
+/// The shared memory. The code in [`code`](crate::x86_64::code) reads it too.
 #[repr(C)]
 struct Page {
     /// Incremented before and after the setting is written, so it is odd meanwhile.

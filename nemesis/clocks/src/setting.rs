@@ -1,4 +1,4 @@
-//! What the clocks of a node show, as a function of the machine's monotonic clock. [`code`](crate::code) computes the same function.
+//! What the clocks of a node show, as a function of the machine's monotonic clock. [`code`](crate::x86_64::code) computes the same function.
 //!
 //! Drift changes the rate of all clocks, as a bad oscillator does. A step changes only the wall clocks. So the monotonic clocks never jump,
 //! and keep what they have gained or lost when a drift ends. All times are in nanoseconds.

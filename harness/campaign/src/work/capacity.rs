@@ -8,7 +8,7 @@ use std::thread;
 use std::time::Duration;
 
 use record::text::duration::nanos;
-use worlds::real::machine_time;
+use worlds::host::machine_time;
 
 /// How long the thread sleeps at a time.
 const SLEEP_TIME: Duration = Duration::from_millis(5);

@@ -7,7 +7,7 @@ use std::time::Duration;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::Counts;
 use trials::config::test::WorldKind;
-use worlds::real::machine_time;
+use worlds::host::machine_time;
 
 use super::Work;
 use super::capacity::Capacity;

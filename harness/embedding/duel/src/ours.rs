@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use contract::{Conditions, Recording};
-use nemesis::Schedule;
+use nemesis_policy::Schedule;
 use record::text::quantity::{Count, Rate};
 use record::results::VerdictKind;
-use trials::runner::progress::NoProgress;
-use trials::runner::sim::{SimRun, SimRunOptions};
-use trials::{Case, Test};
+use engine::runner::progress::NoProgress;
+use engine::runner::sim::{SimRun, SimRunOptions};
+use engine::{Case, Test};
 use tribunal_test::{BuiltinWorkload, Io, NodeId, Op, Operation, Protocol, Request, Store, TestPlan, Workload};
 
 use crate::own_service::{self, Cell};

@@ -209,29 +209,24 @@ fn await_readable(source: impl AsFd, limit: Duration) -> io::Result<bool> {
 }
 
 /// Waits for a moment, or until `child` has ended.
+#[cfg(target_os = "linux")]
 fn await_exit(child: &Child) -> io::Result<()> {
-    cfg_select! {
-        target_os = "linux" => {
-            use rustix::process::{Pid, PidfdFlags, pidfd_open};
-            await_readable(pidfd_open(Pid::from_child(child), PidfdFlags::empty())?, POLL_INTERVAL).map(drop)
-        }
-        _ => {
-            let _ = child;
-            std::thread::sleep(POLL_INTERVAL);
-            Ok(())
-        }
-    }
+    use rustix::process::{Pid, PidfdFlags, pidfd_open};
+    await_readable(pidfd_open(Pid::from_child(child), PidfdFlags::empty())?, POLL_INTERVAL).map(drop)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn await_exit(_: &Child) -> io::Result<()> {
+    std::thread::sleep(POLL_INTERVAL);
+    Ok(())
 }
 
 /// An empty file without a name.
 fn file() -> io::Result<File> {
-    cfg_select! {
-        target_os = "linux" => {
-            use rustix::fs::{MemfdFlags, memfd_create};
-            Ok(File::from(memfd_create("tribunal", MemfdFlags::CLOEXEC)?))
-        }
-        _ => tempfile::tempfile(),
-    }
+    #[cfg(target_os = "linux")]
+    return Ok(rustix::fs::memfd_create("tribunal", rustix::fs::MemfdFlags::CLOEXEC)?.into());
+    #[cfg(not(target_os = "linux"))]
+    return tempfile::tempfile();
 }
 
 fn has_too_much(printed: &File) -> bool {

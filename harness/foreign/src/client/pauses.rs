@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use contract::Pause;
 use contract::shell::signal;
 use histories::Process;
-use nemesis::lab::{NodeState, group_state};
 use rustix::process::{Pid, Signal};
 
 #[derive(Debug, Default)]
@@ -30,12 +29,20 @@ impl Pauses {
 
     /// Whether a program was stopped, and all that were are. The error says what runs.
     pub(super) fn verify(&self) -> Result<(), String> {
-        let runs =
-            |group: &Pid| group_state(group.as_raw_nonzero().get().unsigned_abs()) == NodeState::Running;
-        match self.stopped.iter().find(|(_, group)| runs(group)) {
+        match self.stopped.iter().find(|(_, group)| may_run(**group)) {
             Some((process, _)) => Err(format!("the client program of process {process} is still running")),
             None if self.stopped.is_empty() => Err("no client program was running".to_owned()),
             None => Ok(()),
         }
     }
+}
+
+/// Whether a process group was not seen to be stopped. Only Linux shows that.
+#[cfg_attr(not(target_os = "linux"), expect(unused_variables, reason = "there is no /proc"))]
+fn may_run(group: Pid) -> bool {
+    #[cfg(target_os = "linux")]
+    return nemesis::lab::group_state(group.as_raw_nonzero().get().unsigned_abs())
+        == nemesis::NodeState::Running;
+    #[cfg(not(target_os = "linux"))]
+    return true;
 }

@@ -7,7 +7,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use contract::shell::{shell, signal};
-use nemesis::lab::safe_open;
+use nemesis::safe_open;
 use replication::NodeId;
 use rustix::io::ioctl_fionread;
 use rustix::process::{Pid, Signal};

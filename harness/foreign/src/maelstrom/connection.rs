@@ -22,8 +22,8 @@ pub(super) fn open(address: SocketAddr) -> io::Result<TcpStream> {
 /// Makes a connection end soon after its link was cut.
 pub(super) fn prepare(stream: &TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
-    let milliseconds = u32::try_from(LOST_AFTER.as_millis()).expect("it is a moment");
-    sockopt::set_tcp_user_timeout(stream, milliseconds)?;
+    #[cfg(target_os = "linux")]
+    sockopt::set_tcp_user_timeout(stream, u32::try_from(LOST_AFTER.as_millis()).expect("it is a moment"))?;
     // A side that only reads detects the cut through keepalives.
     sockopt::set_socket_keepalive(stream, true)?;
     sockopt::set_tcp_keepidle(stream, LOST_AFTER)?;

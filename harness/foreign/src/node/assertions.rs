@@ -8,7 +8,7 @@ use std::fs::OpenOptions;
 use std::path::{Path, PathBuf};
 
 use contract::event_log::EventLog as Tail;
-use nemesis::lab::safe_open;
+use nemesis::safe_open;
 use replication::replica::Incarnation;
 
 use crate::antithesis::{self, Assertion, Malformed, Outcome};

@@ -8,7 +8,7 @@ use std::process::Command;
 use std::time::Duration;
 use std::{fs, io};
 
-use nemesis::lab::safe_open;
+use nemesis::safe_open;
 
 use super::PROBE_TIME_MAX;
 use super::probe::{Pace, Probe};

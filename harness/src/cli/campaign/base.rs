@@ -20,8 +20,6 @@ use crate::cli::CliError;
 /// How often a run of processes is repeated with another build of its system: it may fail only sometimes.
 const REPLAYS: u64 = 3;
 
-const THIS_PROGRAM: &str = "/proc/self/exe";
-
 /// The base of each system that has one, by the name of the system.
 #[derive(Debug, Default)]
 pub(super) struct Bases(BTreeMap<String, Build>);
@@ -152,7 +150,7 @@ impl Repeater<'_> {
     fn replay(&self, record: &Path, system: &SystemName) -> Option<Results> {
         let latest = || std::fs::read_link(self.store.join("latest")).ok();
         let before = latest();
-        let mut command = Command::new(THIS_PROGRAM);
+        let mut command = Command::new(worlds::host::this_program().ok()?);
         command.arg("replay").arg(record).args(["--system", &system.to_string()]);
         command.arg("--store").arg(&self.store).output().ok()?;
         // A replay that could not start leaves the link at the run before.
@@ -176,7 +174,7 @@ impl Base for Repeater<'_> {
             (Build::Manifest(system), Some(record)) => self.replay(record, system),
             (Build::Manifest(system), None) => {
                 let settings = Settings { system: system.clone(), ..cell.settings.clone() };
-                self.run(Path::new(THIS_PROGRAM), &settings, seed)
+                self.run(&worlds::host::this_program().ok()?, &settings, seed)
             }
         }
     }

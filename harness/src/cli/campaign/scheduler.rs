@@ -8,7 +8,7 @@ use std::time::SystemTime;
 
 use campaign::{CampaignFolder, Summary};
 use clap::{Args, ValueEnum};
-use nemesis::lab::is_installed;
+use nemesis::programs::is_installed;
 use record::exit_code::VALID;
 use record::text::quantity::Count;
 use record::text::quoting::shell;

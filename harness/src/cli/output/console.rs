@@ -13,7 +13,7 @@ use record::results::VerdictKind;
 use report::progress_bar::ProgressDisplay;
 use report::terminal::{print, print_json};
 use trials::config::test::COMMIT;
-use worlds::real::machine_time;
+use worlds::host::machine_time;
 
 use super::next_steps;
 use crate::cli::CliError;

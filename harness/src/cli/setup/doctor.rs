@@ -46,7 +46,7 @@ fn installed(system: &dyn System) -> String {
 }
 
 fn tracing_row() -> String {
-    let (colour, mark, details) = match worlds::traced::check() {
+    let (colour, mark, details) = match worlds::host::check_tracing() {
         Ok(()) => (AnsiColor::Green, "works  ", String::new()),
         Err(error) => (AnsiColor::Red, "MISSING", format!("         {error}\n")),
     };

@@ -4,6 +4,7 @@
 //! timing. So the command reports how many repetitions end in the same way.
 
 mod outcomes;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod traced;
 
 use std::ops::Range;
@@ -18,6 +19,7 @@ use record::results::{Cause, Results};
 use record::store::file_list::FileList;
 use record::store::files::optional;
 use record::store::{RunFolder, Store};
+use record::text::duration;
 use record::text::quantity::Count;
 use record::text::quoting::shell;
 use report::terminal;
@@ -61,7 +63,7 @@ pub struct ReplayArgs {
     #[arg(long, conflicts_with = "fail_fast", help_heading = "Runs")]
     no_fail_fast: bool,
     /// List the system calls of a simulated system with a manifest in calls.log, between these times of the run, such as 4s..4.5s
-    #[arg(long, value_name = "FROM..TO", value_parser = traced::parse_period, help_heading = "Output")]
+    #[arg(long, value_name = "FROM..TO", value_parser = parse_period, help_heading = "Output")]
     calls: Option<Range<Duration>>,
     /// Directory in which runs are kept
     #[arg(long, default_value = "store", help_heading = "Output")]
@@ -105,11 +107,11 @@ impl ReplayArgs {
                     self.take_current_system(&mut case, registry)?;
                 }
                 case.test.system.check_installed().map_err(CliError::arguments)?;
+                #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
                 if execution == Execution::Traced {
-                    self.traced(&folder, case)
-                } else {
-                    self.real(&folder, case)
+                    return self.traced(&folder, case);
                 }
+                self.real(&folder, case)
             }
         }
     }
@@ -239,4 +241,15 @@ fn unstable(file: &Path) -> Result<u8, CliError> {
         file.display()
     ))?;
     Ok(HARNESS_FAILURE)
+}
+
+/// Parses `4s..4.5s`.
+fn parse_period(text: &str) -> Result<Range<Duration>, String> {
+    let (from, to) = text.split_once("..").ok_or("expected two times, such as 4s..4.5s")?;
+    let time = |text: &str| match text {
+        "0" | "0s" => Ok(Duration::ZERO),
+        text => duration::parse(text).map_err(|error| error.to_string()),
+    };
+    let period = time(from)?..time(to)?;
+    if period.is_empty() { Err("the period must end after it begins".to_owned()) } else { Ok(period) }
 }

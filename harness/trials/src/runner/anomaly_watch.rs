@@ -25,7 +25,7 @@ use record::text::duration::nanos;
 use rustix::time::{ClockId, clock_gettime};
 use serde::Deserialize;
 use serde_json::{Value, json};
-use worlds::real::machine_time;
+use worlds::host::machine_time;
 
 use crate::Test;
 use crate::config::fail_fast::FailFast;

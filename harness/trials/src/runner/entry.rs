@@ -10,22 +10,18 @@ use histories::plain;
 use record::exit_code::{BAD_ARGUMENTS, HARNESS_FAILURE};
 
 use crate::Registry;
-use crate::runner::inside_lab::Engine;
 use crate::runner::node_command::{NodeCommand, NodeError};
-use crate::runner::traced::serve_clients;
 use crate::shrink::run_folder;
 
 #[derive(Parser)]
 enum Role {
-    Engine(Engine),
+    #[cfg(target_os = "linux")]
+    Engine(super::inside_lab::Engine),
     /// Waits for one of several labs.
-    RunFolder {
-        folder: PathBuf,
-    },
+    RunFolder { folder: PathBuf },
     /// Runs the clients inside a simulation.
-    Clients {
-        folder: PathBuf,
-    },
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    Clients { folder: PathBuf },
     #[command(subcommand)]
     Node(NodeCommand),
 }
@@ -34,20 +30,19 @@ enum Role {
 /// let Some(code) = trials::entry_with(&registry) { return code; }`.
 #[must_use]
 pub fn entry_with(registry: &Registry) -> Option<ExitCode> {
-    nemesis::lab::entry().or_else(|| {
-        Some(ExitCode::from(match Role::try_parse().ok()? {
-            Role::Engine(engine) => {
-                engine.run(registry).unwrap_or_else(|error| refuse(HARNESS_FAILURE, &error))
-            }
-            Role::RunFolder { folder } => {
-                run_folder(&folder, registry).unwrap_or_else(|error| refuse(HARNESS_FAILURE, &error))
-            }
-            Role::Clients { folder } => {
-                serve_clients(&folder, registry).map_or_else(|error| refuse(HARNESS_FAILURE, &error), |()| 0)
-            }
-            Role::Node(command) => node(command, registry),
-        }))
-    })
+    #[cfg(target_os = "linux")]
+    if let Some(code) = nemesis::lab::entry() {
+        return Some(code);
+    }
+    let ended = match Role::try_parse().ok()? {
+        #[cfg(target_os = "linux")]
+        Role::Engine(engine) => engine.run(registry),
+        Role::RunFolder { folder } => run_folder(&folder, registry),
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        Role::Clients { folder } => super::traced::serve_clients(&folder, registry).map(|()| 0),
+        Role::Node(command) => Ok(node(command, registry)),
+    };
+    Some(ExitCode::from(ended.unwrap_or_else(|error| refuse(HARNESS_FAILURE, &error))))
 }
 
 /// Runs a node. Returns its exit code.

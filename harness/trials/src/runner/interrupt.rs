@@ -24,5 +24,8 @@ pub fn flag() -> io::Result<Arc<AtomicBool>> {
 /// Whether one of these signals arrived during a real run of this process. The lab takes them, so no flag is set then.
 #[must_use]
 pub fn came_during_a_real_run() -> bool {
-    nemesis::lab::termination_requested()
+    #[cfg(target_os = "linux")]
+    return nemesis::lab::termination_requested();
+    #[cfg(not(target_os = "linux"))]
+    return false;
 }

@@ -1,7 +1,5 @@
 //! The command that runs a node. [`contract::NodeConfig::arguments`] writes it.
 
-use std::path::PathBuf;
-
 use clap::Subcommand;
 pub use worlds::node_args::{NodeError, PlaceArgs, log_to_stderr};
 
@@ -18,10 +16,11 @@ pub enum NodeCommand {
         place: PlaceArgs,
     },
     /// A node of a system that a manifest describes
+    #[cfg(target_os = "linux")]
     Foreign {
         /// Path of the manifest
         #[arg(long)]
-        manifest: PathBuf,
+        manifest: std::path::PathBuf,
         #[command(flatten)]
         place: PlaceArgs,
     },
@@ -44,6 +43,7 @@ impl NodeCommand {
                 system.serve(place.name, &place.checked()?)?;
                 Ok(0)
             }
+            #[cfg(target_os = "linux")]
             Self::Foreign { manifest, place } => {
                 Ok(foreign::node::run(&manifest, place.name, &place.checked()?)?)
             }

@@ -12,7 +12,7 @@ use record::store::layout;
 use record::store::tidy::{DATA_BYTES_MAX, Extent, drop_data, tidy};
 use record::store::{RunFolder, Store};
 use record::text::quoting::shell;
-use worlds::real::machine_time;
+use worlds::host::machine_time;
 
 use crate::judge::analyzed_run::RunRecord;
 use crate::{AnalyzedRun, Case, Executor, RunOptions, StoredRun};

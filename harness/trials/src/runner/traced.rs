@@ -82,6 +82,15 @@ impl Executor for Tracer {
     fn run_in(&self, case: &Case, folder: &RunFolder) -> io::Result<Results> {
         run_in(case, folder, self.options, &Replay::default())
     }
+
+    /// Repeats the run, so that the results of the new one say whether it was the same.
+    fn adopt(&self, earlier: &RunFolder, store: &Store) -> io::Result<StoredRun> {
+        let mut case = Case::load(earlier, &Registry::new(Vec::new()))?;
+        if let Some(recorded) = Recorded::read(earlier)? {
+            recorded.restore_schedule(&mut case)?;
+        }
+        run(&case, store, RunOptions::SILENT, &Replay { of: Some(earlier), log_calls: None })
+    }
 }
 
 /// Runs `case`, judges it, and writes the run to a new directory in `store`.
@@ -96,15 +105,6 @@ pub fn run(case: &Case, store: &Store, options: RunOptions, replay: &Replay<'_>)
     let results = run_in(&stored, &folder, options, replay)?;
     real::limit_disk_use(store, &folder);
     Ok(StoredRun { folder, results })
-}
-
-/// Repeats the run in `earlier` as a new run in `store`, whose results say whether it was the same.
-pub(crate) fn run_again(earlier: &RunFolder, store: &Store) -> io::Result<StoredRun> {
-    let mut case = Case::load(earlier, &Registry::new(Vec::new()))?;
-    if let Some(recorded) = Recorded::read(earlier)? {
-        recorded.restore_schedule(&mut case)?;
-    }
-    run(&case, store, RunOptions::SILENT, &Replay { of: Some(earlier), log_calls: None })
 }
 
 /// Runs `case`, which is in `folder` already.

@@ -16,11 +16,11 @@ use record::aggregate::signature::Signature;
 use record::results::Results;
 use record::store::{RunFolder, Store};
 
-use self::processes::machine_time;
 use super::Jobs;
 use crate::config::test::Execution;
 use crate::runner::sim::Simulator;
 use crate::{Case, Executor};
+use worlds::host::machine_time;
 
 /// How smaller cases are tried.
 #[derive(Debug)]

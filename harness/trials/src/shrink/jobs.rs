@@ -11,12 +11,9 @@ use record::results::Results;
 use record::store::layout;
 use record::store::tidy::remove_run;
 use record::store::{RunFolder, Store};
-use rustix::process::{Pid, Signal, kill_process, set_parent_process_death_signal};
+use rustix::process::{Pid, Signal, kill_process};
 
 use crate::{Case, Registry, RunOptions, StoredRun, executor};
-
-/// The program itself, even if its file was replaced meanwhile.
-const THIS_PROGRAM: &str = "/proc/self/exe";
 
 /// Time between two checks whether a run has ended. The name of a run has milliseconds, so it also separates two starts.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -55,7 +52,7 @@ impl Jobs {
     /// Starts a run of `case` in `store`.
     pub(super) fn start(&mut self, case: Case, store: &Store) -> io::Result<()> {
         let folder = case.create_in(store)?;
-        let mut command = Command::new(THIS_PROGRAM);
+        let mut command = Command::new(worlds::host::this_program()?);
         command.arg("run-folder").arg(fs_err::canonicalize(folder.path())?);
         // In a group of its own, because Ctrl-C is this process's to handle.
         let process = command.stdin(Stdio::null()).process_group(0).spawn()?;
@@ -112,7 +109,7 @@ impl Job {
 
 /// The process of a job: runs the case in `folder`, and returns its exit code.
 pub(crate) fn run_folder(folder: &Path, registry: &Registry) -> io::Result<u8> {
-    set_parent_process_death_signal(Some(Signal::KILL))?;
+    worlds::host::end_with_parent()?;
     let folder = RunFolder::open(folder);
     let case = Case::load(&folder, registry)?;
     let results = executor(case.test.execution(), RunOptions::SILENT)?.run_in(&case, &folder)?;

@@ -8,6 +8,7 @@ pub mod builtin;
 mod compat;
 #[cfg(target_os = "linux")]
 mod disk_states;
+pub mod host;
 pub mod node_args;
 #[cfg(target_os = "linux")]
 pub mod real;

@@ -30,7 +30,6 @@ use histories::{Completion, Invocation, Key, Process};
 use nemesis::machine::Machine;
 use nemesis::{Cluster, Verification};
 use replication::NodeId;
-use rustix::time::{ClockId, clock_gettime};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 
 use self::clients::ClientThread;
@@ -38,6 +37,7 @@ use self::cluster::RealCluster;
 use self::starvation::StarvationMonitor;
 use crate::DiskState;
 
+pub use crate::host::machine_time;
 pub use contract::event_log;
 
 pub use self::network_log::NetworkLog;
@@ -90,14 +90,6 @@ pub struct RealWorld {
     /// What was noticed since [`World::notes`].
     notes: Vec<String>,
     interrupted: Arc<AtomicBool>,
-}
-
-/// The monotonic clock, which all processes of this machine share.
-#[must_use]
-pub fn machine_time() -> Duration {
-    let now = clock_gettime(ClockId::Monotonic);
-    let nanos = u32::try_from(now.tv_nsec).unwrap_or(0);
-    Duration::new(u64::try_from(now.tv_sec).unwrap_or(0), nanos)
 }
 
 impl RealWorld {

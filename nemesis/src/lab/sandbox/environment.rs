@@ -1,36 +1,12 @@
 //! The environment of the programs in the lab: that of the caller, without the proxy settings.
 
 use std::env;
-use std::path::PathBuf;
 use std::process::Command;
+
+pub use crate::programs::{is_installed, program_folders};
 
 /// Variables that name a proxy. It is outside the lab, so a client that asked it would never reach a node.
 const PROXIES: [&str; 5] = ["http_proxy", "https_proxy", "ftp_proxy", "all_proxy", "no_proxy"];
-
-/// What shells use if there is no `PATH`.
-const PATH_DEFAULT: &str = "/usr/local/bin:/usr/bin:/bin";
-
-/// Directories with servers, which the `PATH` of ordinary users often lacks.
-const OF_SERVERS: [&str; 3] = ["/usr/local/sbin", "/usr/sbin", "/sbin"];
-
-/// Where nodes and clients find their programs: in the directories of `PATH`, then in those of servers.
-#[must_use]
-pub fn program_folders() -> Vec<PathBuf> {
-    let path = env::var_os("PATH").unwrap_or_else(|| PATH_DEFAULT.into());
-    let mut folders: Vec<PathBuf> = env::split_paths(&path).collect();
-    for folder in OF_SERVERS.map(PathBuf::from) {
-        if !folders.contains(&folder) {
-            folders.push(folder);
-        }
-    }
-    folders
-}
-
-/// Whether nodes and clients find the program called `name`.
-#[must_use]
-pub fn is_installed(name: &str) -> bool {
-    program_folders().iter().any(|folder| folder.join(name).is_file())
-}
 
 /// Sets the environment of the lab's first process, from which all others have theirs.
 pub(crate) fn set(command: &mut Command) {

@@ -58,6 +58,7 @@ fn watch(stream: &TcpStream, unacknowledged_max: Duration) -> io::Result<()> {
     )?;
     // Only Linux has this option; on other systems only the probes help.
     #[cfg(target_os = "linux")]
+    #[cfg(target_os = "linux")]
     socket.set_tcp_user_timeout(Some(unacknowledged_max))?;
     #[cfg(not(target_os = "linux"))]
     let _ = unacknowledged_max;

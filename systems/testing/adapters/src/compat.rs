@@ -4,8 +4,6 @@
 #[doc(hidden)]
 #[deprecated(note = "use `node_command` of the crate `trials`, which takes a registry")]
 pub mod command {
-    use std::path::PathBuf;
-
     use clap::Subcommand;
     pub use worlds::node_args::{NodeError, PlaceArgs, log_to_stderr};
 
@@ -20,10 +18,11 @@ pub mod command {
             place: PlaceArgs,
         },
         /// A node of a system that a manifest describes
+        #[cfg(target_os = "linux")]
         Foreign {
             /// Path of the manifest
             #[arg(long)]
-            manifest: PathBuf,
+            manifest: std::path::PathBuf,
             #[command(flatten)]
             place: PlaceArgs,
         },
@@ -47,6 +46,7 @@ pub mod command {
                     system.serve(place.name, &place.checked()?)?;
                     Ok(0)
                 }
+                #[cfg(target_os = "linux")]
                 Self::Foreign { manifest, place } => {
                     Ok(foreign::node::run(&manifest, place.name, &place.checked()?)?)
                 }

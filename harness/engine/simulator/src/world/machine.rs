@@ -9,7 +9,7 @@ use contract::ClusterObserver;
 use nemesis_policy::NodeState;
 use nemesis_policy::machine::LinkState;
 use nemesis_policy::machine::{DesiredState, Machine, Membership, Resources};
-use nemesis_policy::{Cluster, Disturbance, Failure, FaultId, Limit, Limits, Link, Loss, Roster, Shift};
+use nemesis_policy::{Disturbance, Failure, FaultId, Limit, Limits, Link, Loss, Roster, Shift};
 use rand::RngExt;
 use replication_core::NodeId;
 

@@ -1,6 +1,5 @@
 //! Replays a simulated run of a system with a manifest, and compares every system call with the recorded one.
 
-use std::ops::Range;
 use std::slice;
 use std::time::Duration;
 
@@ -8,7 +7,6 @@ use histories::plain;
 use record::exit_code::UNKNOWN;
 use record::results::{Cause, Repetition, Results};
 use record::store::{RunFolder, Store};
-use record::text::duration;
 use record::text::quoting::path;
 use report::terminal;
 use trials::config::test::COMMIT;
@@ -73,15 +71,4 @@ fn changes(recorded: &Recorded, case: &Case) -> String {
         (shown, 0) => format!("  changed     {shown}\n"),
         (shown, others) => format!("  changed     {shown}, and {others} more\n"),
     }
-}
-
-/// Parses `4s..4.5s`.
-pub(super) fn parse_period(text: &str) -> Result<Range<Duration>, String> {
-    let (from, to) = text.split_once("..").ok_or("expected two times, such as 4s..4.5s")?;
-    let time = |text: &str| match text {
-        "0" | "0s" => Ok(Duration::ZERO),
-        text => duration::parse(text).map_err(|error| error.to_string()),
-    };
-    let period = time(from)?..time(to)?;
-    if period.is_empty() { Err("the period must end after it begins".to_owned()) } else { Ok(period) }
 }

@@ -6,13 +6,10 @@ use record::aggregate::failure::Failure;
 use record::results::Results;
 use record::store::Store;
 use record::store::tidy::remove_run;
-pub(super) use worlds::real::machine_time;
 
 use super::{Attempts, Repeated};
-use crate::config::test::Execution;
-use crate::runner::traced;
 use crate::shrink::{Reproducer, Shrunk};
-use crate::{Case, RunOptions, StoredRun, run};
+use crate::{Case, RunOptions, StoredRun, executor};
 
 impl Attempts {
     /// Keeps a failing run of the smallest case in `store`.
@@ -20,16 +17,14 @@ impl Attempts {
     /// # Errors
     /// When it cannot be written, or no real run has failed.
     pub fn keep(self, Shrunk { case, tried, .. }: &Shrunk, store: &Store) -> io::Result<StoredRun> {
-        match (case.test.execution(), self.failed) {
-            (Execution::InProcess, _) => run(case, store, RunOptions::SILENT),
-            (Execution::Traced, Some(run)) => traced::run_again(&run, store),
-            (Execution::Lab, Some(run)) => {
-                let folder = store.take(&run)?;
-                Results::read(&folder.results()).map(|results| StoredRun { folder, results })
-            }
-            (Execution::Lab | Execution::Traced, None) => {
+        let execution = case.test.execution();
+        let executor = executor(execution, RunOptions::SILENT)?;
+        match self.failed {
+            Some(run) => executor.adopt(&run, store),
+            None if execution.has_processes() => {
                 Err(io::Error::other(format!("none of {tried} smaller cases failed in the same way")))
             }
+            None => executor.run(case, store),
         }
     }
 

@@ -5,8 +5,8 @@ use std::fs;
 use calls::Call;
 use libc::c_long;
 
-use crate::memory;
 use crate::setting::{NodeClockId, SECOND};
+use crate::x86_64::memory;
 
 /// futex_wait(2), since Linux 6.7.
 const SYS_FUTEX_WAIT: c_long = 455;

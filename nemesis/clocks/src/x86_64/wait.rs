@@ -10,11 +10,11 @@ use calls::Call;
 use libc::user_regs_struct;
 
 use crate::clock::Snapshot;
-use crate::code;
-use crate::memory;
 use crate::setting::{NodeClockId, SECOND};
-use crate::timeout::{Format, Meaning, Timeout};
-use crate::tracee::{Tracee, WORD};
+use crate::x86_64::code;
+use crate::x86_64::memory;
+use crate::x86_64::timeout::{Format, Meaning, Timeout};
+use crate::x86_64::tracee::{Tracee, WORD};
 
 /// The red zone: the area below the stack pointer that functions may use.
 const RED_ZONE: u64 = 128;

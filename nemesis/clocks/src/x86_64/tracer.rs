@@ -16,14 +16,14 @@ use nix::sys::signalfd::SignalFd;
 use rustix::process::{WaitOptions, wait};
 
 use crate::clock::Clock;
-use crate::code::{ASK, REMAINING};
-use crate::injection::Injection;
-use crate::reading;
-use crate::timeout::sets_timer;
-use crate::tracee::Tracee;
-use crate::vdso::Vdso;
-use crate::wait::{Occasion, Wait, write_remaining};
-use crate::waits::{CHECK_INTERVAL_MS, Waits};
+use crate::x86_64::code::{ASK, REMAINING};
+use crate::x86_64::injection::Injection;
+use crate::x86_64::reading;
+use crate::x86_64::timeout::sets_timer;
+use crate::x86_64::tracee::Tracee;
+use crate::x86_64::vdso::Vdso;
+use crate::x86_64::wait::{Occasion, Wait, write_remaining};
+use crate::x86_64::waits::{CHECK_INTERVAL_MS, Waits};
 
 /// Injects the clock into a program and its descendants until the program exits.
 #[derive(Debug)]

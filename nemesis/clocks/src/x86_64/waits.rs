@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use crate::clock::Snapshot;
-use crate::tracee::Tracee;
-use crate::wait::{Progress, Wait};
+use crate::x86_64::tracee::Tracee;
+use crate::x86_64::wait::{Progress, Wait};
 
 /// How often the waits are compared with the clock, in milliseconds.
 pub(crate) const CHECK_INTERVAL_MS: u8 = 5;

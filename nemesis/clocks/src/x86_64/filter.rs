@@ -5,9 +5,9 @@
 use calls::filter::{ARCH, ARGUMENTS, INSTRUCTION, NUMBER, and, argument, call, hold, load, only_if, pass};
 use libc::sock_filter;
 
-use crate::code::{ASK, CODE, CODE_BYTES, REMAINING};
 use crate::setting::{MONOTONIC_CLOCKS, WALL_CLOCKS};
-use crate::timeout::{FUTEX_PLACE, Format, Place, TIMED_CALLS, TIMED_FUTEX_OPERATIONS};
+use crate::x86_64::code::{ASK, CODE, CODE_BYTES, REMAINING};
+use crate::x86_64::timeout::{FUTEX_PLACE, Format, Place, TIMED_CALLS, TIMED_FUTEX_OPERATIONS};
 
 /// The architectures of system calls, from `linux/audit.h`.
 const ARCH_64: u32 = 0xC000_003E;

@@ -8,9 +8,9 @@ use std::io;
 
 use libc::user_regs_struct;
 
-use crate::code::{self, CLOCK, IMAGE, TABLE};
-use crate::tracee::{Tracee, WORD};
-use crate::vdso::Vdso;
+use crate::x86_64::code::{self, CLOCK, IMAGE, TABLE};
+use crate::x86_64::tracee::{Tracee, WORD};
+use crate::x86_64::vdso::Vdso;
 
 /// The code segment of 64-bit programs.
 const SEGMENT_64: u64 = 0x33;

@@ -7,8 +7,8 @@ use libc::timex;
 use nix::errno::Errno;
 
 use crate::clock::Snapshot;
-use crate::memory;
 use crate::setting::{NodeClockId, SECOND};
+use crate::x86_64::memory;
 
 const TIMEX_WORDS: usize = size_of::<timex>() / 8;
 

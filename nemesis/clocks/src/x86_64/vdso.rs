@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use crate::code::{self, CLOCK_GETTIME, CODE, GETTIMEOFDAY, IMAGE, IMAGE_BYTES, OTHER_BYTES, TABLE_LENGTH};
+use crate::x86_64::code::{
+    self, CLOCK_GETTIME, CODE, GETTIMEOFDAY, IMAGE, IMAGE_BYTES, OTHER_BYTES, TABLE_LENGTH,
+};
 
 /// Sizes and offsets in a 64-bit ELF file.
 mod elf {

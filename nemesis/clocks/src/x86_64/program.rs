@@ -19,29 +19,19 @@ use nix::unistd::{ForkResult, Pid, fork, write};
 
 use crate::clock::Clock;
 use crate::exit::exit_like;
-use crate::filter;
-use crate::tracer::Tracer;
-use crate::vdso::Vdso;
+use crate::x86_64::filter;
+use crate::x86_64::tracer::Tracer;
+use crate::x86_64::vdso::Vdso;
 
 /// The exit code of a tracer whose program could not be executed. Its parent has the reason.
 const NOT_EXECUTED: u8 = 127;
 
-/// Starts a program that uses this clock, as do its descendants. Returns once `execve` has succeeded.
-///
-/// The returned process is the program's tracer, which exits when and as the program does. It ignores all signals but SIGKILL and SIGSTOP,
-/// and is the subreaper of the program's processes. The calling process must be single-threaded.
-///
-/// # Errors
-/// When the program cannot be executed, or the machine does not support separate clocks.
-pub fn spawn(clock: &Clock, program: &mut Command) -> io::Result<Pid> {
-    spawn_with(clock, program, None)
-}
-
-/// As [`spawn`]. The tracer also passes the calls of `other` to it, because a program can have only one seccomp listener.
-///
-/// # Errors
-/// Those of [`spawn`].
-pub fn spawn_with(clock: &Clock, program: &mut Command, other: Option<&dyn Interceptor>) -> io::Result<Pid> {
+/// See [`crate::spawn_with`].
+pub(crate) fn spawn(
+    clock: &Clock,
+    program: &mut Command,
+    other: Option<&dyn Interceptor>,
+) -> io::Result<Pid> {
     let (ours, theirs) = UnixStream::pair()?;
     // SAFETY: there is only one thread, so the child may do anything.
     match unsafe { fork() }? {
