@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::script::Script;
-use crate::fault::Fault;
+use crate::fault::{Family, Fault};
 use crate::target::Target;
 use crate::trigger::{Event, Trigger};
 
@@ -57,20 +57,42 @@ pub(super) async fn catch_up(script: &Script) -> Option<()> {
     Some(())
 }
 
-/// Kills every node that holds the data: all at once, or each primary in turn. A system that keeps its data in memory must not answer
-/// afterwards.
+/// The services, such as a view service, crash and restart. Half of the time the primary is cut off meanwhile, so that they hear first from
+/// nodes that know less.
+pub(super) async fn service_restart(script: &Script) -> Option<()> {
+    script.writes(script.number(1..=5)).await;
+    let fault = if script.allows(Family::Power) { Fault::Power } else { Fault::Kill };
+    let crash = script.begin(fault, Target::Services).await?;
+    let isolates_primary = script.one_in(2);
+    if isolates_primary && let Some(primary) = script.primary() {
+        script.cut_off(&[primary]).await;
+    }
+    script.sleep(script.failovers(0.0..=0.5)).await;
+    script.end([crash]).await;
+    let timeout = script.failover_time().timeout();
+    script.until(timeout, |observed| observed.starting.is_empty()).await;
+    script.let_clients_work().await;
+    Some(())
+}
+
+/// Kills every node that holds the data. Half of the time the primaries die first, one after another, so that the last of them is alone. A
+/// system that keeps its data in memory must not answer afterwards.
 pub(super) async fn last_copy(script: &Script) -> Option<()> {
-    if script.one_in(2) {
-        script.begin(Fault::KillAll, Target::All).await?;
-        script.sleep(script.failovers(0.1..=2.0)).await;
-        return Some(());
+    // The loss of the data would excuse a system that has already stopped answering.
+    let acknowledged = script.observed().counts.acknowledgements;
+    script.writes(1).await;
+    if script.observed().counts.acknowledgements == acknowledged {
+        return None;
     }
-    for _ in 0..script.replicas().len() {
-        let kill = script.begin(Fault::KillLastCopy, Target::Primaries).await?;
-        let timeout = script.failovers(0.1..=3.0);
+    let failovers = if script.one_in(2) { script.config().roster.spares } else { 0 };
+    for _ in 0..failovers {
+        // The last kill has to come before the time for faults is over.
+        let timeout = script.failovers(2.0..=2.0).min(script.window().end.saturating_sub(script.now()) / 2);
+        script.begin(Fault::KillLastCopy, Target::Primaries).await;
         script.new_primary(&[], timeout).await;
-        script.end([kill]).await;
-        script.until(timeout, |observed| !observed.primaries().is_empty()).await;
+        script.writes_within(1, timeout / 2).await;
     }
+    script.begin(Fault::KillAll, Target::All).await?;
+    script.sleep(script.failovers(0.1..=2.0)).await;
     Some(())
 }

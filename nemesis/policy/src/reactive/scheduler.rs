@@ -29,9 +29,10 @@ const FILES_WEIGHT: f64 = 20.0;
 const FILES_WEIGHT_OF_ONE_NODE: f64 = 120.0;
 
 /// The other scenarios, with their weights.
-const COMBINED: [(Scenario, f64); 9] = [
+const COMBINED: [(Scenario, f64); 10] = [
     (Scenario::Succession, 28.0),
     (Scenario::SameTerm, 18.0),
+    (Scenario::ServiceRestart, 12.0),
     (Scenario::LateVotes, 8.0),
     (Scenario::TotalCrash, 6.0),
     (Scenario::CatchUp, 8.0),
@@ -46,6 +47,9 @@ const GAP_MIN: Duration = Duration::from_millis(50);
 
 /// The nemesis pauses while fewer operations have succeeded than this share of those that succeed without faults.
 const SUCCESS_RATE_MIN: f64 = 0.8;
+
+/// One run in N keeps its last copy of the data, so that the final reads of a system without disks are tested, too.
+const LAST_COPY_SPARED_ONE_IN: u32 = 10;
 
 /// The most faults of one scenario, with a margin.
 const SCENARIO_FAULTS_MAX: usize = 50;
@@ -63,6 +67,7 @@ enum Scenario {
     HeldLink,
     TotalCrash,
     CatchUp,
+    ServiceRestart,
     InterruptedChanges,
     LastCopy,
 }
@@ -116,7 +121,8 @@ impl Scheduler {
         }
         // After this scenario a run may show nothing else, so it comes late, and not in every run.
         let is_risked = script.config().last_copy == LastCopy::Risked && script.allows(Family::Kill);
-        let mut last_copy_at = (is_risked && !script.one_in(3)).then(|| end - (end - begin) / 5);
+        let is_spared = script.one_in(LAST_COPY_SPARED_ONE_IN);
+        let mut last_copy_at = (is_risked && !is_spared).then(|| end - (end - begin) / 5);
         while script.fault_count() + SCENARIO_FAULTS_MAX < Episode::COUNT_MAX {
             let last_copy_due = last_copy_at.take_if(|at| *at <= script.now());
             match (last_copy_due, self.next()) {
@@ -185,6 +191,9 @@ impl Scheduler {
             }
             Scenario::InterruptedChanges => is_durable,
             Scenario::TotalCrash => is_durable && script.allows_any(CRASHING),
+            Scenario::ServiceRestart => {
+                !script.config().roster.services.is_empty() && script.allows_any(CRASHING)
+            }
             Scenario::CatchUp => 0 < script.config().roster.spares && script.allows_any(REMOVING),
         }
     }
@@ -228,6 +237,7 @@ impl Scheduler {
             Scenario::HeldLink => elections::held_link(script).await,
             Scenario::TotalCrash => restarts::total_crash(script).await,
             Scenario::CatchUp => restarts::catch_up(script).await,
+            Scenario::ServiceRestart => restarts::service_restart(script).await,
             Scenario::InterruptedChanges => files::interrupted_changes(script).await,
             Scenario::LastCopy => restarts::last_copy(script).await,
         }

@@ -33,6 +33,10 @@ struct Model {
     served: u32,
     /// When each fault began.
     begun: Vec<Duration>,
+    /// When the last copy of data in memory was killed.
+    lost_data_at: Option<Duration>,
+    /// From then on it serves nothing.
+    hangs_at: Duration,
 }
 
 impl Model {
@@ -61,6 +65,8 @@ impl Model {
             elections: 0,
             served: 0,
             begun: Vec::new(),
+            lost_data_at: None,
+            hangs_at: Duration::MAX,
         }
     }
 
@@ -68,7 +74,9 @@ impl Model {
         let mut reactive = Reactive::new(self.config.clone()).unwrap();
         let mut now = Duration::ZERO;
         while now < self.config.time_limit {
-            self.work(&mut reactive);
+            if now < self.hangs_at {
+                self.work(&mut reactive);
+            }
             if reactive.next_due().is_some_and(|due| due <= now) {
                 while let Some(command) =
                     reactive.step(Snapshot { now, standing: self.standing(), ..Snapshot::default() })
@@ -88,7 +96,9 @@ impl Model {
                 let plan = resolve(&episode, &self.config.roster, &self.standing(), that_node);
                 self.active.insert(episode.id, plan.expect("no fault is skipped").action);
                 self.begun.push(now);
-                assert!(self.is_durable || !self.running().is_empty(), "the last copy is spared");
+                if !self.is_durable && self.running().is_empty() {
+                    self.lost_data_at.get_or_insert(now);
+                }
             }
             Command::End(id) => {
                 let before = self.running();
@@ -211,6 +221,44 @@ fn the_last_copy_of_data_in_memory_is_spared() {
     for seed in 0..5 {
         let mut model = Model { is_durable: false, ..Model::new("partition,kill,power", 3, seed) };
         assert!(20 < model.run().episodes().len());
+        assert_eq!(model.lost_data_at, None, "seed {seed}");
+    }
+}
+
+/// When runs of 30 s that may kill the last copy have done so, for 40 seeds.
+fn losses_of_data(hangs_at: Duration) -> Vec<Duration> {
+    let loss = |seed| {
+        let mut model = Model { is_durable: false, hangs_at, ..Model::new("partition,pause,kill", 3, seed) };
+        model.config.last_copy = LastCopy::Risked;
+        model.config.time_limit = 30 * SECOND;
+        model.config.recovery = SECOND;
+        model.run();
+        model.lost_data_at
+    };
+    (0..40).filter_map(loss).collect()
+}
+
+#[test]
+fn most_runs_that_may_kill_the_last_copy_do_so_near_their_end() {
+    let losses = losses_of_data(Duration::MAX);
+    assert!((30..40).contains(&losses.len()), "{losses:?}");
+    assert!(losses.iter().all(|time| 23 * SECOND <= *time), "{losses:?}");
+}
+
+#[test]
+fn a_system_that_hangs_is_not_excused_by_the_loss_of_its_data() {
+    assert_eq!(losses_of_data(15 * SECOND), []);
+}
+
+#[test]
+fn every_run_with_kills_restarts_the_services() {
+    for seed in 0..20 {
+        let mut model = Model::new("partition,pause,kill", 3, seed);
+        model.config.roster.services = vec!["vs".parse().unwrap()];
+        model.config.time_limit = 30 * SECOND;
+        let schedule = model.run();
+        let kills_services = |it: &Episode| it.fault == Fault::Kill && it.target == Target::Services;
+        assert!(schedule.episodes().iter().any(kills_services), "seed {seed}: {schedule}");
     }
 }
 
