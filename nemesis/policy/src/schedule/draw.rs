@@ -32,7 +32,7 @@ use common_node::common_node;
 use continuous::{layered, quick_restarts};
 use outages::outages;
 use restarts::restarts;
-use round::round;
+use round::{Release, round};
 use staged::staged;
 
 /// One run in N with several nemeses has a staged fault.
@@ -108,8 +108,8 @@ fn overlapping(
         let mut rng = stream(seed, faults.name);
         draws.extend(match faults.rhythm {
             Cadence::Apart | Cadence::Unbroken => faults.all(pace, &mut rng),
-            Cadence::Round => round(Event::NewPrimary, 1..=2, pace, roster, &mut rng),
-            Cadence::LateVotes => round(Event::ViewChange, 2..=2, pace, roster, &mut rng),
+            Cadence::Round => round(Release::AsPrimary, pace, roster, &mut rng),
+            Cadence::LateVotes => round(Release::AsCandidate, pace, roster, &mut rng),
             Cadence::CommonNode => common_node(pace, roster, &mut rng),
             Cadence::Layered => layered(faults.attacks.values(), pace, &mut rng),
             Cadence::QuickRestarts => quick_restarts(pace, &mut rng),

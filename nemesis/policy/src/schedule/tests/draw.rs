@@ -351,9 +351,12 @@ fn every_real_run_with_kills_restarts_the_backups_and_then_the_primary_fails() {
 fn messages_of_a_node_are_held_until_the_primarys_role_has_gone_round() {
     for (seed, name) in (0..SEEDS).zip(["round", "late-votes"].into_iter().cycle()) {
         let schedule = draw(name, 30, seed);
-        let (held, deposing) = schedule.episodes().split_first().unwrap();
-        assert_eq!(held.fault, Fault::Packet(PacketFault::HoldKind));
-        assert!(held.triggers.off.as_ref().is_some_and(|off| off.spot == Spot::Target), "{schedule}");
+        let (holds, deposing): (Vec<&Episode>, Vec<&Episode>) =
+            schedule.episodes().iter().partition(|it| it.fault == Fault::Packet(PacketFault::HoldKind));
+        assert!(3 < holds.len(), "{schedule}");
+        let mut ends = holds.iter().filter_map(|hold| hold.triggers.off.as_ref());
+        assert!(ends.all(|off| off.spot == Spot::Target), "{schedule}");
+        assert!(name == "round" || holds.iter().all(|hold| hold.triggers.off.is_some()), "{schedule}");
         assert!(5 < deposing.len() && deposing.iter().all(|it| it.target == Target::Primaries), "{schedule}");
     }
 }
