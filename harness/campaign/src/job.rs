@@ -13,7 +13,6 @@ use trials::Settings;
 use trials::config::test_file::TestFile;
 
 use crate::expected_flaw::ExpectedFlaw;
-use crate::plan::Candidates;
 
 /// What all jobs of a worker have in common. It is the first line of its input.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -29,8 +28,8 @@ pub(crate) struct Setup {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Job {
-    /// Runs the most promising case that one of these seeds draws from the options of a cell. A real run is kept if it is not valid.
-    Run { cell: usize, seeds: Candidates },
+    /// Runs the case that this seed draws from the options of a cell. A real run is kept if it is not valid.
+    Run { cell: usize, seed: u64 },
     /// Repeats a simulated run with the nodes' event logs, and keeps it. Its history must have this digest, if that is known.
     Keep { cell: usize, seed: u64, digest: Option<u64> },
     /// Finds the smallest case that fails in the same way as the run in a directory, and keeps it.
@@ -104,7 +103,7 @@ mod tests {
     fn a_long_run_is_planned_to_take_long() {
         let settings = Settings { time_limit: Some(Duration::from_mins(40)), ..Settings::default() };
         let setup = Setup { cells: vec![settings], known: BTreeSet::new(), store: PathBuf::new() };
-        let run = Job::Run { cell: 0, seeds: Candidates { first: 1, count: 1 } };
+        let run = Job::Run { cell: 0, seed: 1 };
         assert_eq!(run.planned(&setup), Duration::from_mins(120));
         let folder = tempfile::tempdir().expect("there is room for temporary files");
         let test = Test::new("pb".parse().expect("it is one of ours"), Workload::Append, WorldKind::Real);

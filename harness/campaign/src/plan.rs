@@ -16,12 +16,6 @@ use twox_hash::XxHash64;
 use crate::expected_flaw::ExpectedFlaw;
 use crate::known::Known;
 
-/// Each run chooses among this many seeds the one with the most faults for its rate of operations.
-const CANDIDATES: u64 = 12;
-
-/// One run in N takes its first seed instead, so that calm runs are not forgotten.
-const FRESH_ONE_IN: u64 = 4;
-
 /// What a campaign is to do.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Goals {
@@ -110,13 +104,6 @@ pub struct Program {
     pub digest: String,
 }
 
-/// Seeds from which a run chooses.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Candidates {
-    pub first: u64,
-    pub count: u64,
-}
-
 impl Goals {
     /// Searches for `canaries`, which are flaws of the systems of `registry`.
     #[must_use]
@@ -153,11 +140,9 @@ impl Plan {
         if commits.is_empty() { self.program.commit.clone() } else { commits.join(", ") }
     }
 
-    /// The seeds for the run with this `index` in a cell of a shard. No two runs of a cell have a seed in common.
-    pub(crate) fn candidates(&self, shard: u64, index: u64) -> Candidates {
-        let number = index * self.shards + shard;
-        let count = if number.is_multiple_of(FRESH_ONE_IN) { 1 } else { CANDIDATES };
-        Candidates { first: self.first_seed.wrapping_add(number * CANDIDATES), count }
+    /// The seed of the run with this `index` in a cell of a shard. No two runs of a cell have the same seed.
+    pub(crate) fn seed(&self, shard: u64, index: u64) -> u64 {
+        self.first_seed.wrapping_add(index * self.shards + shard)
     }
 
     /// The search for `expected`, whose seeds count from the first one of the campaign.
@@ -277,7 +262,7 @@ mod tests {
         let cell = Cell::new("pb".to_owned(), "append".to_owned(), 1.0, Some(100), Settings::default());
         let seeds = |plan: &Plan, shard: u64| -> BTreeSet<u64> {
             let runs = plan.runs(&cell, shard).unwrap();
-            (0..runs).map(|index| plan.candidates(shard, index).first).collect()
+            (0..runs).map(|index| plan.seed(shard, index)).collect()
         };
         let together: BTreeSet<u64> = (0..3).flat_map(|shard| seeds(&parts, shard)).collect();
         assert_eq!(together, seeds(&whole, 0));

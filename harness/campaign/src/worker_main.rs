@@ -28,13 +28,15 @@ use worlds::host::machine_time;
 use crate::excuse::beyond;
 use crate::expected_flaw::ExpectedFlaw;
 use crate::job::{Answer, Job, Setup};
-use crate::plan::Candidates;
 
 /// The most smaller cases that are tried for a failure.
 const SHRINK_TRIES_MAX: u64 = 10_000;
 
-/// How many real runs are replaced by one of the next seed because they showed nothing.
+/// How many real runs are replaced by one of another seed because they showed nothing.
 const REDRAWN_MAX: u32 = 2;
+
+/// The distance to that seed. The next seeds belong to the next runs.
+const REDRAWN_SEED_STEP: u64 = 1_000_000_000;
 
 /// How long clients send operations in the runs of an expected flaw.
 const FLAW_TIME_LIMIT: Duration = Duration::from_secs(10);
@@ -78,7 +80,7 @@ pub fn serve(registry: &Registry) -> io::Result<()> {
 impl Worker<'_> {
     fn answer(&self, job: &Job) -> io::Result<Answer> {
         match job {
-            Job::Run { cell, seeds } => self.run(&self.cells[*cell], *seeds).map(Answer::Ran),
+            Job::Run { cell, seed } => self.run(&self.cells[*cell], *seed).map(Answer::Ran),
             Job::Keep { cell, seed, digest } => self.keep(&self.cells[*cell].template, *seed, *digest),
             Job::Shrink { run, within_s } => {
                 self.shrink(&RunFolder::open(run), Duration::from_secs_f64(*within_s)).map(Answer::Shrunk)
@@ -90,10 +92,8 @@ impl Worker<'_> {
         }
     }
 
-    fn run(&self, cell: &Cell, seeds: Candidates) -> io::Result<Outcome> {
+    fn run(&self, cell: &Cell, seed: u64) -> io::Result<Outcome> {
         let template = &cell.template;
-        let others = (1..seeds.count).map(|number| seeds.first.wrapping_add(number));
-        let seed = template.most_promising(seeds.first, others)?;
         if template.test.execution().has_processes() {
             return self.run_processes(cell, seed);
         }
@@ -104,12 +104,12 @@ impl Worker<'_> {
         Ok(Outcome { redrawn: run.redrawn, cpu_s: cpu_s() - before, ..outcome })
     }
 
-    /// Runs the case of `seed` with processes. If nothing succeeded under a fault, the run shows nothing, and the next seed is tried.
+    /// Runs the case of `seed` with processes. If nothing succeeded under a fault, the run shows nothing, and another seed is tried.
     fn run_processes(&self, cell: &Cell, seed: u64) -> io::Result<Outcome> {
         let mut redrawn = 0;
         loop {
-            let outcome =
-                self.run_case(&cell.template.case(seed.wrapping_add(u64::from(redrawn)), 0)?, cell.options)?;
+            let seed = seed.wrapping_add(u64::from(redrawn) * REDRAWN_SEED_STEP);
+            let outcome = self.run_case(&cell.template.case(seed, 0)?, cell.options)?;
             match outcome
                 .red
                 .as_ref()

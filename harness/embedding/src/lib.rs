@@ -122,7 +122,6 @@ mod plan;
 #[cfg(feature = "program")]
 mod program;
 mod protocol;
-mod search;
 mod series;
 mod setup;
 mod store;

@@ -6,8 +6,9 @@ use std::{env, thread};
 use contract::message::RESPONSE;
 use engine::Test;
 use engine::config::consistency::Consistency;
-use engine::config::swarm::Choice;
-use engine::config::test::{RESERVE, SystemUnderTest, WorldKind, families};
+use engine::config::swarm::{Choice, Randomized};
+use engine::config::template::CaseTemplate;
+use engine::config::test::{SystemUnderTest, WorldKind, families};
 use nemesis_policy::trigger::RANDOM;
 use nemesis_policy::{Event, Family, Schedule, Selection};
 use record::aggregate::tally::{Conclusion, Thresholds};
@@ -19,7 +20,6 @@ use crate::explanation::explain;
 use crate::io::Io;
 use crate::operation::Operation;
 use crate::protocol::Protocol;
-use crate::search::{FaultSource, Search};
 use crate::series::{Series, in_threads};
 use crate::setup::Setup;
 use crate::system::Embedded;
@@ -109,15 +109,15 @@ impl<O: Operation> TestPlan<O> {
     }
 
     fn run<P: Protocol<O>>(&self, setup: &Setup<P, O>) -> Result<(), String> {
-        let search = self.search(self.test(setup))?;
-        if let FaultSource::Written(schedule) = &search.faults {
+        let template = self.template(self.test(setup))?;
+        if let Some(schedule) = &template.schedule {
             check_message_kinds(schedule, variants::names::<P::Message>().unwrap_or_default())?;
         }
         let only_seed = env::var(SEED).ok().map(|seed| seed.parse::<u64>());
         let only_seed = only_seed.transpose().map_err(|_| format!("{SEED} is not a number"))?;
         let runs = if only_seed.is_some() { 1 } else { self.runs };
         let Series { tally, failed, undecided } =
-            Series::run(&search, only_seed.unwrap_or(self.first_seed), runs);
+            Series::run(&template, only_seed.unwrap_or(self.first_seed), runs);
         match tally.conclusion(Thresholds::LIBRARY) {
             Conclusion::Valid => match &setup.unreached()[..] {
                 unreached @ [_, ..] if only_seed.is_none() => {
@@ -161,7 +161,7 @@ impl<O: Operation> TestPlan<O> {
         }
     }
 
-    fn search(&self, mut test: Test) -> Result<Search, String> {
+    fn template(&self, mut test: Test) -> Result<CaseTemplate, String> {
         let nodes = self.nodes.map(|nodes| Count::try_from(i64::try_from(nodes).unwrap_or(i64::MAX)));
         let nodes = nodes.transpose().map_err(|error| format!("nodes: {error}"))?;
         test.nodes = nodes.unwrap_or(test.nodes);
@@ -169,24 +169,27 @@ impl<O: Operation> TestPlan<O> {
         let select = |names: &str| {
             Selection::within(names, &families(&*test.system)).map_err(|error| error.to_string())
         };
-        let faults = match &self.faults {
-            Faults::Usual => FaultSource::Drawn(select(Selection::ALL)?),
-            Faults::Families(families) if families.is_empty() => FaultSource::Drawn(Selection::of([])),
-            Faults::Families(families) => FaultSource::Drawn(select(
-                &Vec::from_iter(families.iter().map(|family| family.name())).join(","),
-            )?),
-            Faults::Named(names) => FaultSource::Drawn(select(names)?),
-            Faults::Scenario(text) => {
-                test.reserve = if test.system.can_change_members() { RESERVE } else { 0 };
-                FaultSource::Written(
-                    test.parse_schedule("the scenario", text).map_err(|error| error.to_string())?,
-                )
+        let nemeses = match &self.faults {
+            Faults::Usual => select(Selection::ALL)?,
+            Faults::Families(families) if families.is_empty() => Selection::default(),
+            Faults::Families(families) => {
+                select(&Vec::from_iter(families.iter().map(|family| family.name())).join(","))?
             }
+            Faults::Named(names) => select(names)?,
+            Faults::Scenario(_) => Selection::default(),
         };
-        let is_drawn = nodes.is_none() && matches!(faults, FaultSource::Drawn(_));
-        let search = Search { test, nodes: if is_drawn { Choice::Drawn } else { Choice::Given }, faults };
-        search.template(self.first_seed).case(self.first_seed, 0).map_err(|error| error.to_string())?;
-        Ok(search)
+        let mut randomized = Randomized::ALL;
+        let mut schedule = None;
+        if let Faults::Scenario(text) = &self.faults {
+            schedule = Some(test.adopt_schedule("the scenario", text).map_err(|error| error.to_string())?);
+            randomized.nemeses = Choice::Given;
+        }
+        if nodes.is_some() || schedule.is_some() {
+            randomized.nodes = Choice::Given;
+        }
+        let template = CaseTemplate { test, nemeses, free: Some(randomized), schedule };
+        template.case(self.first_seed, 0).map_err(|error| error.to_string())?;
+        Ok(template)
     }
 }
 

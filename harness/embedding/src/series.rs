@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
 
 use contract::Recording;
+use engine::config::template::CaseTemplate;
 use engine::judge::analyzed_run::AnalyzedRun;
 use engine::runner::progress::NoProgress;
 use engine::runner::sim::SimRunOptions;
@@ -15,7 +16,6 @@ use record::results::{Cause, VerdictKind};
 use tracing::subscriber::{NoSubscriber, with_default};
 
 use crate::panics;
-use crate::search::Search;
 
 /// The outcomes of all runs.
 #[derive(Debug, Default)]
@@ -39,7 +39,7 @@ struct Ended {
 
 impl Series {
     /// Runs the cases of `runs` seeds. Ends when one has failed.
-    pub(crate) fn run(search: &Search, first_seed: u64, runs: u64) -> Self {
+    pub(crate) fn run(template: &CaseTemplate, first_seed: u64, runs: u64) -> Self {
         let next = AtomicU64::new(0);
         let has_failed = AtomicBool::new(false);
         let work = || {
@@ -49,7 +49,7 @@ impl Series {
                 if runs <= number {
                     break;
                 }
-                let run = simulate(search, number, first_seed.wrapping_add(number));
+                let run = simulate(template, number, first_seed.wrapping_add(number));
                 has_failed.fetch_or(run.failed.is_some(), Ordering::Relaxed);
                 ended.push(run);
             }
@@ -84,9 +84,9 @@ pub(crate) fn in_threads<T: Send>(count: usize, work: impl Fn() -> T + Sync) -> 
     })
 }
 
-fn simulate(search: &Search, number: u64, seed: u64) -> Ended {
+fn simulate(template: &CaseTemplate, number: u64, seed: u64) -> Ended {
     let options = SimRunOptions::recording(Recording::Nothing);
-    let run = search.template(seed).run(seed, &options, &mut NoProgress);
+    let run = template.run(seed, &options, &mut NoProgress);
     let run = run.unwrap_or_else(|error| panic!("{error}")).trial.judgement;
     let verdict = run.results.verdict;
     let cause = run.results.cause;

@@ -63,6 +63,7 @@ impl<P: Protocol<O>, O: Operation> BuiltinSystem for Embedded<P, O> {
         servers_default: 3,
         recovers_within: P::RECOVERS_WITHIN,
     };
+    const IS_EMBEDDED: bool = true;
     const KINDS: &'static [&'static str] = &[ANY_MESSAGE];
 
     fn kind(_: &<Self::Replica as Replica>::Message) -> &'static str {

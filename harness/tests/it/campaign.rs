@@ -14,12 +14,14 @@ use crate::home::{Ended, Home, contains, items, text};
 
 const LATEST: &str = "store/campaigns/latest";
 
-/// A bug that about one run in three shows.
+/// A bug that about one run in two shows.
 const FLAWED: &str = r#"
 shrink = "100ms"
 [[cells]]
 system = "pb"
 workload = ["append", "register"]
+nemesis = "kill-service,pause,partition"
+swarm = "on"
 flaw = "vs-volatile"
 time-limit = "3s"
 runs = 24
@@ -62,7 +64,8 @@ fn a_campaign_of_a_correct_system_is_valid() {
 
 #[test]
 fn a_bug_with_several_symptoms_is_one_signature() {
-    let home = Home::with(&[("ci.toml", &flawed())]);
+    // The oracles see this flaw in every run, whatever else it leads to.
+    let home = Home::with(&[("ci.toml", &flawed().replace("vs-volatile", "pb-execute-before-backup"))]);
     home.run("campaign ci.toml --seed 1").prints(1, &[]);
     let failures = &home.json(&format!("{LATEST}/summary.json"))["failures"];
     assert_eq!(items(failures).count(), 1, "{failures:#?}");
@@ -214,7 +217,7 @@ fn a_canary_that_is_not_found_is_a_failure_of_the_harness() {
     let canary =
         |flaw: &str| format!("{cells}canaries = [{{ system = \"pb\", flaw = \"{flaw}\", within = 1 }}]\n");
     home.write("found.toml", &canary("pb-get-local-read"));
-    home.write("missed.toml", &canary("pb-sole-primary-restart-serves"));
+    home.write("missed.toml", &canary("pb-handler-lock-deadlock"));
     home.run("campaign found.toml --seed 1").prints(0, &[]);
     home.run("campaign missed.toml --seed 1").prints(255, &["1 missed canary"]);
 }

@@ -69,7 +69,7 @@ fn an_interrupted_campaign_keeps_the_searches_so_far() {
 #[test]
 fn an_interrupted_shrinking_keeps_the_run_of_the_smallest_case() {
     let home = Home::new();
-    let run = "run --world sim --system pb --workload append --nemesis all --flaw vs-volatile --seed 2 --time-limit 30s --progress none";
+    let run = "run --world sim --system pb --workload append --nemesis kill --nemesis-interval 1s --rate 50 --flaw vs-volatile --seed 2 --time-limit 30s --progress none";
     home.run(run).prints(1, &[]);
     let out = interrupted(&home, "shrink latest", "cases tried");
     let kept = out.lines().find_map(|line| line.split_once("tribunal replay ")).expect("a smaller case").1;

@@ -6,7 +6,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::home::{Ended, Home, contains, items, text};
 
-/// A known bug that about one run in four shows.
+/// A known bug that some of the first twelve seeds show.
 const SERIES: &str = "run --world sim --system pb --workload append --flaw vs-volatile --time-limit 3s --seed 1 --progress none";
 
 /// The command that makes a series of this many runs.

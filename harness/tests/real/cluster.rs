@@ -29,12 +29,14 @@ pub(crate) const TESTS: [Installed; 3] = [slurm::TEST, hyperqueue::TEST, s3::TES
 /// How long a daemon may take to start.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A bug that about one run in three shows.
+/// A bug that about one run in two shows.
 const FLAWED: &str = r#"
 shrink = "2s"
 [[cells]]
 system = "pb"
 workload = "append"
+nemesis = "kill-service,pause,partition"
+swarm = "on"
 flaw = "vs-volatile"
 time-limit = "3s"
 runs = 48

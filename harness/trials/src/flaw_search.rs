@@ -1,27 +1,20 @@
-//! Searches for a flaw: how many runs it takes until one shows it.
+//! Counts how many runs of `--nemesis all` it takes until one shows a flaw.
 
 use std::time::Duration;
 
-use contract::{Locks, Recording};
+use contract::Recording;
 use histories::{Anomaly, AnomalyKind};
-use nemesis::{COMMON_NODE, LATE_VOTES, ROUND, Selection};
+use nemesis::Selection;
 use record::aggregate::shard::Finding;
 use record::results::{ORACLES, Results, VerdictKind};
-use record::text::quantity::{Count, Rate};
 
 use crate::config::case::Case;
-use crate::config::swarm::{Choice, Randomized};
+use crate::config::swarm::Randomized;
 use crate::config::template::{CaseTemplate, TemplateError};
 use crate::config::test::{SystemUnderTest, Test, WorldKind, families};
 use crate::runner::progress::NoProgress;
 use crate::runner::sim::{SimRun, SimRunOptions};
 use crate::workload::Workload;
-
-/// Nemeses for bugs that need several faults in a certain order. With `None` the seed draws its own.
-const ORDERED: [Option<&str>; 4] = [Some(LATE_VOTES), Some(ROUND), None, Some(COMMON_NODE)];
-
-/// From this run on, a search takes these nemeses in turn. Most bugs are found earlier.
-const ORDERED_FROM: u64 = 200;
 
 /// What the cases of searches for `flaw` in `system` are made from: one template for each workload whose clients notice it soon. They send
 /// operations for `time_limit`.
@@ -29,17 +22,8 @@ const ORDERED_FROM: u64 = 200;
 pub fn templates(system: &SystemUnderTest, flaw: &str, time_limit: Duration) -> Vec<CaseTemplate> {
     let flaws = system.flaws();
     let flaw = flaws.iter().find(|known| known.name == flaw);
-    let locks = flaw.and_then(|flaw| flaw.settings).map_or(Locks::Returned, |run| run.locks);
-    let test = |workload| Test {
-        locks,
-        concurrency: Count::new(5),
-        rate: Rate::new(100.0),
-        time_limit,
-        nemesis_interval: Duration::from_secs(2),
-        ..Test::new(system.clone(), workload, WorldKind::Sim)
-    };
     let template = |workload| CaseTemplate {
-        test: test(workload),
+        test: Test { time_limit, ..Test::new(system.clone(), workload, WorldKind::Sim) },
         nemeses: Selection::within(Selection::ALL, &families(&**system))
             .expect("all is a selection in every world"),
         free: Some(Randomized::ALL),
@@ -99,14 +83,7 @@ impl FlawSearch<'_> {
     /// The case of the `number`-th seed from `start` on. It is the same for every flaw.
     fn case(&self, start: u64, number: u64) -> Result<Case, TemplateError> {
         let template = &self.templates[(number % self.templates.len() as u64) as usize];
-        let ordered = if ORDERED_FROM <= number { ORDERED[number as usize % ORDERED.len()] } else { None };
-        let Some(name) = ordered else {
-            return template.case(start.wrapping_add(number), 0);
-        };
-        let nemeses = name.parse().expect("it is the name of a nemesis");
-        let free = template.free.map(|free| Randomized { nemeses: Choice::Given, ..free });
-        CaseTemplate { test: template.test.clone(), nemeses, free, schedule: None }
-            .case(start.wrapping_add(number), 0)
+        template.case(start.wrapping_add(number), 0)
     }
 }
 

@@ -13,7 +13,6 @@ use trials::runner::interrupt;
 use super::{Series, Totals};
 use crate::event::{Event, Reporter};
 use crate::job::{Answer, Job, Setup};
-use crate::plan::Candidates;
 use crate::pool::{self, End, Scheduler, processors};
 use crate::reorder_buffer::ReorderBuffer;
 
@@ -113,9 +112,9 @@ impl Scheduler for Sweep<'_> {
     fn next(&mut self) -> Option<(Job, Job)> {
         let goes_on = self.begun < self.totals.asked && !self.totals.ends_by(self.fail_fast);
         let job = if self.to_keep.is_empty() && goes_on {
-            let seeds = Candidates { first: self.totals.seed(self.begun), count: 1 };
+            let seed = self.totals.seed(self.begun);
             self.begun += 1;
-            Job::Run { cell: 0, seeds }
+            Job::Run { cell: 0, seed }
         } else {
             self.to_keep.pop_front()?
         };
@@ -124,7 +123,7 @@ impl Scheduler for Sweep<'_> {
 
     fn done(&mut self, job: Job, answer: Answer) -> io::Result<()> {
         match job {
-            Job::Run { seeds, .. } => self.count(seeds.first, answer)?,
+            Job::Run { seed, .. } => self.count(seed, answer)?,
             Job::Keep { seed, .. } => self.kept(seed, answer)?,
             job => unreachable!("a series has no {job:?}"),
         }

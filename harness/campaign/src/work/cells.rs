@@ -114,14 +114,14 @@ impl Scheduler for Cells<'_, '_> {
         let run = open.min_by(|one, other| self.served(one).total_cmp(&self.served(other)))?;
         self.queues.get_mut(&run.cell)?.begun += 1;
         self.under_way += 1;
-        let job = Job::Run { cell: run.cell, seeds: self.work.plan.candidates(self.work.number, run.index) };
+        let job = Job::Run { cell: run.cell, seed: self.work.plan.seed(self.work.number, run.index) };
         Some((run, job))
     }
 
     fn done(&mut self, Run { cell, index, began }: Run, answer: Answer) -> io::Result<()> {
         let Work { plan, number, shard, unneeded, .. } = &mut *self.work;
         let system = &plan.goals.cells[cell].system;
-        let seed = plan.candidates(*number, index).first;
+        let seed = plan.seed(*number, index);
         let Queue { finished, lost, .. } = self.queues.get_mut(&cell).expect("the run is of these cells");
         if matches!(answer, Answer::Failed(_)) {
             *lost += machine_time().saturating_sub(began);

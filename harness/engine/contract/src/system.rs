@@ -46,6 +46,11 @@ pub trait System: fmt::Debug + Send + Sync {
         false
     }
 
+    /// Whether it is a user's protocol in `tribunal-test`. Only those follow the `routing` and `message_variants` of a run's conditions.
+    fn is_embedded(&self) -> bool {
+        false
+    }
+
     /// Whether its clients can do `f`.
     fn offers(&self, f: Function) -> bool {
         is_key_value_function(f)

@@ -42,6 +42,9 @@ pub trait BuiltinSystem: Send + Sync + 'static {
     /// Whether its clients can keep a lock until another one wants it.
     const KEEPS_LOCKS: bool = false;
 
+    /// Whether it is a user's protocol in `tribunal-test`.
+    const IS_EMBEDDED: bool = false;
+
     /// Names of the kinds of messages between nodes.
     const KINDS: &'static [&'static str];
 

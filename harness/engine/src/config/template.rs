@@ -1,7 +1,6 @@
 //! The template from which the cases of a series are made, one for each seed.
 
 use std::io;
-use std::iter::once;
 
 use nemesis_policy::profile::ProfileError;
 use nemesis_policy::schedule::DrawError;
@@ -16,9 +15,6 @@ use crate::runner::sim::{SimRun, SimRunOptions};
 
 /// How many times a seed draws new settings because the previous ones gave vacuous runs.
 const REDRAWN_MAX: u32 = 4;
-
-/// A run without operations costs as much CPU time as this many operations a second.
-const BASE_RATE: f64 = 100.0;
 
 /// A template for cases.
 #[derive(Debug)]
@@ -62,28 +58,6 @@ impl CaseTemplate {
         };
         let schedule = self.schedule.clone().map_or_else(|| draw_schedule(&test, nemeses), Ok)?;
         Ok(Case { test, schedule })
-    }
-
-    /// The seed whose run probably shows a bug for the least CPU time: it has the most faults for its rate of operations. More operations
-    /// take more time, but hardly find more. Returns `fallback` if there are no others.
-    ///
-    /// # Errors
-    /// When no case can be made.
-    pub fn most_promising(
-        &self,
-        fallback: u64,
-        others: impl Iterator<Item = u64>,
-    ) -> Result<u64, TemplateError> {
-        let mut best = fallback;
-        let mut promise_max = -1.0;
-        for seed in once(fallback).chain(others) {
-            let Case { test, schedule } = self.case(seed, 0)?;
-            let promise = schedule.episodes().len() as f64 / (BASE_RATE + test.rate.get());
-            if promise_max < promise {
-                (best, promise_max) = (seed, promise);
-            }
-        }
-        Ok(best)
     }
 
     /// Runs the case of `seed` in a simulation. If nothing succeeded under the faults, the run shows nothing and the seed draws other

@@ -337,6 +337,20 @@ impl Test {
         Err(TestError { option, message })
     }
 
+    /// Like [`Self::parse_schedule`], and gives the test nodes in reserve if the schedule changes the members.
+    ///
+    /// # Errors
+    /// As [`Self::parse_schedule`].
+    pub fn adopt_schedule(&mut self, name: &str, text: &str) -> Result<Schedule, TestError> {
+        // The schedule may name nodes in reserve.
+        self.reserve = if self.system.can_change_members() { RESERVE } else { 0 };
+        let schedule = self.parse_schedule(name, text)?;
+        if !schedule.families().contains(&Family::Membership) {
+            self.reserve = 0;
+        }
+        Ok(schedule)
+    }
+
     /// Reads the schedule `text`, which errors call `name`.
     ///
     /// # Errors

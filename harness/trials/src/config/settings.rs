@@ -13,7 +13,7 @@ use clap::{Args, Command, FromArgMatches, ValueEnum};
 use contract::{Delivery, Locks};
 use jiff::Timestamp;
 use nemesis::profile::SelectionError;
-use nemesis::{Family, Schedule, Selection};
+use nemesis::{Schedule, Selection};
 use record::text::duration;
 use record::text::quantity::{Count, Rate};
 use serde::{Deserialize, Serialize};
@@ -27,8 +27,8 @@ use crate::config::swarm::{self, Choice, Randomized};
 use crate::config::template::CaseTemplate;
 use crate::config::test::Execution;
 use crate::config::test::{
-    KEYS_MAX, NODES_MAX, OPS_PER_KEY_MAX, RESERVE, SystemError, SystemUnderTest, TXN_LENGTH_MAX, TestError,
-    WorldKind, families,
+    KEYS_MAX, NODES_MAX, OPS_PER_KEY_MAX, SystemError, SystemUnderTest, TXN_LENGTH_MAX, TestError, WorldKind,
+    families,
 };
 use crate::generator::Load;
 use crate::workload::custom::{NoWorkload, WorkloadChoice};
@@ -387,13 +387,7 @@ fn read_schedule(path: &Path, test: &mut Test) -> Result<Schedule, SettingsError
     let text = std::fs::read_to_string(path).map_err(|error| {
         SettingsError::new("schedule", &format!("failed to read the schedule {name}: {error}"))
     })?;
-    // The schedule may name nodes in reserve.
-    test.reserve = if test.system.can_change_members() { RESERVE } else { 0 };
-    let schedule = test.parse_schedule(&name, &text)?;
-    if !schedule.families().contains(&Family::Membership) {
-        test.reserve = 0;
-    }
-    Ok(schedule)
+    Ok(test.adopt_schedule(&name, &text)?)
 }
 
 impl SettingsError {

@@ -54,6 +54,10 @@ impl<S: BuiltinSystem> System for Builtin<S> {
         S::KEEPS_LOCKS
     }
 
+    fn is_embedded(&self) -> bool {
+        S::IS_EMBEDDED
+    }
+
     fn detector(&self) -> Duration {
         description::detector::<S>()
     }
