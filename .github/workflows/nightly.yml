@@ -36,6 +36,20 @@ jobs:
             store/campaigns/index.html
             store/campaigns/2*
             junit.xml
+  flaw-hints:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        measurement: [real, sim, default]
+    steps:
+      - uses: actions/checkout@v4
+      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - run: cargo build --release --locked
+      # With `shell: bash`, a pipeline fails if any of its commands does.
+      - run: .ci/flaw-hints ${{ matrix.measurement }} | tee -a "$GITHUB_STEP_SUMMARY"
+        shell: bash
   interleavings:
     runs-on: ubuntu-24.04
     timeout-minutes: 330
