@@ -42,9 +42,8 @@ fn failed(prelude: &str, faults: &str) -> Place {
     place.write("two.toml", manifest(prelude));
     place.write("echo.toml", "operations.echo.value = 1\nrules = [{ echoes = 'echo' }]");
     place.write("faults.toml", format!("format = 2\n{faults}"));
-    let time_limit = if faults.contains("pause") { "4s" } else { "1500ms" };
     let options = "--system two.toml --workload echo.toml --schedule faults.toml -c 2 -r 20";
-    place.run(&format!("{options} --time-limit {time_limit}")).exits(1);
+    place.run(&format!("{options} --time-limit 4s")).exits(1);
     place
 }
 

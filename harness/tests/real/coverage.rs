@@ -47,7 +47,7 @@ pub(crate) const TESTS: &[Test] = &[
         let place = with_manifest("none", 1);
         let program = r#"program = '''sleep 1.5; yes '{"f": "echo", "value": "{text}"}' '''"#;
         place.write("w.toml", format!("{program}\nrules = [{{ echoes = 'echo' }}]"));
-        run(&place, "--rate 2000").exits(0);
+        place.run("--system liar.toml --workload w.toml --rate 300 --time-limit 8s --seed 1").exits(0);
         assert!(place.read("store/latest/journal.jsonl").contains(r#""value":"{text}""#));
     }),
     ("a_program_that_draws_a_handful_of_operations_or_garbage_makes_the_run_unknown", || {

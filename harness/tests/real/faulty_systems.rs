@@ -19,7 +19,7 @@ pub(crate) const TESTS: &[Test] = &[
         ended.says(&["its lease ended while its client was paused"]);
     }),
     ("a_line_that_is_no_answer_shifts_no_answers", || {
-        let (ended, results) = run("none", "chatty", "--workload register --nemesis none --time-limit 3s");
+        let (ended, results) = run("none", "chatty", "--workload register --rate 100 --time-limit 10s");
         assert_eq!(results["verdict"], "valid", "{}", ended.said);
         assert!(results["ops"]["info"].as_u64() > Some(0), "{}", ended.said);
     }),

@@ -21,23 +21,24 @@ pub(crate) const TESTS: &[Test] = &[
     }),
 ];
 
-/// Again and again, the backup restarts before the other nodes notice, and then has to replace the primary.
+/// The backup restarts twice while the view service is paused, so that it is not taken for dead however long the start takes. The final
+/// kill of the run then makes it primary.
 const RESTARTS: &str = r#"
+[[fault]]
+from = "800ms"
+until = "8s"
+every = "4s"
+lasts = "1800ms"
+fault = "pause"
+target = "services"
+
 [[fault]]
 from = "1s"
 until = "8s"
-every = "3s"
-lasts = "150ms"
+every = "4s"
+lasts = "50ms"
 fault = "kill"
 target = "backups"
-
-[[fault]]
-from = "1.6s"
-until = "8s"
-every = "3s"
-lasts = "1s"
-fault = "kill"
-target = "primaries"
 "#;
 
 /// Checks that clients see the flaw, and that a sentence names the operation.

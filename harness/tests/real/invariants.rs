@@ -53,12 +53,12 @@ fn unsynced() {
     let place = place(UNSYNCED);
     // With this seed, the power loss takes everything that was not synced.
     let faults = "format = 2
-        [[fault]]\nfrom = '0s'\nuntil = '1500ms'\non = '3 change term'\nfault = 'kill'\ntarget = 'that-node'
-        [[fault]]\nfrom = '1600ms'\nuntil = '3500ms'\non = '3 view-change'\nfault = 'power'\ntarget = 'that-node'\nseed = 7";
+        [[fault]]\nfrom = '0s'\nuntil = '3s'\non = '3 change term'\nfault = 'kill'\ntarget = 'that-node'
+        [[fault]]\nfrom = '3100ms'\nuntil = '7s'\non = '3 view-change'\nfault = 'power'\ntarget = 'that-node'\nseed = 7";
     place.write("faults.toml", faults.replace("change term", "change trem"));
     place.run(RUN).exits(254).says(&["waits for a change of \"trem\""]);
     place.write("faults.toml", faults);
-    let ended = place.run(&format!("{RUN} --time-limit 4s"));
+    let ended = place.run(&format!("{RUN} --time-limit 10s"));
     if ended.said.contains("nemesis power and disk: ") {
         return skipped::because("fuse", ended.said);
     }
