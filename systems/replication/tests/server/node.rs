@@ -45,6 +45,7 @@ pub(crate) fn with_stopped(nodes: usize, test: impl AsyncFnOnce(TestCluster)) {
 }
 
 /// Waits until `happened` is true.
+#[expect(clippy::disallowed_methods, reason = "the nodes have real sockets and timers")]
 pub(crate) async fn eventually(mut happened: impl FnMut() -> bool) {
     while !happened() {
         // The nodes run during this pause. An interval would leave them none if looking takes longer than its period.
