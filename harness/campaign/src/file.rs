@@ -1,5 +1,6 @@
 //! The file of a campaign: what to run, for how long, and what is known already.
 
+mod error;
 mod source;
 
 use std::fmt::Display;
@@ -20,10 +21,12 @@ use trials::workload::Workload;
 use trials::workload::custom::WorkloadChoice;
 use trials::{Case, Registry, Settings, SystemName, is_manifest};
 
-use self::source::{Source, at_line};
+use self::source::Source;
 use crate::expected_flaw::ExpectedFlaw;
 use crate::known::Known;
 use crate::plan::{Cell, Goals};
+
+pub use error::{FileError, Location};
 
 #[doc(hidden)]
 pub use crate::compat::in_file::*;
@@ -125,15 +128,15 @@ impl CampaignFile {
     ///
     /// # Errors
     /// When it cannot be read, or has an error; the message names the line.
-    pub fn read(path: &Path) -> Result<Self, String> {
-        let text =
-            toml_error::read(path).map_err(|error| format!("failed to read {}: {error}", path.display()))?;
+    pub fn read(path: &Path) -> Result<Self, FileError> {
+        let text = toml_error::read(path)
+            .map_err(|source| FileError::Unreadable { path: path.to_owned(), source })?;
         let mut file: Self = toml::from_str(&text).map_err(|error| {
             let TomlError { line, message } = TomlError::of(&text, &error);
-            at_line(path, line, &message)
+            FileError::Malformed { location: Location { path: path.to_owned(), line }, message }
         })?;
         if let Some(format) = file.format.filter(|format| *format != FORMAT) {
-            return Err(format!("format {format} is unknown; this program reads format {FORMAT}"));
+            return Err(FileError::UnknownFormat(format));
         }
         // Paths are relative to the file.
         let folder = path.parent().unwrap_or(Path::new(""));
@@ -159,27 +162,21 @@ impl CampaignFile {
     ///
     /// # Errors
     /// When a cell names something unknown; the message names the line.
-    pub fn goals(&self, registry: &Registry) -> Result<Goals, String> {
+    pub fn goals(&self, registry: &Registry) -> Result<Goals, FileError> {
         let Self { budget, shrink, fail_fast, real_runs, .. } = *self;
         if fail_fast == Some(0) {
-            let sentence = "\"fail-fast\" must be at least 1";
-            return Err(self
-                .source
-                .as_ref()
-                .map_or(sentence.to_owned(), |source| source.at_key(&["fail-fast"], sentence)));
+            return Err(self.refuse_key(&["fail-fast"], "must be at least 1"));
         }
         if real_runs.is_some_and(|runs| !(1..=REAL_RUNS_MAX).contains(&(runs as u64))) {
-            let sentence = format!("\"real-jobs\" must be from 1 to {REAL_RUNS_MAX}");
-            return Err(self
-                .source
-                .as_ref()
-                .map_or(sentence.clone(), |source| source.at_key(&["real-jobs", "real-runs"], &sentence)));
+            return Err(
+                self.refuse_key(&["real-jobs", "real-runs"], &format!("must be from 1 to {REAL_RUNS_MAX}"))
+            );
         }
         let canaries = Goals::of_canaries(self.canaries.clone(), registry);
         let mut goals = Goals { budget, shrink, fail_fast, real_runs, known: self.known.clone(), ..canaries };
         for (number, entry) in self.entries().iter().enumerate() {
-            let systems = entry.systems(registry).map_err(|error| self.refuse(number, &error))?;
-            goals.cells.extend(entry.cells(&systems).map_err(|error| self.refuse(number, &error))?);
+            let systems = entry.systems(registry).map_err(|error| self.refuse(number, error))?;
+            goals.cells.extend(entry.cells(&systems).map_err(|error| self.refuse(number, error))?);
             goals.builds.extend(
                 systems
                     .into_iter()
@@ -187,10 +184,10 @@ impl CampaignFile {
             );
         }
         for (number, canary) in self.canaries.iter().enumerate() {
-            canary.check(registry).map_err(|error| self.refuse_in("canaries", number, &error))?;
+            canary.check(registry).map_err(|error| self.refuse_in("canaries", number, error))?;
         }
         for (number, known) in self.known.iter().enumerate() {
-            known.check(&goals.cells).map_err(|error| self.refuse_in("known", number, &error))?;
+            known.check(&goals.cells).map_err(|error| self.refuse_in("known", number, error))?;
         }
         Ok(goals)
     }
@@ -199,13 +196,13 @@ impl CampaignFile {
     ///
     /// # Errors
     /// When they do not; the message names the line.
-    pub fn cases(&self, seed: u64, registry: &Registry) -> Result<Vec<Case>, String> {
+    pub fn cases(&self, seed: u64, registry: &Registry) -> Result<Vec<Case>, FileError> {
         let mut cases = Vec::new();
         for (number, entry) in self.entries().iter().enumerate() {
             let cells = entry.systems(registry).and_then(|systems| entry.cells(&systems));
-            for cell in cells.map_err(|error| self.refuse(number, &error))? {
+            for cell in cells.map_err(|error| self.refuse(number, error))? {
                 let refuse = |option: &str, reason: &dyn Display| {
-                    self.refuse(number, &SettingsError::new(option, &format!("{}: {reason}", cell.name())))
+                    self.refuse(number, SettingsError::new(option, &format!("{}: {reason}", cell.name())))
                 };
                 let template =
                     cell.settings.template(registry).map_err(|error| refuse(&error.option, &error))?;
@@ -220,16 +217,27 @@ impl CampaignFile {
         if lists_nothing { vec![CellEntry::default()] } else { self.cells.clone() }
     }
 
-    /// The sentence for an `error` in the cell with this `number`.
-    fn refuse(&self, number: usize, error: &SettingsError) -> String {
+    /// Locates an `error` in the cell with this `number`.
+    fn refuse(&self, number: usize, error: SettingsError) -> FileError {
         self.refuse_in("cells", number, error)
     }
 
-    /// The same for an entry of any `list`.
-    fn refuse_in(&self, list: &str, number: usize, error: &SettingsError) -> String {
+    /// Locates an `error` in the entry of `list` with this `number`.
+    fn refuse_in(&self, list: &str, number: usize, error: SettingsError) -> FileError {
         match &self.source {
-            Some(source) => source.in_entry(list, number, &error.option, &error.to_string()),
-            None => error.to_string(),
+            Some(file) => {
+                FileError::Setting { location: file.of_entry(list, number, &error.option), source: error }
+            }
+            None => FileError::Option(error),
+        }
+    }
+
+    /// The error for a key at the top of the file that breaks a `rule`. It is named by the first of its `spellings`.
+    fn refuse_key(&self, spellings: &[&str], rule: &str) -> FileError {
+        let error = SettingsError::new(spellings[0], &format!("{:?} {rule}", spellings[0]));
+        match &self.source {
+            Some(file) => FileError::Setting { location: file.of_key(spellings), source: error },
+            None => FileError::Option(error),
         }
     }
 }
@@ -248,7 +256,7 @@ impl CellEntry {
     ///
     /// # Errors
     /// When a system is unknown.
-    pub fn canaries(&self, starts: u64, registry: &Registry) -> Result<Vec<ExpectedFlaw>, String> {
+    pub fn canaries(&self, starts: u64, registry: &Registry) -> Result<Vec<ExpectedFlaw>, SettingsError> {
         let canary = |flaw: FlawNote, start: u64| ExpectedFlaw {
             system: flaw.system.to_owned(),
             flaw: flaw.name.to_owned(),
@@ -256,11 +264,7 @@ impl CellEntry {
             clients_within: CLIENT_RUNS_DEFAULT,
             start: start * START_STEP,
         };
-        let flaws = self
-            .systems(registry)
-            .map_err(|error| error.to_string())?
-            .into_iter()
-            .flat_map(|system| system.flaws());
+        let flaws = self.systems(registry)?.into_iter().flat_map(|system| system.flaws());
         Ok(flaws.flat_map(|flaw| (0..starts).map(move |start| canary(flaw, start))).collect())
     }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use record::aggregate::signature::Signature;
 use record::text::quantity::optional_seconds;
 use record::text::quoting::shell;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, de};
 use trials::config::test::{COMMIT, WorldKind};
 use trials::{Registry, Settings};
 use twox_hash::XxHash64;
@@ -206,15 +206,16 @@ impl From<Cell> for StoredCell {
 }
 
 impl TryFrom<StoredCell> for Cell {
-    type Error = String;
+    type Error = de::value::Error;
 
     fn try_from(
         StoredCell { system, workload, weight, runs, options, settings, .. }: StoredCell,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, Self::Error> {
         let settings = match settings {
             Some(settings) => settings,
-            None => Settings::from_arguments(&options)
-                .map_err(|error| format!("the options {options:?}: {}", error.kind()))?,
+            None => Settings::from_arguments(&options).map_err(|error| {
+                de::Error::custom(format_args!("the options {options:?}: {}", error.kind()))
+            })?,
         };
         Ok(Self::new(system, workload, weight, runs, settings))
     }

@@ -184,7 +184,8 @@ impl ExternalClient {
             self.all.pool.await_late_answer(program);
             return Err("timeout".to_owned());
         };
-        let Reply { outcome, node } = answer::read(&line?, self.asked, invocation, self.all.config.object)?;
+        let Reply { outcome, node } = answer::read(&line?, self.asked, invocation, self.all.config.object)
+            .map_err(|error| error.to_string())?;
         self.answered_by = node.map_or(Some(self.node), |name| self.all.node_called(&name));
         if matches!(&outcome, Outcome::Fail { error, .. } if error == REFUSED)
             && self.purpose != Purpose::Alone

@@ -49,7 +49,7 @@ pub mod translation;
 
 #[cfg(feature = "maelstrom")]
 pub(crate) use client::MaelstromClients;
-pub use names::check_names;
+pub use names::{NameError, check_names};
 #[cfg(feature = "maelstrom")]
 pub(crate) use router::Router;
 pub use settings::{Distribution, Settings};

@@ -22,7 +22,7 @@ use serde::{Deserialize, Deserializer};
 pub use contract::system::NODES_MAX;
 pub use contract::user_file::ManifestError;
 
-pub use self::invariant::{Condition, Invariant, NodeValue, Rule, Survives};
+pub use self::invariant::{Condition, Invariant, InvariantError, NodeValue, Rule, Survives};
 pub use self::value_source::{ValueCommand, ValueSource};
 use crate::maelstrom::{Settings, check_names};
 use crate::template;
@@ -262,7 +262,7 @@ impl Manifest {
         } else if let Some(error) = self.invariants.iter().find_map(|it| it.first_error(&self.values)) {
             ("invariants", error)
         } else if let Err(reason) = check_names(&names) {
-            ("names", reason)
+            ("names", reason.to_string())
         } else if !names.is_empty() && names.len() < nodes {
             ("names", format!("{nodes} nodes need {nodes} names"))
         } else {

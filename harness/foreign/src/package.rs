@@ -57,7 +57,8 @@ impl Package {
         let manifest = Manifest::parse(&file, &text)?;
         let path = path.canonicalize().map_err(|error| refuse(error.to_string()))?;
         let folder = path.parent().unwrap_or(Path::new("/")).to_owned();
-        let found = needed_files(manifest.texts(), &manifest.include, &folder).map_err(refuse)?;
+        let found = needed_files(manifest.texts(), &manifest.include, &folder)
+            .map_err(|error| refuse(error.to_string()))?;
         let files = found.into_iter().map(|file| (file.clone(), Content::Disk(folder.join(file)))).collect();
         let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
         Ok(Self { name, manifest, path: Some(path), folder: Some(folder), text, files })

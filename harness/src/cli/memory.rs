@@ -6,15 +6,19 @@ use std::path::Path;
 use bytesize::ByteSize;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
+/// A string that is not an amount of memory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("an amount of memory is a number with a unit, such as 1GiB or 512MiB")]
+#[non_exhaustive]
+pub struct InvalidAmount;
+
 /// Reads an amount of memory, in bytes.
 ///
 /// # Errors
 /// When it is not an amount above 0.
-pub fn parse(text: &str) -> Result<u64, String> {
+pub fn parse(text: &str) -> Result<u64, InvalidAmount> {
     let bytes = text.parse::<ByteSize>().map(|size| size.as_u64()).ok();
-    bytes
-        .filter(|bytes| 0 < *bytes)
-        .ok_or_else(|| "an amount of memory is a number with a unit, such as 1GiB or 512MiB".to_owned())
+    bytes.filter(|bytes| 0 < *bytes).ok_or(InvalidAmount)
 }
 
 /// Sets a memory limit from what this machine or container has left. Otherwise the OOM killer would end the process without a message.

@@ -1,9 +1,11 @@
 //! The text of a campaign's file, for errors that name a line.
 
 use std::ops::Range;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use toml::de::DeTable;
+
+use super::Location;
 
 #[derive(Debug)]
 pub(super) struct Source {
@@ -12,28 +14,22 @@ pub(super) struct Source {
 }
 
 impl Source {
-    /// `sentence` with the line of a key at the top of the file, in any of its `spellings`.
-    pub(super) fn at_key(&self, spellings: &[&str], sentence: &str) -> String {
-        self.at(|table| Some(spellings.iter().find_map(|key| table.get(*key))?.span()), sentence)
+    /// The line of a key at the top of the file, in any of its `spellings`.
+    pub(super) fn of_key(&self, spellings: &[&str]) -> Location {
+        self.locate(|table| Some(spellings.iter().find_map(|key| table.get(*key))?.span()))
     }
 
-    /// `sentence` with the line of `key` in the entry of `list` with this `number`, or else with the first line of that entry.
-    pub(super) fn in_entry(&self, list: &str, number: usize, key: &str, sentence: &str) -> String {
-        let place = |table: &DeTable<'_>| {
+    /// The line of `key` in the entry of `list` with this `number`, or else the first line of that entry.
+    pub(super) fn of_entry(&self, list: &str, number: usize, key: &str) -> Location {
+        self.locate(|table| {
             let entry = table.get(list)?.get_ref().get(number)?;
             Some(entry.get_ref().get(key).unwrap_or(entry).span())
-        };
-        self.at(place, sentence)
+        })
     }
 
-    fn at(&self, place: impl FnOnce(&DeTable<'_>) -> Option<Range<usize>>, sentence: &str) -> String {
-        let place = DeTable::parse(&self.text).ok().and_then(|table| place(table.get_ref()));
-        let line = place.map(|place| self.text[..place.start].matches('\n').count() + 1);
-        at_line(&self.path, line, sentence)
+    fn locate(&self, find: impl FnOnce(&DeTable<'_>) -> Option<Range<usize>>) -> Location {
+        let span = DeTable::parse(&self.text).ok().and_then(|table| find(table.get_ref()));
+        let line = span.map(|span| self.text[..span.start].matches('\n').count() + 1);
+        Location { path: self.path.clone(), line }
     }
-}
-
-pub(super) fn at_line(path: &Path, line: Option<usize>, sentence: &str) -> String {
-    let place = line.map_or_else(String::new, |line| format!(", line {line}"));
-    format!("{}{place}: {sentence}", path.display())
 }

@@ -7,7 +7,7 @@ use std::fs::File;
 use std::io::{self, Read, Seek, Write};
 use std::os::fd::AsFd;
 use std::path::Path;
-use std::process::{Child, ChildStdin, ChildStdout, Stdio};
+use std::process::{Child, ChildStdin, ChildStdout, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
@@ -51,6 +51,38 @@ pub struct LineProtocol {
     has_answered: bool,
 }
 
+/// Why a program that draws operations gave no answer.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum GeneratorError {
+    #[error("the program that draws operations printed a line of more than {ANSWER_BYTES_MAX} bytes")]
+    LineTooLong,
+    #[error("the program that draws operations gave no answer within {0:?}; does it flush its output?")]
+    Timeout(Duration),
+    #[error("the program that draws operations was interrupted")]
+    Interrupted,
+    #[error("the program that draws operations has ended")]
+    Ended,
+    #[error("the program that draws operations {0}")]
+    Io(#[from] io::Error),
+}
+
+/// Why a program that judges a history gave no result. Each variant has its command.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum JudgeError {
+    #[error("`{0}` cannot be run: {1}")]
+    Io(String, #[source] io::Error),
+    #[error("`{0}` did not end within {JUDGE_TIME_MAX:?}, or printed too much")]
+    OverLimit(String),
+    #[error("`{0}` was killed before it had judged the history")]
+    Interrupted(String),
+    #[error("`{0}` failed: {1}")]
+    Failed(String, ExitStatus),
+    #[error("`{0}` printed something other than text")]
+    NotText(String),
+}
+
 impl LineProtocol {
     /// Starts `command` in a shell.
     ///
@@ -75,8 +107,8 @@ impl LineProtocol {
     /// The answer to `request`, one line.
     ///
     /// # Errors
-    /// A message, when the program has exited, or prints nothing.
-    pub fn ask(&mut self, request: &Value) -> Result<String, String> {
+    /// When the program has exited, or prints nothing.
+    pub fn ask(&mut self, request: &Value) -> Result<String, GeneratorError> {
         self.ask_while(request, &|| true)
     }
 
@@ -88,8 +120,7 @@ impl LineProtocol {
         &mut self,
         request: &Value,
         should_continue: &dyn Fn() -> bool,
-    ) -> Result<String, String> {
-        let failed = |how: &str| format!("the program that draws operations {how}");
+    ) -> Result<String, GeneratorError> {
         self.unsent.extend(format!("{request}\n").as_bytes());
         let limit = if self.has_answered { ANSWER_TIME_MAX } else { FIRST_ANSWER_TIME_MAX };
         let deadline = Instant::now() + limit;
@@ -101,19 +132,19 @@ impl LineProtocol {
                 return Ok(String::from_utf8_lossy(&line).trim().to_owned());
             }
             if ANSWER_BYTES_MAX < self.unread_output.len() {
-                return Err(failed(&format!("printed a line of more than {ANSWER_BYTES_MAX} bytes")));
+                return Err(GeneratorError::LineTooLong);
             }
             if deadline <= Instant::now() {
-                return Err(failed(&format!("gave no answer within {limit:?}; does it flush its output?")));
+                return Err(GeneratorError::Timeout(limit));
             }
             if !should_continue() {
-                return Err(failed("was interrupted"));
+                return Err(GeneratorError::Interrupted);
             }
             let wait = if self.unsent.is_empty() { POLL_INTERVAL } else { RESEND_INTERVAL };
             if await_readable(&self.answers, wait).unwrap_or(false) {
                 let mut part = [0; 4096];
-                match self.answers.read(&mut part).map_err(|error| failed(&error.to_string()))? {
-                    0 => return Err(failed("has ended")),
+                match self.answers.read(&mut part)? {
+                    0 => return Err(GeneratorError::Ended),
                     length => self.unread_output.extend(&part[..length]),
                 }
             }
@@ -149,8 +180,8 @@ impl Drop for LineProtocol {
 /// What `command` prints when it gets `input`.
 ///
 /// # Errors
-/// A message, when it fails, takes too long, or prints too much.
-pub fn stdout_of(command: &str, folder: &Path, input: &[u8]) -> Result<String, String> {
+/// When it fails, takes too long, or prints too much.
+pub fn stdout_of(command: &str, folder: &Path, input: &[u8]) -> Result<String, JudgeError> {
     stdout_of_while(command, folder, input, &|| true)
 }
 
@@ -163,8 +194,8 @@ pub fn stdout_of_while(
     folder: &Path,
     input: &[u8],
     should_continue: &dyn Fn() -> bool,
-) -> Result<String, String> {
-    let failed = |error: io::Error| format!("`{command}` cannot be run: {error}");
+) -> Result<String, JudgeError> {
+    let failed = |error| JudgeError::Io(command.to_owned(), error);
     // Files, because two pipes could deadlock.
     let mut given = file().map_err(failed)?;
     given.write_all(input).and_then(|()| given.rewind()).map_err(failed)?;
@@ -181,22 +212,22 @@ pub fn stdout_of_while(
         }
         if give_up < Instant::now() || has_too_much(&printed) {
             end(&mut child);
-            return Err(format!("`{command}` did not end within {JUDGE_TIME_MAX:?}, or printed too much"));
+            return Err(JudgeError::OverLimit(command.to_owned()));
         }
         if !should_continue() {
             end(&mut child);
-            return Err(format!("`{command}` was killed before it had judged the history"));
+            return Err(JudgeError::Interrupted(command.to_owned()));
         }
         await_exit(&child).map_err(failed)?;
     };
     end(&mut child);
     if !status.success() {
-        return Err(format!("`{command}` failed: {status}"));
+        return Err(JudgeError::Failed(command.to_owned(), status));
     }
     let mut text = Vec::new();
     printed.rewind().map_err(failed)?;
     printed.take(ANSWER_BYTES_MAX as u64).read_to_end(&mut text).map_err(failed)?;
-    String::from_utf8(text).map_err(|_| format!("`{command}` printed something other than text"))
+    String::from_utf8(text).map_err(|_| JudgeError::NotText(command.to_owned()))
 }
 
 /// Waits at most for `limit` until a pipe has something to read, or a process has ended. Returns whether that is so.
@@ -243,10 +274,10 @@ mod tests {
     fn a_program_answers_each_question_with_a_line() {
         let mut cat = LineProtocol::start("cat", Path::new("/")).expect("there is a shell");
         for number in 0..3 {
-            assert_eq!(cat.ask(&json!({"n": number})), Ok(format!("{{\"n\":{number}}}")));
+            assert_eq!(cat.ask(&json!({"n": number})).unwrap(), format!("{{\"n\":{number}}}"));
         }
         let mut gone = LineProtocol::start("exit 1", Path::new("/")).expect("there is a shell");
-        assert!(gone.ask(&json!(1)).is_err_and(|error| error.contains("has ended")));
+        assert!(gone.ask(&json!(1)).is_err_and(|error| error.to_string().contains("has ended")));
     }
 
     #[test]
@@ -256,7 +287,7 @@ mod tests {
         for command in ["yes 7", "exec <&-; yes 7"] {
             let mut program = LineProtocol::start(command, Path::new("/")).expect("there is a shell");
             for _ in 0..100 {
-                assert_eq!(program.ask(&request), Ok("7".to_owned()));
+                assert_eq!(program.ask(&request).unwrap(), "7");
             }
         }
     }
@@ -265,24 +296,33 @@ mod tests {
     fn a_long_question_arrives_whole() {
         let request = json!("x".repeat(300_000));
         let mut cat = LineProtocol::start("cat", Path::new("/")).expect("there is a shell");
-        assert_eq!(cat.ask(&request), Ok(request.to_string()));
+        assert_eq!(cat.ask(&request).unwrap(), request.to_string());
     }
 
     #[test]
     fn an_interruption_ends_the_wait_for_a_program() {
         let mut silent = LineProtocol::start("sleep 1000", Path::new("/")).expect("there is a shell");
-        assert!(silent.ask_while(&json!(1), &|| false).is_err_and(|error| error.contains("interrupted")));
+        assert!(
+            silent
+                .ask_while(&json!(1), &|| false)
+                .is_err_and(|error| error.to_string().contains("interrupted"))
+        );
         let judged = stdout_of_while("sleep 1000", Path::new("/"), b"", &|| false);
-        assert!(judged.is_err_and(|error| error.contains("was killed")));
+        assert!(judged.is_err_and(|error| error.to_string().contains("was killed")));
     }
 
     #[test]
     fn a_judge_that_fails_gives_no_judgement() {
         let run = |command| stdout_of(command, Path::new("/"), b"3\n4\n");
-        assert_eq!(run("wc -l").map(|text| text.trim().to_owned()), Ok("2".to_owned()));
-        assert!(run("exit 3").is_err_and(|error| error.contains("failed")));
-        assert!(run("printf '\\377'").is_err_and(|error| error.contains("something other than text")));
-        assert!(run("head -c 1048600 /dev/zero").is_err_and(|error| error.contains("printed too much")));
-        assert!(run("yes").is_err_and(|error| error.contains("printed too much")));
+        assert_eq!(run("wc -l").unwrap().trim(), "2");
+        assert!(run("exit 3").is_err_and(|error| error.to_string().contains("failed")));
+        assert!(
+            run("printf '\\377'").is_err_and(|error| error.to_string().contains("something other than text"))
+        );
+        assert!(
+            run("head -c 1048600 /dev/zero")
+                .is_err_and(|error| error.to_string().contains("printed too much"))
+        );
+        assert!(run("yes").is_err_and(|error| error.to_string().contains("printed too much")));
     }
 }

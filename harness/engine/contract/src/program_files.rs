@@ -41,21 +41,28 @@ pub fn copy(files: &[PathBuf], from: &Path, to: &Path) -> io::Result<()> {
     files.iter().try_for_each(|name| copy_file(&from.join(name), &create_parent(to, name)?))
 }
 
+/// An included file or directory that cannot be read.
+#[derive(Debug, thiserror::Error)]
+#[error("include {path:?} cannot be read: {source}")]
+pub struct IncludeError {
+    path: PathBuf,
+    source: io::Error,
+}
+
 /// The files in `folder` that `commands` name, and the `included` ones.
 ///
 /// # Errors
-/// A sentence, when one of `included` cannot be read.
+/// When one of `included` cannot be read.
 pub fn needed_files<'a>(
     commands: impl Iterator<Item = &'a str>,
     included: &[PathBuf],
     folder: &Path,
-) -> Result<Vec<PathBuf>, String> {
+) -> Result<Vec<PathBuf>, IncludeError> {
     let words = commands.flat_map(|text| text.split(SEPARATORS));
     let relative = words.filter_map(|word| inside(Path::new(word)));
     let mut found: Vec<PathBuf> = relative.filter(|path| folder.join(path).is_file()).collect();
     for include in included {
-        add(folder, include, &mut found)
-            .map_err(|error| format!("include {include:?} cannot be read: {error}"))?;
+        add(folder, include, &mut found).map_err(|source| IncludeError { path: include.clone(), source })?;
     }
     Ok(found)
 }

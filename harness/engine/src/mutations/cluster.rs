@@ -113,7 +113,9 @@ impl<'a> FaultyCluster<'a> {
     /// What the real clients make of `reply`. `Err` if they cannot tell which node answered.
     fn parse(&self, invocation: &Invocation, reply: &str) -> Result<Outcome, String> {
         if self.subject.protocol == Protocol::Client {
-            return Ok(answer::read(reply.as_bytes(), 1, invocation, self.config.object)?.outcome);
+            return Ok(answer::read(reply.as_bytes(), 1, invocation, self.config.object)
+                .map_err(|error| error.to_string())?
+                .outcome);
         }
         let body = foreign::json::parse(reply.as_bytes()).expect("the store writes JSON");
         Ok(translation::outcome(self.config, invocation, body.as_object().expect("it is a body")))

@@ -97,8 +97,8 @@ impl CustomWorkload {
         let file = File::parse(&name, &text)?;
         let path = path.canonicalize().map_err(unreadable)?;
         let folder = path.parent().unwrap_or(Path::new("/"));
-        let needed =
-            contract::program_files::needed_files(file.commands(), &file.include, folder).map_err(refused)?;
+        let needed = contract::program_files::needed_files(file.commands(), &file.include, folder)
+            .map_err(|error| refused(error.to_string()))?;
         Ok(Self(Arc::new(Source { path, text, file, needed, code: None })))
     }
 

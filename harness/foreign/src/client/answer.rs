@@ -48,21 +48,30 @@ pub struct Reply {
     pub node: Option<String>,
 }
 
+/// A line that is not an answer to the request.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum AnswerError {
+    /// It has the beginning of the line.
+    #[error("the client answered {0:?} instead of ok, fail or info")]
+    Malformed(String),
+    #[error("the client answered request {answered} instead of {asked}")]
+    OtherRequest { answered: Value, asked: u64 },
+}
+
 /// The outcome of `invocation`, which was the request `id`, that `line` reports.
 ///
 /// # Errors
-/// When the line is not an answer to this request: a sentence that shows it.
-pub fn read(line: &[u8], id: u64, invocation: &Invocation, object: Object) -> Result<Reply, String> {
-    let no_answer = || {
-        let shown: String = String::from_utf8_lossy(line).chars().take(SHOWN_MAX).collect();
-        format!("the client answered {shown:?} instead of ok, fail or info")
-    };
+/// When the line is not an answer to this request.
+pub fn read(line: &[u8], id: u64, invocation: &Invocation, object: Object) -> Result<Reply, AnswerError> {
+    let no_answer =
+        || AnswerError::Malformed(String::from_utf8_lossy(line).chars().take(SHOWN_MAX).collect());
     let Ok(fields @ Value::Object(_)) = crate::json::parse(line) else { return Err(no_answer()) };
     let mut answer: Answer = serde_json::from_value(fields).map_err(|_| no_answer())?;
     if let Some(other) = &answer.id
         && *other != id
     {
-        return Err(format!("the client answered request {other} instead of {id}"));
+        return Err(AnswerError::OtherRequest { answered: other.clone(), asked: id });
     }
     let node = answer.node.take();
     let outcome = match answer {
@@ -164,10 +173,10 @@ mod tests {
         let read = |line: &[u8]| read(line, 3, &invocation, Object::Register);
         for line in ["", "done", "{}", r#"{"ok": 1, "fail": "x"}"#, "[1]", r#"{"fail": 3}"#] {
             let message = format!("the client answered {line:?} instead of ok, fail or info");
-            assert_eq!(read(line.as_bytes()), Err(message));
+            assert_eq!(read(line.as_bytes()).unwrap_err().to_string(), message);
         }
         assert!(read(b"{\"ok\": \"\xff\"}").is_err(), "another text than the client meant");
         let late = "the client answered request 2 instead of 3";
-        assert_eq!(read(br#"{"ok": 1, "id": 2}"#), Err(late.to_owned()));
+        assert_eq!(read(br#"{"ok": 1, "id": 2}"#).unwrap_err().to_string(), late);
     }
 }

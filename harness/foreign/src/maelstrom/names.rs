@@ -8,6 +8,18 @@ pub(super) const SERVICES: [&str; 4] = ["lin-kv", "seq-kv", "lww-kv", "lin-tso"]
 /// Names that mean something else in the directory of a run, or in its network.
 const RESERVED: [&str; 5] = ["clients", "system", "workload", "shrunk", "original"];
 
+/// A name that a node cannot have.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum NameError {
+    #[error("{0:?} is not a name of at most {max} lower-case letters and digits that begins with a letter", max = NodeId::LENGTH_MAX)]
+    Malformed(String),
+    #[error("the name {0:?} is reserved")]
+    Reserved(String),
+    #[error("two nodes are called {0:?}")]
+    Duplicate(String),
+}
+
 /// Whether `name` is that of a client: `c` and a number.
 pub(super) fn is_client(name: &str) -> bool {
     name.strip_prefix('c')
@@ -17,21 +29,18 @@ pub(super) fn is_client(name: &str) -> bool {
 /// Checks that nodes can have these `names`.
 ///
 /// # Errors
-/// A sentence about the first name that is not possible.
-pub fn check_names(names: &[impl AsRef<str>]) -> Result<(), String> {
+/// For the first name that is not possible.
+pub fn check_names(names: &[impl AsRef<str>]) -> Result<(), NameError> {
     let mut seen = Vec::new();
     for name in names.iter().map(AsRef::as_ref) {
         if name.parse::<NodeId>().is_err() {
-            let most = NodeId::LENGTH_MAX;
-            return Err(format!(
-                "{name:?} is not a name of at most {most} lower-case letters and digits that begins with a letter"
-            ));
+            return Err(NameError::Malformed(name.to_owned()));
         }
         if is_client(name) || RESERVED.contains(&name) {
-            return Err(format!("the name {name:?} is reserved"));
+            return Err(NameError::Reserved(name.to_owned()));
         }
         if seen.contains(&name) {
-            return Err(format!("two nodes are called {name:?}"));
+            return Err(NameError::Duplicate(name.to_owned()));
         }
         seen.push(name);
     }

@@ -83,6 +83,24 @@ enum Names {
     Many(Vec<String>),
 }
 
+/// An invariant whose keys do not fit together.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum InvariantError {
+    #[error(
+        "an invariant has exactly one of the keys `one-primary-per`, `equal`, `never-decreases` and `never-changes`"
+    )]
+    NotOneRule,
+    #[error("`one-primary-per` needs a value, such as \"term\"")]
+    NoTerm,
+    #[error("`survives` and `stored-if` belong to `never-decreases` and `never-changes`")]
+    UnexpectedDurability,
+    #[error("say what {0} survives: add survives = \"nothing\", \"restart\" or \"power-loss\"")]
+    NoDurability(String),
+    #[error("a value that survives nothing has no `stored-if`")]
+    StoredButVolatile,
+}
+
 impl Invariant {
     /// The values that a report needs for this invariant to apply.
     pub(crate) fn names(&self) -> BTreeSet<&str> {
@@ -136,9 +154,9 @@ impl Condition {
 }
 
 impl TryFrom<Entry> for Invariant {
-    type Error = String;
+    type Error = InvariantError;
 
-    fn try_from(entry: Entry) -> Result<Self, String> {
+    fn try_from(entry: Entry) -> Result<Self, InvariantError> {
         let Entry {
             one_primary_per,
             equal,
@@ -151,16 +169,14 @@ impl TryFrom<Entry> for Invariant {
         } = entry;
         let is_of_one_node = never_decreases.is_some() || never_changes.is_some();
         if !is_of_one_node && (survives.is_some() || stored_if.is_some()) {
-            return Err(
-                "`survives` and `stored-if` belong to `never-decreases` and `never-changes`".to_owned()
-            );
+            return Err(InvariantError::UnexpectedDurability);
         }
         let mut per = Vec::from_iter(per.into_iter().flat_map(Names::into_vec));
         let rule = match (one_primary_per, equal, never_decreases, never_changes) {
             (Some(names), None, None, None) => {
                 per.extend(names.into_vec());
                 if per.is_empty() {
-                    return Err("`one-primary-per` needs a value, such as \"term\"".to_owned());
+                    return Err(InvariantError::NoTerm);
                 }
                 Rule::OnePrimary
             }
@@ -169,24 +185,21 @@ impl TryFrom<Entry> for Invariant {
                 Rule::NeverDecreases(NodeValue::new(name, survives, stored_if)?)
             }
             (None, None, None, Some(name)) => Rule::NeverChanges(NodeValue::new(name, survives, stored_if)?),
-            _ => {
-                let keys = "`one-primary-per`, `equal`, `never-decreases` and `never-changes`";
-                return Err(format!("an invariant has exactly one of the keys {keys}"));
-            }
+            _ => return Err(InvariantError::NotOneRule),
         };
         Ok(Self { rule, per, condition })
     }
 }
 
 impl NodeValue {
-    fn new(name: String, survives: Option<Survives>, stored_if: Option<Condition>) -> Result<Self, String> {
+    fn new(
+        name: String,
+        survives: Option<Survives>,
+        stored_if: Option<Condition>,
+    ) -> Result<Self, InvariantError> {
         match (survives, stored_if) {
-            (None, _) => Err(format!(
-                "say what {name} survives: add survives = \"nothing\", \"restart\" or \"power-loss\""
-            )),
-            (Some(Survives::Nothing), Some(_)) => {
-                Err("a value that survives nothing has no `stored-if`".to_owned())
-            }
+            (None, _) => Err(InvariantError::NoDurability(name)),
+            (Some(Survives::Nothing), Some(_)) => Err(InvariantError::StoredButVolatile),
             (Some(survives), stored_if) => {
                 Ok(Self { name, survives, stored_if: stored_if.unwrap_or_default() })
             }

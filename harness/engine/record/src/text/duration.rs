@@ -6,15 +6,19 @@ use nemesis_policy::span::Span;
 
 use crate::text::quantity::DURATION_MAX;
 
+/// A string that is not a duration in the allowed range.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("a duration is a number above 0 with a unit, such as 250ms, 30s, 10m or 2h, up to 30 days")]
+#[non_exhaustive]
+pub struct InvalidDuration;
+
 /// Reads a duration. A number without a unit is in seconds.
 ///
 /// # Errors
 /// When it is not a duration, or not above 0 and up to 30 days.
-pub fn parse(text: &str) -> Result<Duration, String> {
+pub fn parse(text: &str) -> Result<Duration, InvalidDuration> {
     let span = text.parse().or_else(|_| format!("{text}s").parse()).ok().map(|Span(span)| span);
-    span.filter(|span| !span.is_zero() && *span <= DURATION_MAX).ok_or_else(|| {
-        "a duration is a number above 0 with a unit, such as 250ms, 30s, 10m or 2h, up to 30 days".to_owned()
-    })
+    span.filter(|span| !span.is_zero() && *span <= DURATION_MAX).ok_or(InvalidDuration)
 }
 
 /// `span` in milliseconds, the unit of `results.json`.

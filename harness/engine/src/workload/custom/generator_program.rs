@@ -94,7 +94,10 @@ impl Program {
             "seed": self.seed,
             "last": self.outcomes.get(&process),
         });
-        let answer = self.protocol.ask_while(&question, &|| !self.interrupted.load(Ordering::Relaxed))?;
+        let answer = self
+            .protocol
+            .ask_while(&question, &|| !self.interrupted.load(Ordering::Relaxed))
+            .map_err(|error| error.to_string())?;
         contract::json::parse(answer.as_bytes()).and_then(serde_json::from_value).map_err(|_| {
             let answer = shown(&json!(answer));
             format!("the program that draws operations printed {answer} instead of an operation such as {{\"f\": \"read\"}}")

@@ -33,7 +33,7 @@ pub(super) fn write_duration<S: Serializer>(
 /// Parses a duration that the kernel accepts as TCP's maximum retransmission timeout.
 pub(super) fn parse_tcp_rto_max(text: &str) -> Result<Duration, String> {
     let bounds = Duration::from_secs(1)..=Duration::from_mins(2);
-    let span = record::text::duration::parse(text)?;
+    let span = record::text::duration::parse(text).map_err(|error| error.to_string())?;
     if bounds.contains(&span) { Ok(span) } else { Err("it must be from 1s to 2m".to_owned()) }
 }
 

@@ -72,7 +72,8 @@ fn run(
     let operations = history.operations().iter();
     let lines: String =
         operations.map(|it| operation_json(history, &it, OperationNaming::Key).to_string() + "\n").collect();
-    let printed = stdout_of_while(command, folder, lines.as_bytes(), limits.may_go_on)?;
+    let printed = stdout_of_while(command, folder, lines.as_bytes(), limits.may_go_on)
+        .map_err(|error| error.to_string())?;
     let last = printed.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
     // Without the map, a list such as `[true]` would pass for a judgement.
     let analyzed = serde_json::from_str::<Map<String, Value>>(last).and_then(ProgramVerdict::deserialize);
