@@ -3,6 +3,7 @@
 mod campaign;
 mod command_line;
 mod documents;
+mod error_types;
 mod external_histories;
 mod files;
 mod formats;

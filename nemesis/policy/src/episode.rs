@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::fault::Fault;
+use crate::fault::{Fault, Unsupported};
 use crate::target::Target;
 use crate::trigger::{Trigger, Visibility};
 
@@ -60,11 +60,11 @@ impl Episode {
     ///
     /// # Errors
     /// The reason why not.
-    pub fn exists_at(&self, visibility: Visibility) -> Result<(), String> {
+    pub fn exists_at(&self, visibility: Visibility) -> Result<(), Unsupported> {
         let Triggers { on, off, .. } = &self.triggers;
         let needs_real_run = [on, off].into_iter().flatten().any(|trigger| trigger.event.is_real());
         if (needs_real_run && visibility == Visibility::Inside) || visibility < self.visibility() {
-            return Err("the event for which it waits does not exist there".to_owned());
+            return Err(Unsupported::Trigger);
         }
         self.fault.exists_at(visibility)
     }

@@ -94,6 +94,24 @@ pub enum Phase {
     End,
 }
 
+/// A target that a fault cannot be applied to.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{fault} {requirement}")]
+pub struct UnfitTarget {
+    fault: Fault,
+    requirement: String,
+}
+
+/// Something that a world cannot do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum Unsupported {
+    #[error("{0} exists only in the simulated world")]
+    Fault(Fault),
+    #[error("the event for which it waits does not exist there")]
+    Trigger,
+}
+
 impl Family {
     /// Every family.
     pub const ALL: &'static [Self] = Self::VARIANTS;
@@ -286,8 +304,8 @@ impl Fault {
     ///
     /// # Errors
     /// The reason why not, for a person.
-    pub fn fits(self, target: &Target, roster: &Roster) -> Result<(), String> {
-        self.spec().fits(target, roster).map_err(|reason| format!("{self} {reason}"))
+    pub fn fits(self, target: &Target, roster: &Roster) -> Result<(), UnfitTarget> {
+        self.spec().fits(target, roster).map_err(|requirement| UnfitTarget { fault: self, requirement })
     }
 
     /// Whether random schedules of its family draw it in a world with this `visibility`.
@@ -310,12 +328,8 @@ impl Fault {
     ///
     /// # Errors
     /// The reason why not.
-    pub fn exists_at(self, visibility: Visibility) -> Result<(), String> {
-        if visibility < self.visibility() {
-            Err(format!("{self} exists only in the simulated world"))
-        } else {
-            Ok(())
-        }
+    pub fn exists_at(self, visibility: Visibility) -> Result<(), Unsupported> {
+        if visibility < self.visibility() { Err(Unsupported::Fault(self)) } else { Ok(()) }
     }
 
     pub(crate) fn takes(self, target: &Target) -> bool {

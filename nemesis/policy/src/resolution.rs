@@ -7,8 +7,21 @@ use replication_core::NodeId;
 use crate::action::Plan;
 use crate::cluster_state::ClusterState;
 use crate::episode::Episode;
+use crate::fault::UnfitTarget;
 use crate::roster::Roster;
 use crate::target::ChoiceContext;
+
+/// Why a fault is not injected.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum ResolveError {
+    /// The fault can never be applied to this target.
+    #[error(transparent)]
+    Unfit(#[from] UnfitTarget),
+    /// In the current state of the cluster, it would affect nothing or destroy the last copy of the data.
+    #[error("{0}")]
+    Skipped(String),
+}
 
 /// What to do for `episode` now. `that_node` is the node of the event at which it begins.
 ///
@@ -19,12 +32,13 @@ pub fn resolve(
     roster: &Roster,
     state: &ClusterState,
     that_node: Option<NodeId>,
-) -> Result<Plan, String> {
+) -> Result<Plan, ResolveError> {
     episode.fault.fits(&episode.target, roster)?;
     let mut rng = ChaCha8Rng::seed_from_u64(episode.seed);
     episode
         .fault
         .plan(&episode.target, &mut ChoiceContext { roster, standing: state, that_node, rng: &mut rng })
+        .map_err(ResolveError::Skipped)
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use crate::cluster_state::ClusterState;
 use crate::episode::{Episode, FaultId, Triggers};
 use crate::fault::Family;
 use crate::profile::{Cadence, Selection};
-use crate::resolution::resolve;
+use crate::resolution::{ResolveError, resolve};
 use crate::roster::Roster;
 use crate::span::Span;
 use crate::target::{Target, list};
@@ -164,9 +164,10 @@ impl Episode {
         }
         self.fault
             .fits(&self.target, roster)
+            .map_err(ResolveError::from)
             .and_then(|()| self.named_do_something(roster))
             .err()
-            .map(Problem::Unfit)
+            .map(|error| Problem::Unfit(error.to_string()))
     }
 
     fn names_twice(&self) -> bool {
@@ -174,7 +175,7 @@ impl Episode {
     }
 
     /// Refuses a fault on named nodes that would do nothing. Its result does not depend on the moment, so this is known in advance.
-    fn named_do_something(&self, roster: &Roster) -> Result<(), String> {
+    fn named_do_something(&self, roster: &Roster) -> Result<(), ResolveError> {
         let Target::Named(_) = self.target else {
             return Ok(());
         };

@@ -57,6 +57,28 @@ pub enum Visibility {
     Inside,
 }
 
+/// A string that is not a trigger.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum TriggerError {
+    #[error("events are counted from 1")]
+    ZeroCount,
+    #[error(transparent)]
+    UnknownEvent(#[from] UnknownName),
+    #[error("the event {} takes no {detail:?}", <&str>::from(.event))]
+    UnexpectedDetail { event: Event, detail: String },
+    #[error("the event log needs a string, as in \"log became leader\"")]
+    NoLogText,
+    #[error("the event change needs the name of a value, as in \"change term\"")]
+    NoValueName,
+    #[error("{} takes no random kind; without a kind, any record counts", <&str>::from(.0))]
+    RandomKind(Event),
+    #[error("the text of an event must not contain quotes, backslashes or control characters")]
+    ForbiddenCharacter,
+    #[error("{0:?} is not a node")]
+    NotANode(String),
+}
+
 /// The n-th event of a kind.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Trigger {
@@ -191,20 +213,19 @@ impl Event {
 }
 
 impl FromStr for Trigger {
-    type Err = String;
+    type Err = TriggerError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let text = text.trim();
         let (first, rest) = text.split_once(' ').unwrap_or((text, ""));
         let (count, text) = match first.parse::<u32>() {
-            Ok(0) => return Err("events are counted from 1".to_owned()),
+            Ok(0) => return Err(TriggerError::ZeroCount),
             Ok(count) => (count, rest.trim_start()),
             Err(_) => (1, text),
         };
         let (name, detail) = text.split_once(' ').unwrap_or((text, ""));
-        let event: Event = name
-            .parse()
-            .map_err(|_| UnknownName::new("event", name, Event::iter().map(<&str>::from)).to_string())?;
+        let event: Event =
+            name.parse().map_err(|_| UnknownName::new("event", name, Event::iter().map(<&str>::from)))?;
         let (detail, spot) = match event {
             Event::Acknowledgement | Event::Log => (detail.trim(), Spot::Anywhere),
             _ => place(detail.trim())?,
@@ -212,21 +233,19 @@ impl FromStr for Trigger {
         let detail = detail.to_owned();
         let is_known = event.takes_detail() && (event != Event::Acknowledgement || detail == WRITE);
         if !is_known && !detail.is_empty() {
-            return Err(format!("the event {name} takes no {detail:?}"));
+            return Err(TriggerError::UnexpectedDetail { event, detail });
         }
         if event == Event::Log && detail.is_empty() {
-            return Err("the event log needs a string, as in \"log became leader\"".to_owned());
+            return Err(TriggerError::NoLogText);
         }
         if event == Event::Change && detail.is_empty() {
-            return Err("the event change needs the name of a value, as in \"change term\"".to_owned());
+            return Err(TriggerError::NoValueName);
         }
         if matches!(event, Event::BeforeWrite | Event::AfterWrite) && detail == RANDOM {
-            return Err(format!("{name} takes no random kind; without a kind, any record counts"));
+            return Err(TriggerError::RandomKind(event));
         }
         if detail.contains(['"', '\\']) || detail.chars().any(char::is_control) {
-            return Err(
-                "the text of an event must not contain quotes, backslashes or control characters".to_owned()
-            );
+            return Err(TriggerError::ForbiddenCharacter);
         }
         Ok(Self { count, event, detail, spot })
     }
@@ -264,7 +283,7 @@ fn matches(pattern: &str, name: &str) -> bool {
 const TARGET: &str = "target";
 
 /// Separates the place from a kind of message or record: `Forward at n2`.
-fn place(detail: &str) -> Result<(&str, Spot), String> {
+fn place(detail: &str) -> Result<(&str, Spot), TriggerError> {
     let (kind, place) = match detail.strip_prefix("at ") {
         Some(place) => ("", place),
         None => match detail.split_once(" at ") {
@@ -274,9 +293,10 @@ fn place(detail: &str) -> Result<(&str, Spot), String> {
     };
     match place.trim() {
         TARGET => Ok((kind, Spot::Target)),
-        name => {
-            name.parse().map(|node| (kind, Spot::At(node))).map_err(|_| format!("{name:?} is not a node"))
-        }
+        name => name
+            .parse()
+            .map(|node| (kind, Spot::At(node)))
+            .map_err(|_| TriggerError::NotANode(name.to_owned())),
     }
 }
 
@@ -307,7 +327,7 @@ mod tests {
 
     #[test]
     fn mistakes_are_explained() {
-        let error = |text: &str| text.parse::<Trigger>().unwrap_err();
+        let error = |text: &str| text.parse::<Trigger>().unwrap_err().to_string();
         assert!(error("new-primry").contains("did you mean \"new-primary\"?"));
         assert_eq!(error("new-primary n1"), "the event new-primary takes no \"n1\"");
         assert_eq!(error("0 new-primary"), "events are counted from 1");

@@ -1,6 +1,7 @@
 //! Judges transactions: which isolation levels their history keeps.
 
 use histories::judge::decide;
+use histories::model::Mismatch;
 use histories::promise::{Consistency, Initial, Subject};
 use histories::transactions::{
     self, Certificate, Drawing, DrawnAccess, DrawnTxn, Explanation, Finding, Judgement, Level, Relevance,
@@ -39,22 +40,27 @@ impl Checker for Transactions {
     }
 }
 
+/// The verifier refused the certificate of a history that the checker found valid.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "the judge found an order that does not explain the history: {0}; this is a bug in the judge, please report it"
+)]
+pub struct WrongCertificate(#[source] VerifyError);
+
 /// The certificate of a valid history, after it was verified. `None` if that would take too much memory.
 ///
 /// # Errors
-/// When it does not hold: a sentence for the verdict.
+/// When it does not hold.
 pub fn certificate(
     history: &transactions::History,
     analyzed: &Judgement,
     level: Level,
-) -> Result<Option<Certificate>, String> {
+) -> Result<Option<Certificate>, WrongCertificate> {
     let certificate = transactions::certify(history, analyzed, level);
     match certificate.as_ref().map(|certificate| transactions::verify(history, certificate)) {
         None | Some(Err(VerifyError::TooLarge)) => Ok(None),
         Some(Ok(())) => Ok(certificate),
-        Some(Err(doubt)) => Err(format!(
-            "the judge found an order that does not explain the history: {doubt}; this is a bug in the judge, please report it"
-        )),
+        Some(Err(error)) => Err(WrongCertificate(error)),
     }
 }
 
@@ -138,9 +144,9 @@ fn cycle(headline: &str, Drawing { given, parties }: Drawing) -> Cycle {
 /// The transactions of a history. A read, a write and an append are transactions of one access.
 ///
 /// # Errors
-/// When it has other operations: a sentence that names one.
-pub fn of_history(history: &History, start: Start) -> Result<transactions::History, String> {
-    let transactions = transactions::History::of(history).map_err(|mismatch| mismatch.to_string())?;
+/// When it has other operations.
+pub fn of_history(history: &History, start: Start) -> Result<transactions::History, Mismatch> {
+    let transactions = transactions::History::of(history)?;
     Ok(transactions.starting(start))
 }
 

@@ -19,7 +19,7 @@ use record::text::quantity::{Count, Rate};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-pub use self::concurrency::Concurrency;
+pub use self::concurrency::{Concurrency, InvalidConcurrency};
 use crate::config::consistency::Consistency;
 use crate::config::fail_fast::FailFast;
 use crate::config::settings::consistency_parser::ConsistencyParser;

@@ -1,13 +1,14 @@
 //! The arguments of a node's process. [`NodeConfig::arguments`] writes them.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{AddrParseError, SocketAddr};
 use std::path::PathBuf;
 use std::str::FromStr;
 
 use clap::Args;
 use contract::{Addresses, NodeConfig, NodeOptions};
 use replication::NodeId;
+use replication::node_id::NodeIdError;
 
 /// A node and its [`NodeConfig`].
 #[derive(Debug, Args)]
@@ -71,15 +72,23 @@ impl PlaceArgs {
     }
 }
 
-impl FromStr for Peer {
-    type Err = String;
+#[derive(Debug, thiserror::Error)]
+enum PeerError {
+    #[error("{0:?} is not NAME=ADDRESS:PORT")]
+    Malformed(String),
+    #[error(transparent)]
+    Name(NodeIdError),
+    #[error("{0:?} is not an address and port: {1}")]
+    Address(String, AddrParseError),
+}
 
-    fn from_str(text: &str) -> Result<Self, String> {
-        let (name, address) =
-            text.split_once('=').ok_or_else(|| format!("{text:?} is not NAME=ADDRESS:PORT"))?;
-        let name = name.parse::<NodeId>().map_err(|error| error.to_string())?;
-        let address =
-            address.parse().map_err(|error| format!("{address:?} is not an address and port: {error}"))?;
+impl FromStr for Peer {
+    type Err = PeerError;
+
+    fn from_str(text: &str) -> Result<Self, PeerError> {
+        let (name, address) = text.split_once('=').ok_or_else(|| PeerError::Malformed(text.to_owned()))?;
+        let name = name.parse().map_err(PeerError::Name)?;
+        let address = address.parse().map_err(|error| PeerError::Address(address.to_owned(), error))?;
         Ok(Self { name, address })
     }
 }

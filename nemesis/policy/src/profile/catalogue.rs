@@ -190,13 +190,15 @@ impl Nemesis {
         let mut attacks = Vec::new();
         for Attack { fault, targets } in &self.attacks {
             if let Err(other_world) = fault.exists_at(visibility) {
-                reason = other_world;
+                reason = other_world.to_string();
                 continue;
             }
             if self.is_family() && !fault.is_usual_at(visibility) {
                 continue;
             }
-            let fits = |target: &&Target| fault.fits(target, roster).map_err(|unfit| reason = unfit).is_ok();
+            let fits = |target: &&Target| {
+                fault.fits(target, roster).map_err(|unfit| reason = unfit.to_string()).is_ok()
+            };
             let targets: Vec<Target> = targets.iter().filter(fits).cloned().collect();
             if !targets.is_empty() {
                 attacks.push((*fault, targets));

@@ -55,7 +55,7 @@ fn episode(fault: Fault, target: Target, seed: u64) -> Episode {
 
 /// Resolves an episode that no event has started.
 fn resolve(episode: &Episode, roster: &Roster, state: &ClusterState) -> Result<Plan, String> {
-    resolve_at(episode, roster, state, None)
+    resolve_at(episode, roster, state, None).map_err(|error| error.to_string())
 }
 
 fn plan(fault: Fault, target: Target, seed: u64, roster: &Roster, state: &ClusterState) -> Plan {
@@ -140,7 +140,9 @@ fn the_same_episode_and_standing_give_the_same_plan() {
 #[test]
 fn a_fault_can_hit_the_node_of_its_event() {
     let episode = episode(Fault::Pause, Target::ThatNode, 1);
-    let at = |node| resolve_at(&episode, &roster(4), &ClusterState::default(), node);
+    let at = |node| {
+        resolve_at(&episode, &roster(4), &ClusterState::default(), node).map_err(|error| error.to_string())
+    };
     assert_eq!(at(Some(node("n2"))).unwrap().nodes, nodes(&["n2"]));
     assert_eq!(at(None), Err("no node belongs to the event".to_owned()));
 }

@@ -221,11 +221,18 @@ fn set_writable(path: &Path, depth: Depth, access: Access) -> io::Result<()> {
     if done == 0 { Ok(()) } else { Err(named(path)(io::Error::last_os_error())) }
 }
 
+/// The kernel cannot isolate the files of a node.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("it needs Linux 5.12 or later, for mount_setattr(2), and this is {release}")]
+pub struct KernelTooOld {
+    release: String,
+}
+
 /// Checks that this machine can isolate the files of a node. Linux can since version 5.12.
 ///
 /// # Errors
-/// A message with the running kernel's version.
-pub fn can_isolate() -> Result<(), String> {
+/// If the running kernel is older.
+pub fn can_isolate() -> Result<(), KernelTooOld> {
     // SAFETY: with a size of 0 the kernel reads nothing. It refuses the call, unless it does not know it at all.
     unsafe {
         libc::syscall(libc::SYS_mount_setattr, -1, std::ptr::null::<u8>(), 0, std::ptr::null::<u8>(), 0)
@@ -234,7 +241,7 @@ pub fn can_isolate() -> Result<(), String> {
         return Ok(());
     }
     let release = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
-    Err(format!("it needs Linux 5.12 or later, for mount_setattr(2), and this is {}", release.trim()))
+    Err(KernelTooOld { release: release.trim().to_owned() })
 }
 
 #[cfg(test)]

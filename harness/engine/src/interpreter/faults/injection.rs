@@ -52,7 +52,7 @@ impl Faults {
         let Plan { action, nodes, words, impact } = match plan {
             Ok(plan) => plan,
             Err(reason) => {
-                self.skip(episode, context.world.now(), reason);
+                self.skip(episode, context.world.now(), reason.to_string());
                 return Ok(());
             }
         };

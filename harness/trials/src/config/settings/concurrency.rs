@@ -16,16 +16,21 @@ pub enum Concurrency {
     PerNode(u64),
 }
 
-impl FromStr for Concurrency {
-    type Err = String;
+/// A string that is not a number of clients.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0} is not a number of clients from 1 to {CLIENTS_MAX}, or a multiple of the replicas such as 2n")]
+pub struct InvalidConcurrency(String);
 
-    fn from_str(text: &str) -> Result<Self, String> {
+impl FromStr for Concurrency {
+    type Err = InvalidConcurrency;
+
+    fn from_str(text: &str) -> Result<Self, InvalidConcurrency> {
         let concurrency = match text.strip_suffix('n') {
             Some("") => Some(Self::PerNode(1)),
             Some(number) => number.parse().ok().map(Self::PerNode),
             None => text.parse().ok().map(Self::Clients),
         };
-        concurrency.ok_or_else(|| Self::refused(text))
+        concurrency.ok_or_else(|| InvalidConcurrency(text.to_owned()))
     }
 }
 
@@ -36,13 +41,9 @@ impl Concurrency {
             Self::PerNode(clients) => clients.checked_mul(nodes.get()),
         };
         let count = clients.and_then(|clients| i64::try_from(clients).ok()?.try_into().ok());
-        count.ok_or_else(|| SettingsError::of_value("concurrency", &self, &Self::refused(&self.to_string())))
-    }
-
-    fn refused(text: &str) -> String {
-        format!(
-            "{text} is not a number of clients from 1 to {CLIENTS_MAX}, or a multiple of the replicas such as 2n"
-        )
+        count.ok_or_else(|| {
+            SettingsError::of_value("concurrency", &self, &InvalidConcurrency(self.to_string()))
+        })
     }
 }
 
