@@ -71,10 +71,10 @@ fn history(ask: Ask, clients: u64, operations: u64) -> History {
 fn late_violation(ask: Ask, clients: u64, operations: u64) -> History {
     let (mut builder, _) = simulate(ask, clients, operations);
     let end = |event| Time(operations * 1_000 + event);
-    builder.ask(end(0), 0, Function::Write, "k", json!(1)).expect("all clients are idle");
-    builder.answer(end(1), 0, Outcome::Ok(json!(1))).expect("it was asked");
-    builder.ask(end(2), 0, Function::Read, "k", Value::Null).expect("all clients are idle");
-    builder.answer(end(3), 0, Outcome::Ok(json!(2))).expect("it was asked");
+    builder.invoke_with(end(0), 0, Function::Write, "k", json!(1)).expect("all clients are idle");
+    builder.complete_with(end(1), 0, Outcome::Ok(json!(1))).expect("it was asked");
+    builder.invoke_with(end(2), 0, Function::Read, "k", Value::Null).expect("all clients are idle");
+    builder.complete_with(end(3), 0, Outcome::Ok(json!(2))).expect("it was asked");
     builder.finish()
 }
 
@@ -96,13 +96,15 @@ fn simulate(ask: Ask, clients: u64, operations: u64) -> (Builder, Value) {
             None if asked < operations => {
                 let (f, argument) = ask(&mut rng, asked);
                 asked += 1;
-                builder.ask(Time(time), process, f, "k", argument.clone()).expect("clients take turns");
+                builder
+                    .invoke_with(Time(time), process, f, "k", argument.clone())
+                    .expect("clients take turns");
                 open[client] = Some((f, argument, None));
             }
             None => {}
             Some((f, argument, outcome @ None)) => *outcome = Some(take_effect(&mut state, *f, argument)),
             Some((_, _, Some(outcome))) => {
-                builder.answer(Time(time), process, outcome.clone()).expect("clients take turns");
+                builder.complete_with(Time(time), process, outcome.clone()).expect("clients take turns");
                 open[client] = None;
             }
         }

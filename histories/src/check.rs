@@ -18,7 +18,7 @@ use std::hash::Hash;
 
 use crate::checker::Limits;
 use crate::model::searchable::Effect;
-use decision::{Patience, decide};
+use decision::{Effort, decide};
 
 pub use effects::{WrongEffect, check_effects};
 pub use explanation::{Evidence, Explanation, explain, explain_within};
@@ -150,5 +150,5 @@ pub fn check_within<M: Model>(
     calls: &[Call<M::Input, M::Output>],
     limits: &Limits<'_>,
 ) -> Checked<M::State> {
-    decide(model, calls, limits, Patience::Unlimited).checked
+    decide(model, calls, limits, Effort::Unlimited).checked
 }

@@ -97,8 +97,8 @@ pub struct Finding {
 ///
 /// let mut history = History::builder();
 /// for message in [1, 2] {
-///     history.ask(Time(2 * message), message, Function::Txn, "send", json!({"key": "a", "msg": message}))?;
-///     history.answer(Time(2 * message + 1), message, Outcome::Ok(json!(0)))?;
+///     history.invoke_with(Time(2 * message), message, Function::Txn, "send", json!({"key": "a", "msg": message}))?;
+///     history.complete_with(Time(2 * message + 1), message, Outcome::Ok(json!(0)))?;
 /// }
 /// let judgement = check(&history.finish(), &Options::default(), &Limits::default());
 /// assert_eq!(judgement.findings[0].phenomenon, Phenomenon::InconsistentOffsets);

@@ -106,11 +106,11 @@ fn endless() -> History {
     let mut builder = History::builder();
     for process in 0..60 {
         builder
-            .ask(Time(process), process, Function::Inc, "k", json!(1_u64 << (process + 1)))
+            .invoke_with(Time(process), process, Function::Inc, "k", json!(1_u64 << (process + 1)))
             .expect("a well-formed history");
     }
-    builder.ask(Time(900), 1000, Function::Read, "k", json!(null)).expect("a well-formed history");
-    builder.answer(Time(901), 1000, Outcome::Ok(json!(77_777_777))).expect("a well-formed history");
+    builder.invoke_with(Time(900), 1000, Function::Read, "k", json!(null)).expect("a well-formed history");
+    builder.complete_with(Time(901), 1000, Outcome::Ok(json!(77_777_777))).expect("a well-formed history");
     builder.finish()
 }
 
@@ -175,8 +175,10 @@ fn forgotten(change: Function, changes: u64, before: &serde_json::Value) -> Hist
             (Function::Read, json!(null), before.clone())
         };
         let process = place.min(changes);
-        builder.ask(Time(2 * place), process, f, "k", argument).expect("a well-formed history");
-        builder.answer(Time(2 * place + 1), process, Outcome::Ok(answer)).expect("a well-formed history");
+        builder.invoke_with(Time(2 * place), process, f, "k", argument).expect("a well-formed history");
+        builder
+            .complete_with(Time(2 * place + 1), process, Outcome::Ok(answer))
+            .expect("a well-formed history");
     }
     builder.finish()
 }

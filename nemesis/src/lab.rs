@@ -292,7 +292,7 @@ impl Lab {
     /// The file events since the last call.
     #[must_use]
     pub fn file_notices(&self) -> Vec<NodeFileEvent> {
-        self.disks.iter().flat_map(|(node, disk)| disk.notices(*node)).collect()
+        self.disks.iter().flat_map(|(node, disk)| disk.file_events(*node)).collect()
     }
 
     /// Unblocks the program that caused an event.

@@ -55,11 +55,11 @@ impl Comparison {
         base: &dyn Base,
         excuses: &mut BTreeSet<Signature>,
     ) {
-        let signature = &group.red.signature;
+        let signature = &group.failure.signature;
         // A failure without an anomaly shows only its signature.
         let mut shows = symptoms.shows.clone();
         shows.insert(signature.clone());
-        let record = if symptoms.run == group.first() { group.red.record.as_deref() } else { None };
+        let record = if symptoms.run == group.first() { group.failure.record.as_deref() } else { None };
         self.new = unexcused(signature, &shows, excuses);
         for _ in 0..base.repetitions(cell) {
             if self.new.is_empty() {

@@ -23,7 +23,7 @@ pub(crate) fn by_cause<'a>(groups: impl IntoIterator<Item = &'a Group>) -> Vec<V
 }
 
 fn have_one_cause(one: &Group, other: &Group) -> bool {
-    one.always.contains(&other.red.signature) || other.always.contains(&one.red.signature)
+    one.always.contains(&other.failure.signature) || other.always.contains(&one.failure.signature)
 }
 
 #[cfg(test)]
@@ -41,16 +41,20 @@ mod tests {
         let failed = Outcome::failed("vr", seed, String::new());
         let signature = shows[0].clone();
         let shows = shows.into_iter().collect();
-        let failure =
-            failed.red.map(|failure| FailureInfo { signature, shows, cause: Cause::Violation, ..failure });
-        Outcome { verdict: VerdictKind::Invalid, red: failure, ..failed }
+        let failure = failed.failure.map(|failure| FailureInfo {
+            signature,
+            shows,
+            cause: Cause::Violation,
+            ..failure
+        });
+        Outcome { verdict: VerdictKind::Invalid, failure, ..failed }
     }
 
     fn check(runs: &[&[&str]], expected: &[&[&str]]) {
         let mut shard = Shard::new(1);
         (0..).zip(runs).for_each(|(seed, kinds)| drop(shard.add(0, run(seed, kinds))));
         let causes = by_cause(shard.failures.values());
-        let names = causes.iter().map(|cause| cause.iter().map(|group| group.red.signature.to_string()));
+        let names = causes.iter().map(|cause| cause.iter().map(|group| group.failure.signature.to_string()));
         let names: Vec<Vec<String>> = names.map(Iterator::collect).collect();
         let expected: Vec<Vec<String>> =
             expected.iter().map(|cause| cause.iter().map(|kind| format!("vr/{kind}")).collect()).collect();

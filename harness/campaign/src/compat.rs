@@ -8,13 +8,9 @@ use crate::summary::{Compared, Status};
 /// Re-exported by `campaign`.
 pub(crate) mod in_root {
     #[doc(hidden)]
-    #[deprecated(note = "use `campaign::expected_flaw`")]
-    pub mod canary {
-
-        /// The former name of [`crate::expected_flaw::ExpectedFlaw`].
-        #[doc(hidden)]
-        #[deprecated(note = "use `campaign::expected_flaw::ExpectedFlaw`")]
-        pub type Canary = crate::expected_flaw::ExpectedFlaw;
+    #[deprecated(note = "use `campaign::canary`")]
+    pub mod expected_flaw {
+        pub use crate::canary::Canary as ExpectedFlaw;
     }
 
     #[doc(hidden)]

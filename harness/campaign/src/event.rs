@@ -18,9 +18,9 @@ pub enum Event<'a> {
     /// A run that had the machine to itself has ended.
     Ran { test: &'a Test, results: &'a Results, folder: Option<&'a RunFolder> },
     /// One of many simulated runs is not valid.
-    Failed { seed: u64, verdict: VerdictKind, red: &'a FailureInfo, record: Option<&'a Path> },
+    Failed { seed: u64, verdict: VerdictKind, failure: &'a FailureInfo, record: Option<&'a Path> },
     /// Why a run could not be executed or kept. The other runs continue.
-    Trouble(&'a str),
+    Problem(&'a str),
     /// A series has got this far. Comes several times a second.
     Counted(&'a Totals),
     /// The same for a shard of a campaign.

@@ -22,7 +22,7 @@ use trials::workload::custom::WorkloadChoice;
 use trials::{Case, Registry, Settings, SystemName, is_manifest};
 
 use self::source::Source;
-use crate::expected_flaw::ExpectedFlaw;
+use crate::canary::Canary;
 use crate::known::Known;
 use crate::plan::{Cell, Goals};
 
@@ -78,7 +78,7 @@ pub struct CampaignFile {
     /// Directory of recorded cases that must not fail again.
     pub regressions: Option<PathBuf>,
     cells: Vec<CellEntry>,
-    canaries: Vec<ExpectedFlaw>,
+    canaries: Vec<Canary>,
     known: Vec<Known>,
     /// `None` if the campaign was given by options.
     #[serde(skip)]
@@ -256,8 +256,8 @@ impl CellEntry {
     ///
     /// # Errors
     /// When a system is unknown.
-    pub fn canaries(&self, starts: u64, registry: &Registry) -> Result<Vec<ExpectedFlaw>, SettingsError> {
-        let canary = |flaw: FlawNote, start: u64| ExpectedFlaw {
+    pub fn canaries(&self, starts: u64, registry: &Registry) -> Result<Vec<Canary>, SettingsError> {
+        let canary = |flaw: FlawNote, start: u64| Canary {
             system: flaw.system.to_owned(),
             flaw: flaw.name.to_owned(),
             within: FLAW_RUNS_DEFAULT,

@@ -6,7 +6,7 @@ use std::fmt;
 
 use record::aggregate::shard::Finding;
 
-use crate::expected_flaw::ExpectedFlaw;
+use crate::canary::Canary;
 use crate::plan::Plan;
 
 /// A flaw, and what all searches for it have found.
@@ -38,24 +38,29 @@ pub(crate) struct FlawCount {
 impl FlawStats {
     /// The flaws that `plan` searches for, in its order, with the `findings` so far. These are numbered like the searches of the plan.
     pub(crate) fn all(plan: &Plan, findings: &BTreeMap<usize, Finding>) -> Vec<Self> {
-        let mut bugs: Vec<Self> = Vec::new();
-        for (place, ExpectedFlaw { system, flaw, .. }) in plan.goals.canaries.iter().enumerate() {
+        let mut flaws: Vec<Self> = Vec::new();
+        for (place, Canary { system, flaw, .. }) in plan.goals.canaries.iter().enumerate() {
             let Some(finding) = findings.get(&place) else { continue };
-            let known = bugs.iter().position(|bug| bug.system == *system && bug.flaw == *flaw);
+            let known = flaws.iter().position(|stats| stats.system == *system && stats.flaw == *flaw);
             let at = known.unwrap_or_else(|| {
                 let counted_as = plan.goals.variants.get(flaw).cloned();
-                bugs.push(Self { system: system.clone(), flaw: flaw.clone(), counted_as, ..Self::default() });
-                bugs.len() - 1
+                flaws.push(Self {
+                    system: system.clone(),
+                    flaw: flaw.clone(),
+                    counted_as,
+                    ..Self::default()
+                });
+                flaws.len() - 1
             });
-            bugs[at].add(finding);
+            flaws[at].add(finding);
         }
-        bugs
+        flaws
     }
 
-    /// Number of different ones among `bugs`, and how many of these were caught.
-    pub(crate) fn count<'a>(bugs: impl IntoIterator<Item = &'a Self>) -> FlawCount {
-        let different: Vec<&Self> = bugs.into_iter().filter(|bug| bug.counted_as.is_none()).collect();
-        FlawCount { all: different.len(), caught: different.iter().filter(|bug| bug.is_caught()).count() }
+    /// Number of different ones among `flaws`, and how many of these were caught.
+    pub(crate) fn count<'a>(flaws: impl IntoIterator<Item = &'a Self>) -> FlawCount {
+        let different: Vec<&Self> = flaws.into_iter().filter(|stats| stats.counted_as.is_none()).collect();
+        FlawCount { all: different.len(), caught: different.iter().filter(|stats| stats.is_caught()).count() }
     }
 
     fn add(&mut self, finding: &Finding) {
@@ -121,20 +126,20 @@ impl fmt::Display for FlawStats {
 mod tests {
     use super::*;
 
-    fn bug(findings: &[Finding]) -> FlawStats {
-        let mut bug = FlawStats::default();
-        findings.iter().for_each(|finding| bug.add(finding));
-        bug
+    fn stats(findings: &[Finding]) -> FlawStats {
+        let mut stats = FlawStats::default();
+        findings.iter().for_each(|finding| stats.add(finding));
+        stats
     }
 
     #[test]
     fn a_bug_is_caught_if_every_search_found_it() {
         let found = |runs, clients| Finding::Found { runs, clients };
-        let caught = bug(&[found(9, None), found(1, Some(4)), found(3, Some(5))]);
+        let caught = stats(&[found(9, None), found(1, Some(4)), found(3, Some(5))]);
         assert!(caught.is_caught());
         assert_eq!(caught.found.to_string(), "3 (9)");
         assert_eq!(caught.seen_by_clients.to_string(), "5 (5)");
-        let missed = bug(&[found(9, None), Finding::Missed]);
+        let missed = stats(&[found(9, None), Finding::Missed]);
         assert!(!missed.is_caught());
         assert_eq!(missed.to_string(), "found by 1 of 2 searches");
         assert!(missed.ease() < caught.ease(), "clients never saw it, so it comes first");

@@ -17,8 +17,8 @@ use crate::summary::Summary;
 /// # Errors
 /// When a file cannot be read or written.
 pub fn add(parent: &Path, folder: &CampaignFolder, summary: &Summary) -> io::Result<()> {
-    let Summary { total, bugs, failures, .. } = summary;
-    let flaws = FlawStats::count(bugs);
+    let Summary { total, flaws: stats, failures, .. } = summary;
+    let flaws = FlawStats::count(stats);
     let entry = Entry {
         folder: folder.path().file_name().unwrap_or_default().into(),
         commit: summary.plan.commit_under_test(),
@@ -28,7 +28,7 @@ pub fn add(parent: &Path, folder: &CampaignFolder, summary: &Summary) -> io::Res
         seconds: total.seconds,
         failures: failures.iter().map(|failure| (failure.signature.to_string(), failure.runs)).collect(),
         canaries: (flaws.all, flaws.caught),
-        runs_until_found: bugs.iter().filter_map(|bug| bug.found.median()).sum(),
+        runs_until_found: stats.iter().filter_map(|flaw| flaw.found.median()).sum(),
     };
     append(parent, &entry)
 }

@@ -37,7 +37,7 @@ pub(crate) enum Job {
     /// Runs the recorded case in a directory, and keeps the run if it is not valid.
     Replay { case: PathBuf },
     /// Runs a system with a flaw until that is found.
-    Find(ExpectedFlaw),
+    Find(Canary),
 }
 
 /// What a worker answers.

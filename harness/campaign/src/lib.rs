@@ -7,11 +7,11 @@
 //! The runs are done by worker processes. A [`series`] uses the same [`pool`] for one cell, with one seed after another.
 
 pub mod base;
+pub mod canary;
 mod cause;
 mod compat;
 pub mod event;
 mod excuse;
-pub mod expected_flaw;
 pub mod file;
 mod flaw_stats;
 pub mod folder;

@@ -13,7 +13,7 @@ use trials::config::test::{COMMIT, WorldKind};
 use trials::{Registry, Settings};
 use twox_hash::XxHash64;
 
-use crate::expected_flaw::ExpectedFlaw;
+use crate::canary::Canary;
 use crate::known::Known;
 
 /// What a campaign is to do.
@@ -31,8 +31,8 @@ pub struct Goals {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub real_runs: Option<usize>,
     pub cells: Vec<Cell>,
-    pub canaries: Vec<ExpectedFlaw>,
-    /// For each expected flaw that is a variant of another one, the name of that one.
+    pub canaries: Vec<Canary>,
+    /// For each canary that is a variant of another one, the name of that one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub variants: BTreeMap<String, String>,
     pub known: Vec<Known>,
@@ -107,7 +107,7 @@ pub struct Program {
 impl Goals {
     /// Searches for `canaries`, which are flaws of the systems of `registry`.
     #[must_use]
-    pub fn of_canaries(canaries: Vec<ExpectedFlaw>, registry: &Registry) -> Self {
+    pub fn of_canaries(canaries: Vec<Canary>, registry: &Registry) -> Self {
         let is_searched = |flaw: &str| canaries.iter().any(|expected| expected.flaw == flaw);
         let mut variants = BTreeMap::new();
         for flaw in registry.systems().iter().flat_map(|system| system.flaws()) {
@@ -146,8 +146,8 @@ impl Plan {
     }
 
     /// The search for `expected`, whose seeds count from the first one of the campaign.
-    pub(crate) fn search(&self, expected: &ExpectedFlaw) -> ExpectedFlaw {
-        ExpectedFlaw { start: self.first_seed.wrapping_add(expected.start), ..expected.clone() }
+    pub(crate) fn search(&self, expected: &Canary) -> Canary {
+        Canary { start: self.first_seed.wrapping_add(expected.start), ..expected.clone() }
     }
 
     /// Number of runs of `cell` that belong to `shard`; `None` without a limit.

@@ -24,7 +24,8 @@ pub fn of_series(totals: &Totals, took: Duration) -> String {
 /// A shard in one line, for logs.
 #[must_use]
 pub fn line(plan: &Plan, shard: &Shard, rate: f64) -> String {
-    let failure = |group: &Group| format!("  {} {}", plain(&group.red.signature.to_string()), group.count());
+    let failure =
+        |group: &Group| format!("  {} {}", plain(&group.failure.signature.to_string()), group.count());
     pace(plan, shard, rate) + &shard.failures.values().map(failure).collect::<String>()
 }
 
@@ -62,7 +63,7 @@ fn failures(shard: &Shard) -> String {
     let mut groups: Vec<&Group> = shard.failures.values().collect();
     groups.sort_by_key(|group| std::cmp::Reverse(group.count()));
     let line = |group: &&Group| {
-        let signature = plain(&group.red.signature.to_string());
+        let signature = plain(&group.failure.signature.to_string());
         let runs = group.count();
         let seed = group.first().seed;
         format!("  {signature:<28}{runs:>7} runs, such as seed {seed}\n")

@@ -78,7 +78,7 @@ impl Series {
                 }
                 Err(error) => {
                     totals.add_failed(error.to_string());
-                    reporter.report(Event::Trouble(&error.to_string()))?;
+                    reporter.report(Event::Problem(&error.to_string()))?;
                 }
             }
         }
@@ -97,6 +97,6 @@ impl Series {
         let kept = (results.cause != Some(Cause::Interrupted)).then(|| trial.keep(&self.store));
         reporter.report(Event::Ran { test, results, folder: kept.iter().flatten().next() })?;
         let Some(Err(error)) = kept else { return Ok(()) };
-        reporter.report(Event::Trouble(&totals.lose(test.seed, &error)))
+        reporter.report(Event::Problem(&totals.lose(test.seed, &error)))
     }
 }

@@ -46,7 +46,7 @@ pub struct Summary {
     #[serde(skip)]
     pub plan: Plan,
     #[serde(skip)]
-    pub(crate) bugs: Vec<FlawStats>,
+    pub(crate) flaws: Vec<FlawStats>,
 }
 
 /// A failure and its runs.
@@ -101,7 +101,7 @@ pub enum Status {
     Harness,
 }
 
-/// A recorded case or an expected flaw, and whether it ended as it should.
+/// A recorded case or a canary, and whether it ended as it should.
 #[derive(Debug, Clone, Serialize)]
 pub struct Check {
     pub name: String,
@@ -134,21 +134,21 @@ impl Summary {
             total.failures.values().partition(|group| Status::of(group, &plan) == Status::New);
         let causes = by_cause(new).into_iter().chain(rest.into_iter().map(|group| vec![group]));
         let failures: Vec<Failure> = causes.map(|cause| Failure::of(&cause, &plan)).collect();
-        let bugs = FlawStats::all(&plan, &total.canaries);
+        let flaws = FlawStats::all(&plan, &total.canaries);
         let mut summary = Self {
             verdict: VerdictKind::Valid,
             exit_code: VALID,
             reasons: Vec::new(),
             failures,
             regressions: total.regressions.iter().map(Check::of_regression).collect(),
-            canaries: bugs.iter().map(Check::of_flaw).collect(),
+            canaries: flaws.iter().map(Check::of_flaw).collect(),
             unfinished,
             commit: plan.program.commit.clone(),
             system_commits: plan.commits.clone(),
             first_seed: plan.first_seed,
             total,
             plan,
-            bugs,
+            flaws,
         };
         summary.judge();
         summary
@@ -232,9 +232,9 @@ impl Summary {
         let seconds = self.total.seconds;
         if self.total.cells.is_empty() {
             let cases = counted(self.regressions.len() as u64, "recorded case");
-            let flaws = counted(FlawStats::count(&self.bugs).all as u64, "flaw");
+            let flaws = counted(FlawStats::count(&self.flaws).all as u64, "flaw");
             let seed = self.first_seed;
-            return match (self.regressions.len(), self.bugs.len()) {
+            return match (self.regressions.len(), self.flaws.len()) {
                 (0, _) => format!("{flaws} in {seconds:.0} s, from seed {seed}"),
                 (_, 0) => format!("{cases} in {seconds:.0} s"),
                 (_, _) => format!("{cases} and {flaws} in {seconds:.0} s, from seed {seed}"),
@@ -247,7 +247,7 @@ impl Summary {
         )
     }
 
-    /// All regressions, and the expected flaws that were missed.
+    /// All regressions, and the canaries that were missed.
     pub(crate) fn notable_checks(&self) -> impl Iterator<Item = &Check> {
         self.regressions.iter().chain(self.canaries.iter().filter(|check| check.exit_code != VALID))
     }
@@ -255,7 +255,7 @@ impl Summary {
     /// The runs, and the flaws of each system.
     pub(crate) fn tables(&self) -> Vec<Table> {
         let cells = (!self.plan.goals.cells.is_empty()).then(|| Table::of_runs(&self.plan, &self.total));
-        cells.into_iter().chain(Table::of_flaws(&self.bugs)).collect()
+        cells.into_iter().chain(Table::of_flaws(&self.flaws)).collect()
     }
 }
 
@@ -266,16 +266,16 @@ impl Failure {
         let first = group.first();
         let cells: BTreeSet<usize> = groups.iter().flat_map(|group| group.runs.keys().copied()).collect();
         Self {
-            signature: group.red.signature.clone(),
-            also: groups[1..].iter().map(|group| group.red.signature.clone()).collect(),
+            signature: group.failure.signature.clone(),
+            also: groups[1..].iter().map(|group| group.failure.signature.clone()).collect(),
             status: Status::of(group, plan),
             base: None,
             not_on_base: BTreeSet::new(),
             runs: groups.iter().map(|group| group.count()).sum(),
             cells: cells.into_iter().map(|cell| plan.goals.cells[cell].name()).collect(),
             seed: first.seed,
-            reason: group.red.reason.clone(),
-            record: group.red.record.clone(),
+            reason: group.failure.reason.clone(),
+            record: group.failure.record.clone(),
             shrunk: group.shrunk.clone(),
             command: plan.goals.cells[first.cell].command(first.seed),
             groups: groups.iter().copied().cloned().collect(),
@@ -331,13 +331,13 @@ impl Failure {
 
 impl Status {
     fn of(group: &Group, plan: &Plan) -> Self {
-        let signature = &group.red.signature;
+        let signature = &group.failure.signature;
         // The workers have applied the same rule, but an excuse may have expired since.
         let excuses = plan.goals.known_signatures();
         let is_excused = |symptoms: &Symptoms| unexcused(signature, &symptoms.shows, &excuses).is_empty();
         let known =
             if group.symptom_sets().iter().all(is_excused) { plan.goals.known(signature) } else { None };
-        match (known, group.red.cause) {
+        match (known, group.failure.cause) {
             (Some(known), _) => Self::Known { issue: known.issue.clone(), until: known.until.to_string() },
             (None, Cause::Harness) => Self::Harness,
             (None, _) if group.is_invalid() => Self::New,
@@ -361,7 +361,7 @@ impl std::fmt::Display for Status {
 
 impl Check {
     fn of_regression((name, outcome): (&String, &Outcome)) -> Self {
-        let failure = outcome.red.as_ref();
+        let failure = outcome.failure.as_ref();
         let result = failure.map_or_else(
             || "valid".to_owned(),
             |failure| format!("{}: {}", failure.signature, failure.reason),
@@ -369,8 +369,8 @@ impl Check {
         Self { name: name.clone(), exit_code: outcome.exit_code(), result }
     }
 
-    fn of_flaw(bug: &FlawStats) -> Self {
-        let exit_code = if bug.is_caught() { VALID } else { HARNESS_FAILURE };
-        Self { name: format!("canary {} {}", bug.system, bug.flaw), exit_code, result: bug.to_string() }
+    fn of_flaw(stats: &FlawStats) -> Self {
+        let exit_code = if stats.is_caught() { VALID } else { HARNESS_FAILURE };
+        Self { name: format!("canary {} {}", stats.system, stats.flaw), exit_code, result: stats.to_string() }
     }
 }

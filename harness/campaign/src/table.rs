@@ -32,7 +32,7 @@ impl Table {
 
     /// One table for each system: how many searches found each of its flaws, and after how many runs. The flaws that are hardest to see for
     /// clients come first.
-    pub(crate) fn of_flaws(bugs: &[FlawStats]) -> Vec<Self> {
+    pub(crate) fn of_flaws(flaws: &[FlawStats]) -> Vec<Self> {
         let row =
             |FlawStats { flaw, counted_as, searches, found, seen_by_clients: clients, .. }: &FlawStats| {
                 let of = |runs: &Runs| format!("{} of {searches}", runs.number());
@@ -42,14 +42,14 @@ impl Table {
                 vec![name, of(found), found.to_string(), of(clients), clients.to_string()]
             };
         let table = |system: String| {
-            let mut bugs: Vec<&FlawStats> = bugs.iter().filter(|bug| bug.system == system).collect();
-            bugs.sort_by_key(|bug| bug.ease());
-            let count = FlawStats::count(bugs.iter().copied());
+            let mut flaws: Vec<&FlawStats> = flaws.iter().filter(|stats| stats.system == system).collect();
+            flaws.sort_by_key(|stats| stats.ease());
+            let count = FlawStats::count(flaws.iter().copied());
             let name = format!("{system}: {} of {} flaws caught", count.caught, count.all);
             let head = [&name, "found", "runs", "seen by clients", "runs"].map(str::to_owned).to_vec();
-            Self(once(head).chain(bugs.into_iter().map(row)).collect())
+            Self(once(head).chain(flaws.into_iter().map(row)).collect())
         };
-        distinct(bugs.iter().map(|bug| bug.system.clone())).into_iter().map(table).collect()
+        distinct(flaws.iter().map(|stats| stats.system.clone())).into_iter().map(table).collect()
     }
 
     pub(crate) fn text(&self) -> String {

@@ -124,10 +124,10 @@ impl Totals {
     pub(crate) fn add(&mut self, outcome: &Outcome) {
         self.counts.add(outcome);
         self.redrawn += u64::from(outcome.redrawn);
-        self.tally.add(outcome.verdict, outcome.red.as_ref().map(|failure| failure.cause));
+        self.tally.add(outcome.verdict, outcome.failure.as_ref().map(|failure| failure.cause));
         self.code = self.exit_code();
         let seed = outcome.seed;
-        let failure = outcome.red.clone();
+        let failure = outcome.failure.clone();
         self.not_valid.extend(failure.map(|failure| NotValid {
             seed,
             failure: failure.failure,

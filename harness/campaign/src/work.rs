@@ -1,4 +1,4 @@
-//! Works on a shard: first the recorded cases and the expected flaws, then the cells, and finally the failing runs are stored and shrunk.
+//! Works on a shard: first the recorded cases and the canaries, then the cells, and finally the failing runs are stored and shrunk.
 //!
 //! Results are written every few seconds, in the order of the runs. So a shard can be continued after its process was killed.
 
@@ -110,7 +110,7 @@ impl Work<'_> {
     /// Number of signatures that are not known.
     fn new_failures(&self) -> usize {
         let goals = &self.plan.goals;
-        let is_new = |group: &&Group| group.is_invalid() && goals.known(&group.red.signature).is_none();
+        let is_new = |group: &&Group| group.is_invalid() && goals.known(&group.failure.signature).is_none();
         self.shard.failures.values().filter(is_new).count()
     }
 

@@ -25,8 +25,8 @@ use trials::shrink::{Attempts, Shrinker};
 use trials::{Case, Registry, RunOptions, Settings, StoredRun};
 use worlds::host::machine_time;
 
+use crate::canary::Canary;
 use crate::excuse::beyond;
-use crate::expected_flaw::ExpectedFlaw;
 use crate::job::{Answer, Job, Setup};
 
 /// The most smaller cases that are tried for a failure.
@@ -38,7 +38,7 @@ const REDRAWN_MAX: u32 = 2;
 /// The distance to that seed. The next seeds belong to the next runs.
 const REDRAWN_SEED_STEP: u64 = 1_000_000_000;
 
-/// How long clients send operations in the runs of an expected flaw.
+/// How long clients send operations in the runs of a canary.
 const FLAW_TIME_LIMIT: Duration = Duration::from_secs(10);
 
 /// What a worker needs for its jobs.
@@ -111,7 +111,7 @@ impl Worker<'_> {
             let seed = seed.wrapping_add(u64::from(redrawn) * REDRAWN_SEED_STEP);
             let outcome = self.run_case(&cell.template.case(seed, 0)?, cell.options)?;
             match outcome
-                .red
+                .failure
                 .as_ref()
                 .filter(|failure| failure.cause == Cause::Vacuous && redrawn < REDRAWN_MAX)
             {
@@ -135,7 +135,7 @@ impl Worker<'_> {
         let StoredRun { folder, results } = trials::run(case, &self.store, options)?;
         let mut outcome = Outcome::of(&beyond(&self.known, &results), None);
         outcome.cpu_s = spent_s()? - before;
-        match &mut outcome.red {
+        match &mut outcome.failure {
             Some(failure) => failure.record = Some(folder.path().to_owned()),
             None => _ = remove_run(&folder),
         }
@@ -178,7 +178,7 @@ impl Worker<'_> {
 }
 
 fn find(
-    ExpectedFlaw { system, flaw, within, clients_within, start }: &ExpectedFlaw,
+    Canary { system, flaw, within, clients_within, start }: &Canary,
     registry: &Registry,
 ) -> io::Result<Finding> {
     let system = registry.installed(&system.as_str().into()).map_err(io::Error::other)?;

@@ -72,7 +72,7 @@ pub(crate) struct Cost {
 
 /// A power loss, and a run of the check that shows its failure.
 #[derive(Debug)]
-pub(crate) struct Witness {
+pub(crate) struct Counterexample {
     pub(crate) cut: PowerCut,
     pub(crate) kind: FailureKind,
     pub(crate) execution: Execution,
@@ -125,14 +125,18 @@ impl<'a> Checker<'a> {
     }
 
     /// Runs the check again on a state that has failed. `None` if it passes this time, and from then on.
-    pub(crate) fn repeat(&self, sandbox: &mut Sandbox<'_>, cut: &PowerCut) -> Result<Option<Witness>, Abort> {
+    pub(crate) fn repeat(
+        &self,
+        sandbox: &mut Sandbox<'_>,
+        cut: &PowerCut,
+    ) -> Result<Option<Counterexample>, Abort> {
         let state = cut.state();
         let slot = self.slot(&state, cut);
         let execution = self.run(sandbox, self.job(cut, Timeout::Full), state)?;
         let observation = self.observation(&execution);
         *lock(&slot) = Some(observation.clone());
         Ok(match self.outcome(sandbox, cut, &observation, Timeout::Full)? {
-            Outcome::Failed(kind) => Some(Witness { cut: cut.clone(), kind, execution }),
+            Outcome::Failed(kind) => Some(Counterexample { cut: cut.clone(), kind, execution }),
             Outcome::Passed | Outcome::Abandoned => None,
         })
     }

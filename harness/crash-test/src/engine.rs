@@ -170,7 +170,7 @@ impl Engine<'_> {
         let has_tried_all =
             state.is_complete() && cost.abandoned == 0 && findings.ungrouped == 0 && findings.flaky == 0;
         for (number, group) in (1..).zip(findings.sorted()) {
-            let ext4 = match (findings.is_found_on_ext4(group.example.witness.kind), has_tried_all) {
+            let ext4 = match (findings.is_found_on_ext4(group.example.counterexample.kind), has_tried_all) {
                 (true, _) => Ext4Search::Found,
                 (false, true) => Ext4Search::NotFound,
                 (false, false) => Ext4Search::Incomplete,

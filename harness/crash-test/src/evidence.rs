@@ -33,7 +33,7 @@ pub(crate) fn keep(
     checker: &Checker<'_>,
 ) -> io::Result<Failure> {
     let Checker { baseline, printed, .. } = checker;
-    let Example { witness: example, essential, .. } = &group.example;
+    let Example { counterexample: example, essential, .. } = &group.example;
     let acknowledged = example.cut.point.acknowledged;
     let explain = |next| baseline.acknowledgements.explain(&example.execution.stdout, acknowledged, next);
     let needs_strict_reading =

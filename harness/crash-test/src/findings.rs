@@ -9,7 +9,7 @@ use disks::Choice;
 use record::crash_test::FailureKind;
 
 use crate::cause::Cause;
-use crate::checker::Witness;
+use crate::checker::Counterexample;
 use crate::point::PowerCut;
 
 /// The most causes. Further failures are only counted.
@@ -37,7 +37,7 @@ pub(crate) struct Group {
 /// A reduced failure.
 #[derive(Debug)]
 pub(crate) struct Example {
-    pub(crate) witness: Witness,
+    pub(crate) counterexample: Counterexample,
     /// The part of its loss that the failure needs.
     pub(crate) essential: PowerCut,
     /// Whether its reduction was completed.
@@ -88,7 +88,7 @@ impl Findings {
 
     /// Adds a reduced failure. It absorbs the groups that it explains.
     pub(crate) fn add(&mut self, example: Example) {
-        let Witness { cut, kind, .. } = &example.witness;
+        let Counterexample { cut, kind, .. } = &example.counterexample;
         let profile = Profile { cause: Cause::of(&example.essential, *kind), ..Profile::of(cut, *kind) };
         let stands_for_it = |group: &&mut Group| {
             group.profile.covers(&profile) && !profile.is_better_example_than(&group.profile)

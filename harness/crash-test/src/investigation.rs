@@ -63,15 +63,15 @@ impl Investigation<'_, '_> {
 
     /// The reduced failure. `None` if it does not repeat.
     fn confirm(&mut self, cut: &PowerCut) -> Result<Option<Example>, Abort> {
-        let Some(witness) = self.checker.repeat(self.sandbox, cut)? else {
+        let Some(counterexample) = self.checker.repeat(self.sandbox, cut)? else {
             lock(self.findings).flaky += 1;
             return Ok(None);
         };
-        let reduced = self.reduce(cut, witness.kind).and_then(|reduced| self.example(reduced));
+        let reduced = self.reduce(cut, counterexample.kind).and_then(|reduced| self.example(reduced));
         match reduced {
             Ok(Some(example)) => Ok(Some(example)),
             Ok(None) | Err(Abort::Interrupted) => {
-                Ok(Some(Example { witness, essential: cut.clone(), is_minimal: false }))
+                Ok(Some(Example { counterexample, essential: cut.clone(), is_minimal: false }))
             }
             Err(abort) => Err(abort),
         }
@@ -94,8 +94,8 @@ impl Investigation<'_, '_> {
     }
 
     fn example(&mut self, Reduced { cut, essential, is_minimal }: Reduced) -> Result<Option<Example>, Abort> {
-        let witness = self.checker.repeat(self.sandbox, &cut)?;
-        Ok(witness.map(|witness| Example { witness, essential, is_minimal }))
+        let counterexample = self.checker.repeat(self.sandbox, &cut)?;
+        Ok(counterexample.map(|counterexample| Example { counterexample, essential, is_minimal }))
     }
 
     /// How `cut` fails, which is similar to a power loss with a failure of this `kind`. Near a hang, a slow check is taken for one.

@@ -90,8 +90,8 @@ where
         };
         let steps = AtomicUsize::new(0);
         let steps_max = STEPS_MAX + calls.calls.len() / CALLS_PER_STEP;
-        let may_go_on = || steps.fetch_add(1, Ordering::Relaxed) < steps_max && (limits.may_go_on)();
-        let limits = Limits { may_go_on: &may_go_on, ..*limits };
+        let should_continue = || steps.fetch_add(1, Ordering::Relaxed) < steps_max && (limits.may_go_on)();
+        let limits = Limits { may_go_on: &should_continue, ..*limits };
         let Calls { calls, clients, indices } = &calls;
         let (explanation, kind) = if consistency == Consistency::Sequential {
             (explain_sequential_within(&self.model, calls, clients, &limits), AnomalyKind::NotSequential)

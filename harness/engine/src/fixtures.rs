@@ -71,9 +71,9 @@ pub(crate) fn history<'a>(rows: impl IntoIterator<Item = Row<'a>>) -> History {
     let mut builder = History::builder();
     for (ms, is_call, (_, process, f, key, argument, outcome)) in edges {
         if is_call {
-            builder.ask(Time(ms * MS), *process, *f, key, argument.clone()).expect("it is free");
+            builder.invoke_with(Time(ms * MS), *process, *f, key, argument.clone()).expect("it is free");
         } else {
-            builder.answer(Time(ms * MS), *process, outcome.clone()).expect("it is busy");
+            builder.complete_with(Time(ms * MS), *process, outcome.clone()).expect("it is busy");
         }
     }
     builder.finish()

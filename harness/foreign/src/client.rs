@@ -73,7 +73,7 @@ struct ExternalClient {
 enum Purpose {
     /// It belongs to this process of the history.
     Load(Process),
-    Rehearsal,
+    WarmUp,
     /// Its node must answer from its own copy.
     Alone,
 }
@@ -145,7 +145,7 @@ impl Clients for ExternalClients {
 
     fn rehearse<'a>(&'a self) -> Pin<Box<dyn Future<Output = Result<(), String>> + 'a>> {
         let processes = (0..self.config.concurrency).map(Process);
-        let clients = processes.map(|process| self.client(Purpose::Rehearsal, self.node_of(process)));
+        let clients = processes.map(|process| self.client(Purpose::WarmUp, self.node_of(process)));
         Box::pin(warm_up::warm_up(clients.collect(), self.config.object, self.pool.manifest.starts_within.0))
     }
 }

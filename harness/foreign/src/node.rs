@@ -254,8 +254,8 @@ impl Watch<'_> {
             self.note_version()?;
             let has_printed = self.output.wait(if is_silent { POLL_INTERVAL } else { self.idle_time() });
             if has_printed {
-                self.ready.iter_mut().chain(&mut self.primary).for_each(Probe::hasten);
-                self.queries.iter_mut().for_each(Query::hasten);
+                self.ready.iter_mut().chain(&mut self.primary).for_each(Probe::reset_interval);
+                self.queries.iter_mut().for_each(Query::reset_interval);
             }
         }
     }

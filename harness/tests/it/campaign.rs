@@ -340,7 +340,7 @@ fn junit_has_an_error_exactly_if_the_campaign_fails() {
     let merge = |valid: u64, unknown: u64, second_is_finished: bool| {
         let mut shard = Shard { finished: true, ..Shard::new(1) };
         let mut outcome = Outcome::failed("rsm", 1, "nothing succeeded".to_owned());
-        outcome.red.as_mut().unwrap().cause = Cause::Vacuous;
+        outcome.failure.as_mut().unwrap().cause = Cause::Vacuous;
         (0..unknown).for_each(|_| drop(shard.add(0, outcome.clone())));
         shard.cells[0].runs += valid;
         home.write("parts/shard-0/shard.json", &serde_json::to_string(&shard).unwrap());

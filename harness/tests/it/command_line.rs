@@ -49,7 +49,7 @@ fn the_error_for_an_unknown_name_lists_the_known_names_and_the_nearest() {
 
 #[test]
 fn the_error_for_an_unknown_way_to_answer_reads_lists_the_known_ways() {
-    refused("--reads lease", &["pb", "\"lease\"", "one way only"]);
+    refused("--reads lease", &["pb", "has no read modes"]);
     for run in ["run", "run --world sim"] {
         let ended = without_trace(&format!("{run} --system vr --workload register --reads quorum"));
         ended.expect_sentence(BAD_ARGUMENTS, &["vr", "\"quorum\"", "log or lease"]);

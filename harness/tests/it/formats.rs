@@ -23,7 +23,7 @@ fn nasty() -> Summary {
     folder.write_plan(&plan).expect("it can be written");
 
     let mut run = Outcome { verdict: VerdictKind::Invalid, ..Outcome::failed(NASTY, 7, NASTY.to_owned()) };
-    run.red
+    run.failure
         .iter_mut()
         .for_each(|failure| (failure.cause, failure.record) = (Cause::Violation, Some(NASTY.into())));
     let mut shard = Shard { finished: true, seconds: 2.0, ..Shard::new(1) };

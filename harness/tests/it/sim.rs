@@ -425,7 +425,7 @@ fn first_caught(flaw: FlawNote) -> Case {
 }
 
 /// A directory in which the program has run a case that shows the flaw.
-fn red_run(flaw: &str) -> Home {
+fn failed_run(flaw: &str) -> Home {
     let flaws = system("pb").flaws();
     let note = flaws.iter().find(|note| note.name == flaw).expect("it is a flaw of pb");
     let Test { seed, workload, .. } = first_caught(*note).test;
@@ -439,7 +439,7 @@ fn red_run(flaw: &str) -> Home {
 
 #[test]
 fn an_invalid_run_replays_byte_for_byte_from_its_folder_in_a_new_process() {
-    let home = red_run("pb-append-dedup-not-atomic");
+    let home = failed_run("pb-append-dedup-not-atomic");
     let folder = home.path().join("store/latest").canonicalize().unwrap();
     let replay = || Home::new().call(&["replay", folder.to_str().unwrap()]);
     replay().prints(1, &["byte for byte"]);
@@ -452,7 +452,7 @@ fn an_invalid_run_replays_byte_for_byte_from_its_folder_in_a_new_process() {
 #[test]
 #[ignore = "long"]
 fn a_failing_run_is_shrunk_to_at_most_three_faults_and_fails_in_the_same_way() {
-    let home = red_run("pb-handler-lock-deadlock");
+    let home = failed_run("pb-handler-lock-deadlock");
     home.run("shrink latest").prints(1, &[]);
     let schedule = home.read("store/latest/schedule.toml");
     assert!(schedule.matches("[[fault]]").count() <= 3, "{schedule}");

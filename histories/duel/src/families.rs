@@ -247,11 +247,11 @@ fn draw(shape: Shape) -> History {
 
 fn ask(builder: &mut Builder, time: u64, live: &Open) {
     let key = format!("k{}", live.key);
-    builder.ask(Time(time), live.process, live.f, &key, live.argument.clone()).expect("clients take turns");
+    builder.invoke_with(Time(time), live.process, live.f, &key, live.argument.clone()).expect("clients take turns");
 }
 
 fn answer(builder: &mut Builder, time: u64, process: u64, outcome: Outcome) {
-    builder.answer(Time(time), process, outcome).expect("clients take turns");
+    builder.complete_with(Time(time), process, outcome).expect("clients take turns");
 }
 
 fn start(ask: Ask) -> Value {

@@ -31,7 +31,7 @@ pub(super) struct Work {
 
 /// Whether a search gives up although its [`Limits`] would let it continue.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Patience {
+pub(super) enum Effort {
     /// Only the first search is made.
     Brief,
     Limited,
@@ -74,13 +74,13 @@ pub(super) fn decide<M: Model>(
     model: &M,
     calls: &[Call<M::Input, M::Output>],
     limits: &Limits<'_>,
-    patience: Patience,
+    effort: Effort,
 ) -> Decision<M::State> {
     let mut orders = Vec::new();
     let mut unknown = None;
     for partition in partition::split(model, calls) {
         let mut searched = Interned::new(model);
-        let decision = decide_partition(model, &mut searched, calls, &partition, limits, patience);
+        let decision = decide_partition(model, &mut searched, calls, &partition, limits, effort);
         effects::debug_assert_claims(model, &mut searched, calls, &partition);
         match decision.checked {
             Checked::Linearizable(order) => orders.push(order),
@@ -97,12 +97,12 @@ pub(super) fn decide_partition<'a, M: Model>(
     calls: &'a [Call<M::Input, M::Output>],
     partition: &Partition,
     limits: &Limits<'_>,
-    patience: Patience,
+    effort: Effort,
 ) -> Decision<M::State> {
     searched.limits_shrinking = true;
     let spans = spans(model, searched, calls, partition);
     let solver = Solver { limits, method: Method::Fitting, memory_bytes_max: limits.memory_bytes_max };
-    let outcome = solve(&mut Numbered(searched), &spans, solver, patience);
+    let outcome = solve(&mut Numbered(searched), &spans, solver, effort);
     let index = |id: OperationId| partition.calls[id.0 as usize];
     let state = |number: u32| searched.state(number).clone();
     let violation = |finding: &Finding| Violation {
@@ -126,10 +126,10 @@ pub(super) fn decide_partition<'a, M: Model>(
 }
 
 /// Searches briefly, then with a guessed order, and then for as long as it may.
-fn solve(model: &mut Numbered<'_>, spans: &[Span<u32>], solver: Solver<'_>, patience: Patience) -> Outcome {
+fn solve(model: &mut Numbered<'_>, spans: &[Span<u32>], solver: Solver<'_>, effort: Effort) -> Outcome {
     model.0.allow_work(FIRST_WORK.of(spans.len()));
     match solve_exactly(model, spans, solver) {
-        Outcome::Unknown(GaveUp::Steps, _) if patience != Patience::Brief => {}
+        Outcome::Unknown(GaveUp::Steps, _) if effort != Effort::Brief => {}
         outcome => return outcome,
     }
 
@@ -142,7 +142,7 @@ fn solve(model: &mut Numbered<'_>, spans: &[Span<u32>], solver: Solver<'_>, pati
             None => None,
         };
 
-    let is_limited = patience == Patience::Limited && guessed.is_some();
+    let is_limited = effort == Effort::Limited && guessed.is_some();
     model.0.allow_work(if is_limited { LAST_WORK.of(spans.len()) } else { u64::MAX });
     match solve_exactly(model, spans, solver) {
         Outcome::Unknown(reason, _) => Outcome::Unknown(reason, suspicion),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::decision::{Patience, decide_partition};
+use super::decision::{Effort, decide_partition};
 use super::interned::{Interned, Steps};
 use super::partition::{self, Partition};
 use super::{Call, Model};
@@ -38,7 +38,7 @@ pub struct WrongEffect {
 pub fn check_effects<M: Model>(model: &M, calls: &[Call<M::Input, M::Output>]) -> Result<(), WrongEffect> {
     for partition in partition::split(model, calls) {
         let mut searched = Interned::new(model);
-        decide_partition(model, &mut searched, calls, &partition, &Limits::default(), Patience::Limited);
+        decide_partition(model, &mut searched, calls, &partition, &Limits::default(), Effort::Limited);
         audit(model, &mut searched, calls, &partition)?;
     }
     Ok(())

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::{self, Debug, Display};
 
-use super::decision::{Decision, Patience, decide};
+use super::decision::{Decision, Effort, decide};
 use super::{Call, Checked, Model, Violation, page, partition};
 use crate::checker::Limits;
 use crate::journal::Index;
@@ -58,7 +58,7 @@ pub struct Explanation<'a, M: Model> {
 /// # Panics
 /// With debug assertions, if [`Model::effect`] or [`Model::can_still_return`] is found to be wrong.
 pub fn explain<'a, M: Model>(model: &'a M, calls: &'a [Call<M::Input, M::Output>]) -> Explanation<'a, M> {
-    let decision = decide(model, calls, &Limits::default(), Patience::Limited);
+    let decision = decide(model, calls, &Limits::default(), Effort::Limited);
     Explanation::new(model, calls, Level::Linearizable, decision)
 }
 
@@ -71,7 +71,7 @@ pub fn explain_within<'a, M: Model>(
     calls: &'a [Call<M::Input, M::Output>],
     limits: &Limits<'_>,
 ) -> Explanation<'a, M> {
-    Explanation::new(model, calls, Level::Linearizable, decide(model, calls, limits, Patience::Unlimited))
+    Explanation::new(model, calls, Level::Linearizable, decide(model, calls, limits, Effort::Unlimited))
 }
 
 impl<'a, M: Model> Explanation<'a, M> {

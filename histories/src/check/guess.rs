@@ -77,7 +77,7 @@ pub(super) fn guess(model: &mut Numbered<'_>, spans: &[Span<u32>], budget: &Budg
         }
         fitted = narrowed(spans, &guesses);
     }
-    if guesses.is_empty() || !(budget.may_go_on)() {
+    if guesses.is_empty() || !(budget.should_continue)() {
         return None;
     }
     let precedence = |pair: &Pair| Precedence { first: spans[pair.first].id, second: spans[pair.second].id };

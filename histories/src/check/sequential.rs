@@ -10,7 +10,7 @@ mod search;
 
 use std::collections::BTreeMap;
 
-use super::decision::{Decision, Patience, Work, decide};
+use super::decision::{Decision, Effort, Work, decide};
 use super::explanation::Level;
 use super::interned::{Interned, Numbered};
 use super::partition::{self, Partition};
@@ -44,7 +44,7 @@ pub fn explain_sequential<'a, M: Model>(
     calls: &'a [Call<M::Input, M::Output>],
     clients: &[u64],
 ) -> Explanation<'a, M> {
-    let decision = decide_sequential(model, calls, clients, &Limits::default(), Patience::Limited);
+    let decision = decide_sequential(model, calls, clients, &Limits::default(), Effort::Limited);
     Explanation::new(model, calls, Level::Sequential(clients.to_vec()), decision)
 }
 
@@ -58,7 +58,7 @@ pub fn explain_sequential_within<'a, M: Model>(
     clients: &[u64],
     limits: &Limits<'_>,
 ) -> Explanation<'a, M> {
-    let decision = decide_sequential(model, calls, clients, limits, Patience::Unlimited);
+    let decision = decide_sequential(model, calls, clients, limits, Effort::Unlimited);
     Explanation::new(model, calls, Level::Sequential(clients.to_vec()), decision)
 }
 
@@ -67,7 +67,7 @@ fn decide_sequential<M: Model>(
     calls: &[Call<M::Input, M::Output>],
     clients: &[u64],
     limits: &Limits<'_>,
-    patience: Patience,
+    effort: Effort,
 ) -> Decision<M::State> {
     assert_eq!(calls.len(), clients.len(), "each call needs a client");
     let partitions = partition::split(model, calls);
@@ -75,12 +75,12 @@ fn decide_sequential<M: Model>(
     let all = Clients::of(&mut searched, calls, clients, &partitions);
     let mut found = search_briefly(&mut Numbered(&mut searched), &all, limits);
     if let Found::GaveUp(GaveUp::Steps) = found {
-        let linearized = decide(model, calls, limits, Patience::Brief);
+        let linearized = decide(model, calls, limits, Effort::Brief);
         if matches!(&linearized.checked, Checked::Linearizable(order) if keeps_clients(calls, clients, order))
         {
             return linearized;
         }
-        let work = if patience == Patience::Limited { LAST_WORK.of(calls.len()) } else { u64::MAX };
+        let work = if effort == Effort::Limited { LAST_WORK.of(calls.len()) } else { u64::MAX };
         found = search_with(&mut Numbered(&mut searched), &all, Writes::InAnyOrder, work, limits);
     }
     effects::debug_assert_claims(

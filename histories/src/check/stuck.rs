@@ -107,7 +107,7 @@ fn conflicts(
         prefix.iter().filter(|span| !span.is_optional() && span.id != stuck.id).collect();
     latest.sort_unstable_by_key(|span| Reverse(span.ret));
     for candidate in latest.into_iter().take(CALLS_SEARCHED_MAX) {
-        if found.len() == CONFLICTS_MAX || model.is_exhausted() || !(budget.may_go_on)() {
+        if found.len() == CONFLICTS_MAX || model.is_exhausted() || !(budget.should_continue)() {
             break;
         }
         if found.contains(&candidate.id) {

@@ -102,9 +102,9 @@ fn outages_between(mut edges: Vec<Edge>) -> Vec<Outage> {
     let mut open = 0_u64;
     for edge in edges {
         let time = edge.time();
-        let goes_on = |last: &Outage| open > 0 || time.0 - last.to.0 <= PAUSE_NS_MAX;
+        let continues = |last: &Outage| open > 0 || time.0 - last.to.0 <= PAUSE_NS_MAX;
         let now = match stretch.take() {
-            Some(last) if goes_on(&last) => Outage { to: time, ..last },
+            Some(last) if continues(&last) => Outage { to: time, ..last },
             over => {
                 outages.extend(over);
                 Outage { from: time, to: time }
@@ -201,9 +201,9 @@ mod tests {
                 Outcome::Info { error: "timeout".to_owned() }
             };
             if is_end {
-                builder.answer(Time(t), process, outcome).unwrap();
+                builder.complete_with(Time(t), process, outcome).unwrap();
             } else {
-                builder.ask(Time(t), process, Function::Read, "k", json!(null)).unwrap();
+                builder.invoke_with(Time(t), process, Function::Read, "k", json!(null)).unwrap();
             }
         }
         builder.finish()
@@ -269,12 +269,12 @@ mod tests {
         for (at, process, key, is_answered) in
             [(0, 0, "a", true), (1, 1, "b", true), (2, 0, "a", true), (3, 1, "b", false), (4, 0, "a", true)]
         {
-            builder.ask(Time(at * S), process, Function::Read, key, json!(null)).expect("it is free");
+            builder.invoke_with(Time(at * S), process, Function::Read, key, json!(null)).expect("it is free");
             let outcome = match is_answered {
                 true => Outcome::Ok(json!(null)),
                 false => Outcome::Info { error: "refused".to_owned() },
             };
-            builder.answer(Time(at * S + S / 2), process, outcome).expect("it is busy");
+            builder.complete_with(Time(at * S + S / 2), process, outcome).expect("it is busy");
         }
         let history = builder.finish();
         let longest =

@@ -117,7 +117,7 @@ impl<'a> Object<'a> {
     }
 
     fn judge(&self) -> Verdict {
-        let found = self.examine();
+        let found = self.check();
         let unknown = |reason: &str| {
             let place = self.key.map_or_else(String::new, |key| format!("key {}: ", plain(&key.0)));
             Verdict::Unknown(format!("{place}{reason}"))
@@ -130,10 +130,10 @@ impl<'a> Object<'a> {
         }
     }
 
-    fn examine(&self) -> Found {
+    fn check(&self) -> Found {
         let reads = final_reads::of(self)?;
         for read in &reads {
-            let anomalies = self.examine_read(*read)?;
+            let anomalies = self.check_read(*read)?;
             if !anomalies.is_empty() {
                 return Ok(anomalies);
             }
@@ -141,7 +141,7 @@ impl<'a> Object<'a> {
         Ok(final_reads::divergence(self, &reads).into_iter().collect())
     }
 
-    fn examine_read(&self, read: LastRead<'a>) -> Found {
+    fn check_read(&self, read: LastRead<'a>) -> Found {
         match (self.content(read.answer)?, read.answer) {
             (Content::Value, Datum::One(value)) => register::judge(self, read, value),
             (Content::Number, Datum::One(value)) => counter::judge(self, read, value),

@@ -86,7 +86,7 @@ fn judge(history: &History, ids: &[OperationId], limits: &Limits<'_>) -> Result<
     if deadline.has_passed() {
         return Err("time ran out while its operations were gathered".to_owned());
     }
-    match examine(&appends, &deadline) {
+    match check_appends(&appends, &deadline) {
         Verdict::Valid if deadline.has_passed() => {
             Err("time ran out before all its reads were compared".to_owned())
         }
@@ -94,7 +94,7 @@ fn judge(history: &History, ids: &[OperationId], limits: &Limits<'_>) -> Result<
     }
 }
 
-fn examine(appends: &AppendIndex<'_>, deadline: &Deadline<'_>) -> Verdict {
+fn check_appends(appends: &AppendIndex<'_>, deadline: &Deadline<'_>) -> Verdict {
     if let Some((first, second)) = appends.reused {
         return Verdict::Unknown(format!(
             "{} and {} add the same token; it cannot be decided whether it was applied once",

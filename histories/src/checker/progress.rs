@@ -148,13 +148,13 @@ mod tests {
     fn reads(spans: &[(u64, u64)]) -> History {
         let mut builder = History::builder();
         for &(call, ret) in spans {
-            builder.ask(Time(call), 0, Function::Read, "k", json!(null)).unwrap();
+            builder.invoke_with(Time(call), 0, Function::Read, "k", json!(null)).unwrap();
             let outcome = if ret % 2 == 0 {
                 Outcome::Ok(json!(null))
             } else {
                 Outcome::Fail { error: "no-primary".to_owned(), saw: None }
             };
-            builder.answer(Time(ret), 0, outcome).unwrap();
+            builder.complete_with(Time(ret), 0, outcome).unwrap();
         }
         builder.finish()
     }
@@ -200,8 +200,8 @@ mod tests {
                 (Function::Write, Outcome::Info { error: "timeout".to_owned() }),
                 (Function::Cas, Outcome::Fail { error: PRECONDITION_FAILED.to_owned(), saw: None }),
             ] {
-                builder.ask(Time(round), round, f, "k", json!(null)).unwrap();
-                builder.answer(Time(round), round, outcome).unwrap();
+                builder.invoke_with(Time(round), round, f, "k", json!(null)).unwrap();
+                builder.complete_with(Time(round), round, outcome).unwrap();
             }
         }
         let progress = Progress::of(&builder.finish(), &[set("a", &[window(0, 99)])]);

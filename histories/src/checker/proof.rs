@@ -170,7 +170,7 @@ fn relax<M: Searchable>(model: &mut M, suspect: &mut Suspect<M>, budget: &Budget
         let ids: Vec<OperationId> =
             suspect.spans.iter().filter(|span| !span.is_indeterminate()).map(|span| span.id).collect();
         for chunk in ids.chunks(size) {
-            if steps > ALL_STEPS_MAX || !(budget.may_go_on)() {
+            if steps > ALL_STEPS_MAX || !(budget.should_continue)() {
                 return;
             }
             let loose = |span: &Span<M::Op>| {

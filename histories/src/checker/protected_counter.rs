@@ -30,13 +30,13 @@ impl Checker for ProtectedCounter {
         let deadline = Deadline::of(limits);
         deadline.check();
         let objects = history.by_key();
-        let verdicts = objects.values().map(|ids| examine(history, ids, (limits, &deadline)));
+        let verdicts = objects.values().map(|ids| find_lost_update(history, ids, (limits, &deadline)));
         Report::of_objects(self.name(), verdicts.collect())
     }
 }
 
 /// Looks for a value that two releases of one lock name. Only the first one is reported: all later values follow from it.
-fn examine(
+fn find_lost_update(
     history: &History,
     ids: &[OperationId],
     (limits, deadline): (&Limits<'_>, &Deadline<'_>),

@@ -39,8 +39,8 @@ use precedence::Precedence;
 ///
 /// let mut builder = History::builder();
 /// let mut call = |time, process, f, value, answer| {
-///     builder.ask(Time(time), process, f, "k", value)?;
-///     builder.answer(Time(time + 1), process, Outcome::Ok(answer))
+///     builder.invoke_with(Time(time), process, f, "k", value)?;
+///     builder.complete_with(Time(time + 1), process, Outcome::Ok(answer))
 /// };
 /// call(1, 0, Function::Write, json!(1), json!(1))?;
 /// call(3, 0, Function::Write, json!(2), json!(2))?;

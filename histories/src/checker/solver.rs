@@ -144,7 +144,7 @@ impl<'a> Solver<'a> {
             lookahead: Lookahead::On,
             counted: None,
             guessed: &[],
-            may_go_on: self.limits.may_go_on,
+            should_continue: self.limits.may_go_on,
         }
     }
 

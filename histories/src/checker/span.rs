@@ -13,7 +13,7 @@ pub(crate) struct Span<Op> {
     pub(crate) call: u32,
     /// [`FOREVER`] if there is none.
     pub(crate) ret: u32,
-    pub(crate) duty: Necessity,
+    pub(crate) necessity: Necessity,
 }
 
 /// Whether an operation took effect.
@@ -30,16 +30,16 @@ pub(crate) enum Necessity {
 impl<Op> Span<Op> {
     /// The span of an operation; `None` if it contains no information.
     pub(crate) fn of(reading: Reading<Op>, id: OperationId, order: Order) -> Option<Self> {
-        let (op, ret, duty) = match reading {
+        let (op, ret, necessity) = match reading {
             Reading::Must(op) => (op, order.ret, Necessity::Must),
             Reading::May(op) => (op, FOREVER, Necessity::May),
             Reading::Nothing => return None,
         };
-        Some(Self { op, id, call: order.call, ret, duty })
+        Some(Self { op, id, call: order.call, ret, necessity })
     }
 
     pub(crate) const fn is_optional(&self) -> bool {
-        matches!(self.duty, Necessity::May | Necessity::Endless)
+        matches!(self.necessity, Necessity::May | Necessity::Endless)
     }
 
     /// The same operation, optional.
@@ -47,11 +47,11 @@ impl<Op> Span<Op> {
     where
         Op: Copy,
     {
-        let duty = match self.duty {
+        let necessity = match self.necessity {
             Necessity::Must | Necessity::May => Necessity::May,
             Necessity::Endless => Necessity::Endless,
         };
-        Self { duty, ..self }
+        Self { necessity, ..self }
     }
 
     /// Whether it may take effect at any time after its call, or never.

@@ -41,7 +41,7 @@ pub(super) fn pooled<M: Searchable>(model: &mut M, spans: &[Span<M::Op>]) -> Opt
             continue;
         }
         let pool = *pools.entry(span.op).or_insert_with(|| {
-            pooled.spans.push(Span { duty: Necessity::Endless, ..*span });
+            pooled.spans.push(Span { necessity: Necessity::Endless, ..*span });
             pooled.members.push(Vec::new());
             pooled.spans.len() - 1
         });

@@ -59,7 +59,7 @@ mod tests {
 
     #[test]
     fn edges_come_in_the_order_of_time() {
-        let span = |call, ret| Span { op: (), id: OperationId(0), call, ret, duty: Necessity::Must };
+        let span = |call, ret| Span { op: (), id: OperationId(0), call, ret, necessity: Necessity::Must };
         let spans = [span(0, 5), span(1, FOREVER), span(2, 3), span(4, 6)];
         let edges: Vec<(Edge, u32)> = Timeline::of(&spans).collect();
         let call = Edge::Call;

@@ -37,10 +37,10 @@ use pairs::{Evidence, Named};
 /// use serde_json::json;
 ///
 /// let mut builder = History::builder();
-/// builder.ask(Time(10), 0, Function::Write, "k", json!(1))?;
-/// builder.ask(Time(12), 1, Function::Read, "k", json!(null))?;
-/// builder.answer(Time(15), 0, Outcome::Ok(json!(1)))?;
-/// builder.answer(Time(19), 1, Outcome::Info { error: "timeout".to_owned() })?;
+/// builder.invoke_with(Time(10), 0, Function::Write, "k", json!(1))?;
+/// builder.invoke_with(Time(12), 1, Function::Read, "k", json!(null))?;
+/// builder.complete_with(Time(15), 0, Outcome::Ok(json!(1)))?;
+/// builder.complete_with(Time(19), 1, Outcome::Info { error: "timeout".to_owned() })?;
 /// let history = builder.finish();
 /// assert_eq!(history.operations().len(), 2);
 /// let [write, read] = [0, 1].map(|place| history.operations().get(place).unwrap());
@@ -169,7 +169,14 @@ impl Builder {
     ///
     /// # Errors
     /// If the process has an operation open, or time runs backwards.
-    pub fn ask(&mut self, t: Time, process: u64, f: Function, key: &str, value: Value) -> Result<(), Defect> {
+    pub fn invoke_with(
+        &mut self,
+        t: Time,
+        process: u64,
+        f: Function,
+        key: &str,
+        value: Value,
+    ) -> Result<(), Defect> {
         let key = if key.is_empty() { None } else { Some(Key::from(key)) };
         let value = self.values.intern_item(&value);
         self.record(ClientEvent { key, value, ..self.blank(t, process, f) })
@@ -181,14 +188,14 @@ impl Builder {
     /// If the process has an operation open, or time runs backwards.
     pub fn invoke(&mut self, t: Time, invocation: &Invocation) -> Result<(), Defect> {
         let Invocation { process, f, key, value } = invocation;
-        self.ask(t, process.0, *f, &key.0, value.clone())
+        self.invoke_with(t, process.0, *f, &key.0, value.clone())
     }
 
     /// Records the outcome of the process's open operation.
     ///
     /// # Errors
     /// If the process has none, or time runs backwards.
-    pub fn answer(&mut self, t: Time, process: u64, outcome: Outcome) -> Result<(), Defect> {
+    pub fn complete_with(&mut self, t: Time, process: u64, outcome: Outcome) -> Result<(), Defect> {
         let open = self.open.get(&Process(process)).ok_or(Defect::NotInvoked(Process(process)))?;
         let Row { f, key, .. } = self.rows[open.place];
         let blank = ClientEvent { key: self.key(key).cloned(), ..self.blank(t, process, f) };

@@ -11,7 +11,7 @@ const STEPS_BETWEEN_CHECKS: usize = 1 << 20;
 const MEMORY_BYTES_DEFAULT: u64 = 2 << 30;
 
 pub(crate) struct Budget<'a> {
-    may_go_on: &'a dyn Fn() -> bool,
+    should_continue: &'a dyn Fn() -> bool,
     memory_bytes_max: u64,
     /// The steps since the last check.
     steps: Cell<usize>,
@@ -23,15 +23,19 @@ pub(crate) struct Exhausted;
 
 impl<'a> Budget<'a> {
     pub(crate) const fn of(limits: &Limits<'a>) -> Self {
-        Self { may_go_on: limits.may_go_on, memory_bytes_max: limits.memory_bytes_max, steps: Cell::new(0) }
+        Self {
+            should_continue: limits.may_go_on,
+            memory_bytes_max: limits.memory_bytes_max,
+            steps: Cell::new(0),
+        }
     }
 
-    pub(crate) const fn until(may_go_on: &'a dyn Fn() -> bool) -> Self {
-        Self { may_go_on, memory_bytes_max: MEMORY_BYTES_DEFAULT, steps: Cell::new(0) }
+    pub(crate) const fn until(should_continue: &'a dyn Fn() -> bool) -> Self {
+        Self { should_continue, memory_bytes_max: MEMORY_BYTES_DEFAULT, steps: Cell::new(0) }
     }
 
     pub(crate) fn has_time(&self) -> bool {
-        (self.may_go_on)()
+        (self.should_continue)()
     }
 
     /// Counts `steps`, and occasionally checks the deadline.

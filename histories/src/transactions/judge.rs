@@ -35,16 +35,16 @@ pub fn judge_to(history: &History, level: Level) -> Result<Judgement, Unjudgeabl
     judge_while(history, level, &|| true)
 }
 
-/// Like [`judge_to`], but stops searching once `may_go_on` returns false. Levels that need a search are then undecided.
+/// Like [`judge_to`], but stops searching once `should_continue` returns false. Levels that need a search are then undecided.
 ///
 /// # Errors
 /// As [`judge`].
 pub fn judge_while(
     history: &History,
     level: Level,
-    may_go_on: &dyn Fn() -> bool,
+    should_continue: &dyn Fn() -> bool,
 ) -> Result<Judgement, Unjudgeable> {
-    judge_within(history, level, &Budget::until(may_go_on))
+    judge_within(history, level, &Budget::until(should_continue))
 }
 
 pub(crate) fn judge_within(

@@ -220,8 +220,8 @@ fn build(rng: &mut Rng, edges: &[Edge]) -> Result<History, Defect> {
         // Some events get the same time.
         now += u64::from(rng.u32(0..4) > 0);
         match edge.clone() {
-            Edge::Ask(process, f, argument) => builder.ask(Time(now), process, f, "k", argument)?,
-            Edge::Answer(process, outcome) => builder.answer(Time(now), process, outcome)?,
+            Edge::Ask(process, f, argument) => builder.invoke_with(Time(now), process, f, "k", argument)?,
+            Edge::Answer(process, outcome) => builder.complete_with(Time(now), process, outcome)?,
         }
     }
     Ok(builder.finish())

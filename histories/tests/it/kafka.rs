@@ -103,12 +103,12 @@ fn history(ops: &[Op]) -> History {
         now += group[0].pause_s * SECOND;
         for op in group {
             builder
-                .ask(Time(now), op.process, Function::Txn, op.name, op.argument.clone())
+                .invoke_with(Time(now), op.process, Function::Txn, op.name, op.argument.clone())
                 .expect("the process is free");
         }
         for op in group {
             builder
-                .answer(Time(now + SECOND / 2), op.process, op.outcome.clone())
+                .complete_with(Time(now + SECOND / 2), op.process, op.outcome.clone())
                 .expect("the process is busy");
         }
         now += SECOND;

@@ -56,12 +56,12 @@ impl Model for Greatest {
 /// Two writes at the same time, and then a read.
 fn history(read: i64) -> Result<History, Defect> {
     let mut builder = History::builder();
-    builder.ask(Time(1), 0, Function::Write, "k", json!(7))?;
-    builder.ask(Time(2), 1, Function::Write, "k", json!(5))?;
-    builder.answer(Time(3), 0, Outcome::Ok(json!(7)))?;
-    builder.answer(Time(4), 1, Outcome::Ok(json!(5)))?;
-    builder.ask(Time(5), 0, Function::Read, "k", json!(null))?;
-    builder.answer(Time(6), 0, Outcome::Ok(json!(read)))?;
+    builder.invoke_with(Time(1), 0, Function::Write, "k", json!(7))?;
+    builder.invoke_with(Time(2), 1, Function::Write, "k", json!(5))?;
+    builder.complete_with(Time(3), 0, Outcome::Ok(json!(7)))?;
+    builder.complete_with(Time(4), 1, Outcome::Ok(json!(5)))?;
+    builder.invoke_with(Time(5), 0, Function::Read, "k", json!(null))?;
+    builder.complete_with(Time(6), 0, Outcome::Ok(json!(read)))?;
     Ok(builder.finish())
 }
 

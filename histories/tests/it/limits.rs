@@ -19,11 +19,11 @@ fn hard() -> History {
     for process in 0..60 {
         let amount = rng.u32(1..1_000_000) * 2;
         builder
-            .ask(Time(process), process, Function::Inc, "k1", json!(amount))
+            .invoke_with(Time(process), process, Function::Inc, "k1", json!(amount))
             .expect("a well-formed history");
     }
-    builder.ask(Time(900), 1000, Function::Read, "k1", json!(null)).expect("a well-formed history");
-    builder.answer(Time(901), 1000, Outcome::Ok(json!(27_777_777))).expect("a well-formed history");
+    builder.invoke_with(Time(900), 1000, Function::Read, "k1", json!(null)).expect("a well-formed history");
+    builder.complete_with(Time(901), 1000, Outcome::Ok(json!(27_777_777))).expect("a well-formed history");
     builder.finish()
 }
 
@@ -56,8 +56,8 @@ fn without_any_memory_the_search_gives_up_at_once() {
 #[test]
 fn at_the_time_limit_the_reason_says_how_far_it_got() {
     let asked = AtomicU64::new(0);
-    let may_go_on = || asked.fetch_add(1, Ordering::Relaxed) + 1 < 10;
-    let reason = reason(&Limits { may_go_on: &may_go_on, ..Limits::default() });
+    let should_continue = || asked.fetch_add(1, Ordering::Relaxed) + 1 < 10;
+    let reason = reason(&Limits { may_go_on: &should_continue, ..Limits::default() });
     assert!(reason.starts_with("key k1: time ran out at the "), "{reason}");
     assert_eq!(asked.into_inner(), 10, "it stops at once");
 }
@@ -80,10 +80,10 @@ fn without_time_no_checker_says_valid() {
 fn too_many_open_operations_are_reported_in_a_sentence() {
     let mut builder = History::builder();
     for process in 0..1100 {
-        builder.ask(Time(process), process, Function::Append, "k1", json!(process % 3)).unwrap();
+        builder.invoke_with(Time(process), process, Function::Append, "k1", json!(process % 3)).unwrap();
     }
-    builder.ask(Time(2000), 2000, Function::Read, "k1", json!(null)).unwrap();
-    builder.answer(Time(2001), 2000, Outcome::Ok(json!([1]))).unwrap();
+    builder.invoke_with(Time(2000), 2000, Function::Read, "k1", json!(null)).unwrap();
+    builder.complete_with(Time(2001), 2000, Outcome::Ok(json!([1]))).unwrap();
     let verdict = Linearizable::new(ModelName::Append).check(&builder.finish(), &Limits::default()).verdict;
     let Verdict::Unknown(reason) = verdict else { panic!("{verdict:?}") };
     assert!(reason.starts_with("key k1: 1101 operations are open at the same time; allow more"), "{reason}");
@@ -96,8 +96,8 @@ fn long(model: ModelName) -> History {
     let mut time = 0;
     let mut ask = |process, f, argument, answer| {
         time += 2;
-        builder.ask(Time(time), process, f, "k1", argument).expect("a well-formed history");
-        builder.answer(Time(time + 1), process, Outcome::Ok(answer)).expect("a well-formed history");
+        builder.invoke_with(Time(time), process, f, "k1", argument).expect("a well-formed history");
+        builder.complete_with(Time(time + 1), process, Outcome::Ok(answer)).expect("a well-formed history");
     };
     for pair in 0..PAIRS {
         let value = json!(pair);
@@ -142,8 +142,8 @@ fn stale(count: u64) -> History {
         } else {
             (Function::Read, json!(null), json!(null))
         };
-        builder.ask(Time(2 * place), 0, f, "k", argument).expect("a well-formed history");
-        builder.answer(Time(2 * place + 1), 0, Outcome::Ok(answer)).expect("a well-formed history");
+        builder.invoke_with(Time(2 * place), 0, f, "k", argument).expect("a well-formed history");
+        builder.complete_with(Time(2 * place + 1), 0, Outcome::Ok(answer)).expect("a well-formed history");
     }
     builder.finish()
 }
@@ -165,8 +165,8 @@ fn every_checker_stops_when_the_time_is_up() {
         let history = if is_valid { long(model) } else { stale(2_100) };
         for enough in 0.. {
             let looks = AtomicU64::new(0);
-            let may_go_on = || looks.fetch_add(1, Ordering::Relaxed) < enough;
-            let limits = Limits { may_go_on: &may_go_on, ..Limits::default() };
+            let should_continue = || looks.fetch_add(1, Ordering::Relaxed) < enough;
+            let limits = Limits { may_go_on: &should_continue, ..Limits::default() };
             match checker.check(&history, &limits).verdict {
                 Verdict::Unknown(reason) => assert!(reason.contains("time ran out"), "{reason}"),
                 decided => {

@@ -40,14 +40,14 @@ impl Step {
     }
 }
 
-/// Whether some order of the operations explains all answers, separately for each object. Operations that are not `demanded` may have taken
+/// Whether some order of the operations explains all answers, separately for each object. Operations that are not `is_required` may have taken
 /// effect between their call and their return, or not at all.
 pub(crate) fn is_linearizable(
     history: &History,
     model: ModelName,
-    demanded: impl Fn(&Operation) -> bool,
+    is_required: impl Fn(&Operation) -> bool,
 ) -> bool {
-    is_explained(history, model, &start(model), demanded)
+    is_explained(history, model, &start(model), is_required)
 }
 
 /// The same for objects that start as `start`.
@@ -55,16 +55,16 @@ pub(crate) fn is_explained(
     history: &History,
     model: ModelName,
     start: &Value,
-    demanded: impl Fn(&Operation) -> bool,
+    is_required: impl Fn(&Operation) -> bool,
 ) -> bool {
     history.by_key().into_values().all(|ids| {
         if model == ModelName::Queue {
-            return bag::is_linearizable(history, &ids, &demanded);
+            return bag::is_linearizable(history, &ids, &is_required);
         }
         let operations = ids.into_iter().map(|id| history.operation(id));
         let steps: Vec<Step> = operations
             .filter_map(|operation| {
-                if demanded(&operation) {
+                if is_required(&operation) {
                     step(history, model, &operation)
                 } else {
                     loosened(history, model, &operation)
@@ -329,11 +329,11 @@ fn the_oracle_judges_simple_cases_correctly() {
     use histories::op::Outcome;
     let history = |second: Value| {
         let mut builder = History::builder();
-        builder.ask(Time(1), 0, Function::Write, "k", json!(1)).unwrap();
-        builder.answer(Time(2), 0, Outcome::Ok(json!(1))).unwrap();
-        builder.ask(Time(3), 0, Function::Write, "k", json!(2)).unwrap();
-        builder.ask(Time(4), 1, Function::Read, "k", json!(null)).unwrap();
-        builder.answer(Time(5), 1, Outcome::Ok(second)).unwrap();
+        builder.invoke_with(Time(1), 0, Function::Write, "k", json!(1)).unwrap();
+        builder.complete_with(Time(2), 0, Outcome::Ok(json!(1))).unwrap();
+        builder.invoke_with(Time(3), 0, Function::Write, "k", json!(2)).unwrap();
+        builder.invoke_with(Time(4), 1, Function::Read, "k", json!(null)).unwrap();
+        builder.complete_with(Time(5), 1, Outcome::Ok(second)).unwrap();
         builder.finish()
     };
     assert!(is_linearizable(&history(json!(1)), ModelName::Register, |_| true));

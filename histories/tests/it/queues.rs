@@ -84,8 +84,8 @@ fn a_long_queue_with_repeated_values_and_drains_is_judged_soon() {
         };
         let history = history(&mut Rng::with_seed(seed), shape);
         let looks = AtomicU64::new(0);
-        let may_go_on = || looks.fetch_add(1, Ordering::Relaxed) < LOOKS_MAX;
-        let limits = Limits { may_go_on: &may_go_on, ..Limits::default() };
+        let should_continue = || looks.fetch_add(1, Ordering::Relaxed) < LOOKS_MAX;
+        let limits = Limits { may_go_on: &should_continue, ..Limits::default() };
         let verdict = Linearizable::new(ModelName::Queue).check(&history, &limits).verdict;
         assert_eq!(verdict, Verdict::Valid, "seed {seed}, {unknown_percent} %");
     }

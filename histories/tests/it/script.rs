@@ -29,10 +29,10 @@ fn event(builder: &mut Builder, time: Time, line: &str) -> Result<(), histories:
         }
         f => {
             let f = Function::named(f).expect("a known function");
-            return builder.ask(time, process, f, "k1", value(rest));
+            return builder.invoke_with(time, process, f, "k1", value(rest));
         }
     };
-    builder.answer(time, process, outcome)
+    builder.complete_with(time, process, outcome)
 }
 
 fn value(text: &str) -> Value {

@@ -106,10 +106,10 @@ fn random(rng: &mut Rng, model: ModelName) -> History {
         };
         let process = names[client];
         let time = 2 * number;
-        builder.ask(Time(time), process, f, key, argument).expect("it is well formed");
+        builder.invoke_with(Time(time), process, f, key, argument).expect("it is well formed");
         let is_unknown = rng.u32(0..8) == 0;
         let outcome = if is_unknown { Outcome::Info { error: "timeout".to_owned() } } else { outcome };
-        builder.answer(Time(time + 1), process, outcome).expect("it is well formed");
+        builder.complete_with(Time(time + 1), process, outcome).expect("it is well formed");
         if is_unknown {
             names[client] += clients;
         }

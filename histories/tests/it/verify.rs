@@ -126,9 +126,9 @@ fn an_order_is_followed_to_its_end_however_far_apart_its_operations_are() {
     for number in 0..=last {
         let key = if number < 2 || last - 2 < number { "rare" } else { "usual" };
         builder
-            .ask(Time(2 * number + 1), 0, Function::Write, key, number.into())
+            .invoke_with(Time(2 * number + 1), 0, Function::Write, key, number.into())
             .expect("the client is free");
-        builder.answer(Time(2 * number + 2), 0, Outcome::Ok(number.into())).expect("it has asked");
+        builder.complete_with(Time(2 * number + 2), 0, Outcome::Ok(number.into())).expect("it has asked");
     }
     let history = builder.finish();
     let mut certificates = certified(&history, ModelName::Register);

@@ -35,9 +35,9 @@ fn registers() -> History {
                 (2 * key + 1, Function::Read, json!(null), json!(value)),
             ] {
                 time += 1;
-                builder.ask(Time(time), process, f, &name, argument).expect("clients take turns");
+                builder.invoke_with(Time(time), process, f, &name, argument).expect("clients take turns");
                 time += 1;
-                builder.answer(Time(time), process, Outcome::Ok(answer)).expect("clients take turns");
+                builder.complete_with(Time(time), process, Outcome::Ok(answer)).expect("clients take turns");
             }
         }
     }
@@ -48,9 +48,9 @@ fn report(
     history: &History,
     extent: Extent,
     executor: &dyn Executor,
-    may_go_on: &(dyn Fn() -> bool + Sync),
+    should_continue: &(dyn Fn() -> bool + Sync),
 ) -> Report {
-    let limits = Limits { may_go_on, executor, ..Limits::default() };
+    let limits = Limits { may_go_on: should_continue, executor, ..Limits::default() };
     let checker = Linearizable::new(ModelName::Register).with_extent(extent);
     checker.judge(history, &limits).expect("the model fits")
 }
@@ -92,14 +92,14 @@ fn many_workers_give_the_same_result_as_one() {
         for seed in 0..40 {
             let turns = AtomicUsize::new(0);
             // Makes some workers wait before they take the next object.
-            let may_go_on = || {
+            let should_continue = || {
                 let turn = turns.fetch_add(1, Ordering::Relaxed) as u64;
                 let waits = Rng::with_seed(seed << 32 | turn).usize(0..40);
                 (0..waits).for_each(|_| thread::yield_now());
                 true
             };
             let workers = 2 + seed as usize % 7;
-            assert_eq!(report(&history, extent, &Threads(workers), &may_go_on), alone, "seed {seed}");
+            assert_eq!(report(&history, extent, &Threads(workers), &should_continue), alone, "seed {seed}");
         }
     }
 }
@@ -129,16 +129,16 @@ fn no_object_after_the_first_violation_is_decided() {
     let mut time = 0;
     for _ in 0..100 {
         time += 2;
-        builder.ask(Time(time), 1, Function::Read, "a", json!(null)).unwrap();
-        builder.answer(Time(time + 1), 1, Outcome::Ok(json!(1))).unwrap();
+        builder.invoke_with(Time(time), 1, Function::Read, "a", json!(null)).unwrap();
+        builder.complete_with(Time(time + 1), 1, Outcome::Ok(json!(1))).unwrap();
     }
     // The search through this object never ends.
     for process in 0..60 {
         let amount = json!(1_u64 << (process + 1));
-        builder.ask(Time(time + 2), 2 + process, Function::Inc, "b", amount).unwrap();
+        builder.invoke_with(Time(time + 2), 2 + process, Function::Inc, "b", amount).unwrap();
     }
-    builder.ask(Time(time + 3), 100, Function::Read, "b", json!(null)).unwrap();
-    builder.answer(Time(time + 4), 100, Outcome::Ok(json!(77_777_777))).unwrap();
+    builder.invoke_with(Time(time + 3), 100, Function::Read, "b", json!(null)).unwrap();
+    builder.complete_with(Time(time + 4), 100, Outcome::Ok(json!(77_777_777))).unwrap();
     let history = builder.finish();
     let looks = AtomicUsize::new(0);
     let checker = Linearizable::new(ModelName::Counter);

@@ -23,3 +23,17 @@ pub(crate) mod in_root {
     #[deprecated(note = "use `disks::RenameMode`")]
     pub use crate::RenameMode as Taken;
 }
+
+impl crate::Disk {
+    #[doc(hidden)]
+    #[deprecated(note = "use `file_events`")]
+    pub fn notices(&self) -> Vec<crate::FileEvent> {
+        self.file_events()
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `durable_state`")]
+    pub fn remember(&self) -> crate::Volume {
+        self.durable_state()
+    }
+}

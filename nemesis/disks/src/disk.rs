@@ -162,13 +162,13 @@ impl Disk {
 
     /// Reports the file operations that `filter` selects before they happen. Each blocks until [`Disk::pass`], or for 200 ms.
     pub fn watch(&self, filter: Option<Box<dyn Filter>>) {
-        self.shared.lock().notices.watch(filter);
+        self.shared.lock().file_events.watch(filter);
     }
 
     /// The file events since the last call.
     #[must_use]
-    pub fn notices(&self) -> Vec<FileEvent> {
-        self.shared.lock().notices.take()
+    pub fn file_events(&self) -> Vec<FileEvent> {
+        self.shared.lock().file_events.take()
     }
 
     /// Unblocks the operations of all events up to this number.
@@ -201,7 +201,7 @@ impl Disk {
             }
             Failure::FailedSync => sync(&path) == Some(libc::EIO),
             Failure::LyingSync => {
-                sync(&self.test_file(PROMISED_FILE)).is_none() && !self.remember().has(PROMISED_FILE)
+                sync(&self.test_file(PROMISED_FILE)).is_none() && !self.durable_state().has(PROMISED_FILE)
             }
             Failure::Full => write() == Some(libc::ENOSPC),
             Failure::ReadOnly => write() == Some(libc::EROFS),
@@ -237,7 +237,7 @@ impl Disk {
 
     /// The state of the disk as it would be after a power loss now.
     #[must_use]
-    pub fn remember(&self) -> Volume {
+    pub fn durable_state(&self) -> Volume {
         let mut volume = self.volume();
         volume.lose_power(None);
         volume
@@ -277,7 +277,7 @@ impl Disk {
     /// # Errors
     /// When the machine refuses to mount it again.
     pub fn truncate_last(&mut self, bytes: u64) -> io::Result<Evidence> {
-        let mut volume = self.remember();
+        let mut volume = self.durable_state();
         let Some(file) = volume.last_written() else {
             return self.restore(volume).map(|()| Evidence::Missing);
         };

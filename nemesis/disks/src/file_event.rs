@@ -11,7 +11,7 @@ use nemesis_policy::disk::FileOp;
 pub struct FileEvent {
     /// The sequence number of the event on its disk.
     pub number: u64,
-    pub deed: FileOp,
+    pub op: FileOp,
     /// The last part of the file's path; the new one for a rename.
     pub name: String,
 }
@@ -42,7 +42,7 @@ impl FileEvents {
     pub(crate) fn add(&mut self, op: FileOp, name: &str) -> Option<u64> {
         self.filter.as_ref()?.selects(op, name).then(|| {
             self.last += 1;
-            self.fresh.push(FileEvent { number: self.last, deed: op, name: name.to_owned() });
+            self.fresh.push(FileEvent { number: self.last, op, name: name.to_owned() });
             self.last
         })
     }

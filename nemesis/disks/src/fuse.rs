@@ -26,7 +26,7 @@ use crate::forwarder::{COLLAPSE_RANGE, SYNC_DISK};
 use crate::fsync_cause::FsyncCause;
 use crate::page::{PAGE_BYTES, SECTOR_BYTES};
 use crate::recording::{CallKind, Subject};
-use crate::state::{CallId, Rights, Shared, State, permissions};
+use crate::state::{CallId, Privileges, Shared, State, permissions};
 use crate::volume::{Body, DirEntry, FileId, NewFile, RenameMode, Sync, SyncScope, Volume};
 
 /// How long the kernel may cache replies: indefinitely, because all changes go through it.
@@ -50,7 +50,7 @@ pub(crate) struct FuseAdapter {
 struct Write {
     file: FileId,
     offset: u64,
-    rights: Rights,
+    privileges: Privileges,
     is_synced: bool,
     /// Whether the kernel writes back a shared mapping.
     is_mapped: bool,
@@ -106,14 +106,14 @@ impl FuseAdapter {
     /// Reports an operation on a file, if the owner watches for it.
     fn hold(&self, op: FileOp, file: FileId, range: Option<Range<u64>>) -> Option<Held> {
         let mut state = self.shared.lock();
-        let event = state.notice(op, file)?;
+        let event = state.report_event(op, file)?;
         let path = state.volume.path(file);
         Some(Held { event, call: state.begin_call(op, path, range) })
     }
 
     fn hold_rename(&self, to: DirEntry<'_>) -> Option<Held> {
         let mut state = self.shared.lock();
-        let event = state.notices.add(FileOp::Rename, &to.name.to_string_lossy())?;
+        let event = state.file_events.add(FileOp::Rename, &to.name.to_string_lossy())?;
         let path = state.volume.entry_path(to);
         Some(Held { event, call: state.begin_call(FileOp::Rename, path, None) })
     }
@@ -138,14 +138,14 @@ impl FuseAdapter {
     }
 
     fn write_and_answer(&self, write: Write, data: &[u8], reply: ReplyWrite) {
-        let Write { file, offset, rights, is_synced, is_mapped } = write;
+        let Write { file, offset, privileges, is_synced, is_mapped } = write;
         let written = self.on(|state| {
             let length = state.room_for(file, offset, data.len() as u64)? as usize;
             // The kernel does not expect a short write when it writes pages back.
             if length < data.len() && (length == 0 || is_mapped) {
                 return Err(Errno::ENOSPC);
             }
-            state.write(file, offset, &data[..length], rights)?;
+            state.write(file, offset, &data[..length], privileges)?;
             if is_mapped {
                 state.mapped_files.insert(file);
             }
@@ -286,15 +286,15 @@ impl Filesystem for FuseAdapter {
         reply: ReplyAttr,
     ) {
         let file = FileId(ino.0);
-        let rights = if kill_suid_gid { Rights::Taken } else { Rights::Kept };
+        let privileges = if kill_suid_gid { Privileges::Cleared } else { Privileges::Kept };
         let found = self.found(|state| {
             if let Some(size) = size {
                 state.record(Subject::File(file), CallKind::Truncate { length: size });
-                state.set_length(file, size, rights)?;
+                state.set_length(file, size, privileges)?;
             }
             let is_chown = uid.is_some() || gid.is_some();
             if is_chown {
-                state.take(file, rights)?;
+                state.clear_privileges(file, privileges)?;
             }
             state.writable()?;
             if mode.is_some() || is_chown {
@@ -497,8 +497,8 @@ impl Filesystem for FuseAdapter {
         reply: ReplyWrite,
     ) {
         let file = FileId(ino.0);
-        let takes_rights = write_flags.contains(WriteFlags::FUSE_WRITE_KILL_SUIDGID);
-        let rights = if takes_rights { Rights::Taken } else { Rights::Kept };
+        let clears_privileges = write_flags.contains(WriteFlags::FUSE_WRITE_KILL_SUIDGID);
+        let privileges = if clears_privileges { Privileges::Cleared } else { Privileges::Kept };
         let is_mapped = write_flags.contains(WriteFlags::FUSE_WRITE_CACHE);
         let length = data.len() as u64;
         if flags.0 & libc::O_DIRECT != 0
@@ -507,7 +507,7 @@ impl Filesystem for FuseAdapter {
         {
             return reply.error(Refusal::EINVAL);
         }
-        let write = Write { file, offset, rights, is_synced: flags.0 & libc::O_DSYNC != 0, is_mapped };
+        let write = Write { file, offset, privileges, is_synced: flags.0 & libc::O_DSYNC != 0, is_mapped };
         let held = self.hold(FileOp::Write, file, Some(offset..offset + length));
         if held.is_none() {
             return self.write_and_answer(write, data, reply);

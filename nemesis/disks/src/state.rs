@@ -50,7 +50,7 @@ pub(crate) struct State {
     releases: u64,
     /// Number of pending fsyncs.
     waiting: u32,
-    pub(crate) notices: FileEvents,
+    pub(crate) file_events: FileEvents,
     /// The entries of the directories that programs are reading.
     listings: BTreeMap<u64, Vec<(OsString, FileId)>>,
     last_listing: u64,
@@ -84,9 +84,9 @@ impl fmt::Debug for FileClock {
 
 /// Whether a write clears the setuid and setgid bits and the capabilities of a file, as it does for unprivileged users.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Rights {
+pub(crate) enum Privileges {
     Kept,
-    Taken,
+    Cleared,
 }
 
 impl Shared {
@@ -97,7 +97,7 @@ impl Shared {
             boot: 0,
             releases: 0,
             waiting: 0,
-            notices: FileEvents::default(),
+            file_events: FileEvents::default(),
             listings: BTreeMap::new(),
             last_listing: 0,
             clock: FileClock(Box::new(SystemTime::now)),
@@ -159,7 +159,7 @@ impl Shared {
 impl Shared {
     /// Unblocks the operations of all events up to this number.
     pub(crate) fn pass(&self, number: u64) {
-        self.lock().notices.pass(number);
+        self.lock().file_events.pass(number);
         self.changed.notify_all();
     }
 
@@ -167,7 +167,7 @@ impl Shared {
     pub(crate) fn await_pass(&self, number: u64) -> Result<(), Errno> {
         let state = self.lock();
         let releases = state.releases;
-        let waits = |state: &mut State| !state.notices.has_passed(number) && state.releases == releases;
+        let waits = |state: &mut State| !state.file_events.has_passed(number) && state.releases == releases;
         let waited = self.changed.wait_timeout_while(state, HELD_MAX, waits);
         let state = waited.unwrap_or_else(PoisonError::into_inner).0;
         if state.releases == releases { Ok(()) } else { Err(Errno::EIO) }
@@ -187,9 +187,9 @@ impl State {
     }
 
     /// Reports this operation if the owner watches for it, and returns the number of the event.
-    pub(crate) fn notice(&mut self, op: FileOp, file: FileId) -> Option<u64> {
+    pub(crate) fn report_event(&mut self, op: FileOp, file: FileId) -> Option<u64> {
         let name = &self.volume.file(file).ok()?.name;
-        self.notices.add(op, &name.to_string_lossy())
+        self.file_events.add(op, &name.to_string_lossy())
     }
 
     /// Notes that a call has to wait. Calls on hidden files, which have no path, are not described.
@@ -303,7 +303,7 @@ impl State {
         file: FileId,
         offset: u64,
         bytes: &[u8],
-        rights: Rights,
+        privileges: Privileges,
     ) -> Result<(), Errno> {
         let now = self.now();
         self.record(
@@ -311,13 +311,18 @@ impl State {
             CallKind::Write { file, range: offset..offset + bytes.len() as u64 },
         );
         self.writable()?.write(file, offset, bytes, now)?;
-        self.take(file, rights)
+        self.clear_privileges(file, privileges)
     }
 
-    pub(crate) fn set_length(&mut self, file: FileId, length: u64, rights: Rights) -> Result<(), Errno> {
+    pub(crate) fn set_length(
+        &mut self,
+        file: FileId,
+        length: u64,
+        privileges: Privileges,
+    ) -> Result<(), Errno> {
         let now = self.now();
         self.writable()?.set_length(file, length, now)?;
-        self.take(file, rights)
+        self.clear_privileges(file, privileges)
     }
 
     /// `fallocate`.
@@ -348,14 +353,15 @@ impl State {
         if mode & libc::FALLOC_FL_KEEP_SIZE != 0 || end <= self.volume.length(file)? {
             return Ok(());
         }
-        self.set_length(file, end, Rights::Kept)
+        self.set_length(file, end, Privileges::Kept)
     }
 
     /// Clears the setuid and setgid bits and the capabilities of a file.
-    pub(crate) fn take(&mut self, file: FileId, rights: Rights) -> Result<(), Errno> {
+    pub(crate) fn clear_privileges(&mut self, file: FileId, privileges: Privileges) -> Result<(), Errno> {
         let Attributes { permissions, extended, .. } = self.volume.attributes(file)?;
-        let has_rights = permissions & IDENTITY_BITS != 0 || extended.contains_key(OsStr::new(CAPABILITIES));
-        if rights == Rights::Taken && has_rights {
+        let has_privileges =
+            permissions & IDENTITY_BITS != 0 || extended.contains_key(OsStr::new(CAPABILITIES));
+        if privileges == Privileges::Cleared && has_privileges {
             let attributes = self.volume.attributes_to_change(file)?;
             attributes.permissions &= !IDENTITY_BITS;
             attributes.extended.remove(OsStr::new(CAPABILITIES));
@@ -365,7 +371,7 @@ impl State {
 
     pub(crate) fn read(&self, file: FileId, offset: u64, length: usize) -> Result<Vec<u8>, Errno> {
         let mut bytes = self.volume.read(file, offset, length)?;
-        self.failures.iter().for_each(|failure| failure.spoil(file.0, offset, &mut bytes));
+        self.failures.iter().for_each(|failure| failure.corrupt(file.0, offset, &mut bytes));
         Ok(bytes)
     }
 

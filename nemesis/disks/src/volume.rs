@@ -682,7 +682,7 @@ impl Volume {
     }
 
     fn remove(&mut self, place: DirEntry<'_>, file: FileId) {
-        if !self.undo_making(place, file) {
+        if !self.undo_creation(place, file) {
             self.change(NameChange::Unlink, vec![file], vec![self.slot(place, None)]);
         }
     }

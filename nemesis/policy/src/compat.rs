@@ -133,3 +133,11 @@ impl crate::Event {
         self.visibility()
     }
 }
+
+impl crate::Failure {
+    #[doc(hidden)]
+    #[deprecated(note = "use `corrupt`")]
+    pub fn spoil(self, file: u64, offset: u64, bytes: &mut [u8]) {
+        self.corrupt(file, offset, bytes)
+    }
+}

@@ -180,7 +180,7 @@ impl Disk {
 
     fn corrupt_file(&self, file: FileId, offset: u64, bytes: &mut [u8]) {
         for failure in &self.failures {
-            failure.spoil(file.0, offset, bytes);
+            failure.corrupt(file.0, offset, bytes);
         }
     }
 

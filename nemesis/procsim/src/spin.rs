@@ -1,6 +1,6 @@
 //! Finds threads that wait for another thread in a loop without a system call. Nothing else would run while they do.
 //!
-//! Real time decides when a thread is examined, and that moment should leave no trace. So the thread is always left at the same
+//! Real time decides when a thread is inspected, and that moment should leave no trace. So the thread is always left at the same
 //! instruction of its loop. If every round has the same registers and operands, its state is then the same in every run.
 //!
 //! A loop that counts its rounds cannot be told from a long computation. It is taken for a wait only when the run would have to end
@@ -15,13 +15,13 @@ use libc::user_regs_struct;
 use crate::error::{Obstacle, StepError};
 use crate::tracee::{Stop, Tracee};
 
-/// A thread is examined after this much CPU time, and whenever that has doubled.
-const FIRST_EXAMINATION: Duration = Duration::from_millis(20);
+/// A thread is inspected after this much CPU time, and whenever that has doubled.
+const FIRST_INSPECTION: Duration = Duration::from_millis(20);
 
-/// An examination makes one single step for this much CPU time so far, which slows a long computation down by about a quarter.
+/// An inspection makes one single step for this much CPU time so far, which slows a long computation down by about a quarter.
 const CPU_TIME_PER_STEP: Duration = Duration::from_micros(200);
 
-/// The most single steps of one examination. They must cover three rounds of a loop.
+/// The most single steps of one inspection. They must cover three rounds of a loop.
 const STEPS_MAX: usize = 15_000;
 
 /// A thread in a loop is stalled for this long. The time doubles while it stays in the loop.
@@ -87,12 +87,12 @@ impl Detector {
     pub(crate) fn wait(&mut self, tracee: &Tracee) -> Result<Halt, StepError> {
         let mut used = Duration::ZERO;
         loop {
-            let more = used.max(FIRST_EXAMINATION).min(self.limit - used);
+            let more = used.max(FIRST_INSPECTION).min(self.limit - used);
             if let Some(stop) = tracee.wait_within(more)? {
                 return Ok(Halt::Stop(stop));
             }
             used += more;
-            if let Some(halt) = self.examine(tracee, used)? {
+            if let Some(halt) = self.inspect(tracee, used)? {
                 return Ok(halt);
             }
             if used == self.limit {
@@ -103,7 +103,7 @@ impl Detector {
     }
 
     /// Interrupts a thread that has `used` so much CPU time, and single-steps it. `None` if it seems to make progress.
-    fn examine(&mut self, tracee: &Tracee, used: Duration) -> Result<Option<Halt>, StepError> {
+    fn inspect(&mut self, tracee: &Tracee, used: Duration) -> Result<Option<Halt>, StepError> {
         match tracee.interrupt()? {
             Stop::Other => {}
             stop => return Ok(Some(Halt::Stop(stop))),

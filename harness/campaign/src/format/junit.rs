@@ -1,4 +1,4 @@
-//! A campaign as JUnit's XML, which every CI service reads: one test case for each cell, signature, recorded case and expected flaw, none
+//! A campaign as JUnit's XML, which every CI service reads: one test case for each cell, signature, recorded case and canary, none
 //! for a seed. A test case fails only if it makes the campaign fail.
 
 use std::time::Duration;

@@ -28,7 +28,7 @@ struct Sweep<'a> {
     finished: ReorderBuffer<Result<Outcome, String>>,
     to_keep: VecDeque<Job>,
     /// The failing runs that are kept, by seed.
-    red: BTreeMap<u64, (VerdictKind, FailureInfo)>,
+    failures: BTreeMap<u64, (VerdictKind, FailureInfo)>,
 }
 
 pub(super) fn run(series: &Series, totals: &mut Totals, reporter: &mut dyn Reporter) -> io::Result<()> {
@@ -39,7 +39,7 @@ pub(super) fn run(series: &Series, totals: &mut Totals, reporter: &mut dyn Repor
     };
     let finished = ReorderBuffer::starting_at(0);
     let to_keep = VecDeque::new();
-    let failure = BTreeMap::new();
+    let failures = BTreeMap::new();
     let mut sweep = Sweep {
         fail_fast: &series.template.test.fail_fast,
         totals,
@@ -47,7 +47,7 @@ pub(super) fn run(series: &Series, totals: &mut Totals, reporter: &mut dyn Repor
         begun: 0,
         finished,
         to_keep,
-        red: failure,
+        failures,
     };
     if pool::run(processors(), &setup, &*interrupt::flag()?, &mut sweep)? == End::Interrupted {
         totals.interrupt();
@@ -73,9 +73,9 @@ impl Sweep<'_> {
     /// Has the run kept if it is the last one, or one of the first that fail in this way.
     fn add(&mut self, outcome: Outcome) -> io::Result<()> {
         self.totals.add(&outcome);
-        let Outcome { seed, verdict, red: failure, .. } = outcome;
+        let Outcome { seed, verdict, failure, .. } = outcome;
         let alike = |failure: &FailureInfo| {
-            self.red.values().filter(|(_, kept)| kept.failure == failure.failure).count()
+            self.failures.values().filter(|(_, kept)| kept.failure == failure.failure).count()
         };
         let is_last = seed == self.totals.seed(self.totals.asked - 1);
         let is_kept = is_last || failure.as_ref().is_some_and(|failure| alike(failure) < KEPT_PER_FAILURE);
@@ -86,7 +86,7 @@ impl Sweep<'_> {
             return Ok(());
         }
         let digest = failure.as_ref().and_then(|failure| failure.digest);
-        self.red.extend(failure.map(|failure| (seed, (verdict, failure))));
+        self.failures.extend(failure.map(|failure| (seed, (verdict, failure))));
         match record {
             Some(record) => self.kept(seed, Answer::Kept(record))?,
             None => self.to_keep.push_back(Job::Keep { cell: 0, seed, digest }),
@@ -97,12 +97,12 @@ impl Sweep<'_> {
     fn kept(&mut self, seed: u64, answer: Answer) -> io::Result<()> {
         match answer {
             Answer::Kept(record) => drop(self.totals.kept.insert(seed, record)),
-            Answer::Failed(why) => self.reporter.report(Event::Trouble(&self.totals.lose(seed, &why)))?,
+            Answer::Failed(why) => self.reporter.report(Event::Problem(&self.totals.lose(seed, &why)))?,
             answer => unreachable!("a worker kept a run, and answered {answer:?}"),
         }
         let record = self.totals.kept.get(&seed).map(AsRef::as_ref);
-        let Some((verdict, failure)) = self.red.get(&seed) else { return Ok(()) };
-        self.reporter.report(Event::Failed { seed, verdict: *verdict, red: failure, record })
+        let Some((verdict, failure)) = self.failures.get(&seed) else { return Ok(()) };
+        self.reporter.report(Event::Failed { seed, verdict: *verdict, failure, record })
     }
 }
 

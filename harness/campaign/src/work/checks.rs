@@ -1,4 +1,4 @@
-//! The first part of the work: recorded cases that must not fail again, and expected flaws.
+//! The first part of the work: recorded cases that must not fail again, and canaries.
 
 use std::collections::VecDeque;
 use std::io;
@@ -10,7 +10,7 @@ use super::Work;
 use crate::job::{Answer, Job};
 use crate::pool::Scheduler;
 
-/// The recorded cases and expected flaws of a shard that were not run yet.
+/// The recorded cases and canaries of a shard that were not run yet.
 pub(super) struct Checks<'a, 'b> {
     to_do: VecDeque<(Check, Job)>,
     work: &'a mut Work<'b>,

@@ -44,9 +44,9 @@ impl<'a, 'b> Failures<'a, 'b> {
         let FailingRun { cell, seed } = group.first();
         let settings = &goals.cells[cell].settings;
         // Only the runs of built-in systems have a digest.
-        let is_quick = settings.world == WorldKind::Sim && group.red.digest.is_some();
+        let is_quick = settings.world == WorldKind::Sim && group.failure.digest.is_some();
         let within = goals.shrink.unwrap_or(if is_quick { SHRINK_SIMULATED } else { SHRINK_REAL });
-        match (&group.red.record, group.red.digest) {
+        match (&group.failure.record, group.failure.digest) {
             (None, digest @ Some(_)) => Some(Job::Keep { cell, seed, digest }),
             (Some(run), _) if group.is_invalid() && group.shrunk.is_none() => {
                 Some(Job::Shrink { run: run.clone(), within_s: within.min(self.share).as_secs_f64() })
@@ -72,16 +72,16 @@ impl Scheduler for Failures<'_, '_> {
                 // The cause is known now that the nodes' event logs were recorded.
                 let results = Results::read(&RunFolder::open(&record).results())?;
                 if let Some(failure) =
-                    Outcome::of(&results, None).red.filter(|failure| failure.signature == signature)
+                    Outcome::of(&results, None).failure.filter(|failure| failure.signature == signature)
                 {
-                    group.red.reason = failure.reason;
+                    group.failure.reason = failure.reason;
                 }
-                group.red.record = Some(record);
+                group.failure.record = Some(record);
                 self.to_do.push_back(signature);
             }
             Answer::Shrunk(shrunk) => group.shrunk = Some(shrunk),
             // The verdict stands; there is a command to repeat the run.
-            Answer::Failed(reason) => group.red.reason += &format!(" ({reason})"),
+            Answer::Failed(reason) => group.failure.reason += &format!(" ({reason})"),
             answer => unreachable!("a worker kept or shrank a run, and answered {answer:?}"),
         }
         self.work.write()

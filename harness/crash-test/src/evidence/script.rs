@@ -16,7 +16,7 @@ use record::store::files;
 use crate::Settings;
 use crate::acknowledgements::{Acknowledgements, Expected, NextCommit};
 use crate::baseline::Baseline;
-use crate::checker::Witness;
+use crate::checker::Counterexample;
 use crate::sandbox::STDOUT_BYTES_MAX;
 use crate::settings::{ACKNOWLEDGED, DATA, substitute};
 
@@ -44,10 +44,10 @@ END {
 }
 "#;
 
-/// Writes the script for `witness` into `directory`, beside its `data` and `acknowledged`.
+/// Writes the script for `counterexample` into `directory`, beside its `data` and `acknowledged`.
 pub(super) fn write(
     directory: &Path,
-    witness: &Witness,
+    counterexample: &Counterexample,
     next: NextCommit,
     settings: &Settings,
     baseline: &Baseline,
@@ -56,7 +56,7 @@ pub(super) fn write(
     // The path of the copy goes between the quotes, so that it is expanded also within the check's own quotes.
     let check = substitute(&quoted(&settings.check), DATA, "'\"$copy\"'/data");
     let mut check = format!("sh -c {}", substitute(&check, ACKNOWLEDGED, "'\"$copy\"'/acknowledged"));
-    if witness.kind == FailureKind::CheckHung {
+    if counterexample.kind == FailureKind::CheckHung {
         check = format!("timeout -k 1 {} {check}", baseline.timeout.as_secs_f64());
     }
     let mut script = format!(
@@ -70,7 +70,7 @@ cd {here} || exit
 "#
     );
     let promise = baseline.acknowledgements.promise();
-    if promise == Promise::Opens && witness.kind != FailureKind::CheckHung {
+    if promise == Promise::Opens && counterexample.kind != FailureKind::CheckHung {
         return files::write(&directory.join("check.sh"), format!("{script}exec {check}\n"));
     }
     script += &format!(
@@ -85,7 +85,7 @@ cat "$copy/output"
         script += &format!(
             "tr '\\000' '\\001' < \"$copy/output\" | LC_ALL=C awk -v exact={exact} '{COMPARISON}' \"$failure/expected\" - >&2\n"
         );
-        let count = witness.cut.point.acknowledged;
+        let count = counterexample.cut.point.acknowledged;
         files::write(&directory.join("expected"), expected(&baseline.acknowledgements, count, next))?;
     }
     files::write(&directory.join("check.sh"), script)

@@ -179,7 +179,7 @@ pub struct NodeExit {
 }
 
 impl NodeExit {
-    /// It as an anomaly.
+    /// The anomaly that reports this exit.
     #[must_use]
     pub fn anomaly(&self) -> Anomaly {
         let Self { node, at_ns, status } = self;

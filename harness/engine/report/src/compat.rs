@@ -12,3 +12,11 @@ pub(crate) mod in_root {
         pub use crate::progress_bar::ProgressDisplay as Gauge;
     }
 }
+
+impl crate::Run {
+    #[doc(hidden)]
+    #[deprecated(note = "use `in_progress`")]
+    pub fn going_on(self) -> Self {
+        self.in_progress()
+    }
+}

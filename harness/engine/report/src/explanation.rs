@@ -71,11 +71,11 @@ fn explain(
         let operation = history.operation(id);
         let Operation { process, f, .. } = operation;
         if is_return {
-            builder.answer(at, process.0, outcome(history, &operation)?).ok()?;
+            builder.complete_with(at, process.0, outcome(history, &operation)?).ok()?;
         } else {
             let asks = matches!(f, Function::Read | Function::Get | Function::Dequeue);
             let value = history.values().json(if asks { Datum::NULL } else { operation.value });
-            builder.ask(at, process.0, f, key, value).ok()?;
+            builder.invoke_with(at, process.0, f, key, value).ok()?;
             ids.push(id);
         }
     }

@@ -70,7 +70,7 @@ pub fn page_in(folder: &Path, run: &Run, story: &Story, again: &str) -> String {
 #[must_use]
 pub fn page(run: &Run, story: &Story, again: &str) -> String {
     let results = &run.results;
-    let verdict = if run.goes_on { "running" } else { results.verdict.name() };
+    let verdict = if run.is_in_progress { "running" } else { results.verdict.name() };
     let head = head(verdict, &run.title);
     let data = serde_json::to_string(&Data::of(run, story)).expect("numbers and strings have a form in JSON");
     // Within a script only `</script` and `<!--` could end it.

@@ -35,7 +35,7 @@ pub struct Run {
     /// The end of what each node wrote to stderr, where it wrote anything.
     pub stderr: BTreeMap<String, String>,
     /// Whether it is known to be still running.
-    pub(crate) goes_on: bool,
+    pub(crate) is_in_progress: bool,
     /// Ends the searches that its page needs.
     interrupted: Arc<AtomicBool>,
 }
@@ -92,7 +92,7 @@ impl Run {
             logs,
             messages,
             stderr,
-            goes_on: false,
+            is_in_progress: false,
             interrupted: Arc::default(),
         }
     }
@@ -122,8 +122,8 @@ impl Run {
 
     /// The same run, marked as still running. Its files do not show that.
     #[must_use]
-    pub fn going_on(mut self) -> Self {
-        self.goes_on = true;
+    pub fn in_progress(mut self) -> Self {
+        self.is_in_progress = true;
         let reason = match self.results.ops.invoked {
             0 => "The run is in progress; no operation has been recorded yet",
             _ => "The run is in progress",

@@ -106,11 +106,11 @@ fn story_of(run: &Run, incident: &Incident<'_>) -> Story {
     }
 }
 
-/// The operations that prove `found`, with the faults that led to it and those in `told`. A fault that has nothing to do with it hides more
+/// The operations that prove `found`, with the faults that led to it and those in `mentioned`. A fault that has nothing to do with it hides more
 /// than it shows.
-fn scene(run: &Run, found: &Found, story_of: &[&FaultRecord]) -> Option<Scene> {
+fn scene(run: &Run, found: &Found, mentioned: &[&FaultRecord]) -> Option<Scene> {
     let own = suspects::of(run, found);
-    let others = story_of.iter().filter(|fault| own.iter().all(|known| known.id != fault.id));
+    let others = mentioned.iter().filter(|fault| own.iter().all(|known| known.id != fault.id));
     let band = |fault: &&FaultRecord| Band {
         name: fault.label(),
         from: Time(fault.begin_ns),

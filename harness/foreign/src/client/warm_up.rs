@@ -87,7 +87,7 @@ pub(super) async fn warm_up(
     };
     let mut ready = Vec::new();
     for client in clients.into_iter().map(reading).collect::<Vec<_>>() {
-        ready.push(client.await.map_err(|error| format!("rehearsal: {error}"))??);
+        ready.push(client.await.map_err(|error| format!("warm-up: {error}"))??);
     }
     if let Some(client) = ready.first_mut() {
         let offers = client.all.pool.manifest.offers.clone();
@@ -117,7 +117,7 @@ async fn await_starts(clients: Vec<ExternalClient>, within: Duration) -> Result<
     // Each keeps its program until all have one.
     let mut ready = Vec::new();
     for client in clients.into_iter().map(start).collect::<Vec<_>>() {
-        ready.push(client.await.map_err(|error| format!("rehearsal: {error}"))??);
+        ready.push(client.await.map_err(|error| format!("warm-up: {error}"))??);
     }
     Ok(())
 }
@@ -158,7 +158,7 @@ async fn attempt(
             Outcome::Fail { error, .. } | Outcome::Info { error } => error,
         };
         if give_up < Instant::now() || is_client_bug(&error) {
-            return Err(format!("rehearsal: {f} through {} failed: {}", client.node, plain(&error)));
+            return Err(format!("warm-up: {f} through {} failed: {}", client.node, plain(&error)));
         }
         sleep(RETRY_INTERVAL).await;
     }

@@ -74,7 +74,7 @@ impl Probe {
     }
 
     /// Returns to the shortest time between two runs, because the result may have changed.
-    pub(super) fn hasten(&mut self) {
+    pub(super) fn reset_interval(&mut self) {
         self.pause = self.pace.every;
         if let State::Waiting { until } = &mut self.state {
             *until = (*until).min(Instant::now() + self.pace.every);

@@ -60,8 +60,8 @@ impl<'a> Query<'a> {
     }
 
     /// Returns to the usual pace, because the values may have changed.
-    pub(super) fn hasten(&mut self) {
-        self.probe.hasten();
+    pub(super) fn reset_interval(&mut self) {
+        self.probe.reset_interval();
     }
 
     fn try_poll(&mut self) -> io::Result<Vec<Event>> {

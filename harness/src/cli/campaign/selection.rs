@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use campaign::expected_flaw::ExpectedFlaw;
+use campaign::canary::Canary;
 use campaign::file::{CampaignFile, CellEntry, Names};
 use campaign::plan::{Goals, Program};
 use campaign::{CampaignFolder, Plan};
@@ -129,7 +129,7 @@ impl Selection {
         }
     }
 
-    fn canaries(&self, registry: &Registry) -> Result<Vec<ExpectedFlaw>, CliError> {
+    fn canaries(&self, registry: &Registry) -> Result<Vec<Canary>, CliError> {
         let mut canaries =
             self.entry().canaries(self.repetitions.get(), registry).map_err(CliError::arguments)?;
         let Some(flaw) = &self.flaw else { return Ok(canaries) };

@@ -165,7 +165,7 @@ impl CheckArgs {
         self.interrupted.load(Ordering::Relaxed)
     }
 
-    fn may_go_on(&self, took: Duration) -> bool {
+    fn should_continue(&self, took: Duration) -> bool {
         took < self.budget && !self.is_interrupted()
     }
 

@@ -65,8 +65,9 @@ impl VerifyArgs {
             ))
         })?;
         let proof = Proof::read(BufReader::new(file), &name).map_err(CliError::arguments)?;
-        let may_go_on = || !interrupted.load(Ordering::Relaxed);
-        let limits = Limits { memory_bytes_max: self.memory, may_go_on: &may_go_on, ..Limits::default() };
+        let should_continue = || !interrupted.load(Ordering::Relaxed);
+        let limits =
+            Limits { memory_bytes_max: self.memory, may_go_on: &should_continue, ..Limits::default() };
         let begin = Instant::now();
         let (verdict, message) = match histories::verify(&found.recording, &proof, &limits) {
             Err(doubt) if doubt.is_out_of_limits() => (VerdictKind::Unknown, format!("{name}: {doubt}")),

@@ -75,11 +75,11 @@ impl Reporter for Console {
                 summary::verdict(test, results, folder, Some(&next_steps::after(results, folder)))?
             }
             (Event::Ran { results, .. }, Form::JsonOfRun) => print_json(results)?,
-            (Event::Failed { seed, verdict, red: failed, record }, Form::Text) => {
+            (Event::Failed { seed, verdict, failure: failed, record }, Form::Text) => {
                 self.display.beside(|| print(&failure(seed, verdict, failed, record)))?
             }
             (Event::Ran { .. } | Event::Failed { .. }, _) => {}
-            (Event::Trouble(sentence), _) => drop(CliError::harness(sentence).report()),
+            (Event::Problem(sentence), _) => drop(CliError::harness(sentence).report()),
             (Event::Counted(totals), _) => self.display.show(took, || progress::of_series(totals, took)),
             (Event::Worked { plan, shard }, _) => self.show(plan, shard),
         }
@@ -109,8 +109,10 @@ mod tests {
 
     #[test]
     fn a_silence_on_a_busy_machine_is_not_called_invalid() {
-        let failed =
-            FailureInfo { cause: Cause::Unavailable, ..Outcome::failed("pb", 1, String::new()).red.unwrap() };
+        let failed = FailureInfo {
+            cause: Cause::Unavailable,
+            ..Outcome::failed("pb", 1, String::new()).failure.unwrap()
+        };
         assert!(failure(1, VerdictKind::Unknown, &failed, None).starts_with("UNKNOWN (unavailable)"));
         assert!(failure(1, VerdictKind::Invalid, &failed, None).starts_with("INVALID (unavailable)"));
     }

@@ -188,7 +188,7 @@ fn file_or_page(path: &Path) -> io::Result<Response> {
             return file_or_page(&page);
         }
         let (run, end) = match Run::read(path)? {
-            run if is_recent(&path.join("journal.jsonl"), SystemTime::now()) => (run.going_on(), LIVE),
+            run if is_recent(&path.join("journal.jsonl"), SystemTime::now()) => (run.in_progress(), LIVE),
             run => (run, ""),
         };
         let again = next_steps::replay(path);

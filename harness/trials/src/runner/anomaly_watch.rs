@@ -180,18 +180,18 @@ impl Worker {
     fn in_history(&self, history: &History, within: Duration) -> BTreeSet<AnomalyKind> {
         let deadline = machine_time() + within;
         let is_over = &*self.is_over;
-        let may_go_on = || machine_time() < deadline && !is_over.load(Ordering::Relaxed);
-        anomalies_in(&self.test, history, &may_go_on)
+        let should_continue = || machine_time() < deadline && !is_over.load(Ordering::Relaxed);
+        anomalies_in(&self.test, history, &should_continue)
     }
 }
 
-/// What the checkers of `test` find in `history` as long as they `may_go_on`.
+/// What the checkers of `test` find in `history` as long as they `should_continue`.
 pub(super) fn anomalies_in(
     test: &Test,
     history: &History,
-    may_go_on: &(dyn Fn() -> bool + Sync),
+    should_continue: &(dyn Fn() -> bool + Sync),
 ) -> BTreeSet<AnomalyKind> {
-    let limits = Limits { may_go_on, ..Limits::default() };
+    let limits = Limits { may_go_on: should_continue, ..Limits::default() };
     let checkers = test.criteria().workload_checkers();
     let anomalies = checkers.iter().flat_map(|checker| match checker.check(history, &limits).verdict {
         Verdict::Invalid(anomalies) => anomalies,

@@ -58,10 +58,10 @@ fn examine(system: &str, flaw: Option<&str>, seed: u64) -> Vec<String> {
         traffic: None,
     });
     let judges = &run.judgement.results.checkers;
-    let text = judges.iter().find(|judge| judge.name == "oracles").expect("the oracles judge every run");
-    assert_eq!(log_report.events, text.checked_keys);
+    let oracles = judges.iter().find(|judge| judge.name == "oracles").expect("the oracles judge every run");
+    assert_eq!(log_report.events, oracles.checked_keys);
     let found: Vec<String> = log_report.anomalies.iter().map(ToString::to_string).collect();
-    assert_eq!(found.is_empty(), text.verdict == VerdictKind::Valid, "{flaw:?}: {found:#?}");
+    assert_eq!(found.is_empty(), oracles.verdict == VerdictKind::Valid, "{flaw:?}: {found:#?}");
     found
 }
 
@@ -84,8 +84,8 @@ fn the_logs_of_flawed_systems_have_anomalies() {
         ("vr", "vr-recovery-forgets-view", "forgotten"),
     ] {
         let found: Vec<String> = (1..=5).flat_map(|seed| examine(system, Some(flaw), seed)).collect();
-        let text = found.iter().any(|anomaly| anomaly.starts_with(kind));
-        assert!(text, "{flaw}: {found:#?}");
+        let is_found = found.iter().any(|anomaly| anomaly.starts_with(kind));
+        assert!(is_found, "{flaw}: {found:#?}");
     }
 }
 

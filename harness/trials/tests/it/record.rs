@@ -85,7 +85,7 @@ fn a_mistake_in_a_test_is_refused_with_its_file_and_line() {
         assert!(sentence.contains(&format!(": {error}: ")), "{error:?} is not in {sentence:?}");
     }
     assert!(refused("flaw = \"vs-volatile\"", "flaw = \"vs-volatil\"").contains("did you mean"));
-    assert!(refused("flaw = \"vs-volatile\"", "reads = \"lease\"").contains("one way only"));
+    assert!(refused("flaw = \"vs-volatile\"", "reads = \"lease\"").contains("has no read modes"));
     assert!(refused("nodes = 5", "nodes = 5\nreserve = 1000000000").contains("in reserve"));
 }
 

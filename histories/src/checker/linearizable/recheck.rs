@@ -148,8 +148,8 @@ impl Recheck<'_> {
         let mut searched = Interned::new(&Parts);
         let mut spans = Vec::with_capacity(parts.len());
         for part in &parts {
-            let Span { id, call, ret, duty, .. } = *part;
-            spans.push(Span { op: searched.call(&part.op, None), id, call, ret, duty });
+            let Span { id, call, ret, necessity, .. } = *part;
+            spans.push(Span { op: searched.call(&part.op, None), id, call, ret, necessity });
         }
         Ok(self.finds_order(&mut Numbered(&mut searched), spans))
     }
@@ -180,7 +180,7 @@ impl Recheck<'_> {
             lookahead: Lookahead::On,
             counted: None,
             guessed: &[],
-            may_go_on: self.case.solver.limits.may_go_on,
+            should_continue: self.case.solver.limits.may_go_on,
         };
         let start = model.init();
         !deadline.check() && matches!(search(model, &spans, &[start], &budget), Found::Order(_))

@@ -27,7 +27,9 @@ fn lacking(spans: &[Span<KvOp>], get: &Span<KvOp>, narrator: Narrator<'_>) -> Op
     returns.sort_unstable();
     let stays = |span: &&Span<KvOp>| {
         let other = returns.iter().rev().find(|&&(_, id)| id != span.id);
-        span.duty == Necessity::Must && span.ret < get.call && other.is_none_or(|&(ret, _)| ret < span.call)
+        span.necessity == Necessity::Must
+            && span.ret < get.call
+            && other.is_none_or(|&(ret, _)| ret < span.call)
     };
     let written = |span: &Span<KvOp>| match narrator.operation(span.id).value {
         Datum::One(symbol) => narrator.text(symbol),

@@ -19,7 +19,7 @@ pub(in crate::checker) fn find(
 ) -> Option<Anomaly> {
     core.iter().find_map(|span| match span.op {
         RegisterOp::Read(value) => explain(spans, *span, (value, initial), narrator),
-        RegisterOp::Cas { from, .. } if span.duty == Necessity::Must => {
+        RegisterOp::Cas { from, .. } if span.necessity == Necessity::Must => {
             phantom(spans, *span, (from, initial), narrator)
         }
         RegisterOp::Cas { .. }
@@ -44,7 +44,7 @@ pub(in crate::checker) fn foreseen(
     }
     let is_early =
         |value, span: &Span<RegisterOp>| first_call.get(&value).is_none_or(|&call| span.ret < call);
-    spans.iter().filter(|span| span.duty == Necessity::Must).find_map(|span| match span.op {
+    spans.iter().filter(|span| span.necessity == Necessity::Must).find_map(|span| match span.op {
         RegisterOp::Read(value) | RegisterOp::Cas { from: value, .. } if is_early(value, span) => {
             phantom(spans, *span, (value, initial), narrator)
         }
@@ -104,7 +104,7 @@ fn replaced(
 ) -> Option<Anomaly> {
     let ended_before = |span: &&Span<RegisterOp>| span.ret < read.call;
     let other = |span: &&Span<RegisterOp>| {
-        span.duty == Necessity::Must && written(span).is_some_and(|it| it != value)
+        span.necessity == Necessity::Must && written(span).is_some_and(|it| it != value)
     };
     let replacing = spans.iter().filter(other).filter(ended_before).max_by_key(|span| span.call)?;
     let writers = || spans.iter().filter(|span| written(span) == Some(value) && span.call < read.ret);

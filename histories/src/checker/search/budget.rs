@@ -21,7 +21,7 @@ pub(crate) struct Budget<'a> {
     pub(crate) counted: Option<&'a [Vec<u32>]>,
     /// Sorted. An operation is not tried while one that precedes it here is open and unused, so such a search refutes nothing.
     pub(crate) guessed: &'a [Precedence],
-    pub(crate) may_go_on: &'a (dyn Fn() -> bool + Sync),
+    pub(crate) should_continue: &'a (dyn Fn() -> bool + Sync),
 }
 
 /// Two operations in a guessed order.
@@ -84,7 +84,7 @@ where
             return Ok(());
         }
         self.next_look = self.steps + STEPS_BETWEEN_LOOKS;
-        if !(self.budget.may_go_on)() {
+        if !(self.budget.should_continue)() {
             return Err(GaveUp::Time);
         }
         self.check_memory()

@@ -167,7 +167,7 @@ where
                 config.skip.remove(returning);
                 config.skip.add(slot);
                 let span = self.occupants[slot as usize] as usize;
-                match self.spans[span].duty {
+                match self.spans[span].necessity {
                     Necessity::Endless if self.is_overused(span) => {
                         self.used_up = true;
                         return None;
@@ -183,7 +183,7 @@ where
                 for pure in open_reads.slots() {
                     self.settle(&mut config, pure);
                 }
-                let is_optional = slot != returning && self.spans[span].duty == Necessity::May;
+                let is_optional = slot != returning && self.spans[span].necessity == Necessity::May;
                 if is_optional
                     && self.effect(slot) == Effect::Conditional
                     && config.usable.contains(&open_reads)

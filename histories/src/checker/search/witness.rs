@@ -87,7 +87,7 @@ impl<M: Searchable> Witness<'_, M> {
 
     fn use_now(&mut self, slot: usize) {
         let span = self.open[slot].expect("what is used is open");
-        if self.spans[span].duty != Necessity::Endless {
+        if self.spans[span].necessity != Necessity::Endless {
             self.open[slot] = None;
         }
         let op = self.spans[span].op;

@@ -55,7 +55,7 @@ enum Conflict {
     /// An operation saw or replaced a value that was never written.
     NeverWritten(Place),
     /// The first operation saw a value that only the second can have led to, and the second replaced a value that was never written.
-    Baseless(Place, Place),
+    Unsupported(Place, Place),
     /// A failed compare-and-set saw the value it expected.
     Contradiction(Place),
     /// Two compare-and-sets replaced the same value.
@@ -126,7 +126,7 @@ impl<'a> Clusters<'a> {
             match span.op {
                 RegisterOp::Write(value) | RegisterOp::Cas { to: value, .. } => {
                     clusters.add(Cluster {
-                        effective: span.duty == Necessity::Must,
+                        effective: span.necessity == Necessity::Must,
                         ..Cluster::new(value, Link::to(place))
                     })?;
                 }
@@ -191,7 +191,7 @@ impl<'a> Clusters<'a> {
             match span.op {
                 RegisterOp::Contradiction => return Err(Conflict::Contradiction(place)),
                 RegisterOp::Read(value) => self.take_read(value, place, span.ret)?,
-                RegisterOp::Cas { from, .. } if span.duty == Necessity::Must => {
+                RegisterOp::Cas { from, .. } if span.necessity == Necessity::Must => {
                     self.mark_effective(from, place)?;
                 }
                 RegisterOp::Differs(_) => self.refusals += 1,
@@ -241,7 +241,7 @@ impl<'a> Clusters<'a> {
             let RegisterOp::Cas { from, .. } = self.spans[writer].op else {
                 break;
             };
-            cluster = self.of(from).ok_or(Conflict::Baseless(by, writer))?;
+            cluster = self.of(from).ok_or(Conflict::Unsupported(by, writer))?;
         }
         Ok(found)
     }

@@ -140,10 +140,11 @@ impl<'a> Strings<'a> {
                 }
                 (_, _) => RegisterOp::Write(span.op.symbol),
             };
-            let Span { id, call, ret, duty, .. } = *span;
+            let Span { id, call, ret, necessity, .. } = *span;
             if call < end {
-                let (ret, duty) = if has_returned { (ret, duty) } else { (FOREVER, Necessity::May) };
-                spans.push(Span { op, id, call, ret, duty });
+                let (ret, necessity) =
+                    if has_returned { (ret, necessity) } else { (FOREVER, Necessity::May) };
+                spans.push(Span { op, id, call, ret, necessity });
             }
         }
         Ok(spans)

@@ -243,7 +243,7 @@ impl<'a> Lists<'a> {
         let mut others = others.unwrap_or(list);
         if let Some(last) = others.last().filter(|last| self.appender(**last) == Some(txn)) {
             self.note(Phenomenon::FutureRead, txn, *last, None);
-            self.examine_elements(txn, key, list);
+            self.check_elements(txn, key, list);
             return NONE;
         }
         let longest = self.longest[key.0 as usize];
@@ -252,7 +252,7 @@ impl<'a> Lists<'a> {
             let differs = others.iter().zip(longest).position(|(one, other)| one != other).unwrap_or(0);
             let other = self.readers[key.0 as usize];
             self.note(Phenomenon::IncompatibleOrder, txn, others[differs], Some(other));
-            self.examine_elements(txn, key, list);
+            self.check_elements(txn, key, list);
             return NONE;
         }
         if others.len() < self.initial[key.0 as usize] {
@@ -294,7 +294,7 @@ impl<'a> Lists<'a> {
     }
 
     /// Checks each element of a list that is not a prefix of the longest one, and so was not checked with it.
-    fn examine_elements(&mut self, reader: TxnId, key: Key, list: &[Version]) {
+    fn check_elements(&mut self, reader: TxnId, key: Key, list: &[Version]) {
         let start = &self.longest[key.0 as usize][..self.initial[key.0 as usize]];
         let mut seen = BTreeSet::new();
         for (position, element) in list.iter().enumerate() {

@@ -87,14 +87,14 @@ impl<'a> Guess<'a> {
         match self.swept(class, reach) {
             Ok(ranks) => self.ranks = ranks,
             Err(Stuck::Among(txns)) if txns.len() <= INVOLVED_MAX => {
-                let result = self.examine(&txns, class, reach);
+                let result = self.solve_involved(&txns, class, reach);
                 if let Some(broken @ LevelResult::Broken(_)) = result {
                     return broken;
                 }
             }
             Err(Stuck::Among(_) | Stuck::Unknown) => {}
         }
-        self.examine_contradictions(class, reach)
+        self.check_contradictions(class, reach)
     }
 
     /// Repaired ranks. An order that also respects real time is much easier to find, if there is one.
@@ -104,7 +104,7 @@ impl<'a> Guess<'a> {
         if has_times { within(Reach::Time).or_else(|_| within(reach)) } else { within(reach) }
     }
 
-    fn examine_contradictions(&mut self, class: CycleClass, reach: Reach) -> LevelResult {
+    fn check_contradictions(&mut self, class: CycleClass, reach: Reach) -> LevelResult {
         let mut involved: BTreeSet<u32> = BTreeSet::new();
         loop {
             let before = involved.len();
@@ -120,7 +120,7 @@ impl<'a> Guess<'a> {
             if before == involved.len() || INVOLVED_MAX < involved.len() {
                 return LevelResult::Undecided;
             }
-            let result = self.examine(&involved, class, reach);
+            let result = self.solve_involved(&involved, class, reach);
             if let Some(result) = result {
                 return result;
             }
@@ -135,7 +135,12 @@ impl<'a> Guess<'a> {
     }
 
     /// Solves the polygraph of the `involved` transactions. If it is acyclic, updates the guess and returns `None`.
-    fn examine(&mut self, involved: &BTreeSet<u32>, class: CycleClass, reach: Reach) -> Option<LevelResult> {
+    fn solve_involved(
+        &mut self,
+        involved: &BTreeSet<u32>,
+        class: CycleClass,
+        reach: Reach,
+    ) -> Option<LevelResult> {
         let Ok(subgraph) = self.subgraph(involved, reach) else { return Some(LevelResult::Undecided) };
         if let Some(finding) = shortest_cycle::finding(&subgraph, class, reach) {
             return Some(LevelResult::Broken(finding));

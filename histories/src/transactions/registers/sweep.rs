@@ -33,7 +33,7 @@ pub(crate) fn sweep(
     ranks: &[u32],
     class: CycleClass,
     reach: Reach,
-    may_go_on: &dyn Fn() -> bool,
+    should_continue: &dyn Fn() -> bool,
 ) -> Result<Vec<u32>, Stuck> {
     let graph = StartCommitGraph::new(registers, class);
     let order = graph.order(ranks, reach).ok_or(Stuck::Unknown)?;
@@ -42,7 +42,7 @@ pub(crate) fn sweep(
     while let Some(wrong) = sweep.next_violation() {
         let before = sweep.order.steps / STEPS_BETWEEN_CHECKS;
         sweep.choose(wrong)?;
-        if before < sweep.order.steps / STEPS_BETWEEN_CHECKS && !may_go_on() {
+        if before < sweep.order.steps / STEPS_BETWEEN_CHECKS && !should_continue() {
             return Err(Stuck::Unknown);
         }
     }

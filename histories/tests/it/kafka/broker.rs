@@ -195,13 +195,13 @@ impl Run {
     fn ask(&mut self, process: u64, name: &str, argument: Value) {
         self.now += 1;
         self.history
-            .ask(Time(self.now), process, Function::Txn, name, argument)
+            .invoke_with(Time(self.now), process, Function::Txn, name, argument)
             .expect("the process is free");
     }
 
     fn answer(&mut self, process: u64, outcome: Outcome) {
         self.now += 1;
-        self.history.answer(Time(self.now), process, outcome).expect("the process is busy");
+        self.history.complete_with(Time(self.now), process, outcome).expect("the process is busy");
     }
 }
 

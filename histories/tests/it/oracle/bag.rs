@@ -35,13 +35,13 @@ enum Act {
 pub(super) fn is_linearizable(
     history: &History,
     ids: &[OperationId],
-    demanded: impl Fn(&Operation<'_>) -> bool,
+    is_required: impl Fn(&Operation<'_>) -> bool,
 ) -> bool {
     let mut parts = Vec::new();
     for operation in ids.iter().map(|&id| history.operation(id)) {
         let first = parts.len();
         let mut acts = acts(&operation);
-        if demanded(&operation) {
+        if is_required(&operation) {
             let last = acts.pop();
             parts.extend(acts.into_iter().map(|act| part(&operation, act)));
             let after = bits(first, parts.len());

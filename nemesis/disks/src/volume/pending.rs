@@ -67,7 +67,7 @@ impl Volume {
 
     /// Drops a file that is deleted before its creation became durable. Otherwise a program with many short-lived files would exhaust the
     /// memory. Returns whether it was dropped.
-    pub(super) fn undo_making(&mut self, place: DirEntry<'_>, file: FileId) -> bool {
+    pub(super) fn undo_creation(&mut self, place: DirEntry<'_>, file: FileId) -> bool {
         let concerns = |change: &Arc<Change>| {
             change.concerned().any(|other| other == file)
                 || change.slots.iter().any(|slot| slot.folder == file)

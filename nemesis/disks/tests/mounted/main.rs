@@ -440,8 +440,8 @@ fn a_program_is_held_at_the_moment_for_which_its_owner_waits() {
         fs::write(&path, "new").unwrap();
         fs::File::open(&path).and_then(|file| file.sync_all())
     });
-    let event = std::iter::repeat_with(|| machine.disk.notices().pop()).flatten().next().unwrap();
-    assert_eq!((event.number, event.deed, event.name.as_str()), (1, FileOp::Sync, "b.wal"));
+    let event = std::iter::repeat_with(|| machine.disk.file_events().pop()).flatten().next().unwrap();
+    assert_eq!((event.number, event.op, event.name.as_str()), (1, FileOp::Sync, "b.wal"));
     let sentences = machine.disk.cut_power(Loss::Whole).unwrap().loss.sentences();
     assert_eq!(sentences[0], "The power failed during an fsync of `b.wal`.");
     assert!(program.join().unwrap().is_err(), "the power failed before the sync");
@@ -452,7 +452,7 @@ fn an_earlier_state_comes_back() {
     let mut machine = Machine::new();
     fs::write(machine.path("file"), "earlier").unwrap();
     sync(&machine.path("file"));
-    let earlier = machine.disk.remember();
+    let earlier = machine.disk.durable_state();
     fs::write(machine.path("file"), "later").unwrap();
     sync(&machine.path("file"));
     assert_eq!(machine.disk.roll_back(earlier).unwrap(), Evidence::Seen);

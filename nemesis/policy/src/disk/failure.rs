@@ -62,7 +62,7 @@ impl Failure {
     }
 
     /// Corrupts what is read from `offset` of a file.
-    pub fn spoil(self, file: u64, offset: u64, bytes: &mut [u8]) {
+    pub fn corrupt(self, file: u64, offset: u64, bytes: &mut [u8]) {
         let Self::FlippedBits { seed } = self else { return };
         let page = crate::disk::PAGE_BYTES as u64;
         for (byte, offset) in bytes.iter_mut().zip(offset..) {
@@ -97,11 +97,11 @@ mod tests {
     fn flipped_bits_are_the_same_at_every_read() {
         let failure = Failure::FlippedBits { seed: 1 };
         let mut all = vec![0; 64 * crate::disk::PAGE_BYTES];
-        failure.spoil(2, 0, &mut all);
+        failure.corrupt(2, 0, &mut all);
         let flipped: u32 = all.iter().map(|byte| byte.count_ones()).sum();
         assert!((2..=20).contains(&flipped), "{flipped} bits");
         let mut part = vec![0; 3 * crate::disk::PAGE_BYTES];
-        failure.spoil(2, 1000, &mut part);
+        failure.corrupt(2, 1000, &mut part);
         assert_eq!(part, all[1000..1000 + part.len()]);
     }
 }

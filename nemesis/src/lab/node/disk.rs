@@ -101,7 +101,7 @@ impl NodeDisk {
     pub(crate) fn set_failures(&mut self, failures: Vec<Failure>) -> io::Result<Evidence> {
         let mut evidence = Vec::new();
         if failures.contains(&Failure::OldState) {
-            self.earlier.get_or_insert_with(|| self.disk.remember());
+            self.earlier.get_or_insert_with(|| self.disk.durable_state());
         } else if let Some(earlier) = self.earlier.take() {
             evidence.push(self.disk.roll_back(earlier)?);
         }
@@ -121,9 +121,9 @@ impl NodeDisk {
     }
 
     /// The pending file events. Their programs block until [`NodeDisk::pass`].
-    pub(crate) fn notices(&self, node: NodeId) -> impl Iterator<Item = NodeFileEvent> + use<> {
-        let notices = self.disk.notices().into_iter();
-        notices.map(move |FileEvent { number, deed: op, name }| NodeFileEvent {
+    pub(crate) fn file_events(&self, node: NodeId) -> impl Iterator<Item = NodeFileEvent> + use<> {
+        let file_events = self.disk.file_events().into_iter();
+        file_events.map(move |FileEvent { number, op, name }| NodeFileEvent {
             node,
             number,
             event: FileTriggers::event(op),

@@ -41,10 +41,9 @@ impl UnknownReads {
 
 impl fmt::Display for UnknownReads {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "does not answer reads by {:?}, ", self.asked)?;
         match &self.offered[..] {
-            [] => f.write_str("but in one way only, which has no name"),
-            names => write!(f, "but by {}", names.join(" or ")),
+            [] => f.write_str("has no read modes; omit --reads"),
+            names => write!(f, "does not answer reads by {:?}, but by {}", self.asked, names.join(" or ")),
         }
     }
 }

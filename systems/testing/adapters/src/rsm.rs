@@ -73,7 +73,7 @@ impl BuiltinSystem for Rsm {
     fn configure(config: &mut Config, options: &NodeOptions) -> io::Result<()> {
         config.flaw = builtin::parse(&options.flaw)?;
         let Some(reads) = &options.reads else { return Ok(()) };
-        Err(io::Error::other(format!("rsm answers reads in one way only, not by {reads:?}")))
+        Err(io::Error::other(format!("rsm has no read mode {reads:?}")))
     }
 
     fn simulated(config: Config, _: &NodeOptions, sim: &SimConfig) -> Config {

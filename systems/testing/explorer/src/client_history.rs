@@ -62,8 +62,8 @@ impl Edge {
             _ => (Function::Read, Value::Null),
         };
         let noted = match &self.end {
-            None => builder.ask(time, self.client.0, f, self.op.key(), value),
-            Some(conclusion) => builder.answer(time, self.client.0, outcome(conclusion, value)),
+            None => builder.invoke_with(time, self.client.0, f, self.op.key(), value),
+            Some(conclusion) => builder.complete_with(time, self.client.0, outcome(conclusion, value)),
         };
         noted.expect("every operation is called before it ends");
     }

@@ -52,7 +52,7 @@ fn judge_text(key: &str, calls: &[histories::Call<Op, Answer>]) -> Option<String
         };
         let noted = match answer {
             None => history.invoke(at, &Invocation { process: Process(process), f, key: key.into(), value }),
-            Some(_) => history.answer(at, process, Outcome::Ok(value)),
+            Some(_) => history.complete_with(at, process, Outcome::Ok(value)),
         };
         noted.unwrap();
     }

@@ -19,9 +19,9 @@ pub struct Entry {
     pub seconds: f64,
     /// Each signature, with its number of runs.
     pub failures: Vec<(String, u64)>,
-    /// Number of expected flaws, and how many of them were found.
+    /// Number of canaries, and how many of them were found.
     pub canaries: (usize, usize),
-    /// Number of runs until the expected flaws were found, together.
+    /// Number of runs until the canaries were found, together.
     #[serde(default)]
     pub runs_until_found: u64,
 }

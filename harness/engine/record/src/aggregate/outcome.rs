@@ -27,7 +27,8 @@ pub struct Outcome {
     /// CPU time of the run, judging included.
     pub cpu_s: f64,
     /// Why it is not valid.
-    pub red: Option<FailureInfo>,
+    #[serde(rename = "red")]
+    pub failure: Option<FailureInfo>,
     /// The situations that it did not reach. None are listed for an invalid run.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub not_exercised: BTreeSet<String>,
@@ -74,7 +75,7 @@ impl Outcome {
             redrawn: 0,
             length_s: results.duration().as_secs_f64(),
             cpu_s: 0.0,
-            red: failed,
+            failure: failed,
             not_exercised: not_exercised(results),
             exercised: results
                 .properties
@@ -108,7 +109,7 @@ impl Outcome {
             redrawn: 0,
             length_s: 0.0,
             cpu_s: 0.0,
-            red: failure,
+            failure,
             not_exercised,
             exercised: BTreeSet::new(),
         }
@@ -117,7 +118,7 @@ impl Outcome {
     /// The exit code that says how the run ended.
     #[must_use]
     pub fn exit_code(&self) -> u8 {
-        self.verdict.exit_code_with(self.red.as_ref().map(|failure| failure.cause))
+        self.verdict.exit_code_with(self.failure.as_ref().map(|failure| failure.cause))
     }
 }
 

@@ -25,7 +25,7 @@ pub struct Shard {
     pub cells: Vec<Counts>,
     /// The results of the recorded cases, by name.
     pub regressions: BTreeMap<String, Outcome>,
-    /// How the search for each expected flaw ended, by its index in the plan.
+    /// How the search for each canary ended, by its index in the plan.
     pub canaries: BTreeMap<usize, Finding>,
     pub failures: BTreeMap<Signature, Group>,
     /// How long it was worked on.
@@ -77,7 +77,8 @@ pub struct Group {
     /// The verdict on the very first.
     pub verdict: VerdictKind,
     /// Why the very first is not valid.
-    pub red: FailureInfo,
+    #[serde(rename = "red")]
+    pub failure: FailureInfo,
     /// The signatures of the anomalies that all of them show.
     pub always: BTreeSet<Signature>,
     /// Those that any of them shows.
@@ -124,13 +125,13 @@ impl Shard {
     /// Counts the next run of a cell. Returns a directory that is not needed any more: of each signature only the first run is kept.
     pub fn add(&mut self, cell: usize, outcome: Outcome) -> Option<PathBuf> {
         self.cells[cell].add(&outcome);
-        let failure = outcome.red?;
+        let failure = outcome.failure?;
         let signature = failure.signature.clone();
         let new = failure.record.clone();
-        let old = self.failures.get(&signature).and_then(|group| group.red.record.clone());
+        let old = self.failures.get(&signature).and_then(|group| group.failure.record.clone());
         let found = FailingRun { cell, seed: outcome.seed };
         self.add_group(signature.clone(), Group::of(found, outcome.verdict, failure));
-        let kept = &self.failures[&signature].red.record;
+        let kept = &self.failures[&signature].failure.record;
         [old, new].into_iter().flatten().find(|folder| Some(folder) != kept.as_ref())
     }
 
@@ -243,7 +244,7 @@ impl Group {
         let seeds = BTreeSet::from([found]);
         let always = failure.shows.clone();
         let symptoms = vec![Symptoms { run: found, shows: always.clone() }];
-        Self { runs, seeds, verdict, red: failure, ever: always.clone(), always, symptoms, shrunk: None }
+        Self { runs, seeds, verdict, failure, ever: always.clone(), always, symptoms, shrunk: None }
     }
 
     /// Each different set of anomalies, in the order of the runs. If they were not recorded, the first run stands for all anomalies.
@@ -312,7 +313,7 @@ mod tests {
     fn outcome(seed: u64, kind: &str) -> Outcome {
         let failed = Outcome::failed("pb", seed, format!("seed {seed}"));
         let signature = serde_json::from_value(kind.into()).unwrap();
-        let failure = failed.red.map(|failure| FailureInfo {
+        let failure = failed.failure.map(|failure| FailureInfo {
             signature,
             cause: Cause::Violation,
             failure: kind.to_owned(),
@@ -324,7 +325,7 @@ mod tests {
             faults: 1,
             length_s: 1.0,
             cpu_s: 0.5,
-            red: failure,
+            failure,
             ..failed
         }
     }
@@ -337,7 +338,12 @@ mod tests {
                 let not_exercised = situations.iter().map(|situation| (*situation).to_owned()).collect();
                 shard.add(
                     0,
-                    Outcome { verdict: VerdictKind::Valid, red: None, not_exercised, ..outcome(1, "pb/a") },
+                    Outcome {
+                        verdict: VerdictKind::Valid,
+                        failure: None,
+                        not_exercised,
+                        ..outcome(1, "pb/a")
+                    },
                 );
             }
             shard
@@ -407,7 +413,7 @@ mod tests {
         let mut shard = Shard::new(2);
         let mut add = |cell: usize, seed: u64| {
             let mut outcome = outcome(seed, "pb/a");
-            outcome.red.as_mut().unwrap().record = Some(format!("{cell}-{seed}").into());
+            outcome.failure.as_mut().unwrap().record = Some(format!("{cell}-{seed}").into());
             shard.add(cell, outcome).map(|folder| folder.display().to_string())
         };
         assert_eq!(add(1, 7), None);

@@ -126,8 +126,8 @@ mod tests {
         for second in 0..10 {
             let call = second * 1_000_000_000;
             let took = if second < 5 { 1_000_000 } else { 9_000_000 };
-            builder.ask(Time(call), 0, histories::Function::Write, "k", json!(second)).unwrap();
-            builder.answer(Time(call + took), 0, Outcome::Ok(json!(second))).unwrap();
+            builder.invoke_with(Time(call), 0, histories::Function::Write, "k", json!(second)).unwrap();
+            builder.complete_with(Time(call + took), 0, Outcome::Ok(json!(second))).unwrap();
         }
         // Faults that overlap count as one.
         let faults = [7_000_000_000..10_000_000_000, 4_500_000_000..8_000_000_000];

@@ -116,8 +116,8 @@ mod tests {
     fn measure(operations: Vec<(u64, &str, Value, Outcome)>) -> Option<StableLatencies> {
         let mut builder = History::builder();
         for (process, (ms, name, argument, outcome)) in (0..).zip(operations) {
-            builder.ask(Time(ms * 1_000_000), process, Function::Txn, name, argument).unwrap();
-            builder.answer(Time((ms + 1) * 1_000_000), process, outcome).unwrap();
+            builder.invoke_with(Time(ms * 1_000_000), process, Function::Txn, name, argument).unwrap();
+            builder.complete_with(Time((ms + 1) * 1_000_000), process, outcome).unwrap();
         }
         StableLatencies::of(&builder.finish())
     }

@@ -46,21 +46,21 @@ pub(super) fn describe(run: &Run, Found { finding, loss, .. }: &Found) -> Option
 
 /// The times between `from` and `to` in which the node of `log` considered itself primary and was alive.
 fn terms<'a>(run: &Run, log: &'a NodeLog, from: Moment, to: Moment) -> Vec<LeaderTerm<'a>> {
-    let reign = |from| LeaderTerm { node: &log.name, from, until: String::new() };
+    let term = |from| LeaderTerm { node: &log.name, from, until: String::new() };
     let is_up =
         [Family::Kill, Family::Power].into_iter().all(|family| since(run, &log.name, family, from).is_none());
     let mut past = Vec::new();
-    let mut current = (is_up && log.leads(from)).then(|| reign(None));
+    let mut current = (is_up && log.leads(from)).then(|| term(None));
     for (at, change) in changes(run, log).into_iter().filter(|(at, _)| from < *at && *at <= to) {
         let until = match change {
             Change::Leads => {
-                current.get_or_insert_with(|| reign(Some(at)));
+                current.get_or_insert_with(|| term(Some(at)));
                 continue;
             }
             Change::Follows => format!(" until {at}"),
             Change::Killed => format!(" until it was killed at {at}"),
         };
-        past.extend(current.take().map(|reign| LeaderTerm { until, ..reign }));
+        past.extend(current.take().map(|term| LeaderTerm { until, ..term }));
     }
     past.into_iter().chain(current).collect()
 }

@@ -159,7 +159,7 @@ fn has(seen: &Value, field: &str, part: &str) -> Result<(), Failed> {
 /// A run that is in progress, before its first operation.
 fn begun() -> io::Result<Run> {
     let journal = r#"{"format":1,"seed":7,"test":{"system":"vr"}}"#;
-    Run::parse(None, format!("{journal}\n").as_bytes(), NodeOutput::default()).map(Run::going_on)
+    Run::parse(None, format!("{journal}\n").as_bytes(), NodeOutput::default()).map(Run::in_progress)
 }
 
 /// Two transactions that missed each other's writes. The name of a key looks like HTML.

@@ -107,7 +107,7 @@ impl<R: Replica> Host<R> {
         let records = self.disk.records();
         let spoils = |failure: &Failure| {
             let mut flipped = vec![0; records.iter().map(length).sum::<u64>() as usize];
-            failure.spoil(0, 0, &mut flipped);
+            failure.corrupt(0, 0, &mut flipped);
             flipped.iter().any(|bits| *bits != 0)
         };
         (!self.failures.iter().any(spoils)).then_some(records)

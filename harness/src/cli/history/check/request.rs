@@ -151,9 +151,12 @@ impl<'a> CheckRequest<'a> {
         let args = self.args;
         let recording = &self.found.recording;
         let begin = Instant::now();
-        let may_go_on = || args.may_go_on(begin.elapsed());
-        let limits =
-            Limits { memory_bytes_max: args.memory, may_go_on: &may_go_on, executor: &Threads::of_machine() };
+        let should_continue = || args.should_continue(begin.elapsed());
+        let limits = Limits {
+            memory_bytes_max: args.memory,
+            may_go_on: &should_continue,
+            executor: &Threads::of_machine(),
+        };
         let decided = match self.custom_rules()? {
             Some(unjudged) => unjudged,
             None => self.decide(&limits)?,

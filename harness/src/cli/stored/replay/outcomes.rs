@@ -66,7 +66,7 @@ pub(super) fn ending(results: &Results) -> String {
     format!("{}{failure}", results.verdict)
 }
 
-/// Whether the kind that the run `before` has `recorded` is this `kind`. Earlier versions called an answer from an old state `two-primaries`, too.
+/// Whether two anomaly kinds match across versions. Earlier versions called an answer from an old state `two-primaries`, too.
 fn is_same(before: &Results, recorded: AnomalyKind, kind: AnomalyKind) -> bool {
     recorded == kind
         || before.commit != COMMIT

@@ -66,7 +66,7 @@ impl ClientThread {
         std::iter::once(first).chain(self.completions.try_iter()).collect()
     }
 
-    /// Lets the clients try their operations, as long as `may_go_on` has no error. The inner error says how a client failed.
+    /// Lets the clients try their operations, as long as `should_continue` has no error. The inner error says how a client failed.
     pub(super) fn rehearse(
         &self,
         should_continue: impl Fn() -> io::Result<()>,
@@ -100,7 +100,7 @@ impl ClientThread {
         self.orders.send(order).expect("the clients' thread lives as long as its handle");
     }
 
-    /// Sends a command, and waits for its result as long as `may_go_on` has no error.
+    /// Sends a command, and waits for its result as long as `should_continue` has no error.
     fn ask<T>(
         &self,
         order: impl FnOnce(oneshot::Sender<T>) -> ClientCommand,

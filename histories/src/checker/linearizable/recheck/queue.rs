@@ -56,8 +56,8 @@ impl Part {
             BagOp::TakeOne => vec![Self::TakeAny],
             BagOp::TakeMany => vec![Self::TakeMany],
         };
-        let Span { id, call, ret, duty, .. } = *span;
-        parts.into_iter().map(|op| Span { op, id, call, ret, duty }).collect()
+        let Span { id, call, ret, necessity, .. } = *span;
+        parts.into_iter().map(|op| Span { op, id, call, ret, necessity }).collect()
     }
 
     /// What is left of a part if its operation may not have taken effect: whatever can have helped others.

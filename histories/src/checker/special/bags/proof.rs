@@ -54,5 +54,5 @@ fn relaxed(span: Span<BagOp<'_>>) -> Option<Span<BagOp<'_>>> {
         BagOp::Drain(_) => BagOp::TakeMany,
         op @ (BagOp::Enqueue(_) | BagOp::EnqueueAny | BagOp::TakeOne | BagOp::TakeMany) => op,
     };
-    Some(Span { op, ret: FOREVER, duty: Necessity::May, ..span })
+    Some(Span { op, ret: FOREVER, necessity: Necessity::May, ..span })
 }

@@ -16,7 +16,7 @@ impl Evidence<'_> {
     pub(super) fn explain(&self, conflict: Conflict) -> Anomaly {
         match conflict {
             Conflict::NeverWritten(by) => self.never_written(by),
-            Conflict::Baseless(by, cas) => self.baseless(by, cas),
+            Conflict::Unsupported(by, cas) => self.unsupported(by, cas),
             Conflict::Contradiction(cas) => self.contradiction(cas),
             Conflict::Forked(one, other) => self.forked(one, other),
             Conflict::Ring(cas) => self.cas_cycle(cas),
@@ -35,7 +35,7 @@ impl Evidence<'_> {
         self.anomaly(AnomalyKind::Phantom, &[by], sentence)
     }
 
-    fn baseless(&self, by: Place, cas: Place) -> Anomaly {
+    fn unsupported(&self, by: Place, cas: Place) -> Anomaly {
         let sentence = format!(
             "{} found {}, which can only follow from {}, but {} was never written",
             self.describe(by),

@@ -72,7 +72,7 @@ impl<R: Replica> Script<R> {
     /// The client calls an append.
     fn call(mut self) -> Self {
         self.now += STEP_NS;
-        let asked = self.history.ask(Time(self.now), CLIENT, Function::Append, "k", json!("x"));
+        let asked = self.history.invoke_with(Time(self.now), CLIENT, Function::Append, "k", json!("x"));
         asked.expect("a client has one operation at a time");
         self
     }
@@ -80,7 +80,9 @@ impl<R: Replica> Script<R> {
     /// The client receives the answer that its append is done.
     fn done(mut self) -> Self {
         self.now += STEP_NS;
-        self.history.answer(Time(self.now), CLIENT, Outcome::Ok(json!(null))).expect("the client has called");
+        self.history
+            .complete_with(Time(self.now), CLIENT, Outcome::Ok(json!(null)))
+            .expect("the client has called");
         self
     }
 

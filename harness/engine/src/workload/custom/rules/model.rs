@@ -88,8 +88,10 @@ impl<'a> Translation<'a> {
             let (key, argument) = keyed(self.history.values().json(operation.value));
             let process = operation.process.0;
             let added = match (edge, operation.completed) {
-                (Edge::End, Some(end)) => builder.answer(end, process, self.outcome(f, operation, argument)),
-                _ => builder.ask(operation.call, process, f, &key, self.as_sent(argument)),
+                (Edge::End, Some(end)) => {
+                    builder.complete_with(end, process, self.outcome(f, operation, argument))
+                }
+                _ => builder.invoke_with(operation.call, process, f, &key, self.as_sent(argument)),
             };
             added.map_err(|defect| defect.to_string())?;
         }

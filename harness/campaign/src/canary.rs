@@ -7,7 +7,7 @@ use trials::config::settings::SettingsError;
 /// A flaw that the campaign must find, to show that it can find bugs at all.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
-pub struct ExpectedFlaw {
+pub struct Canary {
     pub system: String,
     pub flaw: String,
     /// Maximum number of runs until it is found.
@@ -21,7 +21,7 @@ pub struct ExpectedFlaw {
     pub start: u64,
 }
 
-impl ExpectedFlaw {
+impl Canary {
     /// Checks that `registry` has the system, and the system has the flaw.
     pub(crate) fn check(&self, registry: &Registry) -> Result<(), SettingsError> {
         let system = registry
