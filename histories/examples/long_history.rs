@@ -18,8 +18,8 @@ use long_history::{Objects, write};
 
 fn main() -> io::Result<()> {
     let words: Vec<String> = std::env::args().skip(1).collect();
-    let number = |place: usize, or: u64| {
-        let word = words.get(place);
+    let number = |index: usize, or: u64| {
+        let word = words.get(index);
         word.map_or(or, |word| word.parse().expect("an integer"))
     };
     let objects = match words.get(2..).unwrap_or_default() {

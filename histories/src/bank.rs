@@ -115,13 +115,13 @@ impl Balances {
     /// The balances in `{0 7, 1 3}`, `[7 3]`, `[[0 7] [1 3]]` or `[{:id 0, :balance 7} ..]`.
     fn of(answer: &Value) -> Option<Self> {
         let name = |account: &Value| account.as_str().map_or_else(|| account.to_string(), str::to_owned);
-        let row = |(place, item): (usize, &Value)| match item {
+        let row = |(index, item): (usize, &Value)| match item {
             Value::Array(pair) if pair.len() == 2 => Some((name(&pair[0]), balance(&pair[1])?)),
             Value::Object(row) => {
                 let account = row.get("id").or_else(|| row.get("account"));
-                Some((account.map_or_else(|| place.to_string(), name), balance(row.get("balance")?)?))
+                Some((account.map_or_else(|| index.to_string(), name), balance(row.get("balance")?)?))
             }
-            _ => Some((place.to_string(), balance(item)?)),
+            _ => Some((index.to_string(), balance(item)?)),
         };
         let (balances, count): (BTreeMap<_, _>, _) = match answer {
             Value::Object(map) => {

@@ -20,7 +20,7 @@ pub struct Requests {
     pub unanswered: usize,
     /// The highest revision that was seen.
     pub revision: i64,
-    /// What no order of the transactions explains: the place of the request in the reports, and a sentence.
+    /// What no order of the transactions explains: the index of the request in the reports, and a sentence.
     pub wrong: Vec<(u32, String)>,
 }
 

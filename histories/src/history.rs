@@ -224,9 +224,9 @@ impl History {
 
     /// The name that the file has for a client; empty if it has none.
     pub(crate) fn client_name(&self, process: Process) -> String {
-        let place =
-            process.0.checked_sub(self.origin.first_named).and_then(|place| usize::try_from(place).ok());
-        let name = place.and_then(|place| self.origin.client_names.get(place));
+        let index =
+            process.0.checked_sub(self.origin.first_named).and_then(|index| usize::try_from(index).ok());
+        let name = index.and_then(|index| self.origin.client_names.get(index));
         name.cloned().unwrap_or_else(|| process.to_string())
     }
 

@@ -15,7 +15,7 @@ use crate::checker::executor::Executor;
 use queue::Queue;
 
 pub(crate) use self::record::{Client, Record, Recorded, Stamp, Tables};
-pub(crate) use jepsen_event::{JepsenEvent, KeyPlace, Spelling};
+pub(crate) use jepsen_event::{JepsenEvent, KeyLocation, Spelling};
 pub(crate) use text::{Text, Texts};
 pub(crate) use words::{Word, Words};
 

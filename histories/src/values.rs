@@ -485,9 +485,9 @@ impl Values {
     }
 
     fn list(&self, list: usize) -> &[Symbol] {
-        let place = |end: u64| usize::try_from(end).expect("what is in memory has a place");
-        let from = list.checked_sub(1).map_or(0, |before| place(self.ends[before]));
-        &self.elements[from..place(self.ends[list])]
+        let index = |end: u64| usize::try_from(end).expect("what is in memory has a place");
+        let from = list.checked_sub(1).map_or(0, |before| index(self.ends[before]));
+        &self.elements[from..index(self.ends[list])]
     }
 
     fn intern_number(&mut self, number: &Number) -> Symbol {
@@ -700,11 +700,11 @@ mod tests {
             "false",
         ];
         let items: Vec<Item> = texts.iter().map(|text| read(&mut values, text)).collect();
-        for (place, text) in texts.iter().enumerate() {
+        for (index, text) in texts.iter().enumerate() {
             let value: Value = serde_json::from_str(text).unwrap();
-            assert_eq!(values.json(values.datum(items[place])), value);
-            assert_eq!(values.intern_item(&value), items[place], "{text}");
-            assert_eq!(items.iter().position(|item| *item == items[place]), Some(place), "{text}");
+            assert_eq!(values.json(values.datum(items[index])), value);
+            assert_eq!(values.intern_item(&value), items[index], "{text}");
+            assert_eq!(items.iter().position(|item| *item == items[index]), Some(index), "{text}");
         }
     }
 

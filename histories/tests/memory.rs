@@ -36,10 +36,10 @@ unsafe impl GlobalAlloc for Counting {
         unsafe { System.alloc(layout) }
     }
 
-    unsafe fn dealloc(&self, place: *mut u8, layout: Layout) {
+    unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
         IN_USE.fetch_sub(layout.size(), Ordering::Relaxed);
         // SAFETY: the caller fulfils the contract.
-        unsafe { System.dealloc(place, layout) }
+        unsafe { System.dealloc(pointer, layout) }
     }
 }
 
@@ -125,13 +125,13 @@ fn assert_told(verdict: &Verdict) {
 fn a_search_at_its_memory_limit_drops_places_and_allocates_no_more() {
     let _counts = COUNTS.lock();
     // A place in the memo takes at least 24 bytes, and each step of this search reaches a new one.
-    const PLACES_MAX: usize = LIMIT_BYTES / 24;
+    const ENTRIES_MAX: usize = LIMIT_BYTES / 24;
     const STEPS_BETWEEN_LOOKS: usize = 1024;
     let endless = judged(&endless(), ModelName::Counter, LIMIT_BYTES, usize::MAX);
     assert_told(&endless.verdict);
     assert!(endless.peak <= LIMIT_BYTES + BESIDE_BYTES, "{} bytes", endless.peak);
     assert!(
-        PLACES_MAX < (endless.looks - 1) * STEPS_BETWEEN_LOOKS,
+        ENTRIES_MAX < (endless.looks - 1) * STEPS_BETWEEN_LOOKS,
         "{} looks, in which it did not have to forget anything",
         endless.looks
     );
@@ -168,16 +168,16 @@ fn a_search_at_its_memory_limit_drops_places_and_allocates_no_more() {
 /// Changes with different values, each by another client, and then reads of what was there before them.
 fn forgotten(change: Function, changes: u64, before: &serde_json::Value) -> History {
     let mut builder = History::builder();
-    for place in 0..changes + 500 {
-        let (f, argument, answer) = if place < changes {
-            (change, json!(place), json!(place))
+    for index in 0..changes + 500 {
+        let (f, argument, answer) = if index < changes {
+            (change, json!(index), json!(index))
         } else {
             (Function::Read, json!(null), before.clone())
         };
-        let process = place.min(changes);
-        builder.invoke_with(Time(2 * place), process, f, "k", argument).expect("a well-formed history");
+        let process = index.min(changes);
+        builder.invoke_with(Time(2 * index), process, f, "k", argument).expect("a well-formed history");
         builder
-            .complete_with(Time(2 * place + 1), process, Outcome::Ok(answer))
+            .complete_with(Time(2 * index + 1), process, Outcome::Ok(answer))
             .expect("a well-formed history");
     }
     builder.finish()

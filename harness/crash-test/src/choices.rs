@@ -70,9 +70,9 @@ impl Patterns {
             Some(index) => (&mut self.rest, index),
         };
         // The first steps of a Fisher-Yates shuffle. Later ones would not move these elements.
-        for place in 0..=index {
-            let other = self.rng.random_range(place..group.len());
-            group.swap(place, other);
+        for position in 0..=index {
+            let other = self.rng.random_range(position..group.len());
+            group.swap(position, other);
         }
         group[index]
     }

@@ -70,8 +70,8 @@ fn run(count: u64, seeds: u64, judge: impl Fn(&mut Rng, Sort) -> (History, Resul
     let mut all = Tally::default();
     let mut undecided = 0;
     for number in 0..count {
-        let place = (number % tallies.len() as u64) as usize;
-        let (sort, tally) = &mut tallies[place];
+        let index = (number % tallies.len() as u64) as usize;
+        let (sort, tally) = &mut tallies[index];
         let (history, judged) = judge(&mut Rng::with_seed(number ^ seeds), *sort);
         match judged {
             Ok(Some(found)) => {

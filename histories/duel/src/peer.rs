@@ -201,19 +201,19 @@ fn step(state: &State, asked: &Asked) -> Option<State> {
         }
         Asked::Add(value, changed) => {
             let mut members = list().to_vec();
-            let place = members.binary_search(value);
-            if let Err(place) = place {
-                members.insert(place, *value);
+            let index = members.binary_search(value);
+            if let Err(index) = index {
+                members.insert(index, *value);
             }
-            changed.is_none_or(|changed| changed == place.is_err()).then_some(State::Members(members))
+            changed.is_none_or(|changed| changed == index.is_err()).then_some(State::Members(members))
         }
         Asked::Remove(value, changed) => {
             let mut members = list().to_vec();
-            let place = members.binary_search(value);
-            if let Ok(place) = place {
-                members.remove(place);
+            let index = members.binary_search(value);
+            if let Ok(index) = index {
+                members.remove(index);
             }
-            changed.is_none_or(|changed| changed == place.is_ok()).then_some(State::Members(members))
+            changed.is_none_or(|changed| changed == index.is_ok()).then_some(State::Members(members))
         }
         Asked::Contains(value, answer) => same(list().binary_search(value).is_ok() == *answer),
         Asked::ReadMembers(read) => same(list() == &read[..]),

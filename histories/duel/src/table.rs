@@ -217,7 +217,7 @@ fn measure(who: &str, name: &str) -> Measured {
 const SIGABRT: i32 = 6;
 
 fn read(fields: &[&str]) -> Measured {
-    let number = |place: usize| fields.get(place).map_or(0.0, |field| field.parse().expect("a number"));
+    let number = |index: usize| fields.get(index).map_or(0.0, |field| field.parse().expect("a number"));
     match fields[0] {
         "unknown" => Measured::GaveUp("out of time"),
         verdict => Measured::Decided(Figures {

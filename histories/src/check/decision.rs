@@ -186,7 +186,7 @@ fn solve_exactly(model: &mut Numbered<'_>, spans: &[Span<u32>], solver: Solver<'
     }
 }
 
-/// The calls of a partition in the form of the search, in the order of their starts. Their ids are their places in the partition.
+/// The calls of a partition in the form of the search, in the order of their starts. Their ids are their indexes in the partition.
 fn spans<'a, M: Model>(
     model: &M,
     searched: &mut Interned<'a, M>,
@@ -194,24 +194,24 @@ fn spans<'a, M: Model>(
     partition: &Partition,
 ) -> Vec<Span<u32>> {
     let calls: Vec<_> = partition.calls.iter().map(|&index| &calls[index]).collect();
-    let starts = calls.iter().enumerate().map(|(place, call)| (call.start, false, place));
-    let ends = calls.iter().enumerate().map(|(place, call)| (call.end.max(call.start), true, place));
+    let starts = calls.iter().enumerate().map(|(position, call)| (call.start, false, position));
+    let ends = calls.iter().enumerate().map(|(position, call)| (call.end.max(call.start), true, position));
     let mut edges: Vec<(u64, bool, usize)> = starts.chain(ends).collect();
     // At equal times, starts come first, so that calls that touch are concurrent.
     edges.sort_unstable();
     let mut orders = vec![Order { call: 0, ret: FOREVER }; calls.len()];
-    for (rank, (_, is_end, place)) in (0..).zip(edges) {
-        let order = &mut orders[place];
+    for (rank, (_, is_end, position)) in (0..).zip(edges) {
+        let order = &mut orders[position];
         *(if is_end { &mut order.ret } else { &mut order.call }) = rank;
     }
     let mut spans = Vec::with_capacity(calls.len());
-    for ((place, call), order) in (0..).zip(calls).zip(orders) {
+    for ((position, call), order) in (0..).zip(calls).zip(orders) {
         let reading = match (&call.output, model.effect(&call.input)) {
             (None, Effect::ReadOnly) => Reading::Nothing,
             (None, _) => Reading::May(searched.call(&call.input, None)),
             (Some(output), _) => Reading::Must(searched.call(&call.input, Some(output))),
         };
-        spans.extend(Span::of(reading, OperationId(place), order));
+        spans.extend(Span::of(reading, OperationId(position), order));
     }
     spans.sort_unstable_by_key(|span| span.call);
     spans

@@ -271,7 +271,7 @@ impl<M: Model<Input: Debug, Output: Debug, State: Debug>> Explanation<'_, M> {
         let calls = indices.iter().map(|&index| &self.calls[index]);
         let times: BTreeSet<u64> = calls.flat_map(|call| [Some(call.start), end(call)]).flatten().collect();
         let times: Vec<u64> = times.into_iter().collect();
-        let place = |time: u64| times.partition_point(|&other| other < time);
+        let column = |time: u64| times.partition_point(|&other| other < time);
         let proof = self.finding().map_or(&[][..], |finding| &finding.proof);
         let row = |&index: &usize| {
             let call = &self.calls[index];
@@ -287,7 +287,7 @@ impl<M: Model<Input: Debug, Output: Debug, State: Debug>> Explanation<'_, M> {
                 brief: shorten(&told),
                 told,
                 part: if proof.contains(&index) { Part::Proof } else { Part::Around },
-                span: Span { name, from: place(call.start), to: end(call).map(place) },
+                span: Span { name, from: column(call.start), to: end(call).map(column) },
             }
         };
         Scene {

@@ -21,14 +21,14 @@ const PAIRS_PER_CALL_MAX: usize = 64;
 /// How often the undecided pairs are tried.
 const ROUNDS_MAX: usize = 8;
 
-/// A producer and its consumer, by their places.
+/// A producer and its consumer, by their indexes.
 #[derive(Clone, Copy)]
 struct Item {
     producer: usize,
     consumer: Option<usize>,
 }
 
-/// Two calls in the guessed order, by their places.
+/// Two calls in the guessed order, by their indexes.
 #[derive(Clone, Copy)]
 struct Pair {
     first: usize,
@@ -96,21 +96,21 @@ pub(super) fn produces(model: &mut Numbered<'_>, producer: u32, consumer: u32) -
 fn items(model: &mut Numbered<'_>, spans: &[Span<u32>]) -> Option<Vec<Item>> {
     let mut items = Vec::new();
     let mut consumers = Vec::new();
-    for (place, span) in spans.iter().enumerate().filter(|(_, span)| !span.is_optional()) {
+    for (index, span) in spans.iter().enumerate().filter(|(_, span)| !span.is_optional()) {
         match model.step(model.init(), span.op) {
             Some(state) if state == model.init() => {}
-            Some(_) => items.push(Item { producer: place, consumer: None }),
-            None => consumers.push(place),
+            Some(_) => items.push(Item { producer: index, consumer: None }),
+            None => consumers.push(index),
         }
     }
-    consumers.sort_unstable_by_key(|&place| spans[place].ret);
+    consumers.sort_unstable_by_key(|&index| spans[index].ret);
     let mut started = 0;
     let mut unconsumed: Vec<usize> = Vec::new();
-    for place in consumers {
+    for index in consumers {
         if model.is_exhausted() {
             return None;
         }
-        let consumer = spans[place];
+        let consumer = spans[index];
         while started < items.len() && spans[items[started].producer].call < consumer.ret {
             unconsumed.push(started);
             started += 1;
@@ -122,7 +122,7 @@ fn items(model: &mut Numbered<'_>, spans: &[Span<u32>]) -> Option<Vec<Item>> {
         let found =
             positions.find(|&at| produces(model, spans[items[unconsumed[at]].producer].op, consumer.op));
         if let Some(at) = found {
-            items[unconsumed.remove(at)].consumer = Some(place);
+            items[unconsumed.remove(at)].consumer = Some(index);
         }
     }
     Some(items)
@@ -131,7 +131,7 @@ fn items(model: &mut Numbered<'_>, spans: &[Span<u32>]) -> Option<Vec<Item>> {
 /// Whether the calls of two items have an order on a new object in which `first` is produced first.
 fn can_precede(model: &mut Numbered<'_>, spans: &[Span<u32>], first: Item, second: Item) -> bool {
     let rest = [first.consumer, Some(second.producer), second.consumer];
-    let rest: Vec<Span<u32>> = rest.into_iter().flatten().map(|place| spans[place]).collect();
+    let rest: Vec<Span<u32>> = rest.into_iter().flatten().map(|index| spans[index]).collect();
     let state = model.step(model.init(), spans[first.producer].op);
     let is_in_time = spans[first.producer].call < spans[second.producer].ret;
     is_in_time && state.is_some_and(|state| has_order(model, state, &rest))
@@ -170,13 +170,13 @@ fn narrowed(spans: &[Span<u32>], guesses: &[Pair]) -> Vec<Span<u32>> {
         }
     }
 
-    let calls = calls.into_iter().enumerate().map(|(place, time)| (time, true, place));
-    let returns = returns.into_iter().enumerate().map(|(place, time)| (time, false, place));
+    let calls = calls.into_iter().enumerate().map(|(index, time)| (time, true, index));
+    let returns = returns.into_iter().enumerate().map(|(index, time)| (time, false, index));
     let mut events: Vec<(u64, bool, usize)> = calls.chain(returns).collect();
     events.sort_unstable();
     let mut narrowed = spans.to_vec();
-    for (number, (_, is_call, place)) in (0..).zip(events) {
-        let span = &mut narrowed[place];
+    for (number, (_, is_call, index)) in (0..).zip(events) {
+        let span = &mut narrowed[index];
         if is_call {
             span.call = number;
         } else if span.ret != FOREVER {

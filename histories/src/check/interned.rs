@@ -98,7 +98,7 @@ impl<'a, M: Model> Interned<'a, M> {
         }
         let from = self.calls.len().saturating_sub(CALLS_COMPARED);
         let known = self.calls[from..].iter().position(|&call| call == (input, output));
-        let number = known.map_or(self.calls.len(), |place| from + place);
+        let number = known.map_or(self.calls.len(), |index| from + index);
         if known.is_none() {
             self.calls.push((input, output));
         }

@@ -131,14 +131,14 @@ pub fn recoveries(history: &History, windows: &[Window]) -> Vec<Recovery> {
     // For each operation, the earliest success from there on, and the last attempt.
     let mut first_success = vec![None; operations.len() + 1];
     let mut last_attempt = vec![None; operations.len() + 1];
-    for (place, operation) in operations.iter().enumerate().rev() {
+    for (index, operation) in operations.iter().enumerate().rev() {
         let success = if operation.answer().is_some() { operation.ret } else { None };
-        first_success[place] = [success, first_success[place + 1]].into_iter().flatten().min();
-        last_attempt[place] = last_attempt[place + 1].max(Some(learned(&operation)));
+        first_success[index] = [success, first_success[index + 1]].into_iter().flatten().min();
+        last_attempt[index] = last_attempt[index + 1].max(Some(learned(&operation)));
     }
     let recovery = |window: &Window| {
-        let place = operations.called_until(window.to);
-        match (first_success[place], last_attempt[place]) {
+        let index = operations.called_until(window.to);
+        match (first_success[index], last_attempt[index]) {
             (Some(Time(success)), _) => Recovery::After(success - window.to.0),
             (None, Some(Time(last))) => Recovery::NotWithin(last - window.to.0),
             (None, None) => Recovery::Untried,

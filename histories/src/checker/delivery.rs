@@ -258,7 +258,7 @@ impl<'a> Queue<'a> {
             .map(|(first, enqueue)| FirstDelivery { ret: order(first).ret, call: order(enqueue).call, first })
             .collect();
         delivered.sort_unstable();
-        // Of the deliveries up to each place, the one whose element was enqueued last.
+        // Of the deliveries up to each index, the one whose element was enqueued last.
         let mut latest: Vec<(u32, OperationId)> = Vec::with_capacity(delivered.len());
         for &FirstDelivery { call, first, .. } in &delivered {
             let before = latest.last().copied();

@@ -119,8 +119,8 @@ impl<'a> Object<'a> {
     fn judge(&self) -> Verdict {
         let found = self.check();
         let unknown = |reason: &str| {
-            let place = self.key.map_or_else(String::new, |key| format!("key {}: ", plain(&key.0)));
-            Verdict::Unknown(format!("{place}{reason}"))
+            let prefix = self.key.map_or_else(String::new, |key| format!("key {}: ", plain(&key.0)));
+            Verdict::Unknown(format!("{prefix}{reason}"))
         };
         match found {
             _ if self.deadline.has_passed() => unknown("time ran out before all operations were examined"),
@@ -219,18 +219,18 @@ mod tests {
     /// Judges operations that follow each other; each is `f value answer`.
     fn check(operations: &[(&str, &str, &str)], expected: Option<(AnomalyKind, &str)>) {
         let mut journal = "{\"format\":1,\"seed\":7,\"test\":{}}\n".to_owned();
-        for (place, (f, value, answer)) in operations.iter().enumerate() {
+        for (position, (f, value, answer)) in operations.iter().enumerate() {
             let mut put = |index: usize, kind: &str, value: &str| {
                 journal.push_str(&format!(
-                    "{{\"i\":{index},\"t\":{},\"type\":\"{kind}\",\"process\":{place},\"f\":\"{f}\",\"key\":\"k\",\"value\":{value},\"error\":null}}\n",
+                    "{{\"i\":{index},\"t\":{},\"type\":\"{kind}\",\"process\":{position},\"f\":\"{f}\",\"key\":\"k\",\"value\":{value},\"error\":null}}\n",
                     index + 1
                 ));
             };
-            put(2 * place, "invoke", value);
+            put(2 * position, "invoke", value);
             if *answer == "?" {
-                put(2 * place + 1, "info", value);
+                put(2 * position + 1, "info", value);
             } else {
-                put(2 * place + 1, "ok", answer);
+                put(2 * position + 1, "ok", answer);
             }
         }
         let history = History::parse(journal.as_bytes(), "journal").expect("it is well formed").history;

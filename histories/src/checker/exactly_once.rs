@@ -65,9 +65,9 @@ impl Checker for ExactlyOnce {
                 break;
             }
             let verdict = judge(history, &ids, limits).unwrap_or_else(Verdict::Unknown);
-            let place = key.map_or_else(String::new, |key| format!("key {}: ", plain(&key.0)));
+            let prefix = key.map_or_else(String::new, |key| format!("key {}: ", plain(&key.0)));
             match verdict {
-                Verdict::Unknown(reason) => verdicts.push(Verdict::Unknown(format!("{place}{reason}"))),
+                Verdict::Unknown(reason) => verdicts.push(Verdict::Unknown(format!("{prefix}{reason}"))),
                 verdict => {
                     checked_keys += 1;
                     verdicts.push(verdict);
@@ -137,7 +137,7 @@ impl Findings {
 
     /// Finds reads that are wrong in themselves, or not a prefix of the longest one.
     fn inconsistent_reads(&mut self, appends: &AppendIndex<'_>, deadline: &Deadline<'_>) {
-        let Some(reference) = appends.reference.map(|place| appends.reads[place]) else {
+        let Some(reference) = appends.reference.map(|index| appends.reads[index]) else {
             return;
         };
         self.defects(appends, reference);

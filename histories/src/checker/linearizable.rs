@@ -270,9 +270,9 @@ fn all(
             }
             Decided::Broken(anomaly) => Verdict::Invalid(vec![anomaly]),
             Decided::Unknown(reason) => {
-                let place =
+                let prefix =
                     objects.key(object).map_or_else(String::new, |key| format!("key {}: ", plain(&key.0)));
-                Verdict::Unknown(format!("{place}{reason}"))
+                Verdict::Unknown(format!("{prefix}{reason}"))
             }
             Decided::Started(..) => unreachable!("only a plain result is inside"),
         });

@@ -76,8 +76,8 @@ pub(super) fn suspect_all<M: Searchable>(
     stuck: &Stuck<M::State>,
 ) -> Suspect<M> {
     let beginning = beginning(model, spans, spans[stuck.span].ret);
-    let place = beginning.iter().position(|span| span.id == spans[stuck.span].id);
-    let span = place.expect("the operation itself is kept");
+    let index = beginning.iter().position(|span| span.id == spans[stuck.span].id);
+    let span = index.expect("the operation itself is kept");
     let stuck = Stuck { span, states: stuck.states.clone() };
     Suspect { starts: vec![model.init()], spans: beginning, stuck }
 }

@@ -84,13 +84,13 @@ mod tests {
     /// The verdict on releases after which the counter of a lock had these values.
     fn verdict(counters: [Option<u64>; 3]) -> Verdict {
         let mut journal = "{\"format\":1,\"seed\":7,\"test\":{}}\n".to_owned();
-        for (place, counter) in counters.into_iter().enumerate() {
+        for (index, counter) in counters.into_iter().enumerate() {
             let counter = counter.map_or_else(String::new, |counter| format!(",\"counter\":{counter}"));
-            for (kind, i) in [("invoke", 2 * place), ("ok", 2 * place + 1)] {
+            for (kind, i) in [("invoke", 2 * index), ("ok", 2 * index + 1)] {
                 let t = i * 1_000_000;
                 journal += &format!(
-                    "{{\"i\":{i},\"t\":{t},\"type\":\"{kind}\",\"process\":{place},\"f\":\"release\",\"key\":\"a\",\
-                     \"value\":{{\"client\":\"p{place}\",\"fence\":{place}{counter}}},\"error\":null}}\n"
+                    "{{\"i\":{i},\"t\":{t},\"type\":\"{kind}\",\"process\":{index},\"f\":\"release\",\"key\":\"a\",\
+                     \"value\":{{\"client\":\"p{index}\",\"fence\":{index}{counter}}},\"error\":null}}\n"
                 );
             }
         }

@@ -44,7 +44,7 @@ pub(crate) enum Failure<M: Searchable, E> {
     GaveUp(GaveUp, Option<Stuck<M::State>>),
 }
 
-/// An order of the operations, by their places.
+/// An order of the operations, by their indexes.
 pub(crate) type Solved<M, E> = Result<Vec<usize>, Failure<M, E>>;
 
 impl<'a> Solver<'a> {
@@ -55,7 +55,7 @@ impl<'a> Solver<'a> {
         spans: &[Span<M::Op>],
         explain: impl Fn(&[Span<M::Op>]) -> Option<E>,
     ) -> Solved<M, E> {
-        // A search that drops its places would try an operation with unlimited uses forever.
+        // A search that drops its indexes would try an operation with unlimited uses forever.
         if self.method != Method::Forgetful
             && let Some(pooled) = pooled(model, spans)
         {

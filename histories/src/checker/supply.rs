@@ -34,10 +34,10 @@ pub(super) fn pooled<M: Searchable>(model: &mut M, spans: &[Span<M::Op>]) -> Opt
         calls: Vec::new(),
     };
     let mut pools: HashMap<M::Op, usize, FxBuildHasher> = HashMap::default();
-    for (place, span) in spans.iter().enumerate() {
+    for (index, span) in spans.iter().enumerate() {
         if !span.is_indeterminate() {
             pooled.spans.push(*span);
-            pooled.members.push(vec![place]);
+            pooled.members.push(vec![index]);
             continue;
         }
         let pool = *pools.entry(span.op).or_insert_with(|| {
@@ -45,9 +45,9 @@ pub(super) fn pooled<M: Searchable>(model: &mut M, spans: &[Span<M::Op>]) -> Opt
             pooled.members.push(Vec::new());
             pooled.spans.len() - 1
         });
-        pooled.members[pool].push(place);
+        pooled.members[pool].push(index);
     }
-    let call = |places: &Vec<usize>| places.iter().map(|&place| spans[place].call).collect();
+    let call = |indexes: &Vec<usize>| indexes.iter().map(|&index| spans[index].call).collect();
     pooled.calls = pooled.members.iter().map(call).collect();
     // To list the states is expensive, so it comes last.
     (pools.len() < unknown && model.is_finite()).then_some(pooled)
@@ -62,10 +62,10 @@ impl<Op> Pooled<Op> {
         order
             .iter()
             .map(|&pool| {
-                let place = *self.members[pool].get(used[pool])?;
+                let index = *self.members[pool].get(used[pool])?;
                 used[pool] += 1;
-                latest_call = spans[place].call.max(latest_call);
-                (latest_call <= spans[place].ret).then_some(place)
+                latest_call = spans[index].call.max(latest_call);
+                (latest_call <= spans[index].ret).then_some(index)
             })
             .collect()
     }

@@ -26,7 +26,7 @@ impl<'a, Op> Timeline<'a, Op> {
 }
 
 impl<Op> Iterator for Timeline<'_, Op> {
-    /// The edge, and the place of its operation.
+    /// The edge, and the index of its operation.
     type Item = (Edge, u32);
 
     fn next(&mut self) -> Option<(Edge, u32)> {
@@ -35,17 +35,17 @@ impl<Op> Iterator for Timeline<'_, Op> {
         match (coming, first) {
             (None, None) => None,
             (Some(span), first) if first.is_none_or(|entry| u64::from(span.call) << 32 < entry) => {
-                let place = self.next;
+                let index = self.next;
                 self.next += 1;
                 if span.ret != FOREVER {
-                    self.open.push(Reverse(u64::from(span.ret) << 32 | u64::from(place)));
+                    self.open.push(Reverse(u64::from(span.ret) << 32 | u64::from(index)));
                 }
-                Some((Edge::Call, place))
+                Some((Edge::Call, index))
             }
             (_, _) => {
                 let Reverse(entry) = self.open.pop()?;
-                let place = u32::try_from(entry & u64::from(u32::MAX)).expect("the lower half fits");
-                Some((Edge::Return, place))
+                let index = u32::try_from(entry & u64::from(u32::MAX)).expect("the lower half fits");
+                Some((Edge::Return, index))
             }
         }
     }

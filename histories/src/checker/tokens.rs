@@ -28,7 +28,7 @@ pub(crate) struct AppendIndex<'a> {
     pub(super) reads: Vec<Read<'a>>,
     /// In the order of their calls, without the refused ones.
     pub(super) adds: Vec<Added>,
-    /// The place of the longest read.
+    /// The index of the longest read.
     pub(super) reference: Option<usize>,
     by_token: HashMap<Symbol, Token, FxBuildHasher>,
     /// Two additions of the same token, neither of which was refused.
@@ -63,7 +63,7 @@ pub(super) struct Added {
 /// Information about a token.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Token {
-    /// The place of the addition that was not refused.
+    /// The index of the addition that was not refused.
     pub(super) add: Option<usize>,
     pub(super) refused: Option<OperationId>,
     /// Where the longest read has it first.
@@ -129,12 +129,12 @@ impl<'a> AppendIndex<'a> {
 
     /// The addition of `token` that was not refused.
     pub(super) fn add(&self, token: Symbol) -> Option<Added> {
-        self.token(token).add.map(|place| self.adds[place])
+        self.token(token).add.map(|index| self.adds[index])
     }
 
     /// The elements that the longest read returned.
     pub(super) fn order(&self) -> &'a [Symbol] {
-        self.reference.map_or(&[], |place| self.reads[place].tokens)
+        self.reference.map_or(&[], |index| self.reads[index].tokens)
     }
 
     /// Acknowledged additions that are not in the longest read, in the order of their calls.
@@ -165,7 +165,7 @@ impl<'a> AppendIndex<'a> {
     fn enter_add(&mut self, add: Added) {
         let known = self.by_token.entry(add.token).or_default();
         match known.add {
-            Some(place) => self.reused = Some((self.adds[place].id, add.id)),
+            Some(index) => self.reused = Some((self.adds[index].id, add.id)),
             None => known.add = Some(self.adds.len()),
         }
         self.adds.push(add);

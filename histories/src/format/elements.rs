@@ -16,7 +16,7 @@ pub(super) struct Elements<R> {
 struct Lines {
     text: Vec<u8>,
     depth: u32,
-    place: Place,
+    state: LexerState,
     /// The line ends inside the object so far, which follow it.
     owed: usize,
     /// Whether an object stands on the last line.
@@ -24,7 +24,7 @@ struct Lines {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-enum Place {
+enum LexerState {
     #[default]
     Outside,
     InString,
@@ -40,26 +40,26 @@ impl<R: BufRead> Elements<R> {
 impl Lines {
     fn take(&mut self, byte: u8) {
         let is_between = self.depth == 0;
-        match (self.place, byte) {
-            (Place::InString, b'\\') => self.place = Place::AfterBackslash,
-            (Place::InString, b'"') => self.place = Place::Outside,
-            (Place::AfterBackslash, _) => self.place = Place::InString,
-            (Place::InString, _) => {}
-            (Place::Outside, b'"') => self.place = Place::InString,
-            (Place::Outside, b'{') => {
+        match (self.state, byte) {
+            (LexerState::InString, b'\\') => self.state = LexerState::AfterBackslash,
+            (LexerState::InString, b'"') => self.state = LexerState::Outside,
+            (LexerState::AfterBackslash, _) => self.state = LexerState::InString,
+            (LexerState::InString, _) => {}
+            (LexerState::Outside, b'"') => self.state = LexerState::InString,
+            (LexerState::Outside, b'{') => {
                 if is_between && self.is_taken {
                     self.text.push(b'\n');
                 }
                 self.depth += 1;
             }
-            (Place::Outside, b'}') => return self.close(),
-            (Place::Outside, b'\n') if is_between => self.is_taken = false,
-            (Place::Outside, b'\n') => {
+            (LexerState::Outside, b'}') => return self.close(),
+            (LexerState::Outside, b'\n') if is_between => self.is_taken = false,
+            (LexerState::Outside, b'\n') => {
                 self.owed += 1;
                 return self.text.push(b' ');
             }
-            (Place::Outside, b'[' | b']' | b',') if is_between => return,
-            (Place::Outside, _) => {}
+            (LexerState::Outside, b'[' | b']' | b',') if is_between => return,
+            (LexerState::Outside, _) => {}
         }
         self.text.push(byte);
     }

@@ -41,11 +41,11 @@ pub(super) struct Selected {
     pub(super) reason: Option<String>,
 }
 
-/// Selects the history among files with these names, which include their directories. They are in the directory or archive `place`.
+/// Selects the history among files with these names, which include their directories. They are in the directory or archive `location`.
 ///
 /// # Errors
 /// A sentence that says what was looked for, or names the histories if there are several.
-pub(super) fn select(names: &[String], place: &str) -> Result<Selected, String> {
+pub(super) fn select(names: &[String], location: &str) -> Result<Selected, String> {
     let is_visible =
         |name: &&String| !name.split('/').any(|part| part.starts_with('.') || part == "__MACOSX");
     let visible: Vec<&str> = names.iter().filter(is_visible).map(String::as_str).collect();
@@ -67,14 +67,14 @@ pub(super) fn select(names: &[String], place: &str) -> Result<Selected, String> 
     let found: Vec<(usize, &str)> =
         runs.iter().filter(|(folder, _)| is_top(folder)).map(|(_, found)| *found).collect();
     match (&found[..], hidden) {
-        ([], _) => single(&visible, place),
+        ([], _) => single(&visible, location),
         ([(rank, name)], hidden) => {
             let other = hidden.map(|(_, (_, other))| format!("read, and not {other}"));
             let lack = || format!("read, because there is no {}", NAMES[..WHOLE].join(" or "));
             let reason = other.or_else(|| (WHOLE <= *rank).then(lack));
             Ok(Selected { name: (*name).to_owned(), reason })
         }
-        (several, _) => Err(too_many(&several.iter().map(|(_, name)| *name).collect::<Vec<_>>(), place)),
+        (several, _) => Err(too_many(&several.iter().map(|(_, name)| *name).collect::<Vec<_>>(), location)),
     }
 }
 
@@ -85,7 +85,7 @@ fn parents(folder: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Selects the only file that can be a history.
-fn single(names: &[&str], place: &str) -> Result<Selected, String> {
+fn single(names: &[&str], location: &str) -> Result<Selected, String> {
     let file = |name: &str| unpacked(name.rsplit('/').next().unwrap_or(name)).to_owned();
     let can_be = |name: &&&str| {
         let file = file(name);
@@ -94,7 +94,7 @@ fn single(names: &[&str], place: &str) -> Result<Selected, String> {
     match &names.iter().filter(can_be).copied().collect::<Vec<_>>()[..] {
         [name] => Ok(Selected { name: (*name).to_owned(), reason: None }),
         [] => Err(format!("there is no history, such as {}", NAMES.join(", "))),
-        several => Err(too_many(several, place)),
+        several => Err(too_many(several, location)),
     }
 }
 
@@ -103,11 +103,11 @@ fn unpacked(name: &str) -> &str {
     name.strip_suffix(".gz").unwrap_or(name)
 }
 
-fn too_many(names: &[&str], place: &str) -> String {
+fn too_many(names: &[&str], location: &str) -> String {
     let shown = names[..names.len().min(SHOWN_MAX)].join(", ");
     let more = if names.len() > SHOWN_MAX { ", .." } else { "" };
-    let place = place.trim_end_matches('/');
-    format!("there are {} histories, {shown}{more}; choose one like {place}/{}", names.len(), names[0])
+    let location = location.trim_end_matches('/');
+    format!("there are {} histories, {shown}{more}; choose one like {location}/{}", names.len(), names[0])
 }
 
 #[cfg(test)]

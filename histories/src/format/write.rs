@@ -80,7 +80,7 @@ struct Event<'a> {
 
 /// The order of the events: by time; then the ends of operations called earlier; then by the calls.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Place {
+struct SortKey {
     time: Time,
     rank: Rank,
     id: OperationId,
@@ -102,11 +102,11 @@ enum Side {
 }
 
 fn events(history: &History) -> impl Iterator<Item = Event<'_>> {
-    let mut places = Vec::with_capacity(history.operations().len() * 2);
+    let mut keys = Vec::with_capacity(history.operations().len() * 2);
     for (id, operation) in (0..).map(OperationId).zip(history.operations()) {
-        let call = Place { time: operation.call, rank: Rank::Other, id, side: Side::Call };
-        places.push(call);
-        places.extend(operation.completed.map(|time| Place {
+        let call = SortKey { time: operation.call, rank: Rank::Other, id, side: Side::Call };
+        keys.push(call);
+        keys.extend(operation.completed.map(|time| SortKey {
             time,
             rank: match history.clock() {
                 Clock::Ranks => Rank::EndWithoutTime,
@@ -117,16 +117,16 @@ fn events(history: &History) -> impl Iterator<Item = Event<'_>> {
             side: Side::End,
         }));
     }
-    places.sort_unstable();
-    (0..).zip(places).map(move |(index, place)| {
-        let operation = history.operation(place.id);
-        let edge = match (place.side, operation.ending) {
+    keys.sort_unstable();
+    (0..).zip(keys).map(move |(index, key)| {
+        let operation = history.operation(key.id);
+        let edge = match (key.side, operation.ending) {
             (Side::Call, _) => Edge::Invoke,
             (Side::End, Ending::Ok(_)) => Edge::Ok,
             (Side::End, Ending::Fail { .. }) => Edge::Fail,
             (Side::End, Ending::Info { .. } | Ending::Unfinished) => Edge::Info,
         };
-        Event { history, index, time: place.time, edge, operation }
+        Event { history, index, time: key.time, edge, operation }
     })
 }
 

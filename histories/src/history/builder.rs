@@ -43,7 +43,7 @@ use pairs::{Evidence, Named};
 /// builder.complete_with(Time(19), 1, Outcome::Info { error: "timeout".to_owned() })?;
 /// let history = builder.finish();
 /// assert_eq!(history.operations().len(), 2);
-/// let [write, read] = [0, 1].map(|place| history.operations().get(place).unwrap());
+/// let [write, read] = [0, 1].map(|place| history.operations().get(index).unwrap());
 /// assert_eq!(write.ret, Some(Time(15)));
 /// assert_eq!(read.ret, None, "it may happen at any later time");
 /// # Ok::<(), histories::history::Defect>(())
@@ -69,7 +69,7 @@ pub struct Builder {
     reads_array: bool,
     /// Drains that record their dequeues, while one of those is open.
     draining: HashMap<Process, Open, FxBuildHasher>,
-    /// The values that came with unknown outcomes, by the places of their operations.
+    /// The values that came with unknown outcomes, by the indexes of their operations.
     info_values: HashMap<usize, Item, FxBuildHasher>,
     pairs: Evidence,
     has_transactions: bool,
@@ -84,7 +84,7 @@ pub struct Builder {
 /// An operation that is not completed yet.
 #[derive(Debug, Clone, Copy)]
 struct Open {
-    place: usize,
+    row_index: usize,
     line: u64,
     /// Whether its key stood before its value.
     is_paired: bool,
@@ -197,7 +197,7 @@ impl Builder {
     /// If the process has none, or time runs backwards.
     pub fn complete_with(&mut self, t: Time, process: u64, outcome: Outcome) -> Result<(), Defect> {
         let open = self.open.get(&Process(process)).ok_or(Defect::NotInvoked(Process(process)))?;
-        let Row { f, key, .. } = self.rows[open.place];
+        let Row { f, key, .. } = self.rows[open.row_index];
         let blank = ClientEvent { key: self.key(key).cloned(), ..self.blank(t, process, f) };
         let event = match outcome {
             Outcome::Ok(value) => {
@@ -386,13 +386,13 @@ impl Builder {
 
     fn paired_key_number(&self, process: Process) -> Option<u32> {
         let open = self.open.get(&process).filter(|open| open.is_paired)?;
-        Some(self.rows[open.place].key)
+        Some(self.rows[open.row_index].key)
     }
 
     /// The open operation of a process.
     #[inline]
     pub(crate) fn open_f(&self, process: Process) -> Option<Function> {
-        self.open.get(&process).map(|open| self.rows[open.place].f)
+        self.open.get(&process).map(|open| self.rows[open.row_index].f)
     }
 
     /// The number of the next event.
@@ -410,9 +410,9 @@ impl Builder {
 
     fn begin(&mut self, index: Index, t: Time, line: u64, event: NumberedEvent) -> Result<(), Defect> {
         let NumberedEvent { process, f, key, value, .. } = event;
-        let place = self.rows.len();
+        let row_index = self.rows.len();
         if let Some(open) = self.open.get(&process).copied() {
-            let waits_for = self.rows[open.place].f;
+            let waits_for = self.rows[open.row_index].f;
             if (waits_for, f) != (Function::Drain, Function::Dequeue) {
                 return Err(Defect::Busy { process, f: waits_for, line: open.line });
             }
@@ -421,19 +421,19 @@ impl Builder {
         self.is_incomplete |= f.takes_value()
             && (value == Item::NULL && f != Function::Inc || value.is_list())
             || matches!(f, Function::Cas | Function::Txn) && !value.is_list();
-        self.open.insert(process, Open { place, line, is_paired: false, exhausted: None });
+        self.open.insert(process, Open { row_index, line, is_paired: false, exhausted: None });
         self.has_tie |= matches!(self.tied.last(), Some(Tied::Return(_)));
-        self.tied.push(Tied::Call(place));
+        self.tied.push(Tied::Call(row_index));
         self.tables.count(key);
         self.rows.push(Row::new(CallData { call: t, process, index, key, value, f }));
         Ok(())
     }
 
     fn end(&mut self, t: Time, event: NumberedEvent) -> Result<(), Defect> {
-        let Some(&Open { place, line, exhausted, .. }) = self.open.get(&event.process) else {
+        let Some(&Open { row_index, line, exhausted, .. }) = self.open.get(&event.process) else {
             return Err(Defect::NotInvoked(event.process));
         };
-        let Row { f, key, value, .. } = self.rows[place];
+        let Row { f, key, value, .. } = self.rows[row_index];
         if f != event.f || key != event.key {
             return Err(Defect::OtherOperation {
                 process: event.process,
@@ -454,21 +454,21 @@ impl Builder {
             Edge::Info | Edge::Invoke => StoredOutcome::Info(reason()),
         };
         if event.value != value && event.value != Item::NULL {
-            self.note_other_value(place, event.edge, event.value);
+            self.note_other_value(row_index, event.edge, event.value);
         }
-        self.rows[place].complete(t, outcome);
-        self.rows[place].node = event.node;
+        self.rows[row_index].complete(t, outcome);
+        self.rows[row_index].node = event.node;
         match outcome {
-            StoredOutcome::Ok(_) | StoredOutcome::Fail(_) => self.tied.push(Tied::Return(place)),
+            StoredOutcome::Ok(_) | StoredOutcome::Fail(_) => self.tied.push(Tied::Return(row_index)),
             StoredOutcome::Info(_) | StoredOutcome::Unfinished => {}
         }
-        self.continue_drain(event.process, place);
+        self.continue_drain(event.process, row_index);
         Ok(())
     }
 
     /// Notes that an operation ended with another value than it began with.
-    fn note_other_value(&mut self, place: usize, edge: Edge, value: Item) {
-        let f = self.rows[place].f;
+    fn note_other_value(&mut self, row_index: usize, edge: Edge, value: Item) {
+        let f = self.rows[row_index].f;
         match edge {
             Edge::Ok => {
                 self.is_incomplete |=
@@ -476,15 +476,15 @@ impl Builder {
                 self.has_own_answers |= !f.has_answer();
                 self.reads_array |= value.is_list() && f == Function::Read;
             }
-            Edge::Info | Edge::Fail if f == Function::Txn && self.completes_accesses(place, value) => {
-                self.rows[place].value = value;
+            Edge::Info | Edge::Fail if f == Function::Txn && self.completes_accesses(row_index, value) => {
+                self.rows[row_index].value = value;
             }
             Edge::Info
                 if f.takes_value()
                     || f == Function::Cas
-                    || f == Function::Txn && !self.rows[place].value.is_list() =>
+                    || f == Function::Txn && !self.rows[row_index].value.is_list() =>
             {
-                self.info_values.insert(place, value);
+                self.info_values.insert(row_index, value);
             }
             Edge::Info | Edge::Fail | Edge::Invoke => {}
         }
@@ -543,13 +543,13 @@ impl Builder {
             rank
         };
         for tied in &self.tied {
-            if let Tied::Call(place) = *tied {
-                rows[place].order.call = next();
+            if let Tied::Call(row_index) = *tied {
+                rows[row_index].order.call = next();
             }
         }
         for tied in &self.tied {
-            if let Tied::Return(place) = *tied {
-                rows[place].order.ret = next();
+            if let Tied::Return(row_index) = *tied {
+                rows[row_index].order.ret = next();
             }
         }
         self.tied.clear();

@@ -17,7 +17,7 @@ pub(crate) struct Objects<'a> {
     /// The number of each object's key.
     keys: Vec<u32>,
     /// The object of each key; the last entry is the object without a key.
-    places: Vec<u32>,
+    indexes: Vec<u32>,
     /// Where the operations of each object begin in `ids`, and the end.
     starts: Vec<u32>,
     /// All operations, sorted by object; computed on demand.
@@ -27,7 +27,7 @@ pub(crate) struct Objects<'a> {
 impl<'a> Objects<'a> {
     pub(super) fn of(history: &'a History) -> Self {
         let tables = &history.tables;
-        let number = |place: usize| u32::try_from(place).expect("events are limited to EVENTS_MAX");
+        let number = |index: usize| u32::try_from(index).expect("events are limited to EVENTS_MAX");
         let mut keys: Vec<u32> = (0..number(tables.keys.len())).collect();
         keys.sort_unstable_by_key(|&key| tables.keys.text(key));
         let mut shared = tables.keyless;
@@ -35,14 +35,14 @@ impl<'a> Objects<'a> {
             keys.push(NO_KEY);
             shared = 0;
         }
-        let mut places = vec![0; tables.keys.len() + 1];
+        let mut indexes = vec![0; tables.keys.len() + 1];
         let mut starts = vec![0];
-        for (place, &key) in keys.iter().enumerate() {
-            places[tables.keys.len().min(key as usize)] = number(place);
+        for (index, &key) in keys.iter().enumerate() {
+            indexes[tables.keys.len().min(key as usize)] = number(index);
             let count = tables.asked.get(key as usize).copied().unwrap_or(tables.keyless);
-            starts.push(starts[place] + count + shared);
+            starts.push(starts[index] + count + shared);
         }
-        Self { history, keys, places, starts, ids: OnceLock::new() }
+        Self { history, keys, indexes, starts, ids: OnceLock::new() }
     }
 
     pub(crate) const fn len(&self) -> usize {
@@ -73,10 +73,10 @@ impl<'a> Objects<'a> {
     fn sorted(&self) -> Vec<OperationId> {
         let mut next = self.starts.clone();
         let mut ids = vec![OperationId(0); self.starts[self.keys.len()] as usize];
-        for (place, row) in (0..).zip(self.history.rows.iter()) {
+        for (index, row) in (0..).zip(self.history.rows.iter()) {
             for object in self.objects(row) {
                 let at = &mut next[object];
-                ids[*at as usize] = OperationId(place);
+                ids[*at as usize] = OperationId(index);
                 *at += 1;
             }
         }
@@ -89,10 +89,10 @@ impl<'a> Objects<'a> {
 
     #[inline]
     fn objects(&self, row: &Row) -> Range<usize> {
-        if row.key == NO_KEY && self.places.len() > 1 {
+        if row.key == NO_KEY && self.indexes.len() > 1 {
             return 0..self.keys.len();
         }
-        let object = self.places[(self.places.len() - 1).min(row.key as usize)] as usize;
+        let object = self.indexes[(self.indexes.len() - 1).min(row.key as usize)] as usize;
         object..object + 1
     }
 }

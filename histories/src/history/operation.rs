@@ -72,8 +72,8 @@ impl<'a> Operations<'a> {
 
     /// The operation with this index.
     #[must_use]
-    pub fn get(self, place: usize) -> Option<Operation<'a>> {
-        self.history.rows.get(place).map(|row| Operation::of(self.history, row))
+    pub fn get(self, index: usize) -> Option<Operation<'a>> {
+        self.history.rows.get(index).map(|row| Operation::of(self.history, row))
     }
 
     /// The number of operations called at `time` or before.

@@ -144,8 +144,8 @@ impl Tables {
     pub(super) fn failure(&mut self, reason: u32, saw: Option<Item>) -> u32 {
         let failure = (reason, saw);
         let last = self.failures.len().saturating_sub(FAILURES_LOOKED_AT);
-        if let Some(place) = self.failures[last..].iter().position(|known| *known == failure) {
-            return number(last + place);
+        if let Some(index) = self.failures[last..].iter().position(|known| *known == failure) {
+            return number(last + index);
         }
         self.failures.push(failure);
         number(self.failures.len() - 1)
@@ -159,8 +159,8 @@ pub(super) fn node(number: u32) -> u16 {
 
 const FAILURES_LOOKED_AT: usize = 8;
 
-fn number(place: usize) -> u32 {
-    u32::try_from(place).expect("events are limited to EVENTS_MAX")
+fn number(index: usize) -> u32 {
+    u32::try_from(index).expect("events are limited to EVENTS_MAX")
 }
 
 #[cfg(test)]

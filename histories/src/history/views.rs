@@ -1,4 +1,4 @@
-//! The same operations, in the form that a model needs. Operations keep their places, so certificates refer to the recorded history.
+//! The same operations, in the form that a model needs. Operations keep their indexes, so certificates refer to the recorded history.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

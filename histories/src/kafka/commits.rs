@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Phenomenon;
 use super::findings::{Findings, Proof};
 use super::logs::Logs;
-use super::step::{Action, LogId, Place, Step, StepId, Steps};
+use super::step::{Action, Location, LogId, Step, StepId, Steps};
 
 pub(super) fn check(logs: &Logs<'_>, findings: &mut Findings<'_>) {
     let steps = logs.steps;
@@ -22,22 +22,24 @@ pub(super) fn check(logs: &Logs<'_>, findings: &mut Findings<'_>) {
         let Action::List(listed) = &listing.action else { continue };
         while let Some(commit) = commits.next_if(|it| Some(it.operation.call) <= listing.operation.completed)
         {
-            for place in committed_by(commit) {
-                let known = highest.entry(place.log).or_insert(place.offset);
-                *known = place.offset.max(*known);
+            for location in committed_by(commit) {
+                let known = highest.entry(location.log).or_insert(location.offset);
+                *known = location.offset.max(*known);
             }
         }
-        for &place in listed {
-            let committed = Place { log: place.log, offset: highest.get(&place.log).copied().unwrap_or(-1) };
-            let end = committed.offset.max(logs.last_offset(place.log).unwrap_or(0)).max(0).saturating_add(1);
-            if let Some(missed) = logs.first_after(committed).filter(|missed| missed.place < place) {
+        for &location in listed {
+            let committed =
+                Location { log: location.log, offset: highest.get(&location.log).copied().unwrap_or(-1) };
+            let end =
+                committed.offset.max(logs.last_offset(location.log).unwrap_or(0)).max(0).saturating_add(1);
+            if let Some(missed) = logs.first_after(committed).filter(|missed| missed.location < location) {
                 findings.add(Phenomenon::UncommittedOffset, || {
                     let remark = format!("{}, which nobody had committed", logs.describe(missed));
-                    proof(steps, place, &[id, missed.by], &remark)
+                    proof(steps, location, &[id, missed.by], &remark)
                 });
-            } else if end < place.offset && !with_unknown_end.contains(&place.log) {
+            } else if end < location.offset && !with_unknown_end.contains(&location.log) {
                 findings.add(Phenomenon::UncommittedOffset, || {
-                    proof(steps, place, &[id], "that is beyond the end of the log")
+                    proof(steps, location, &[id], "that is beyond the end of the log")
                 });
             }
         }
@@ -46,21 +48,21 @@ pub(super) fn check(logs: &Logs<'_>, findings: &mut Findings<'_>) {
 
 /// Whether clients committed offsets above 0, and the system never listed one.
 pub(super) fn are_never_listed(steps: &Steps<'_>) -> bool {
-    let has_progress = |places: &[Place]| places.iter().any(|place| place.offset != 0);
+    let has_progress = |locations: &[Location]| locations.iter().any(|location| location.offset != 0);
     let successes = || steps.steps.iter().filter(|step| step.is_ok());
     let is_listed = successes().any(|step| matches!(&step.action, Action::List(it) if has_progress(it)));
     successes().any(|step| has_progress(committed_by(step))) && !is_listed
 }
 
-fn committed_by<'a>(step: &'a Step<'_>) -> &'a [Place] {
+fn committed_by<'a>(step: &'a Step<'_>) -> &'a [Location] {
     match &step.action {
-        Action::Commit(places) => places,
+        Action::Commit(locations) => locations,
         Action::Accesses(_) | Action::Assign { .. } | Action::List(_) => &[],
     }
 }
 
 /// The first of `proving` is the operation that has `listed` the offset.
-fn proof(steps: &Steps<'_>, listed: Place, proving: &[StepId], remark: &str) -> Proof {
+fn proof(steps: &Steps<'_>, listed: Location, proving: &[StepId], remark: &str) -> Proof {
     Proof {
         log: Some(listed.log),
         steps: proving.to_vec(),

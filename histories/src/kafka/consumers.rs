@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::findings::{Findings, Proof};
 use super::logs::{Logs, Sighting};
-use super::step::{Action, Assignment, Entry, LogId, Place, Poll, Seek, Step, StepId, Steps};
+use super::step::{Action, Assignment, Entry, Location, LogId, Poll, Seek, Step, StepId, Steps};
 use super::{Options, Phenomenon};
 use crate::Process;
 use crate::history::Time;
@@ -179,7 +179,7 @@ impl Walk<'_, '_> {
         }
     }
 
-    fn poll_from(&mut self, starts: &[Place], poll: &Poll, id: StepId) {
+    fn poll_from(&mut self, starts: &[Location], poll: &Poll, id: StepId) {
         let starts: BTreeMap<LogId, i64> = starts.iter().map(|start| (start.log, start.offset)).collect();
         for entries in poll.entries.chunk_by(|one, next| one.log == next.log) {
             let start = starts.get(&entries[0].log).copied();
@@ -187,12 +187,12 @@ impl Walk<'_, '_> {
         }
     }
 
-    fn note_final_poll(&self, consumer: &mut Consumer, starts: &[Place], poll: StepId) {
+    fn note_final_poll(&self, consumer: &mut Consumer, starts: &[Location], poll: StepId) {
         if !self.is_final(poll) {
             return;
         }
         let is_empty = self.logs.steps[poll].polled_nothing();
-        for &Place { log, offset } in starts {
+        for &Location { log, offset } in starts {
             if offset <= 0 || consumer.final_logs.contains_key(&log) {
                 consumer.final_logs.insert(log, is_empty.then_some(End { log, poll, next: Some(offset) }));
             }
@@ -218,10 +218,10 @@ impl Walk<'_, '_> {
             }
             let from = match start {
                 Position::Committed => i64::MIN,
-                _ => start.next().unwrap_or(sighting.place.offset),
+                _ => start.next().unwrap_or(sighting.location.offset),
             };
             let range = range.get_or_insert(ReadRange { from, last: sighting });
-            if range.last.place < sighting.place {
+            if range.last.location < sighting.location {
                 range.last = sighting;
             }
             position = Position::After(sighting);
@@ -235,7 +235,7 @@ impl Walk<'_, '_> {
     fn check_continuity(&mut self, position: Position, polled: Sighting) {
         let Some(next) = position.next() else { return };
         let logs = self.logs;
-        let Place { log, offset } = polled.place;
+        let Location { log, offset } = polled.location;
         let is_internal = matches!(position, Position::After(previous) if previous.by == polled.by);
         let proof = |skipped: Option<Sighting>| {
             let mut sentence = format!(
@@ -254,7 +254,7 @@ impl Walk<'_, '_> {
             self.findings.add(phenomenon, || proof(None));
         } else if next < offset
             && let Some(skipped) = logs.first_from(log, next)
-            && skipped.place.offset < offset
+            && skipped.location.offset < offset
         {
             let phenomenon = if is_internal { Phenomenon::IntPollSkip } else { Phenomenon::PollSkip };
             self.findings.add(phenomenon, || proof(Some(skipped)));
@@ -269,7 +269,7 @@ impl Position {
             Self::Unknown | Self::Committed => None,
             Self::Beginning(_) => Some(i64::MIN),
             Self::Requested(offset) => Some(offset),
-            Self::After(previous) => Some(previous.place.offset.saturating_add(1)),
+            Self::After(previous) => Some(previous.location.offset.saturating_add(1)),
         }
     }
 
@@ -290,11 +290,11 @@ impl Position {
                 format!("first after {} sought to the beginning", steps.describe(assign))
             }
             Self::Requested(offset) => format!("first when it asked for those from {offset} on"),
-            Self::After(Sighting { place, by, .. }) if by == poll => {
-                format!("right after offset {}", place.offset)
+            Self::After(Sighting { location, by, .. }) if by == poll => {
+                format!("right after offset {}", location.offset)
             }
-            Self::After(Sighting { place, by, .. }) => {
-                format!("first after {} had ended with offset {}", steps.describe(by), place.offset)
+            Self::After(Sighting { location, by, .. }) => {
+                format!("first after {} had ended with offset {}", steps.describe(by), location.offset)
             }
         }
     }

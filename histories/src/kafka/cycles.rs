@@ -81,7 +81,7 @@ fn ww_edges(logs: &Logs<'_>) -> Vec<Edge> {
     let sent = || logs.contents().filter_map(|it| Some((it, committed_sender(logs, it.message)?)));
     let mut edges = Vec::new();
     for ((first, from), (second, to)) in sent().zip(sent().skip(1)) {
-        if first.place.log == second.place.log && from != to {
+        if first.location.log == second.location.log && from != to {
             let dependency = Dependency::Ww { first: first.message, second: second.message };
             edges.push(Edge { from: from.0, to: to.0, dependency });
         }

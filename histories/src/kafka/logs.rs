@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Phenomenon;
 use super::findings::{Findings, Proof};
-use super::step::{Entry, LogId, MessageId, Place, StepId, Steps};
+use super::step::{Entry, Location, LogId, MessageId, StepId, Steps};
 
 /// What is known about the logs.
 pub(super) struct Logs<'a> {
@@ -17,13 +17,13 @@ pub(super) struct Logs<'a> {
     /// By step: the operation that proves that its sends committed.
     commit_proofs: Vec<Option<StepId>>,
     /// The first message that was reported for each offset.
-    contents: BTreeMap<Place, Sighting>,
+    contents: BTreeMap<Location, Sighting>,
 }
 
 /// An operation reported a message at an offset.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Sighting {
-    pub(super) place: Place,
+    pub(super) location: Location,
     pub(super) message: MessageId,
     pub(super) by: StepId,
 }
@@ -82,7 +82,7 @@ impl<'a> Logs<'a> {
     pub(super) fn sighting(&self, entry: &Entry, step: StepId) -> Option<Sighting> {
         let Entry { log, message, offset } = *entry;
         match offset {
-            Some(offset) => Some(Sighting { place: Place { log, offset }, message, by: step }),
+            Some(offset) => Some(Sighting { location: Location { log, offset }, message, by: step }),
             None if self.sender(message).is_some() => self.facts(message).first,
             None => None,
         }
@@ -90,18 +90,18 @@ impl<'a> Logs<'a> {
 
     /// The first known message of `log` at `offset` or later.
     pub(super) fn first_from(&self, log: LogId, offset: i64) -> Option<Sighting> {
-        let rest = Place { log, offset }..=Place { log, offset: i64::MAX };
+        let rest = Location { log, offset }..=Location { log, offset: i64::MAX };
         self.contents.range(rest).next().map(|(_, sighting)| *sighting)
     }
 
-    /// The first known message of the log of `place` after it.
-    pub(super) fn first_after(&self, place: Place) -> Option<Sighting> {
-        self.first_from(place.log, place.offset.checked_add(1)?)
+    /// The first known message of the log of `location` after it.
+    pub(super) fn first_after(&self, location: Location) -> Option<Sighting> {
+        self.first_from(location.log, location.offset.checked_add(1)?)
     }
 
     pub(super) fn last_offset(&self, log: LogId) -> Option<i64> {
-        let all = Place { log, offset: i64::MIN }..=Place { log, offset: i64::MAX };
-        self.contents.range(all).next_back().map(|(place, _)| place.offset)
+        let all = Location { log, offset: i64::MIN }..=Location { log, offset: i64::MAX };
+        self.contents.range(all).next_back().map(|(location, _)| location.offset)
     }
 
     /// The known messages, by log and offset.
@@ -121,9 +121,9 @@ impl<'a> Logs<'a> {
     }
 
     /// `the send of process 3 at 1.204 s reported message 7 at offset 4`.
-    pub(super) fn describe(&self, Sighting { place, message, by }: Sighting) -> String {
+    pub(super) fn describe(&self, Sighting { location, message, by }: Sighting) -> String {
         let steps = self.steps;
-        format!("{} reported {} at offset {}", steps.describe(by), steps.message(message), place.offset)
+        format!("{} reported {} at offset {}", steps.describe(by), steps.message(message), location.offset)
     }
 
     fn facts(&self, message: MessageId) -> &MessageFacts {
@@ -200,16 +200,20 @@ impl<'a> Logs<'a> {
             let committed = self.commit_proof(id).map(|_| step.sent()).into_iter().flatten();
             for &Entry { log, message, offset } in committed.chain(step.polled()) {
                 let Some(offset) = offset else { continue };
-                let place = Place { log, offset };
-                let sighting = Sighting { place, message, by: id };
-                let at_place = *self.contents.entry(place).or_insert(sighting);
-                if at_place.message != message && !inconsistent.contains(&place) {
-                    inconsistent.insert(place);
-                    findings.add(Phenomenon::InconsistentOffsets, || self.contradiction(at_place, sighting));
+                let location = Location { log, offset };
+                let sighting = Sighting { location, message, by: id };
+                let at_position = *self.contents.entry(location).or_insert(sighting);
+                if at_position.message != message && !inconsistent.contains(&location) {
+                    inconsistent.insert(location);
+                    findings
+                        .add(Phenomenon::InconsistentOffsets, || self.contradiction(at_position, sighting));
                 }
                 let facts = &mut self.facts[message.0 as usize];
                 let first = *facts.first.get_or_insert(sighting);
-                if first.place != place && facts.sender != Sender::Several && !duplicated.contains(&message) {
+                if first.location != location
+                    && facts.sender != Sender::Several
+                    && !duplicated.contains(&message)
+                {
                     duplicated.insert(message);
                     findings.add(Phenomenon::Duplicate, || self.contradiction(first, sighting));
                 }
@@ -218,7 +222,7 @@ impl<'a> Logs<'a> {
     }
 
     fn contradiction(&self, first: Sighting, second: Sighting) -> Proof {
-        let log = first.place.log;
+        let log = first.location.log;
         Proof {
             log: Some(log),
             steps: vec![first.by, second.by],

@@ -9,7 +9,7 @@ use super::Phenomenon;
 use super::consumers::{End, ReadRange, Reads};
 use super::findings::{Findings, Proof};
 use super::logs::{Logs, Sighting};
-use super::step::{Entry, LogId, Place, StepId};
+use super::step::{Entry, Location, LogId, StepId};
 
 /// A committed message that no poll returned.
 struct Missing {
@@ -62,21 +62,21 @@ fn missing(logs: &Logs<'_>) -> Vec<Missing> {
 /// counts too: it shows that the log had been cut short before the send.
 fn first_passing_polls(missing: &[Missing], ranges: &[ReadRange]) -> Vec<Option<Sighting>> {
     let mut passed = vec![None; missing.len()];
-    let mut waiting: BTreeMap<Place, Vec<usize>> = BTreeMap::new();
+    let mut waiting: BTreeMap<Location, Vec<usize>> = BTreeMap::new();
     let mut unsent = missing.iter().enumerate().peekable();
     let later = ranges.iter().map(|range| (range, range.last.by));
     let any = ranges.iter().map(|range| (range, StepId(u32::MAX)));
     for (ReadRange { from, last }, now) in later.chain(any) {
         while let Some((index, Missing { entry, .. })) = unsent.next_if(|(_, next)| next.sender < now) {
             if let Some(offset) = entry.offset {
-                waiting.entry(Place { log: entry.log, offset }).or_default().push(index);
+                waiting.entry(Location { log: entry.log, offset }).or_default().push(index);
             }
         }
-        if last.place.offset < *from {
+        if last.location.offset < *from {
             continue;
         }
-        let places = Place { log: last.place.log, offset: *from }..=last.place;
-        for index in waiting.extract_if(places, |_, _| true).flat_map(|(_, indexes)| indexes) {
+        let locations = Location { log: last.location.log, offset: *from }..=last.location;
+        for index in waiting.extract_if(locations, |_, _| true).flat_map(|(_, indexes)| indexes) {
             passed[index] = Some(*last);
         }
     }

@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value};
 
 use super::step::{
-    Access, Action, Assignment, Entry, LogId, Message, MessageId, Name, Place, Poll, Seek, Step, Steps, shown,
+    Access, Action, Assignment, Entry, Location, LogId, Message, MessageId, Name, Poll, Seek, Step, Steps,
+    shown,
 };
 use crate::history::{Ending, Operation, Time};
 use crate::{History, Limits};
@@ -133,8 +134,8 @@ impl Parser {
             }
             ("assign", logs) => self.assign(logs, Assignment::Recorded, Seek::Resume),
             ("subscribe", logs) => self.assign(logs, Assignment::Subscription, Seek::Resume),
-            ("commit_offsets", _) => self.places(argument.get("offsets")?).map(Action::Commit),
-            ("list_committed_offsets", _) => self.places(result.unwrap_or(&Value::Null)).map(Action::List),
+            ("commit_offsets", _) => self.locations(argument.get("offsets")?).map(Action::Commit),
+            ("list_committed_offsets", _) => self.locations(result.unwrap_or(&Value::Null)).map(Action::List),
             _ => None,
         }
     }
@@ -187,10 +188,10 @@ impl Parser {
 
     fn poll(&mut self, fields: &Map<String, Value>, result: &Value) -> Option<Action> {
         let poll = if let Some(offsets) = fields.get("offsets") {
-            Poll { starts: Some(self.places(offsets)?), entries: self.polled(result)?, has_result: true }
+            Poll { starts: Some(self.locations(offsets)?), entries: self.polled(result)?, has_result: true }
         } else {
             let log = self.log(name_of(fields.get("log")?));
-            let start = Place { log, offset: integer(fields.get("from")?)? };
+            let start = Location { log, offset: integer(fields.get("from")?)? };
             Poll { starts: Some(vec![start]), entries: self.pairs(log, result)?, has_result: true }
         };
         let has_offsets = poll.entries.iter().all(|entry| entry.offset.is_some());
@@ -203,13 +204,13 @@ impl Parser {
     }
 
     /// `{"a": 4}`. A log whose offset is null is left out.
-    fn places(&mut self, offsets: &Value) -> Option<Vec<Place>> {
-        let mut places = Vec::new();
+    fn locations(&mut self, offsets: &Value) -> Option<Vec<Location>> {
+        let mut locations = Vec::new();
         for (log, offset) in fields(offsets)?.filter(|(_, offset)| !offset.is_null()) {
-            places.push(Place { log: self.log(name_of_text(log)), offset: integer(offset)? });
+            locations.push(Location { log: self.log(name_of_text(log)), offset: integer(offset)? });
         }
-        self.entries += places.len() as u64;
-        Some(places)
+        self.entries += locations.len() as u64;
+        Some(locations)
     }
 
     /// `{"a": [[4, 9], [5, 2]]}`.

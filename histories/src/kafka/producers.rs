@@ -52,13 +52,13 @@ pub(super) fn check(logs: &Logs<'_>, findings: &mut Findings<'_>) {
 
 fn check_order(logs: &Logs<'_>, first: Sent, second: Sent, findings: &mut Findings<'_>) {
     let is_internal = first.sender == second.sender;
-    if second.sighting.place <= first.sighting.place {
+    if second.sighting.location <= first.sighting.location {
         let phenomenon =
             if is_internal { Phenomenon::IntNonmonotonicSend } else { Phenomenon::NonmonotonicSend };
         findings.add(phenomenon, || proof(logs, first, second));
     } else if is_internal
-        && let Some(between) = logs.first_after(first.sighting.place)
-        && between.place < second.sighting.place
+        && let Some(between) = logs.first_after(first.sighting.location)
+        && between.location < second.sighting.location
     {
         findings.add(Phenomenon::IntSendSkip, || {
             let mut proof = proof(logs, first, second);
@@ -71,9 +71,9 @@ fn check_order(logs: &Logs<'_>, first: Sent, second: Sent, findings: &mut Findin
 
 fn proof(logs: &Logs<'_>, first: Sent, second: Sent) -> Proof {
     let steps = logs.steps;
-    let log = first.sighting.place.log;
+    let log = first.sighting.location.log;
     let added = |Sent { sighting, .. }| {
-        format!("added {} at offset {}", steps.message(sighting.message), sighting.place.offset)
+        format!("added {} at offset {}", steps.message(sighting.message), sighting.location.offset)
     };
     let then = if first.sender == second.sender { "it".to_owned() } else { steps.describe(second.sender) };
     Proof {

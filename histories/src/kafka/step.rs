@@ -40,9 +40,9 @@ pub(super) enum Action {
         kind: Assignment,
         seek: Seek,
     },
-    Commit(Vec<Place>),
+    Commit(Vec<Location>),
     /// The offsets that were listed as committed.
-    List(Vec<Place>),
+    List(Vec<Location>),
 }
 
 pub(super) enum Access {
@@ -52,7 +52,7 @@ pub(super) enum Access {
 
 pub(super) struct Poll {
     /// The first offset that it asked for in each log. `None` if the consumer keeps its own positions.
-    pub(super) starts: Option<Vec<Place>>,
+    pub(super) starts: Option<Vec<Location>>,
     /// What it returned. The entries of one log are adjacent.
     pub(super) entries: Vec<Entry>,
     /// False for a bare `["poll"]`, which says nothing about what it returned.
@@ -88,7 +88,7 @@ pub(super) struct Entry {
 
 /// An offset of a log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Place {
+pub(super) struct Location {
     pub(super) log: LogId,
     pub(super) offset: i64,
 }

@@ -65,8 +65,8 @@ impl MultiRegister {
         let mut registers = self.init();
         let mut starts = Vec::new();
         for (accesses, answers) in calls {
-            for (place, access) in accesses.iter().enumerate() {
-                let answer = answers.as_ref().and_then(|answers| answers.get(place)?.clone());
+            for (index, access) in accesses.iter().enumerate() {
+                let answer = answers.as_ref().and_then(|answers| answers.get(index)?.clone());
                 if let (Access::Read(name), Some(answer)) = (access, &answer)
                     && !registers.is_open
                     && !registers.held.contains_key(name)
@@ -145,8 +145,8 @@ impl Model for MultiRegister {
         accesses: &Vec<Access>,
         answers: Option<&Vec<Option<Value>>>,
     ) -> bool {
-        accesses.iter().enumerate().all(|(place, access)| {
-            let answer = answers.and_then(|answers| answers.get(place)?.as_ref());
+        accesses.iter().enumerate().all(|(index, access)| {
+            let answer = answers.and_then(|answers| answers.get(index)?.as_ref());
             self.access(registers, access, answer)
         })
     }

@@ -82,10 +82,10 @@ impl Model for Permits {
     }
 
     fn step(&self, held: &mut Held, call: &PermitCall, output: Option<&Option<i64>>) -> bool {
-        let place = |held: &Held, holder: &Holder| held.holders.iter().position(|other| other == holder);
+        let index = |held: &Held, holder: &Holder| held.holders.iter().position(|other| other == holder);
         match call {
             PermitCall::Refused(Function::Acquire, holder) => !self.can_acquire(held, holder),
-            PermitCall::Refused(_, holder) => place(held, holder).is_none(),
+            PermitCall::Refused(_, holder) => index(held, holder).is_none(),
             PermitCall::Acquire(holder, instead_of) => {
                 let fence = output.copied().flatten();
                 let is_next = fence.is_none_or(|fence| held.fence < fence);
@@ -100,8 +100,8 @@ impl Model for Permits {
                 is_next && can_acquire
             }
             PermitCall::Release(holder) => {
-                let place = place(held, holder);
-                place.map(|place| held.holders.remove(place)).is_some()
+                let index = index(held, holder);
+                index.map(|index| held.holders.remove(index)).is_some()
             }
         }
     }

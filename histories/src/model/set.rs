@@ -147,15 +147,15 @@ impl Searchable for Set {
     fn step(&mut self, state: Members, op: SetOp) -> Option<Members> {
         match op {
             SetOp::One(value, op) => {
-                let place = self.members(state).binary_search(&value);
-                let is_member = Member { value }.step(place.is_ok(), op)?;
-                if is_member == place.is_ok() {
+                let index = self.members(state).binary_search(&value);
+                let is_member = Member { value }.step(index.is_ok(), op)?;
+                if is_member == index.is_ok() {
                     return Some(state);
                 }
                 let mut members = self.members(state).to_vec();
-                match place {
-                    Ok(place) => drop(members.remove(place)),
-                    Err(place) => members.insert(place, value),
+                match index {
+                    Ok(index) => drop(members.remove(index)),
+                    Err(index) => members.insert(index, value),
                 }
                 Some(self.intern(members))
             }

@@ -10,12 +10,12 @@ pub(crate) struct JepsenEvent {
     /// In its part, counted from 1.
     pub(crate) line: u32,
     pub(crate) client: Client,
-    pub(crate) key_place: KeyPlace,
+    pub(crate) key_location: KeyLocation,
 }
 
 /// Where the key of an event stands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum KeyPlace {
+pub(crate) enum KeyLocation {
     Nowhere,
     /// In a field of its own, which can also say that there is none.
     Field,

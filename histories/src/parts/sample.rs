@@ -245,10 +245,10 @@ fn line(rng: &mut Rng, syntax: Syntax, (number, process, edge): (usize, usize, &
 /// Cuts off the end of some files, and changes a byte in others.
 fn damage(rng: &mut Rng, text: String) -> Vec<u8> {
     let mut text = text.into_bytes();
-    let place = rng.usize(..text.len());
+    let index = rng.usize(..text.len());
     match rng.u32(..6) {
-        0 => text.truncate(place),
-        1 => text[place] = *rng.choice(b"{}[]\":;,0-1.e \t\\\nx\xff").expect("there are some"),
+        0 => text.truncate(index),
+        1 => text[index] = *rng.choice(b"{}[]\":;,0-1.e \t\\\nx\xff").expect("there are some"),
         _ => {}
     }
     text

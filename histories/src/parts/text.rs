@@ -60,7 +60,7 @@ impl<R: Read> Iterator for Texts<R> {
         while !self.is_over {
             let from = lines.len();
             let problem = self.read(&mut lines);
-            let end = lines[from..].iter().rposition(|&byte| byte == b'\n').map(|place| from + place + 1);
+            let end = lines[from..].iter().rposition(|&byte| byte == b'\n').map(|index| from + index + 1);
             let is_too_long = LINE_BYTES_MAX <= lines.len() as u64 && !has_line_end(&lines);
             if is_too_long || problem.is_some() {
                 self.is_over = true;

@@ -17,13 +17,13 @@ pub(crate) struct Words {
 }
 
 impl Word {
-    /// Its place among all words.
-    pub(crate) fn place(self) -> usize {
+    /// Its index among all words.
+    pub(crate) fn index(self) -> usize {
         self.0.get() as usize - 1
     }
 
-    fn at(place: u32) -> Self {
-        let number = place.checked_add(1).and_then(NonZero::new);
+    fn at(index: u32) -> Self {
+        let number = index.checked_add(1).and_then(NonZero::new);
         Self(number.expect("a part has fewer names than bytes"))
     }
 }
@@ -44,7 +44,7 @@ impl Words {
     }
 
     pub(crate) fn get(&self, word: Word) -> &str {
-        text_at(&self.text, &self.ends, word.place())
+        text_at(&self.text, &self.ends, word.index())
     }
 
     pub(crate) const fn len(&self) -> usize {
@@ -54,17 +54,17 @@ impl Words {
     #[inline(never)]
     fn push(&mut self, name: &[u8]) -> Option<Word> {
         let Self { text, ends, index } = self;
-        let place = u32::try_from(ends.len()).expect("a part has fewer names than bytes");
+        let position = u32::try_from(ends.len()).expect("a part has fewer names than bytes");
         text.push_str(str::from_utf8(name).ok()?);
-        index.add(name, place, |known| text_at(text, ends, known as usize));
+        index.add(name, position, |known| text_at(text, ends, known as usize));
         ends.push(text.len());
-        Some(Word::at(place))
+        Some(Word::at(position))
     }
 }
 
-fn text_at<'a>(text: &'a str, ends: &[usize], place: usize) -> &'a str {
-    let from = place.checked_sub(1).map_or(0, |before| ends[before]);
-    &text[from..ends[place]]
+fn text_at<'a>(text: &'a str, ends: &[usize], index: usize) -> &'a str {
+    let from = index.checked_sub(1).map_or(0, |before| ends[before]);
+    &text[from..ends[index]]
 }
 
 #[cfg(test)]
@@ -78,7 +78,7 @@ mod tests {
             ["", "a", "a\0", "abcd", "abcde", "abcdefgh", "abcdefgh\0", "abcdefghi", "abcdefghj", "é"];
         let numbers = names.map(|name| words.add(name));
         assert_eq!(names.map(|name| words.add(name)), numbers);
-        assert_eq!(numbers.map(Word::place), [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
+        assert_eq!(numbers.map(Word::index), [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
         assert_eq!(numbers.map(|word| words.get(word)), names);
         assert_eq!(words.find_or_add(b"\xff"), None);
     }

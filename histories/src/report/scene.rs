@@ -50,7 +50,7 @@ pub struct Row {
     pub node: Option<String>,
     /// The argument and the answer.
     pub told: String,
-    /// The same for a narrow column: long lists show only the place that matters.
+    /// The same for a narrow column: long lists show only the position that matters.
     pub brief: String,
     /// Whether the operation is a part of the proof.
     pub part: Part,
@@ -99,8 +99,8 @@ impl Scene {
             .collect();
         let from = proof.iter().map(|shown| shown.operation.call).min()?;
         let to = proof.iter().map(|shown| shown.end()).max()?;
-        let place = first_difference(&proof).or_else(|| place_of_append(history, &proof));
-        let narrator = Narrator::new(history).focused(place);
+        let focus = first_difference(&proof).or_else(|| position_of_append(history, &proof));
+        let narrator = Narrator::new(history).focused(focus);
         let (shown, hidden) = with_those_around(history, proof, from, to);
         let bands: Vec<&Band> = bands.iter().filter(|band| band.from <= to && from <= band.to).collect();
         Some(Self::drawn(history, narrator, &shown, &bands, hidden))
@@ -126,12 +126,12 @@ impl Scene {
         );
         moments.sort_unstable();
         moments.dedup();
-        let place = |time: Time| moments.partition_point(|&moment| moment < time.clamp(first, last));
-        let rows = shown.iter().map(|shown| shown.row(history, narrator, &place)).collect();
+        let column = |time: Time| moments.partition_point(|&moment| moment < time.clamp(first, last));
+        let rows = shown.iter().map(|shown| shown.row(history, narrator, &column)).collect();
         let bands = bands.iter().map(|band| Span {
             name: band.name.clone(),
-            from: place(band.from),
-            to: Some(place(band.to)),
+            from: column(band.from),
+            to: Some(column(band.to)),
         });
         Self {
             key: shown.first().and_then(|shown| shown.operation.key).map(ToString::to_string),
@@ -149,7 +149,7 @@ impl Shown<'_> {
         self.operation.completed.unwrap_or(self.operation.call)
     }
 
-    fn row(&self, history: &History, narrator: Narrator<'_>, place: &impl Fn(Time) -> usize) -> Row {
+    fn row(&self, history: &History, narrator: Narrator<'_>, column: &impl Fn(Time) -> usize) -> Row {
         let Self { id, operation, part } = self;
         Row {
             index: operation.index,
@@ -160,8 +160,8 @@ impl Shown<'_> {
             part: *part,
             span: Span {
                 name: times(history.clock(), operation),
-                from: place(operation.call),
-                to: operation.ret.map(place),
+                from: column(operation.call),
+                to: operation.ret.map(column),
             },
         }
     }
@@ -199,7 +199,7 @@ fn first_difference(proof: &[Shown<'_>]) -> Option<usize> {
 }
 
 /// The position of an appended value in the list that was read. If the list lacks it: that of the first value that was appended later.
-fn place_of_append(history: &History, proof: &[Shown<'_>]) -> Option<usize> {
+fn position_of_append(history: &History, proof: &[Shown<'_>]) -> Option<usize> {
     let list = *lists(proof).first()?;
     let append = proof.iter().map(|shown| shown.operation).find(|append| append.f == Function::Append)?;
     let Datum::One(value) = append.value else { return None };

@@ -136,8 +136,8 @@ impl Canvas {
         bar
     }
 
-    fn column(&self, place: usize) -> usize {
+    fn column(&self, position: usize) -> usize {
         let last = self.places.saturating_sub(1).max(1);
-        place * self.width / last
+        position * self.width / last
     }
 }

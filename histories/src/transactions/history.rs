@@ -8,7 +8,7 @@ use rustc_hash::FxHasher;
 
 use crate::lookup::Lookup;
 
-/// A transaction, by its place in the order of the calls.
+/// A transaction, by its index in the order of the calls.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TxnId(pub u32);
 
@@ -66,7 +66,7 @@ pub enum Status {
     Unknown,
 }
 
-/// When a transaction was called and when it ended, as places in the order of all events.
+/// When a transaction was called and when it ended, as indexes in the order of all events.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Span {
     pub call: u32,
@@ -202,7 +202,7 @@ impl History {
         self.rows.iter().enumerate().map(move |(txn, row)| (TxnId(id(txn)), row.status, accesses(row)))
     }
 
-    /// The places of these accesses among those of all transactions.
+    /// The indexes of these accesses among those of all transactions.
     pub(crate) fn positions(&self, txn: TxnId) -> std::ops::Range<usize> {
         let row = self.rows[txn.0 as usize];
         row.from as usize..row.to as usize
@@ -304,7 +304,7 @@ impl History {
     }
 }
 
-/// A number for the place of something that is in memory. There are always fewer than four billion, because longer texts are refused.
+/// A number for the index of something that is in memory. There are always fewer than four billion, because longer texts are refused.
 pub(crate) fn id(position: usize) -> u32 {
     u32::try_from(position).unwrap_or(u32::MAX)
 }

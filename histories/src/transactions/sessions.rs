@@ -6,7 +6,7 @@ use crate::transactions::version_order::NONE;
 pub(crate) struct Sessions {
     /// The one before each transaction in its session.
     before: Vec<u32>,
-    /// The place of each transaction in its session, counted from 1.
+    /// The position of each transaction in its session, counted from 1.
     positions: Vec<u32>,
     /// All transactions, one session after the other, and where each session begins.
     txns: Vec<u32>,
@@ -44,12 +44,12 @@ impl Sessions {
         self.before[txn.0 as usize]
     }
 
-    /// The place of a transaction in its session, counted from 1.
+    /// The position of a transaction in its session, counted from 1.
     pub(crate) fn position(&self, txn: TxnId) -> u32 {
         self.positions[txn.0 as usize]
     }
 
-    /// The transaction at a place of a session.
+    /// The transaction at a position of a session.
     pub(crate) fn txn(&self, session: u32, position: u32) -> u32 {
         self.txns[(self.from[session as usize] + position - 1) as usize]
     }

@@ -70,19 +70,19 @@ impl Object for AnyBag {
 pub(super) fn verify_answers(history: &History, certificate: &Certificate) -> Result<(), VerifyError> {
     let order: Vec<Operation<'_>> = certificate.order.iter().map(|&id| history.operation(id)).collect();
     let mut latest: Vec<u32> = order.iter().map(|operation| operation.order.ret).collect();
-    for place in (1..latest.len()).rev() {
-        latest[place - 1] = latest[place - 1].min(latest[place]);
+    for position in (1..latest.len()).rev() {
+        latest[position - 1] = latest[position - 1].min(latest[position]);
     }
-    let is_drain = |&place: &usize| order[place].f == Function::Drain;
+    let is_drain = |&position: &usize| order[position].f == Function::Drain;
     let mut drains: Vec<usize> = (0..order.len()).filter(is_drain).collect();
-    drains.sort_unstable_by_key(|&place| order[place].order.call);
+    drains.sort_unstable_by_key(|&position| order[position].order.call);
     let mut drains = drains.into_iter().peekable();
     let mut bag = Bag::default();
-    for (place, operation) in order.iter().enumerate() {
-        while let Some(drain) = drains.next_if(|&drain| order[drain].order.call < latest[place]) {
+    for (position, operation) in order.iter().enumerate() {
+        while let Some(drain) = drains.next_if(|&drain| order[drain].order.call < latest[position]) {
             bag.begin(drain, observation(&order[drain]));
         }
-        if !bag.apply(place, observation(operation)) {
+        if !bag.apply(position, observation(operation)) {
             return Err(VerifyError::OtherAnswer(operation.index));
         }
     }
@@ -93,7 +93,7 @@ pub(super) fn verify_answers(history: &History, certificate: &Certificate) -> Re
 #[derive(Debug, Default)]
 struct Bag {
     inside: BTreeMap<Symbol, u64>,
-    /// The values that drains have not taken yet, and the place of the drain.
+    /// The values that drains have not taken yet, and the position of the drain.
     to_drain: BTreeMap<(Symbol, usize), u64>,
     /// The number of values that may have been put in.
     unknown_in: u64,
@@ -103,16 +103,16 @@ struct Bag {
 
 impl Bag {
     /// A drain begins to dequeue.
-    fn begin(&mut self, place: usize, said: Option<Observation<'_>>) {
+    fn begin(&mut self, position: usize, said: Option<Observation<'_>>) {
         if let Some(Observation::GotAll(values)) = said {
             for &value in values {
-                *self.to_drain.entry((value, place)).or_default() += 1;
+                *self.to_drain.entry((value, position)).or_default() += 1;
             }
         }
     }
 
-    /// Applies the operation that stands at `place`; false if the queue would give another answer.
-    fn apply(&mut self, place: usize, said: Option<Observation<'_>>) -> bool {
+    /// Applies the operation that stands at `position`; false if the queue would give another answer.
+    fn apply(&mut self, position: usize, said: Option<Observation<'_>>) -> bool {
         match said {
             Some(Observation::PutIn(value)) => *self.inside.entry(value).or_default() += 1,
             Some(Observation::MayHavePutIn) => self.unknown_in += 1,
@@ -120,7 +120,7 @@ impl Bag {
             Some(Observation::FoundNothing) => return self.is_empty(),
             Some(Observation::GotAll(values)) => {
                 // What is missing here was taken before, when another operation found the queue empty.
-                let mut rest = values.iter().filter(|&&value| less(&mut self.to_drain, (value, place)));
+                let mut rest = values.iter().filter(|&&value| less(&mut self.to_drain, (value, position)));
                 let rest: Vec<Symbol> = rest.by_ref().copied().collect();
                 return rest.into_iter().all(|value| self.take(value)) && self.is_empty();
             }

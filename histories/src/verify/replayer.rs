@@ -35,7 +35,7 @@ impl<'a, O: Object> Replayer<'a, O> {
         while let Some(id) = self.certificate.order.get(self.next).filter(|id| (id.0 as usize) < until) {
             self.next += 1;
             match (id.0 as usize).checked_sub(from) {
-                Some(place) => self.follow(history, &near[place], *id, is_placed)?,
+                Some(index) => self.follow(history, &near[index], *id, is_placed)?,
                 None => self.follow(history, &history.operation(*id), *id, is_placed)?,
             }
         }

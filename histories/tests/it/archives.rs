@@ -187,11 +187,11 @@ fn a_damaged_archive_gives_the_same_history_or_one_sentence() {
         for seed in 0..2_000 {
             let mut random = fastrand::Rng::with_seed(seed);
             let mut bytes = whole.clone();
-            let place = random.usize(..bytes.len());
+            let index = random.usize(..bytes.len());
             match random.u8(..3) {
-                0 => bytes.truncate(place),
-                1 => bytes[place] ^= 1 << random.u8(..8),
-                _ => bytes.insert(place, random.u8(..)),
+                0 => bytes.truncate(index),
+                1 => bytes[index] ^= 1 << random.u8(..8),
+                _ => bytes.insert(index, random.u8(..)),
             }
             let actual = render(&bytes);
             assert!(!actual.contains(char::is_control), "seed {seed}: {actual:?}");

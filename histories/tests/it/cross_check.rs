@@ -94,9 +94,9 @@ fn exchange(history: &History, sort: Sort, certificates: &[Certificate]) -> Resu
     let [certificate] = certificates else {
         return Ok(());
     };
-    for place in 1..certificate.order.len() {
+    for index in 1..certificate.order.len() {
         let mut exchanged = certificate.clone();
-        exchanged.order.swap(place - 1, place);
+        exchanged.order.swap(index - 1, index);
         let exchanged = [exchanged];
         let oracle = oracle::doubt(history, sort.model(), &exchanged);
         let ours = verify(history, sort.model(), &exchanged);

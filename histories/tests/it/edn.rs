@@ -483,8 +483,8 @@ proptest! {
         edits in prop::collection::vec((any::<prop::sample::Index>(), any::<bool>(), prop::sample::select(&b"{}[]()#_\":,;0n \\\n"[..])), 1..6)
     ) {
         let mut bytes = EDN.as_bytes().to_vec();
-        for (place, replaces, byte) in edits {
-            let at = place.index(bytes.len());
+        for (index, replaces, byte) in edits {
+            let at = index.index(bytes.len());
             if replaces { bytes[at] = byte } else { bytes.insert(at, byte) }
         }
         if let Err(error) = read(&bytes[..], "history.edn", Format::Edn) {

@@ -55,10 +55,10 @@ fn shows_changes(history: &History, last: &Operation<'_>) -> bool {
     let changes: Vec<Operation<'_>> = history.operations().iter().filter(is_possible).collect();
     let is_sure = |change: &Operation<'_>| change.answer().is_some() && change.precedes(last);
     let sure = changes.iter().enumerate().filter(|(_, change)| is_sure(change));
-    let sure: u32 = sure.map(|(place, _)| 1 << place).sum();
+    let sure: u32 = sure.map(|(index, _)| 1 << index).sum();
     let answer = last.answer().map(|answer| history.values().json(answer)).expect("it was answered");
     (0..1_u32 << changes.len()).filter(|chosen| chosen & sure == sure).any(|chosen| {
-        let chosen = changes.iter().enumerate().filter(|(place, _)| chosen >> place & 1 == 1);
+        let chosen = changes.iter().enumerate().filter(|(index, _)| chosen >> index & 1 == 1);
         let values = chosen.map(|(_, change)| history.values().json(change.value));
         if let Some(elements) = answer.as_array() {
             let added: BTreeSet<String> = values.map(|value| value.to_string()).collect();

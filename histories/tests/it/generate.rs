@@ -559,9 +559,9 @@ fn lie(rng: &mut Rng, shape: Shape, edges: &mut [Edge]) {
 fn twist(rng: &mut Rng, sort: Sort, answer: Value, others: &[Value]) -> Value {
     match answer {
         Value::Array(mut accesses) if sort == Sort::MultiRegister => {
-            let place = rng.usize(0..accesses.len());
-            if accesses[place][0] == "r" {
-                accesses[place][2] = some_value(rng, sort, 0);
+            let index = rng.usize(0..accesses.len());
+            if accesses[index][0] == "r" {
+                accesses[index][2] = some_value(rng, sort, 0);
             }
             Value::Array(accesses)
         }

@@ -237,8 +237,8 @@ fn mangled(edits: &[(prop::sample::Index, u8, u8)]) -> Vec<u8> {
 }
 
 fn edited(mut bytes: Vec<u8>, edits: &[(prop::sample::Index, u8, u8)]) -> Vec<u8> {
-    for (place, action, byte) in edits {
-        let at = place.index(bytes.len());
+    for (index, action, byte) in edits {
+        let at = index.index(bytes.len());
         match action % 3 {
             0 => bytes[at] = *byte,
             1 => drop(bytes.remove(at)),

@@ -136,14 +136,14 @@ fn long(model: ModelName) -> History {
 /// One client writes, and then sees repeatedly that nothing was written.
 fn stale(count: u64) -> History {
     let mut builder = History::builder();
-    for place in 0..2 * count {
-        let (f, argument, answer) = if place < count {
-            (Function::Write, json!(place), json!(place))
+    for index in 0..2 * count {
+        let (f, argument, answer) = if index < count {
+            (Function::Write, json!(index), json!(index))
         } else {
             (Function::Read, json!(null), json!(null))
         };
-        builder.invoke_with(Time(2 * place), 0, f, "k", argument).expect("a well-formed history");
-        builder.complete_with(Time(2 * place + 1), 0, Outcome::Ok(answer)).expect("a well-formed history");
+        builder.invoke_with(Time(2 * index), 0, f, "k", argument).expect("a well-formed history");
+        builder.complete_with(Time(2 * index + 1), 0, Outcome::Ok(answer)).expect("a well-formed history");
     }
     builder.finish()
 }

@@ -286,8 +286,8 @@ fn lock(step: &Step, state: &Value) -> Option<Value> {
             is_right.then(|| json!({"holders": holders, "fence": new.or(fence)}))
         }
         _ => {
-            let place = holders.iter().position(|holder| *holder == step.argument)?;
-            holders.remove(place);
+            let index = holders.iter().position(|holder| *holder == step.argument)?;
+            holders.remove(index);
             Some(json!({"holders": holders, "fence": fence}))
         }
     }

@@ -68,15 +68,15 @@ fn agrees(history: &History, model: ModelName) -> Result<bool, String> {
         Checked::Linearizable(order) => {
             let mut state = Oracle(model).init();
             let mut latest = 0;
-            for &place in &order {
-                let Call { input, output, start, end } = &calls[place];
+            for &index in &order {
+                let Call { input, output, start, end } = &calls[index];
                 latest = latest.max(*start);
                 let is_in_time = output.is_none() || latest <= *end;
                 if !is_in_time || !Oracle(model).step(&mut state, input, output.as_ref()) {
-                    return Err(format!("the order {order:?} fails at {place}"));
+                    return Err(format!("the order {order:?} fails at {index}"));
                 }
             }
-            let is_missing = |&place: &usize| calls[place].output.is_some() && !order.contains(&place);
+            let is_missing = |&index: &usize| calls[index].output.is_some() && !order.contains(&index);
             match (0..calls.len()).find(is_missing) {
                 Some(missing) => Err(format!("the order {order:?} lacks {missing}")),
                 None => Ok(true),
@@ -132,7 +132,7 @@ fn without_time_the_answer_is_unknown() {
         start: 0,
         end: 0,
     };
-    let calls: Vec<_> = (0..20).map(|place| add(1 << place)).chain([read]).collect();
+    let calls: Vec<_> = (0..20).map(|index| add(1 << index)).chain([read]).collect();
     let limits = Limits { may_go_on: &|| false, ..Limits::default() };
     let checked = check_within(&Oracle(ModelName::Counter), &calls, &limits);
     assert_eq!(checked, Checked::Unknown("time ran out".to_owned()));

@@ -153,17 +153,17 @@ fn a_history_has_the_same_verdict_in_every_form() {
 
 /// Some clients choose their value themselves, so that only the answer has it.
 fn choose_late(rng: &mut Rng, events: &mut [Event]) {
-    for place in 0..events.len() {
-        let is_call = events[place]["type"] == "invoke" && !events[place]["value"].is_null();
-        let process = events[place]["process"].clone();
-        let end = (place + 1..events.len()).find(|&end| events[end]["process"] == process);
+    for index in 0..events.len() {
+        let is_call = events[index]["type"] == "invoke" && !events[index]["value"].is_null();
+        let process = events[index]["process"].clone();
+        let end = (index + 1..events.len()).find(|&end| events[end]["process"] == process);
         if let Some(end) = end
             && is_call
             && rng.u32(0..3) == 0
             && events[end]["type"] == "ok"
-            && events[end]["value"] == events[place]["value"]
+            && events[end]["value"] == events[index]["value"]
         {
-            events[place]["value"] = Value::Null;
+            events[index]["value"] = Value::Null;
         }
     }
 }
@@ -238,7 +238,7 @@ fn an_unknown_value_counts_for_any_one_value() {
         let Some(lost) = any_lost_value(rng, &events) else { continue };
         let with = |value: &Value| {
             let mut events = events.clone();
-            lost.iter().for_each(|&place| events[place]["value"] = value.clone());
+            lost.iter().for_each(|&index| events[index]["value"] = value.clone());
             events
         };
         let answers = events.iter().filter(|event| event["type"] != "invoke").flat_map(values);

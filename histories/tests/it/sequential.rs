@@ -22,7 +22,7 @@ struct Program {
     steps: Vec<(String, Step)>,
 }
 
-/// Whether the operations of all programs are possible in some order, from the given number of each on. `failed` has the places that were
+/// Whether the operations of all programs are possible in some order, from the given number of each on. `failed` has the indexes that were
 /// already tried.
 fn any_order(
     programs: &[Program],

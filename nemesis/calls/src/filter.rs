@@ -65,18 +65,18 @@ pub fn call(number: libc::c_long) -> [u32; 1] {
 
 /// Runs `then` if this argument has one of these values, and lets all other calls pass.
 #[must_use]
-pub fn argument(place: u32, values: &[u32], then: Vec<sock_filter>) -> Vec<sock_filter> {
-    [vec![load(ARGUMENTS + 8 * place)], only_if(values, then), pass()].concat()
+pub fn argument(index: u32, values: &[u32], then: Vec<sock_filter>) -> Vec<sock_filter> {
+    [vec![load(ARGUMENTS + 8 * index)], only_if(values, then), pass()].concat()
 }
 
 /// Runs `then` if the loaded value is one of these.
 #[must_use]
 pub fn only_if(values: &[u32], then: Vec<sock_filter>) -> Vec<sock_filter> {
-    let jump = |place: usize, value: &u32| {
-        let over = u8::try_from(values.len() - place).expect("there are few values");
+    let jump = |index: usize, value: &u32| {
+        let over = u8::try_from(values.len() - index).expect("there are few values");
         sock_filter { code: (BPF_JMP | BPF_JEQ | BPF_K) as u16, jt: over, jf: 0, k: *value }
     };
-    let jumps = values.iter().enumerate().map(|(place, value)| jump(place, value));
+    let jumps = values.iter().enumerate().map(|(index, value)| jump(index, value));
     let over = u32::try_from(then.len()).expect("the filter is short");
     jumps.chain([statement(BPF_JMP | BPF_JA, over)]).chain(then).collect()
 }

@@ -27,7 +27,7 @@ enum Where {
     Disk,
 }
 
-const PLACES: [Where; 2] = [Where::Native, Where::Disk];
+const LOCATIONS: [Where; 2] = [Where::Native, Where::Disk];
 
 /// Size of the file that is written in one go.
 const LONG_BYTES: usize = 256 << 20;
@@ -46,9 +46,9 @@ fn main() {
     divan::main();
 }
 
-fn file(place: Where) -> File {
+fn file(location: Where) -> File {
     let [native, disk] = FOLDERS.get().expect("main has made them");
-    let folder: &Path = match place {
+    let folder: &Path = match location {
         Where::Native => native.path(),
         Where::Disk => disk.path(),
     };
@@ -62,9 +62,9 @@ fn file(place: Where) -> File {
         .expect("it can be made")
 }
 
-#[divan::bench(args = PLACES, sample_count = 1000)]
-fn write_4_kib_and_fdatasync(bencher: Bencher, place: Where) {
-    let file = file(place);
+#[divan::bench(args = LOCATIONS, sample_count = 1000)]
+fn write_4_kib_and_fdatasync(bencher: Bencher, location: Where) {
+    let file = file(location);
     let bytes = [7; 4096];
     let mut offset = 0;
     bencher.bench_local(|| {
@@ -74,19 +74,19 @@ fn write_4_kib_and_fdatasync(bencher: Bencher, place: Where) {
     });
 }
 
-#[divan::bench(args = PLACES, sample_count = 8, sample_size = 1)]
-fn write_256_mib(bencher: Bencher, place: Where) {
+#[divan::bench(args = LOCATIONS, sample_count = 8, sample_size = 1)]
+fn write_256_mib(bencher: Bencher, location: Where) {
     let part = vec![7; 1 << 20];
-    bencher.counter(BytesCount::new(LONG_BYTES)).with_inputs(|| file(place)).bench_local_values(
+    bencher.counter(BytesCount::new(LONG_BYTES)).with_inputs(|| file(location)).bench_local_values(
         |mut file| {
             (0..LONG_BYTES / part.len()).for_each(|_| file.write_all(&part).expect("there is room"));
         },
     );
 }
 
-#[divan::bench(args = PLACES, sample_count = 8, sample_size = 1)]
-fn read_256_mib(bencher: Bencher, place: Where) {
-    let file = file(place);
+#[divan::bench(args = LOCATIONS, sample_count = 8, sample_size = 1)]
+fn read_256_mib(bencher: Bencher, location: Where) {
+    let file = file(location);
     let mut part = vec![7; 1 << 20];
     (0..LONG_BYTES / part.len())
         .for_each(|number| file.write_all_at(&part, (number << 20) as u64).expect("there is room"));

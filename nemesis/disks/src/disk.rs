@@ -291,9 +291,9 @@ impl Disk {
     /// Creates a hidden file, whatever the failures of the disk are.
     fn create_hidden(&self, name: &str) -> io::Result<FileId> {
         let attributes = Attributes::new(0o644, Owner::of_this_process(), SystemTime::UNIX_EPOCH);
-        let place = DirEntry { folder: ROOT, name: name.as_ref() };
+        let entry = DirEntry { folder: ROOT, name: name.as_ref() };
         let volume = &mut self.shared.lock().volume;
-        Ok(volume.find(place).or_else(|_| volume.make(place, NewFile::File, attributes))?)
+        Ok(volume.find(entry).or_else(|_| volume.make(entry, NewFile::File, attributes))?)
     }
 
     /// A path to a file for tests of the disk.

@@ -249,7 +249,7 @@ impl Filesystem for FuseAdapter {
     }
 
     fn lookup(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
-        self.enter(reply, |state| state.find(place(parent, name)));
+        self.enter(reply, |state| state.find(entry(parent, name)));
     }
 
     fn forget(&self, _: &Request, ino: INodeNo, count: u64) {
@@ -339,7 +339,7 @@ impl Filesystem for FuseAdapter {
             libc::S_IFREG => NewFile::File,
             kind => NewFile::Special { kind, device: rdev },
         };
-        self.enter(reply, |state| state.make(place(parent, name), new, mode & !umask, owner.into()));
+        self.enter(reply, |state| state.make(entry(parent, name), new, mode & !umask, owner.into()));
     }
 
     fn mkdir(
@@ -353,7 +353,7 @@ impl Filesystem for FuseAdapter {
         reply: ReplyEntry,
     ) {
         self.enter(reply, |state| {
-            state.make(place(parent, name), NewFile::Folder, mode & !umask, owner.into())
+            state.make(entry(parent, name), NewFile::Folder, mode & !umask, owner.into())
         });
     }
 
@@ -367,7 +367,7 @@ impl Filesystem for FuseAdapter {
         reply: ReplyEntry,
     ) {
         let new = NewFile::Link(target.as_os_str().to_owned());
-        self.enter(reply, |state| state.make(place(parent, name), new, 0o777, owner.into()));
+        self.enter(reply, |state| state.make(entry(parent, name), new, 0o777, owner.into()));
     }
 
     fn create(
@@ -383,7 +383,7 @@ impl Filesystem for FuseAdapter {
         reply: ReplyCreate,
     ) {
         self.create_with(reply, |state| {
-            state.make(place(parent, name), NewFile::File, mode & !umask, owner.into())
+            state.make(entry(parent, name), NewFile::File, mode & !umask, owner.into())
         });
     }
 
@@ -406,18 +406,18 @@ impl Filesystem for FuseAdapter {
     }
 
     fn unlink(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        let place = place(parent, name);
+        let entry = entry(parent, name);
         self.finish(reply, |state| {
-            state.record(Subject::Entry(place), CallKind::Unlink);
-            state.change_entries(&[place], |volume| volume.unlink(place))
+            state.record(Subject::Entry(entry), CallKind::Unlink);
+            state.change_entries(&[entry], |volume| volume.unlink(entry))
         });
     }
 
     fn rmdir(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        let place = place(parent, name);
+        let entry = entry(parent, name);
         self.finish(reply, |state| {
-            state.record(Subject::Entry(place), CallKind::Unlink);
-            state.change_entries(&[place], |volume| volume.remove_folder(place))
+            state.record(Subject::Entry(entry), CallKind::Unlink);
+            state.change_entries(&[entry], |volume| volume.remove_folder(entry))
         });
     }
 
@@ -438,12 +438,12 @@ impl Filesystem for FuseAdapter {
             flags if flags.is_empty() => RenameMode::Replace,
             _ => return reply.error(Refusal::EINVAL),
         };
-        let held = self.hold_rename(place(newparent, newname));
+        let held = self.hold_rename(entry(newparent, newname));
         let name = name.to_owned();
         let newname = newname.to_owned();
         self.after(held, move |disk| {
-            let from = place(parent, &name);
-            let to = place(newparent, &newname);
+            let from = entry(parent, &name);
+            let to = entry(newparent, &newname);
             disk.finish(reply, |state| {
                 state.record_rename(from, to);
                 state.change_entries(&[from, to], |volume| volume.rename(from, to, taken))
@@ -454,10 +454,10 @@ impl Filesystem for FuseAdapter {
     fn link(&self, _: &Request, ino: INodeNo, newparent: INodeNo, newname: &OsStr, reply: ReplyEntry) {
         self.enter(reply, |state| {
             let file = FileId(ino.0);
-            let place = place(newparent, newname);
-            state.record(Subject::Entry(place), CallKind::Create);
-            state.writable()?.link(file, place)?;
-            state.note_change(&[place.folder], &[file])?;
+            let entry = entry(newparent, newname);
+            state.record(Subject::Entry(entry), CallKind::Create);
+            state.writable()?.link(file, entry)?;
+            state.note_change(&[entry.folder], &[file])?;
             state.volume.hold(file);
             Ok(file)
         });
@@ -674,7 +674,7 @@ impl From<fuser::Owner> for Owner {
     }
 }
 
-fn place(folder: INodeNo, name: &OsStr) -> DirEntry<'_> {
+fn entry(folder: INodeNo, name: &OsStr) -> DirEntry<'_> {
     DirEntry { folder: FileId(folder.0), name }
 }
 

@@ -44,17 +44,17 @@ struct Inode {
     number: u64,
 }
 
-/// Copies the directory at `path` to `place`.
-pub(crate) fn load(volume: &mut Volume, place: DirEntry<'_>, path: &Path) -> io::Result<FileId> {
-    Loader { volume, linked: BTreeMap::new() }.load(place, path)
+/// Copies the directory at `path` to `entry`.
+pub(crate) fn load(volume: &mut Volume, entry: DirEntry<'_>, path: &Path) -> io::Result<FileId> {
+    Loader { volume, linked: BTreeMap::new() }.load(entry, path)
 }
 
 impl Loader<'_> {
-    fn load(&mut self, place: DirEntry<'_>, path: &Path) -> io::Result<FileId> {
+    fn load(&mut self, entry: DirEntry<'_>, path: &Path) -> io::Result<FileId> {
         let metadata = path.symlink_metadata()?;
         let inode = Inode { device: metadata.dev(), number: metadata.ino() };
         if let Some(file) = self.linked.get(&inode) {
-            self.volume.link(*file, place)?;
+            self.volume.link(*file, entry)?;
             return Ok(*file);
         }
         let new = match metadata.mode() & libc::S_IFMT {
@@ -67,7 +67,7 @@ impl Loader<'_> {
         };
         let attributes = attributes(path, &metadata)?;
         let times = attributes.times;
-        let file = self.volume.make(place, new, attributes)?;
+        let file = self.volume.make(entry, new, attributes)?;
         if metadata.is_dir() {
             self.load_entries(file, path)?;
         } else if 1 < metadata.nlink() {

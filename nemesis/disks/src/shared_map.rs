@@ -159,7 +159,7 @@ impl<V: Clone> Node<V> {
         before
     }
 
-    /// `other` is at the same place of another tree.
+    /// `other` is at the same position of another tree.
     fn splice(&mut self, keys: &RangeInclusive<u64>, other: &Self) {
         if self.shift == 0 {
             self.values.retain(|key, _| !keys.contains(key));
@@ -169,16 +169,16 @@ impl<V: Clone> Node<V> {
         }
         let affected = keys.start() >> self.shift..=keys.end() >> self.shift;
         let both = self.children.range(affected.clone()).chain(other.children.range(affected));
-        let places: BTreeSet<u64> = both.map(|(place, _)| *place).collect();
+        let slots: BTreeSet<u64> = both.map(|(slot, _)| *slot).collect();
         let empty = Self::empty(self.shift - LEVEL_BITS);
-        for place in places {
-            let first = place << self.shift;
+        for slot in slots {
+            let first = slot << self.shift;
             let is_covered = keys.contains(&first) && keys.contains(&(first | ((1 << self.shift) - 1)));
-            match other.children.get(&place) {
-                Some(theirs) if is_covered => drop(self.children.insert(place, Arc::clone(theirs))),
-                None if is_covered => drop(self.children.remove(&place)),
+            match other.children.get(&slot) {
+                Some(theirs) if is_covered => drop(self.children.insert(slot, Arc::clone(theirs))),
+                None if is_covered => drop(self.children.remove(&slot)),
                 theirs => {
-                    self.change_child(place, |child| child.splice(keys, theirs.map_or(&empty, Arc::as_ref)))
+                    self.change_child(slot, |child| child.splice(keys, theirs.map_or(&empty, Arc::as_ref)))
                 }
             }
         }
@@ -186,12 +186,12 @@ impl<V: Clone> Node<V> {
     }
 
     /// Creates the child if it is missing, and removes it if it ends up empty.
-    fn change_child<T>(&mut self, place: u64, change: impl FnOnce(&mut Self) -> T) -> T {
+    fn change_child<T>(&mut self, slot: u64, change: impl FnOnce(&mut Self) -> T) -> T {
         let child =
-            self.children.entry(place).or_insert_with(|| Arc::new(Self::empty(self.shift - LEVEL_BITS)));
+            self.children.entry(slot).or_insert_with(|| Arc::new(Self::empty(self.shift - LEVEL_BITS)));
         let result = change(to_change(child));
         if child.is_empty() {
-            self.children.remove(&place);
+            self.children.remove(&slot);
         }
         result
     }
@@ -213,14 +213,14 @@ fn to_change<V: Clone>(node: &mut Arc<Node<V>>) -> &mut Node<V> {
     node
 }
 
-/// Adds the keys below `ours` that are not in a node of `theirs`, which is at the same place of another tree.
+/// Adds the keys below `ours` that are not in a node of `theirs`, which is at the same position of another tree.
 fn find_unshared<V>(ours: &Arc<Node<V>>, theirs: Option<&Arc<Node<V>>>, keys: &mut BTreeSet<u64>) {
     if theirs.is_some_and(|theirs| Arc::ptr_eq(ours, theirs)) {
         return;
     }
     keys.extend(ours.values.keys());
-    for (place, child) in &ours.children {
-        find_unshared(child, theirs.and_then(|theirs| theirs.children.get(place)), keys);
+    for (slot, child) in &ours.children {
+        find_unshared(child, theirs.and_then(|theirs| theirs.children.get(slot)), keys);
     }
 }
 

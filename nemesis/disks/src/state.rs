@@ -227,39 +227,39 @@ impl State {
         self.volume.try_sync(scope, &self.failures)
     }
 
-    pub(crate) fn find(&mut self, place: DirEntry<'_>) -> Result<FileId, Errno> {
+    pub(crate) fn find(&mut self, entry: DirEntry<'_>) -> Result<FileId, Errno> {
         self.was_used = true;
-        self.volume.find(place).inspect(|file| self.volume.hold(*file))
+        self.volume.find(entry).inspect(|file| self.volume.hold(*file))
     }
 
     /// Creates a file, and counts the kernel's reference to it.
     pub(crate) fn make(
         &mut self,
-        place: DirEntry<'_>,
+        entry: DirEntry<'_>,
         new: NewFile,
         mode: u32,
         owner: Owner,
     ) -> Result<FileId, Errno> {
         self.check_room()?;
-        let folder = self.volume.attributes(place.folder)?;
+        let folder = self.volume.attributes(entry.folder)?;
         let inherited = if new == NewFile::Folder { folder.permissions & GROUP_BIT } else { 0 };
         let attributes = Attributes::new(permissions(mode) | inherited, owner.in_folder(folder), self.now());
-        self.record(Subject::Entry(place), CallKind::Create);
-        let file = self.volume.make(place, new, attributes)?;
+        self.record(Subject::Entry(entry), CallKind::Create);
+        let file = self.volume.make(entry, new, attributes)?;
         self.volume.hold(file);
-        self.note_change(&[place.folder], &[])?;
+        self.note_change(&[entry.folder], &[])?;
         Ok(file)
     }
 
     /// Lets `act` change these directory entries.
     pub(crate) fn change_entries(
         &mut self,
-        places: &[DirEntry<'_>],
+        indexes: &[DirEntry<'_>],
         act: impl FnOnce(&mut Volume) -> Result<(), Errno>,
     ) -> Result<(), Errno> {
-        let files: Vec<FileId> = places.iter().flat_map(|place| self.volume.find(*place)).collect();
+        let files: Vec<FileId> = indexes.iter().flat_map(|entry| self.volume.find(*entry)).collect();
         act(self.writable()?)?;
-        self.note_change(&places.iter().map(|place| place.folder).collect::<Vec<_>>(), &files)
+        self.note_change(&indexes.iter().map(|entry| entry.folder).collect::<Vec<_>>(), &files)
     }
 
     /// Notes that the entries of `folders` have changed, and the names of `files`.

@@ -186,8 +186,8 @@ impl Volume {
     }
 
     /// The path of an entry. `None` if it is hidden.
-    pub(crate) fn entry_path(&self, place: DirEntry<'_>) -> Option<String> {
-        Some(self.path_buf(place.folder)?.join(place.name).to_string_lossy().into_owned())
+    pub(crate) fn entry_path(&self, entry: DirEntry<'_>) -> Option<String> {
+        Some(self.path_buf(entry.folder)?.join(entry.name).to_string_lossy().into_owned())
     }
 
     /// The names that lead from the root directory to a file.
@@ -217,11 +217,11 @@ impl Volume {
     ///
     /// # Errors
     /// `ENOENT`, `ENOTDIR`, `ENAMETOOLONG`.
-    pub fn find(&self, place: DirEntry<'_>) -> Result<FileId, Errno> {
-        if NAME_BYTES_MAX < place.name.len() {
+    pub fn find(&self, entry: DirEntry<'_>) -> Result<FileId, Errno> {
+        if NAME_BYTES_MAX < entry.name.len() {
             return Err(Errno::ENAMETOOLONG);
         }
-        self.folder(place.folder)?.get(place.name).ok_or(Errno::ENOENT)
+        self.folder(entry.folder)?.get(entry.name).ok_or(Errno::ENOENT)
     }
 
     /// The names in a directory, with their files.
@@ -239,13 +239,13 @@ impl Volume {
     /// `EEXIST`, and those of [`Volume::find`].
     pub fn make(
         &mut self,
-        place: DirEntry<'_>,
+        entry: DirEntry<'_>,
         new: NewFile,
         attributes: Attributes,
     ) -> Result<FileId, Errno> {
-        self.check_free(place)?;
+        self.check_free(entry)?;
         let id = self.add(new, attributes);
-        self.change(NameChange::Create, vec![id], vec![self.slot(place, Some(id))]);
+        self.change(NameChange::Create, vec![id], vec![self.slot(entry, Some(id))]);
         Ok(id)
     }
 
@@ -261,14 +261,14 @@ impl Volume {
     ///
     /// # Errors
     /// `EPERM` for a directory, `EEXIST`, and those of [`Volume::find`].
-    pub fn link(&mut self, file: FileId, place: DirEntry<'_>) -> Result<(), Errno> {
+    pub fn link(&mut self, file: FileId, entry: DirEntry<'_>) -> Result<(), Errno> {
         if matches!(self.file(file)?.body, Body::Folder(_)) {
             return Err(Errno::EPERM);
         }
-        self.check_free(place)?;
+        self.check_free(entry)?;
         // A file that never had a name is new.
         let kind = if self.file(file)?.parent.is_none() { NameChange::Create } else { NameChange::Link };
-        self.change(kind, vec![file], vec![self.slot(place, Some(file))]);
+        self.change(kind, vec![file], vec![self.slot(entry, Some(file))]);
         Ok(())
     }
 
@@ -276,12 +276,12 @@ impl Volume {
     ///
     /// # Errors
     /// `EISDIR`, and those of [`Volume::find`].
-    pub fn unlink(&mut self, place: DirEntry<'_>) -> Result<(), Errno> {
-        let file = self.find(place)?;
+    pub fn unlink(&mut self, entry: DirEntry<'_>) -> Result<(), Errno> {
+        let file = self.find(entry)?;
         if matches!(self.file(file)?.body, Body::Folder(_)) {
             return Err(Errno::EISDIR);
         }
-        self.remove(place, file);
+        self.remove(entry, file);
         Ok(())
     }
 
@@ -289,12 +289,12 @@ impl Volume {
     ///
     /// # Errors
     /// `ENOTEMPTY`, and those of [`Volume::find`].
-    pub fn remove_folder(&mut self, place: DirEntry<'_>) -> Result<(), Errno> {
-        let folder = self.find(place)?;
+    pub fn remove_folder(&mut self, entry: DirEntry<'_>) -> Result<(), Errno> {
+        let folder = self.find(entry)?;
         if !self.folder(folder)?.is_empty() {
             return Err(Errno::ENOTEMPTY);
         }
-        self.remove(place, folder);
+        self.remove(entry, folder);
         Ok(())
     }
 
@@ -638,11 +638,11 @@ impl Volume {
         }
     }
 
-    fn check_free(&self, place: DirEntry<'_>) -> Result<(), Errno> {
-        match self.find(place) {
+    fn check_free(&self, entry: DirEntry<'_>) -> Result<(), Errno> {
+        match self.find(entry) {
             Ok(_) => Err(Errno::EEXIST),
             // Nothing can be created in a deleted directory.
-            Err(Errno::ENOENT) if self.file(place.folder)?.names == 0 => Err(Errno::ENOENT),
+            Err(Errno::ENOENT) if self.file(entry.folder)?.names == 0 => Err(Errno::ENOENT),
             Err(Errno::ENOENT) => Ok(()),
             Err(errno) => Err(errno),
         }
@@ -681,9 +681,9 @@ impl Volume {
         FileId(self.last_id)
     }
 
-    fn remove(&mut self, place: DirEntry<'_>, file: FileId) {
-        if !self.undo_creation(place, file) {
-            self.change(NameChange::Unlink, vec![file], vec![self.slot(place, None)]);
+    fn remove(&mut self, entry: DirEntry<'_>, file: FileId) {
+        if !self.undo_creation(entry, file) {
+            self.change(NameChange::Unlink, vec![file], vec![self.slot(entry, None)]);
         }
     }
 

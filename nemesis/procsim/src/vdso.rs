@@ -180,8 +180,8 @@ fn elf_header(segments: usize) -> Vec<u8> {
 }
 
 fn program_header(kind: u32, flags: u32, offset: usize, length: usize) -> Vec<u8> {
-    let place = [offset, offset, offset, length, length, 8].map(|word| (8, word));
-    [fields(&[(4, kind as usize), (4, flags as usize)]), fields(&place)].concat()
+    let extent = [offset, offset, offset, length, length, 8].map(|word| (8, word));
+    [fields(&[(4, kind as usize), (4, flags as usize)]), fields(&extent)].concat()
 }
 
 /// Little-endian numbers, each given by its width in bytes and its value.

@@ -29,9 +29,9 @@ const TRACE_PREFIXES: [&str; 7] =
 #[must_use]
 pub fn error_line(output: &str) -> Option<String> {
     let lines: Vec<&str> = output.lines().collect();
-    let (place, error) =
-        (0..lines.len()).rev().find_map(|place| Some((place, fatal(&lines[place..])?))).unzip();
-    let after_fatal = &lines[place.map_or(0, |place| place + 1)..];
+    let (index, error) =
+        (0..lines.len()).rev().find_map(|index| Some((index, fatal(&lines[index..])?))).unzip();
+    let after_fatal = &lines[index.map_or(0, |index| index + 1)..];
     let error = exception(after_fatal).or(error)?;
     Some(plain(&error.chars().take(CHARS_MAX).collect::<String>()))
 }

@@ -38,7 +38,7 @@ pub(crate) struct Line {
 const TERMS: [&str; 3] = ["view", "ballot", "term"];
 const OPS: [&str; 5] = ["op", "slot", "sequence", "committed", "executed"];
 /// Objects that have some of these fields.
-const PLACES: [&str; 2] = ["stamp", "state"];
+const NESTED_OBJECTS: [&str; 2] = ["stamp", "state"];
 /// The role that an external node believes it has after an event.
 const FOREIGN_ROLES: [(&str, &str); 3] =
     [("ready", "ready"), ("became-primary", "primary"), ("lost-primary", "no longer primary")];
@@ -117,9 +117,9 @@ impl Event {
 
     /// What `read` makes of the first of the fields `names`.
     fn field<T>(&self, names: &[&str], read: impl Fn(&str, &Value) -> Option<T>) -> Option<T> {
-        let places = PLACES.iter().filter_map(|&place| self.fields.get(place)?.as_object());
+        let objects = NESTED_OBJECTS.iter().filter_map(|&key| self.fields.get(key)?.as_object());
         std::iter::once(&self.fields)
-            .chain(places)
+            .chain(objects)
             .find_map(|fields| names.iter().find_map(|&name| read(name, fields.get(name)?)))
     }
 

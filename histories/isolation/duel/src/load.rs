@@ -30,8 +30,8 @@ pub fn lists(path: &Path, count: usize) -> io::Result<()> {
         let client = rng.usize(0..CLIENTS);
         if let Some(accesses) = open[client].take() {
             write!(out, "{{\"type\":\"ok\",\"process\":{client},\"f\":\"txn\",\"value\":[")?;
-            for (place, (list, appends)) in accesses.into_iter().enumerate() {
-                let comma = if place == 0 { "" } else { "," };
+            for (index, (list, appends)) in accesses.into_iter().enumerate() {
+                let comma = if index == 0 { "" } else { "," };
                 let (key, elements) = &mut keys[list];
                 if appends {
                     elements.push(elements.len() + 1);

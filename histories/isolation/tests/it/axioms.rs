@@ -52,9 +52,9 @@ fn external(txns: &[Txn]) -> Option<(Vec<External>, bool)> {
     let mut is_whole = true;
     for (number, txn) in txns.iter().enumerate() {
         let mut first: [Option<Vec<u32>>; 2] = Default::default();
-        for (place, op) in txn.ops.iter().enumerate() {
+        for (index, op) in txn.ops.iter().enumerate() {
             let Op::Read(key, list) = op else { continue };
-            let own: Vec<u32> = txn.ops[..place].iter().filter_map(|op| own(op, *key)).collect();
+            let own: Vec<u32> = txn.ops[..index].iter().filter_map(|op| own(op, *key)).collect();
             let others = list.strip_suffix(&own[..])?;
             let known = first[*key as usize].get_or_insert_with(|| others.to_vec());
             is_whole &= known == others;
@@ -72,7 +72,7 @@ fn own(op: &Op, key: u8) -> Option<u32> {
 }
 
 fn fits(txns: &[Txn], reads: &[External], order: &[usize], sees: Sees) -> bool {
-    let place = |txn: usize| order.iter().position(|other| *other == txn).expect("it is in the order");
+    let index = |txn: usize| order.iter().position(|other| *other == txn).expect("it is in the order");
     let written = |txn: usize, key| txns[txn].ops.iter().filter_map(move |op| own(op, key));
     let whole = |key| order.iter().flat_map(move |txn| written(*txn, key)).collect::<Vec<u32>>();
     if sees == Sees::AnyReads {
@@ -111,7 +111,7 @@ fn fits(txns: &[Txn], reads: &[External], order: &[usize], sees: Sees) -> bool {
         (0..txns.len()).filter(before)
     };
     let direct = |txn: usize| read_from(txn).chain(in_session(txn)).collect::<Vec<usize>>();
-    if (0..txns.len()).any(|txn| direct(txn).into_iter().any(|before| place(txn) <= place(before))) {
+    if (0..txns.len()).any(|txn| direct(txn).into_iter().any(|before| index(txn) <= index(before))) {
         return false;
     }
     let past = |txn: usize| {
@@ -128,7 +128,7 @@ fn fits(txns: &[Txn], reads: &[External], order: &[usize], sees: Sees) -> bool {
         || seen.iter().all(|(reader, key, count)| {
             past(*reader)
                 .into_iter()
-                .all(|txn| txn == *reader || written(txn, *key).next().is_none() || place(txn) < *count)
+                .all(|txn| txn == *reader || written(txn, *key).next().is_none() || index(txn) < *count)
         })
 }
 

@@ -23,7 +23,7 @@ fn reads(txns: &[Txn], txn: usize) -> Option<(Vec<Read>, bool)> {
     let mut reads: Vec<Read> = Vec::new();
     let mut is_whole: bool = true;
     let mut own = [None; 2];
-    for (place, op) in txns[txn].ops.iter().enumerate() {
+    for (index, op) in txns[txn].ops.iter().enumerate() {
         match op {
             Op::Write(key, value) => own[*key as usize] = Some(*value),
             Op::Read(key, list) => {
@@ -36,7 +36,7 @@ fn reads(txns: &[Txn], txn: usize) -> Option<(Vec<Read>, bool)> {
                 let writer = value.map(|value| value as usize / 10 - 1);
                 let before = reads.iter().find(|(_, other, _)| other == key);
                 is_whole &= before.is_none_or(|(.., other)| *other == writer);
-                reads.push((place, *key, writer));
+                reads.push((index, *key, writer));
             }
             Op::Append(..) => {}
         }
@@ -60,11 +60,11 @@ pub(crate) fn keeps(txns: &[Txn], clock: Clock, sees: Sees) -> bool {
     if !reads.iter().flat_map(|(reads, _)| reads).all(|(.., writer)| writer.as_ref().is_none_or(is_known)) {
         return false;
     }
-    let place = |number: usize| txns.iter().position(|txn| txn.number == number).expect("it is there");
+    let index = |number: usize| txns.iter().position(|txn| txn.number == number).expect("it is there");
     let is_last = |txn: usize, (at, key, writer): &Read| {
         let Op::Read(_, value) = &txns[txn].ops[*at] else { return false };
         writer.is_none_or(|writer| {
-            place(writer) != txn && last_write(&txns[place(writer)], *key) == value.first().copied()
+            index(writer) != txn && last_write(&txns[index(writer)], *key) == value.first().copied()
         })
     };
     let is_sound = |(txn, (reads, is_whole)): (usize, &(Vec<Read>, bool))| {
@@ -81,7 +81,7 @@ pub(crate) fn keeps(txns: &[Txn], clock: Clock, sees: Sees) -> bool {
         (0..txns.len()).filter(is_before)
     };
     let direct = |txn: usize| {
-        let read = reads[txn].0.iter().filter_map(|(.., writer)| writer.map(place));
+        let read = reads[txn].0.iter().filter_map(|(.., writer)| writer.map(index));
         read.chain(in_session(txn)).collect::<Vec<usize>>()
     };
     let past = |txn: usize| {
@@ -97,8 +97,8 @@ pub(crate) fn keeps(txns: &[Txn], clock: Clock, sees: Sees) -> bool {
     let known = |txn: usize, at: usize| match sees {
         Sees::Nothing => Vec::new(),
         Sees::ReadBefore => {
-            let before = reads[txn].0.iter().filter(|(place, ..)| *place < at);
-            before.filter_map(|(.., writer)| writer.map(place)).collect()
+            let before = reads[txn].0.iter().filter(|(index, ..)| *index < at);
+            before.filter_map(|(.., writer)| writer.map(index)).collect()
         }
         Sees::Read => direct(txn),
         Sees::Past => past(txn),
@@ -110,7 +110,7 @@ pub(crate) fn keeps(txns: &[Txn], clock: Clock, sees: Sees) -> bool {
                 && reads[txn].0.iter().all(|(at, key, writer)| {
                     known(txn, *at).into_iter().filter(|other| *other != txn).all(|other| {
                         last_write(&txns[other], *key).is_none()
-                            || writer.is_some_and(|writer| rank(other) <= rank(place(writer)))
+                            || writer.is_some_and(|writer| rank(other) <= rank(index(writer)))
                     })
                 })
         })

@@ -22,7 +22,7 @@ fn events(seed: u64, txns: usize, values: &mut [Option<usize>]) -> String {
     let mut events = Vec::new();
     for txn in 0..txns {
         let first = (values.len() - KEYS) * txn / txns;
-        let accesses = (0..rng.usize(1..=4)).map(|place| access(values, first, 4 * txn + place, &mut rng));
+        let accesses = (0..rng.usize(1..=4)).map(|index| access(values, first, 4 * txn + index, &mut rng));
         let value: String = accesses.collect();
         let call = txn + CLIENTS - rng.usize(..CLIENTS / 2);
         let end = txn + CLIENTS + rng.usize(..CLIENTS / 2);

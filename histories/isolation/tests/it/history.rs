@@ -9,17 +9,17 @@ pub(crate) fn history(txns: &[Txn], clock: Clock) -> History {
     let mut builder = Builder::new(clock);
     let is_register = txns.iter().flat_map(|txn| &txn.ops).any(|op| matches!(op, Op::Write(..)));
     let mut edges: Vec<(u32, bool, usize)> = Vec::new();
-    for (place, txn) in txns.iter().enumerate() {
-        edges.extend([(txn.span.0, false, place), (txn.span.1, true, place)]);
+    for (index, txn) in txns.iter().enumerate() {
+        edges.extend([(txn.span.0, false, index), (txn.span.1, true, index)]);
     }
     edges.sort_unstable();
     let mut ids = vec![None; txns.len()];
-    for (number, (_, is_end, place)) in (0..).zip(edges) {
+    for (number, (_, is_end, index)) in (0..).zip(edges) {
         builder.time(None);
-        let txn = &txns[place];
+        let txn = &txns[index];
         if !is_end {
             // The judge examines 16 sessions at a time.
-            ids[place] = Some(builder.call(9 * txn.session, number));
+            ids[index] = Some(builder.call(9 * txn.session, number));
             continue;
         }
         for op in &txn.ops {
@@ -49,7 +49,7 @@ pub(crate) fn history(txns: &[Txn], clock: Clock) -> History {
                 }
             }
         }
-        builder.end(ids[place].expect("it was called"), txn.status);
+        builder.end(ids[index].expect("it was called"), txn.status);
     }
     builder.finish()
 }

@@ -22,15 +22,15 @@ pub(crate) fn random(rng: &mut Rng) -> Vec<Txn> {
     for number in 0..count {
         let one = moments[2 * number];
         let other = moments[2 * number + 1];
-        let op = |place: u32, rng: &mut Rng| {
+        let op = |index: u32, rng: &mut Rng| {
             let key = rng.u8(0..KEYS);
             if rng.bool() {
-                Op::Write(key, 10 * (number as u32 + 1) + place)
+                Op::Write(key, 10 * (number as u32 + 1) + index)
             } else {
                 Op::Read(key, Vec::new())
             }
         };
-        let mut ops: Vec<Op> = (0..count_of_ops(rng)).map(|place| op(place, rng)).collect();
+        let mut ops: Vec<Op> = (0..count_of_ops(rng)).map(|index| op(index, rng)).collect();
         if rng.u8(..) < 32 {
             repeat_value(&mut ops);
         }

@@ -154,11 +154,11 @@ pub(crate) fn is_snapshot_isolated(txns: &[Txn], respects: Respects) -> bool {
 pub(crate) fn for_some_outcome(txns: &[Txn], keeps: impl Fn(&[Txn]) -> bool) -> bool {
     let unknown: Vec<usize> = (0..txns.len()).filter(|txn| txns[*txn].status == Status::Unknown).collect();
     (0..1_u32 << unknown.len()).any(|chosen| {
-        let took_effect = |(place, txn): &(usize, &Txn)| match txn.status {
+        let took_effect = |(index, txn): &(usize, &Txn)| match txn.status {
             Status::Committed => true,
             Status::Aborted => false,
             Status::Unknown => {
-                let number = unknown.iter().position(|other| other == place).expect("it is unknown");
+                let number = unknown.iter().position(|other| other == index).expect("it is unknown");
                 chosen >> number & 1 == 1
             }
         };

@@ -24,7 +24,7 @@ pub(super) struct ClientCall {
     pub(super) partition: usize,
     pub(super) client: usize,
     /// The number of answered calls of its client before it.
-    pub(super) place: u32,
+    pub(super) position: u32,
     pub(super) start: u64,
     /// `None` without an output.
     pub(super) end: Option<u64>,
@@ -47,7 +47,16 @@ impl Clients {
                 let client = *numbers.entry(clients[index]).or_insert(next_number);
                 let end = output.as_ref().map(|_| *end.max(start));
                 let effect = searched.effect(op);
-                all.push(ClientCall { index, op, effect, partition, client, place: 0, start: *start, end });
+                all.push(ClientCall {
+                    index,
+                    op,
+                    effect,
+                    partition,
+                    client,
+                    position: 0,
+                    start: *start,
+                    end,
+                });
             }
         }
         Self::arranged(all, numbers.len(), partitions.len())
@@ -76,7 +85,7 @@ impl Clients {
         let mut answered = vec![Vec::new(); clients];
         let mut unanswered = Vec::new();
         for call in calls {
-            let call = ClientCall { place: answered[call.client].len() as u32, ..call };
+            let call = ClientCall { position: answered[call.client].len() as u32, ..call };
             if call.end.is_some() {
                 answered[call.client].push(call);
             } else if call.effect != Effect::ReadOnly {

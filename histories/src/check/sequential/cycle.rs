@@ -56,7 +56,7 @@ impl Graph {
             accesses.extend(answered.map(|&call| Access { call, value }));
             written.push(uses.writers.first().map(|writer| writer.start));
         }
-        accesses.sort_unstable_by_key(|access| (access.call.client, access.call.place));
+        accesses.sort_unstable_by_key(|access| (access.call.client, access.call.position));
         let mut of_value = vec![Vec::new(); written.len()];
         for (number, access) in accesses.iter().enumerate() {
             of_value[access.value].push(number);

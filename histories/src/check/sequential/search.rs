@@ -255,7 +255,7 @@ impl<'a, 's> Search<'a, 's> {
     fn try_unanswered(&mut self, node: &Node) {
         let deadline = self.deadline(&self.heads(node));
         for call in self.clients.unanswered.iter().take_while(|call| call.start <= deadline) {
-            if call.place <= node.progress[call.client]
+            if call.position <= node.progress[call.client]
                 && node.is_pending(call)
                 && let Some(state) = self.model.step(node.states[call.partition], call.op)
                 && !self.is_unread(node, call.partition, state)
@@ -343,7 +343,7 @@ impl<'a, 's> Search<'a, 's> {
         self.blocked.sort_unstable_by_key(|blocked| (blocked.call.end, blocked.call.index));
         let Blocked { call: first, state, dependent_read } = self.blocked[0];
         let blocked = self.blocked.iter().take(BLOCKED_NAMED_MAX).map(|blocked| blocked.call);
-        let earlier = &self.clients.answered[first.client][..first.place as usize];
+        let earlier = &self.clients.answered[first.client][..first.position as usize];
         let previous = earlier.iter().rfind(|call| call.partition == first.partition).copied();
         let calls = dependent_read.into_iter().chain(blocked).chain(previous);
         Longest { calls: calls.map(|call| call.index).collect(), state }
@@ -361,7 +361,7 @@ impl Node {
     /// Whether `call` has not taken effect.
     fn is_pending(&self, call: &ClientCall) -> bool {
         if call.end.is_some() {
-            self.progress[call.client] <= call.place
+            self.progress[call.client] <= call.position
         } else {
             !self.used.contains(&call.index)
         }

@@ -32,8 +32,8 @@ impl ReadIndex {
     /// The longest read that returned before `read` was called, if it is longer.
     pub(super) fn longer_before<'a>(&self, appends: &AppendIndex<'a>, read: Read<'a>) -> Option<Read<'a>> {
         let after = self.longest.partition_point(|longest| longest.ret < read.call);
-        let place = self.longest[..after].last()?.read;
-        Some(appends.reads[place]).filter(|before| before.tokens.len() > read.tokens.len())
+        let index = self.longest[..after].last()?.read;
+        Some(appends.reads[index]).filter(|before| before.tokens.len() > read.tokens.len())
     }
 
     /// The first acknowledged append that `read` lacks, if it was acknowledged before `read` was called.
@@ -70,16 +70,16 @@ fn earliest_acknowledged(appends: &AppendIndex<'_>) -> Vec<Option<Added>> {
 }
 
 fn longest(appends: &AppendIndex<'_>) -> Vec<LongestRead> {
-    let is_prefix = |&place: &usize| appends.order().starts_with(appends.reads[place].tokens);
-    let mut places: Vec<usize> = (0..appends.reads.len()).filter(is_prefix).collect();
-    places.sort_by_key(|&place| appends.reads[place].ret);
+    let is_prefix = |&index: &usize| appends.order().starts_with(appends.reads[index].tokens);
+    let mut indexes: Vec<usize> = (0..appends.reads.len()).filter(is_prefix).collect();
+    indexes.sort_by_key(|&index| appends.reads[index].ret);
     let mut longest: Option<usize> = None;
-    let longer = |place: usize| appends.reads[place].tokens.len();
-    let mut all = Vec::with_capacity(places.len());
-    for place in places {
-        let best = longest.filter(|&longest| longer(longest) >= longer(place)).unwrap_or(place);
+    let longer = |index: usize| appends.reads[index].tokens.len();
+    let mut all = Vec::with_capacity(indexes.len());
+    for index in indexes {
+        let best = longest.filter(|&longest| longer(longest) >= longer(index)).unwrap_or(index);
         longest = Some(best);
-        all.push(LongestRead { ret: appends.reads[place].ret, read: best });
+        all.push(LongestRead { ret: appends.reads[index].ret, read: best });
     }
     all
 }

@@ -56,7 +56,7 @@ impl<'a> Case<'a> {
         explain: impl Fn(&[Span<M::Op>]) -> Option<Anomaly>,
     ) -> Decided {
         match self.solver.solve(model, spans, explain) {
-            Ok(order) => Decided::Order(order.into_iter().map(|place| spans[place].id).collect()),
+            Ok(order) => Decided::Order(order.into_iter().map(|index| spans[index].id).collect()),
             Err(failure) => self.failed(model, spans, failure),
         }
     }

@@ -21,7 +21,7 @@ struct Element {
     /// In the order of their calls.
     spans: Vec<Span<MemberOp>>,
     /// The index of each among the operations of the set.
-    places: Vec<u32>,
+    indexes: Vec<u32>,
 }
 
 /// Decides the set; `None` if it is read completely.
@@ -33,13 +33,13 @@ pub(super) fn decide(case: Case<'_>, ids: &[OperationId]) -> Result<Option<Decid
     // Each operation with the latest call among the operations before it in the order of its value.
     let mut points: Vec<(u32, OperationId)> = Vec::with_capacity(ids.len());
     let mut unknown = None;
-    for Element { value, spans, places } in deadline.limit(elements) {
+    for Element { value, spans, indexes } in deadline.limit(elements) {
         let mut member = Member { value };
         match case.solver.solve(&mut member, &spans, |_| None) {
             Ok(order) => {
                 let mut latest = 0;
                 points.extend(order.into_iter().map(|at| {
-                    latest = places[at].max(latest);
+                    latest = indexes[at].max(latest);
                     (latest, spans[at].id)
                 }));
             }
@@ -83,7 +83,7 @@ fn split(
 ) -> Result<Option<Vec<Element>>, Mismatch> {
     let mut elements: Vec<Element> = Vec::new();
     let mut by_value: HashMap<Symbol, usize, FxBuildHasher> = HashMap::default();
-    for (place, &id) in deadline.limit((0..).zip(ids)) {
+    for (index, &id) in deadline.limit((0..).zip(ids)) {
         let operation = case.history.operation(id);
         let recorded = Set::interpret(&operation, case.history.values())?;
         let (Reading::Must(what) | Reading::May(what)) = recorded else {
@@ -93,10 +93,10 @@ fn split(
             return Ok(None);
         };
         let element = *by_value.entry(value).or_insert_with(|| {
-            elements.push(Element { value, spans: Vec::new(), places: Vec::new() });
+            elements.push(Element { value, spans: Vec::new(), indexes: Vec::new() });
             elements.len() - 1
         });
-        elements[element].places.push(place);
+        elements[element].indexes.push(index);
         let span = Span::of(recorded.map(|_| op), id, operation.order);
         elements[element].spans.extend(span);
     }

@@ -67,7 +67,7 @@ where
         precedences.any(|precedence| self.budget.guessed.binary_search(&precedence).is_ok())
     }
 
-    /// Takes the next possible choice at the latest place with a choice left.
+    /// Takes the next possible choice at the latest position with a choice left.
     pub(super) fn next_choice(&mut self) -> Option<Config<M::State, W>> {
         while let Some(frame) = self.frames.last() {
             let position = frame.position;

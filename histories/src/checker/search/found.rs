@@ -2,7 +2,7 @@
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Found<S> {
-    /// An order of the operations, by their places.
+    /// An order of the operations, by their indexes.
     Order(Vec<usize>),
     /// There is no order.
     Refuted(Stuck<S>),

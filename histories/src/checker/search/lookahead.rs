@@ -54,8 +54,8 @@ where
         while position < until {
             let Event { span, slot, .. } = self.plan.events[position as usize];
             let span = self.spans[span as usize];
-            let has_place = span.call < now && !config.usable.has(slot);
-            if !has_place {
+            let has_position = span.call < now && !config.usable.has(slot);
+            if !has_position {
                 let leads = self.model.may_lead_to(config.state, span.op);
                 return (!leads).then_some(position as usize);
             }

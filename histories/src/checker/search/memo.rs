@@ -63,7 +63,7 @@ impl<S: Copy + Eq + Hash, const W: usize> Memo<S, W> {
         room * size_of::<Entry<S, W>>() as u64 + heads
     }
 
-    /// Drops the half of the places with the earliest events: either all places of an event or none.
+    /// Drops the half of the positions with the earliest events: either all positions of an event or none.
     pub(super) fn forget(&mut self) {
         if self.entries.is_empty() {
             return;
@@ -87,7 +87,7 @@ impl<S: Copy + Eq + Hash, const W: usize> Memo<S, W> {
         }
     }
 
-    /// Stores the place, unless a stored one allows at least as much.
+    /// Stores the position, unless a stored one allows at least as much.
     pub(super) fn visit(&mut self, position: u32, state: S, skip: Mask<W>, usable: Mask<W>) -> Visit {
         let hash = hash_of(position, state);
         let entries = &self.entries;
@@ -97,8 +97,8 @@ impl<S: Copy + Eq + Hash, const W: usize> Memo<S, W> {
         };
         let head = self.heads.find(hash, same).copied();
         let mut at = head;
-        while let Some(place) = at {
-            let entry = &mut self.entries[place as usize];
+        while let Some(index) = at {
+            let entry = &mut self.entries[index as usize];
             if entry.skip.contains(&skip) && entry.usable.contains(&usable) {
                 return Visit::Dominated;
             }
@@ -115,7 +115,7 @@ impl<S: Copy + Eq + Hash, const W: usize> Memo<S, W> {
     }
 
     fn add(&mut self, hash: u64, head: Option<u32>, mut entry: Entry<S, W>) {
-        let place = u32::try_from(self.entries.len()).expect("the search gives up at ENTRIES_MAX");
+        let index = u32::try_from(self.entries.len()).expect("the search gives up at ENTRIES_MAX");
         if self.entries.len() == self.entries.capacity() {
             self.entries.reserve_exact(self.entries.len() / GROWTH as usize + ENTRIES_FIRST);
         }
@@ -123,13 +123,13 @@ impl<S: Copy + Eq + Hash, const W: usize> Memo<S, W> {
             Some(head) => {
                 let first = &mut self.entries[head as usize];
                 entry.next = first.next;
-                first.next = place;
+                first.next = index;
                 self.entries.push(entry);
             }
             None => {
                 self.entries.push(entry);
                 let entries = &self.entries;
-                self.heads.insert_unique(hash, place, |&head| {
+                self.heads.insert_unique(hash, index, |&head| {
                     let head = &entries[head as usize];
                     hash_of(head.position, head.state)
                 });
@@ -180,14 +180,14 @@ mod tests {
             mask.add(slot);
             mask
         };
-        let places = || (0..20).flat_map(|position| [0, 1].map(|slot| (position, slot)));
-        for (position, slot) in places() {
+        let indexes = || (0..20).flat_map(|position| [0, 1].map(|slot| (position, slot)));
+        for (position, slot) in indexes() {
             assert_eq!(memo.visit(position, 7, mask(slot), mask(slot)), Visit::New);
         }
         let before = memo.projected_bytes(0);
         memo.forget();
         assert!(memo.projected_bytes(0) < before);
-        for (position, slot) in places() {
+        for (position, slot) in indexes() {
             let expected = if position <= 10 { Visit::New } else { Visit::Dominated };
             assert_eq!(memo.visit(position, 7, mask(slot), mask(slot)), expected, "{position}");
         }

@@ -30,7 +30,7 @@ pub(super) struct Kind {
 /// Empty if an operation may lead to any state.
 #[derive(Debug, Default)]
 pub(super) struct Supply<S> {
-    /// The states that are needed or given; their places are their numbers.
+    /// The states that are needed or given; their indexes are their numbers.
     pub(super) states: Vec<S>,
     /// For each operation the last event before its return at which a producer of its state is called, plus one;
     /// 0 for none.

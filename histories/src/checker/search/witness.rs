@@ -19,7 +19,7 @@ struct Witness<'a, M: Searchable> {
     /// The operations so far, with their ranks: 2p + 1 for the one that took effect as number p, 2p for those
     /// hidden behind it.
     ranked: Vec<Ranked>,
-    places: usize,
+    ranks: usize,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -43,7 +43,7 @@ pub(super) fn order<M: Searchable>(
         open: vec![None; plan.slots],
         hides: vec![0; plan.slots],
         ranked: Vec::with_capacity(spans.len()),
-        places: 0,
+        ranks: 0,
     };
     let mut taken = taken.iter().peekable();
     for (position, event) in plan.events.iter().enumerate() {
@@ -92,9 +92,9 @@ impl<M: Searchable> Witness<'_, M> {
         }
         let op = self.spans[span].op;
         self.state = self.model.step(self.state, op).expect("the search found it legal");
-        self.give_place(span);
+        self.assign_rank(span);
         if self.model.effect(op) == Effect::Overwrite {
-            self.hides.fill(self.places - 1);
+            self.hides.fill(self.ranks - 1);
         }
         for slot in 0..self.open.len() {
             self.settle(slot);
@@ -109,12 +109,12 @@ impl<M: Searchable> Witness<'_, M> {
             && self.model.step(self.state, op).is_some()
         {
             self.open[slot] = None;
-            self.give_place(span);
+            self.assign_rank(span);
         }
     }
 
-    fn give_place(&mut self, span: usize) {
-        self.ranked.push(Ranked { rank: self.places * 2 + 1, span });
-        self.places += 1;
+    fn assign_rank(&mut self, span: usize) {
+        self.ranked.push(Ranked { rank: self.ranks * 2 + 1, span });
+        self.ranks += 1;
     }
 }

@@ -32,7 +32,7 @@ struct Role {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Version(usize);
 
-/// A place where the search can branch.
+/// A position where the search can branch.
 struct Choice {
     /// The number of operations before it.
     done: usize,
@@ -118,7 +118,7 @@ fn undecided() -> Obstacle {
     Obstacle::Unknown("no contradiction was found, and no order that explains all answers".to_owned())
 }
 
-/// The place where most operations had taken effect, and the next operation of each client there.
+/// The position where most operations had taken effect, and the next operation of each client there.
 struct Stuck {
     done: usize,
     heads: Vec<OperationId>,
@@ -214,7 +214,7 @@ impl<'a> Search<'a> {
         let current = &mut self.state.current[role.register];
         self.order.push(Done { id, before: *current });
         *current = role.change.unwrap_or(*current);
-        self.state.done[self.precedence.place(id).client] += 1;
+        self.state.done[self.precedence.position(id).client] += 1;
     }
 
     /// Undoes the last operations, until `left` are left.
@@ -228,7 +228,7 @@ impl<'a> Search<'a> {
                 self.viewers[seen.0] += 1;
             }
             self.state.current[role.register] = before;
-            self.state.done[self.precedence.place(id).client] -= 1;
+            self.state.done[self.precedence.position(id).client] -= 1;
         }
     }
 }

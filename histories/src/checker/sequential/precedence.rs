@@ -16,9 +16,9 @@ pub(super) struct Pair {
     pub(super) after: OperationId,
 }
 
-/// The place of an operation among those of its client.
+/// The position of an operation among those of its client.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Place {
+pub(super) struct Position {
     pub(super) client: usize,
     /// Counted from 1.
     pub(super) number: u32,
@@ -26,7 +26,7 @@ pub(super) struct Place {
 
 #[derive(Debug)]
 pub(super) struct Precedence {
-    places: Vec<Place>,
+    positions: Vec<Position>,
     /// The operations of each client.
     chains: Vec<Vec<OperationId>>,
     /// The operations of other clients that must come later.
@@ -44,7 +44,7 @@ impl Precedence {
     ) -> Result<Self, Obstacle> {
         let mut clients: BTreeMap<Process, usize> = BTreeMap::new();
         let mut chains = Vec::new();
-        let mut places = Vec::new();
+        let mut positions = Vec::new();
         for (id, operation) in (0..).map(OperationId).zip(history.operations()) {
             let client = *clients.entry(operation.process).or_insert_with(|| {
                 chains.push(Vec::new());
@@ -52,12 +52,12 @@ impl Precedence {
             });
             chains[client].push(id);
             let number = u32::try_from(chains[client].len()).expect("events are limited to EVENTS_MAX");
-            places.push(Place { client, number });
+            positions.push(Position { client, number });
         }
-        let cells = places.len() * chains.len();
+        let cells = positions.len() * chains.len();
         memory_budget.take::<u32>(cells)?;
-        let later = vec![Vec::new(); places.len()];
-        let mut precedence = Self { places, chains, later, known: vec![0; cells] };
+        let later = vec![Vec::new(); positions.len()];
+        let mut precedence = Self { positions, chains, later, known: vec![0; cells] };
         precedence.add(pairs)?;
         Ok(precedence)
     }
@@ -73,7 +73,7 @@ impl Precedence {
         self.known.fill(0);
         while let Some(id) = ready.pop() {
             settled += 1;
-            let Place { client, number } = self.place(id);
+            let Position { client, number } = self.position(id);
             let row = id.0 as usize * self.chains.len();
             self.known[row + client] = number;
             for next in self.next(id).collect::<Vec<_>>() {
@@ -84,7 +84,7 @@ impl Precedence {
                 }
             }
         }
-        if settled == self.places.len() { Ok(()) } else { Err(Violation::Cycle(self.cycle(&waits))) }
+        if settled == self.positions.len() { Ok(()) } else { Err(Violation::Cycle(self.cycle(&waits))) }
     }
 
     /// What comes before the operation of `row` also comes before `next`.
@@ -97,7 +97,7 @@ impl Precedence {
 
     /// For each operation, the number of those that must directly precede it.
     pub(super) fn waits(&self) -> Vec<u32> {
-        let mut waits = vec![0; self.places.len()];
+        let mut waits = vec![0; self.positions.len()];
         for next in self.ids().flat_map(|id| self.next(id)) {
             waits[next.0 as usize] += 1;
         }
@@ -106,7 +106,7 @@ impl Precedence {
 
     /// The operations that must directly follow `id`.
     pub(super) fn next(&self, id: OperationId) -> impl Iterator<Item = OperationId> {
-        let Place { client, number } = self.place(id);
+        let Position { client, number } = self.position(id);
         self.chains[client].get(number as usize).into_iter().chain(&self.later[id.0 as usize]).copied()
     }
 
@@ -115,13 +115,13 @@ impl Precedence {
         &self.chains
     }
 
-    pub(super) fn place(&self, id: OperationId) -> Place {
-        self.places[id.0 as usize]
+    pub(super) fn position(&self, id: OperationId) -> Position {
+        self.positions[id.0 as usize]
     }
 
     /// Whether `before` comes before `after` in every order. No operation comes before itself.
     pub(super) fn holds(&self, before: OperationId, after: OperationId) -> bool {
-        let Place { client, number } = self.place(before);
+        let Position { client, number } = self.position(before);
         before != after && number <= self.last_before(client, after)
     }
 
@@ -165,6 +165,6 @@ impl Precedence {
     }
 
     fn ids(&self) -> impl Iterator<Item = OperationId> + use<> {
-        (0..).map(OperationId).take(self.places.len())
+        (0..).map(OperationId).take(self.positions.len())
     }
 }

@@ -59,7 +59,7 @@ fn follow(
     for (client, writes) in &writers.0 {
         let is_other = |write: &&OperationId| **write != source && **write != by;
         let last = precedence.last_before(*client, by);
-        let known = writes.partition_point(|write| precedence.place(*write).number <= last);
+        let known = writes.partition_point(|write| precedence.position(*write).number <= last);
         if let Some(&write) = writes[..known].iter().rev().find(is_other) {
             conclude(precedence, Pair { before: write, after: source }, (by, write), fresh)?;
         }
@@ -92,7 +92,7 @@ impl Writers {
     fn of(versions: &Versions, precedence: &Precedence) -> Self {
         let mut by_client: std::collections::BTreeMap<usize, Vec<OperationId>> = Default::default();
         for &write in &versions.writes {
-            by_client.entry(precedence.place(write).client).or_default().push(write);
+            by_client.entry(precedence.position(write).client).or_default().push(write);
         }
         Self(by_client.into_iter().collect())
     }

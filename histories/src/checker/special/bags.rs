@@ -27,7 +27,7 @@ use evidence::Evidence;
 use search::{Found, search};
 
 /// The index of an operation among the spans.
-type Place = usize;
+type SpanIndex = usize;
 
 /// Decides queues.
 #[derive(Clone, Copy)]
@@ -49,14 +49,14 @@ enum Obstacle {
     /// This operation returned a value that was not in the queue. The others were there only because the value is unknown of some
     /// enqueue.
     Missing {
-        by: Place,
+        by: SpanIndex,
         value: Symbol,
         guessed: Vec<Guess>,
     },
     /// The queue cannot have been empty at any instant of this operation.
-    NotEmpty(Place),
+    NotEmpty(SpanIndex),
     /// No choice of instants leads past the return of this operation.
-    Unexplained(Place),
+    Unexplained(SpanIndex),
     GaveUp(GaveUp),
 }
 

@@ -19,14 +19,14 @@ use crate::model::counter::CounterOp;
 use crate::verdict::{Anomaly, AnomalyKind};
 
 /// The index of an operation among the spans.
-type Place = usize;
+type SpanIndex = usize;
 
 /// Why a read has no explanation.
 enum BadRead {
     /// The counter was higher before the read was called.
-    TooMany(Place),
+    TooMany(SpanIndex),
     /// Only this many increments had been called when the read returned.
-    TooFew(Place, i64),
+    TooFew(SpanIndex, i64),
 }
 
 /// Decides a counter if all increments are by one. Of any other, it only compares the reads with their bounds.
@@ -50,7 +50,7 @@ struct Count<'a> {
     spans: &'a [Span<CounterOp>],
     steps: Earliest<'a, CounterOp>,
     /// Open reads of more than the counter has, by their answers.
-    waiting: BinaryHeap<Reverse<(i64, Place)>>,
+    waiting: BinaryHeap<Reverse<(i64, SpanIndex)>>,
     value: i64,
 }
 
@@ -59,20 +59,20 @@ const INCREMENT: usize = 0;
 
 impl Count<'_> {
     fn run(&mut self, deadline: &Deadline<'_>) -> Result<(), BadRead> {
-        for (edge, place) in deadline.limit(Timeline::of(self.spans)) {
-            let place = place as Place;
-            match (edge, self.spans[place].op) {
-                (Edge::Call, CounterOp::Inc(_) | CounterOp::IncUnknown) => self.steps.call(INCREMENT, place),
+        for (edge, index) in deadline.limit(Timeline::of(self.spans)) {
+            let index = index as SpanIndex;
+            match (edge, self.spans[index].op) {
+                (Edge::Call, CounterOp::Inc(_) | CounterOp::IncUnknown) => self.steps.call(INCREMENT, index),
                 (Edge::Call, CounterOp::Read(value)) if value < self.value => {
-                    return Err(BadRead::TooMany(place));
+                    return Err(BadRead::TooMany(index));
                 }
                 (Edge::Call, CounterOp::Read(value)) => {
-                    self.waiting.push(Reverse((value, place)));
+                    self.waiting.push(Reverse((value, index)));
                     self.read();
                 }
                 (Edge::Return, _) => {
-                    while !self.steps.is_done(place) {
-                        self.increment().ok_or(BadRead::TooFew(place, self.value))?;
+                    while !self.steps.is_done(index) {
+                        self.increment().ok_or(BadRead::TooFew(index, self.value))?;
                     }
                 }
             }
@@ -89,11 +89,11 @@ impl Count<'_> {
 
     /// Lets the reads that saw the current value take effect.
     fn read(&mut self) {
-        while let Some(&Reverse((value, place))) = self.waiting.peek()
+        while let Some(&Reverse((value, index))) = self.waiting.peek()
             && value == self.value
         {
             self.waiting.pop();
-            self.steps.take_effect(place);
+            self.steps.take_effect(index);
         }
     }
 }
@@ -112,38 +112,38 @@ fn explain(spans: &[Span<CounterOp>], narrator: Narrator<'_>, misfit: BadRead) -
 
 /// More increments than `read` returned had taken effect before it was called: since an earlier read that saw some of them, or since the
 /// start.
-fn too_many(spans: &[Span<CounterOp>], narrator: Narrator<'_>, read: Place) -> Anomaly {
+fn too_many(spans: &[Span<CounterOp>], narrator: Narrator<'_>, read: SpanIndex) -> Anomaly {
     let CounterOp::Read(seen) = spans[read].op else {
         unreachable!("only a read sees something");
     };
     let began = spans[read].call;
-    let is_inc = |place: &Place| matches!(spans[*place].op, CounterOp::Inc(_));
-    let before = || (0..read).filter(|&place| spans[place].ret < began);
-    let incs: Vec<Place> = before().filter(is_inc).collect();
+    let is_inc = |index: &SpanIndex| matches!(spans[*index].op, CounterOp::Inc(_));
+    let before = || (0..read).filter(|&index| spans[index].ret < began);
+    let incs: Vec<SpanIndex> = before().filter(is_inc).collect();
     // Among the sufficient ones, the one that needs the fewest increments.
     let base = before()
-        .filter_map(|place| match spans[place].op {
-            CounterOp::Read(value) => Some((value, place)),
+        .filter_map(|index| match spans[index].op {
+            CounterOp::Read(value) => Some((value, index)),
             CounterOp::Inc(_) | CounterOp::IncUnknown => None,
         })
-        .filter(|&(value, place)| {
-            let since = incs.partition_point(|&inc| spans[inc].call < spans[place].ret);
+        .filter(|&(value, index)| {
+            let since = incs.partition_point(|&inc| spans[inc].call < spans[index].ret);
             i64::try_from(incs.len() - since).is_ok_and(|more| value.saturating_add(more) > seen)
         })
         .max();
-    let (from, first) = base.map_or((0, 0), |(value, place)| {
-        (value, incs.partition_point(|&inc| spans[inc].call < spans[place].ret))
+    let (from, first) = base.map_or((0, 0), |(value, index)| {
+        (value, incs.partition_point(|&inc| spans[inc].call < spans[index].ret))
     });
     let needed = usize::try_from(seen.saturating_sub(from).saturating_add(1)).unwrap_or(0);
-    let ops: Vec<Place> = [read]
+    let ops: Vec<SpanIndex> = [read]
         .into_iter()
-        .chain(base.map(|(_, place)| place))
+        .chain(base.map(|(_, index)| index))
         .chain(incs[first..].iter().copied().take(needed))
         .collect();
     let [called] = [narrator.called(spans[read].id)];
     let why = match base {
-        Some((value, place)) if needed == 0 => {
-            let [returned, _] = narrator.returned_called(spans[place].id, spans[read].id);
+        Some((value, index)) if needed == 0 => {
+            let [returned, _] = narrator.returned_called(spans[index].id, spans[read].id);
             format!("a read that returned at {returned} had seen {value} already")
         }
         Some((value, _)) => {
@@ -161,9 +161,9 @@ fn anomaly(
     spans: &[Span<CounterOp>],
     narrator: Narrator<'_>,
     kind: AnomalyKind,
-    ops: &[Place],
+    ops: &[SpanIndex],
     sentence: String,
 ) -> Anomaly {
-    let ids: Vec<OperationId> = ops.iter().map(|&place| spans[place].id).collect();
+    let ids: Vec<OperationId> = ops.iter().map(|&index| spans[index].id).collect();
     narrator.anomaly(Proof { kind, ops: &ids }, sentence)
 }

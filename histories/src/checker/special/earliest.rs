@@ -27,25 +27,25 @@ impl<'a, Op> Earliest<'a, Op> {
         }
     }
 
-    pub(super) fn call(&mut self, kind: usize, place: usize) {
-        self.open[kind].push(Reverse((self.spans[place].ret, place)));
+    pub(super) fn call(&mut self, kind: usize, index: usize) {
+        self.open[kind].push(Reverse((self.spans[index].ret, index)));
     }
 
-    pub(super) fn is_done(&self, place: usize) -> bool {
-        self.done[place]
+    pub(super) fn is_done(&self, index: usize) -> bool {
+        self.done[index]
     }
 
     /// Lets the operation of this kind that returns first take effect; false if none is open.
     pub(super) fn next(&mut self, kind: usize) -> bool {
         let next = self.open[kind].pop();
-        if let Some(Reverse((_, place))) = next {
-            self.take_effect(place);
+        if let Some(Reverse((_, index))) = next {
+            self.take_effect(index);
         }
         next.is_some()
     }
 
-    pub(super) fn take_effect(&mut self, place: usize) {
-        self.done[place] = true;
-        self.order.push(self.spans[place].id);
+    pub(super) fn take_effect(&mut self, index: usize) {
+        self.done[index] = true;
+        self.order.push(self.spans[index].id);
     }
 }

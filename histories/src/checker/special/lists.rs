@@ -20,7 +20,7 @@ pub(in crate::checker) fn decide(appends: &AppendIndex<'_>, deadline: &Deadline<
 }
 
 fn sorted(appends: &AppendIndex<'_>, deadline: &Deadline<'_>) -> Result<Vec<OperationId>, Anomaly> {
-    if let Some(reference) = appends.reference.map(|place| appends.reads[place])
+    if let Some(reference) = appends.reference.map(|index| appends.reads[index])
         && let Some(defect) = appends.first_defect(reference)
     {
         return Err(defect);

@@ -35,13 +35,13 @@ mod conflict;
 use conflict::Conflict;
 
 /// An operation, by its place among the spans.
-type Place = usize;
+type SpanIndex = usize;
 
 /// A time during which one holder definitely has the lock.
 #[derive(Debug, Clone, Copy)]
 struct CriticalSection {
-    acquire: Place,
-    release: Option<Place>,
+    acquire: SpanIndex,
+    release: Option<SpanIndex>,
     from: u32,
     until: u32,
 }
@@ -58,15 +58,15 @@ enum Holder {
 #[derive(Debug, Default)]
 struct LockOps {
     /// Acquires and releases, in the order of their calls.
-    by_holder: BTreeMap<Holder, Vec<Place>>,
+    by_holder: BTreeMap<Holder, Vec<SpanIndex>>,
     /// Acquires that found the lock held.
-    refused_acquires: Vec<Place>,
+    refused_acquires: Vec<SpanIndex>,
     /// Releases by clients that did not have the lock.
-    refused_releases: Vec<Place>,
+    refused_releases: Vec<SpanIndex>,
     /// The first acquire of unknown outcome.
-    unknown: Option<Place>,
+    unknown: Option<SpanIndex>,
     /// Operations of one process that follow each other at the same time. They prove nothing, because they count as concurrent.
-    ties: BTreeSet<Place>,
+    ties: BTreeSet<SpanIndex>,
 }
 
 /// Decides a lock.
@@ -105,15 +105,15 @@ impl LockOps {
         holder: impl Fn(OperationId, Symbol) -> Holder,
     ) -> Self {
         let mut ops = Self::default();
-        for (place, span) in deadline.limit(spans.iter().enumerate()) {
+        for (index, span) in deadline.limit(spans.iter().enumerate()) {
             match span.op {
-                LockOp::Busy => ops.refused_acquires.push(place),
+                LockOp::Busy => ops.refused_acquires.push(index),
                 LockOp::Acquire(name) | LockOp::Release(name) | LockOp::NotHeldBy(name) => {
-                    ops.by_holder.entry(holder(span.id, name)).or_default().push(place);
+                    ops.by_holder.entry(holder(span.id, name)).or_default().push(index);
                 }
             }
             if matches!(span.op, LockOp::Acquire(_)) && span.is_optional() {
-                ops.unknown.get_or_insert(place);
+                ops.unknown.get_or_insert(index);
             }
         }
         ops
@@ -156,9 +156,9 @@ impl LockOps {
     ) -> Result<Vec<CriticalSection>, Conflict> {
         let mut holds = Vec::with_capacity(spans.len() / 2 + 1);
         let mut conflict = None;
-        for places in std::mem::take(&mut self.by_holder).into_values() {
-            self.order(spans, &places, narrator)?;
-            match self.holds_of(spans, &places, &mut holds) {
+        for indexes in std::mem::take(&mut self.by_holder).into_values() {
+            self.order(spans, &indexes, narrator)?;
+            match self.holds_of(spans, &indexes, &mut holds) {
                 Ok(()) => {}
                 Err(found) => drop(conflict.get_or_insert(found)),
             }
@@ -177,12 +177,12 @@ impl LockOps {
     fn order(
         &mut self,
         spans: &[Span<LockOp>],
-        places: &[Place],
+        indexes: &[SpanIndex],
         narrator: Narrator<'_>,
     ) -> Result<(), Conflict> {
-        let process = |place: Place| narrator.operation(spans[place].id).process;
-        let is_refused = |place: &Place| matches!(spans[*place].op, LockOp::NotHeldBy(_));
-        for pair in places.windows(2).filter(|pair| spans[pair[1]].call < spans[pair[0]].ret) {
+        let process = |index: SpanIndex| narrator.operation(spans[index].id).process;
+        let is_refused = |index: &SpanIndex| matches!(spans[*index].op, LockOp::NotHeldBy(_));
+        for pair in indexes.windows(2).filter(|pair| spans[pair[1]].call < spans[pair[0]].ret) {
             let is_in_order = !spans[pair[0]].is_optional() && process(pair[0]) == process(pair[1]);
             if !is_in_order || pair.iter().any(is_refused) {
                 return Err(Conflict::NotApplicable);
@@ -192,31 +192,31 @@ impl LockOps {
         Ok(())
     }
 
-    /// Adds the holds of one holder, whose operations are `places`.
+    /// Adds the holds of one holder, whose operations are `indexes`.
     fn holds_of(
         &mut self,
         spans: &[Span<LockOp>],
-        places: &[Place],
+        indexes: &[SpanIndex],
         holds: &mut Vec<CriticalSection>,
     ) -> Result<(), Conflict> {
         let mut held = None;
         let mut released = None;
-        for &place in places {
-            let span = &spans[place];
+        for &index in indexes {
+            let span = &spans[index];
             match (span.op, held) {
                 // Only the last one can have an unknown outcome, and dropping it makes room for others.
                 (LockOp::Acquire(_), _) if span.is_optional() => {}
                 (LockOp::Release(_), None) if span.is_optional() => {}
-                (LockOp::Acquire(_), None) => held = Some(place),
-                (LockOp::Acquire(_), Some(before)) => return Err(Conflict::Twice(before, place)),
+                (LockOp::Acquire(_), None) => held = Some(index),
+                (LockOp::Acquire(_), Some(before)) => return Err(Conflict::Twice(before, index)),
                 (LockOp::Release(_), Some(acquire)) => {
-                    holds.push(hold(spans, acquire, Some(place)));
+                    holds.push(hold(spans, acquire, Some(index)));
                     held = None;
-                    released = Some(place);
+                    released = Some(index);
                 }
-                (LockOp::Release(_), None) => return Err(Conflict::NotHeld(released, place)),
-                (LockOp::NotHeldBy(_), Some(acquire)) => return Err(Conflict::Lost(acquire, place)),
-                (LockOp::NotHeldBy(_), None) => self.refused_releases.push(place),
+                (LockOp::Release(_), None) => return Err(Conflict::NotHeld(released, index)),
+                (LockOp::NotHeldBy(_), Some(acquire)) => return Err(Conflict::Lost(acquire, index)),
+                (LockOp::NotHeldBy(_), None) => self.refused_releases.push(index),
                 (LockOp::Busy, _) => {}
             }
         }
@@ -226,7 +226,7 @@ impl LockOps {
 }
 
 /// Another holder that got the lock after `held`, whose holder tried to give it back only with `refused`.
-fn taken(spans: &[Span<LockOp>], held: Place, refused: Place) -> Option<Conflict> {
+fn taken(spans: &[Span<LockOp>], held: SpanIndex, refused: SpanIndex) -> Option<Conflict> {
     let is_between = |span: &Span<LockOp>| {
         let is_acquire = matches!(span.op, LockOp::Acquire(_)) && !span.is_optional();
         is_acquire && spans[held].ret < span.call && span.ret < spans[refused].call
@@ -235,7 +235,7 @@ fn taken(spans: &[Span<LockOp>], held: Place, refused: Place) -> Option<Conflict
     Some(Conflict::Taken { held, taken, refused })
 }
 
-fn hold(spans: &[Span<LockOp>], acquire: Place, release: Option<Place>) -> CriticalSection {
+fn hold(spans: &[Span<LockOp>], acquire: SpanIndex, release: Option<SpanIndex>) -> CriticalSection {
     CriticalSection {
         acquire,
         release,

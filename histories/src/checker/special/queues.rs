@@ -31,13 +31,13 @@ use crate::verdict::{Anomaly, AnomalyKind};
 use arrangement::{Instant, NEVER, arrange};
 
 /// The index of an operation among the spans.
-type Place = usize;
+type SpanIndex = usize;
 
 /// A value that was enqueued.
 #[derive(Debug, Clone, Copy)]
 struct Item {
-    enqueue: Place,
-    dequeue: Option<Place>,
+    enqueue: SpanIndex,
+    dequeue: Option<SpanIndex>,
     /// The call of the enqueue, and the latest instant at which it took effect.
     enter: [Instant; 2],
     /// The same for the dequeue; [`NEVER`] if there is none.
@@ -47,7 +47,7 @@ struct Item {
 /// A dequeue that found the queue empty.
 #[derive(Debug, Clone, Copy)]
 struct EmptyDequeue {
-    place: Place,
+    index: SpanIndex,
     call: Instant,
     ret: Instant,
 }
@@ -56,13 +56,13 @@ struct EmptyDequeue {
 #[derive(Debug, Clone)]
 enum Conflict {
     /// A dequeued value that was never enqueued, or only later.
-    Foreseen(Place, Option<Place>),
+    Foreseen(SpanIndex, Option<SpanIndex>),
     /// Two dequeues of one value.
-    Twice(Place, Place),
+    Twice(SpanIndex, SpanIndex),
     /// The first value was enqueued before the second, but dequeued after it or never.
     Overtaken(Item, Item),
     /// The dequeue found the queue empty, although one of these values was in it at each instant.
-    NotEmpty(Place, Vec<Item>),
+    NotEmpty(SpanIndex, Vec<Item>),
     /// Time ran out.
     Undecided,
 }
@@ -72,7 +72,7 @@ struct QueueOps {
     items: Vec<Item>,
     nothings: Vec<EmptyDequeue>,
     /// Dequeues of unknown outcome, in the order of their calls.
-    takes: Vec<(Instant, Place)>,
+    takes: Vec<(Instant, SpanIndex)>,
 }
 
 /// Decides a queue if no value was enqueued twice.
@@ -99,7 +99,7 @@ pub(in crate::checker) fn decide(
         Ok(order) => Ok(order),
     };
     match found {
-        Ok(order) => Special::Order(order.into_iter().map(|place| spans[place].id).collect()),
+        Ok(order) => Special::Order(order.into_iter().map(|index| spans[index].id).collect()),
         Err(Conflict::Undecided) => Special::NotApplicable,
         Err(conflict) => Special::Broken(explain(spans, narrator, &conflict)),
     }
@@ -115,7 +115,7 @@ impl QueueOps {
     fn of(spans: &[Span<QueueOp>], deadline: &Deadline<'_>) -> Option<Result<Self, Conflict>> {
         let mut ops = Self { items: Vec::new(), nothings: Vec::new(), takes: Vec::new() };
         let mut by_value: HashMap<Symbol, usize, FxBuildHasher> = HashMap::default();
-        for (place, span) in deadline.limit(spans.iter().enumerate()) {
+        for (index, span) in deadline.limit(spans.iter().enumerate()) {
             let edges = [instant(span.call), instant(span.ret)];
             match span.op {
                 QueueOp::Enqueue(value) => {
@@ -123,14 +123,14 @@ impl QueueOps {
                         return None;
                     }
                     ops.items.push(Item {
-                        enqueue: place,
+                        enqueue: index,
                         dequeue: None,
                         enter: edges,
                         leave: [NEVER, NEVER],
                     });
                 }
-                QueueOp::Empty => ops.nothings.push(EmptyDequeue { place, call: edges[0], ret: edges[1] }),
-                QueueOp::Take => ops.takes.push((edges[0], place)),
+                QueueOp::Empty => ops.nothings.push(EmptyDequeue { index, call: edges[0], ret: edges[1] }),
+                QueueOp::Take => ops.takes.push((edges[0], index)),
                 QueueOp::Dequeue(_) => {}
             }
         }
@@ -145,23 +145,23 @@ impl QueueOps {
         spans: &[Span<QueueOp>],
         by_value: &HashMap<Symbol, usize, FxBuildHasher>,
     ) -> Result<(), Conflict> {
-        for (place, span) in spans.iter().enumerate() {
+        for (index, span) in spans.iter().enumerate() {
             let QueueOp::Dequeue(value) = span.op else {
                 continue;
             };
             let Some(&number) = by_value.get(&value) else {
-                return Err(Conflict::Foreseen(place, None));
+                return Err(Conflict::Foreseen(index, None));
             };
             let item = &mut self.items[number];
             if let Some(other) = item.dequeue {
-                return Err(Conflict::Twice(other, place));
+                return Err(Conflict::Twice(other, index));
             }
             let call = instant(span.call);
             let ret = instant(span.ret);
             if ret < item.enter[0] {
-                return Err(Conflict::Foreseen(place, Some(item.enqueue)));
+                return Err(Conflict::Foreseen(index, Some(item.enqueue)));
             }
-            item.dequeue = Some(place);
+            item.dequeue = Some(index);
             item.leave = [call.max(item.enter[0]), ret];
             item.enter[1] = item.enter[1].min(ret);
         }
@@ -171,7 +171,7 @@ impl QueueOps {
     }
 
     /// The order without the values that were not dequeued.
-    fn without_leftovers(&self, deadline: &Deadline<'_>) -> Result<Vec<Place>, Conflict> {
+    fn without_leftovers(&self, deadline: &Deadline<'_>) -> Result<Vec<SpanIndex>, Conflict> {
         let dequeued: Vec<Item> = self.items.iter().copied().filter(|item| item.dequeue.is_some()).collect();
         arrange(&dequeued, &self.nothings, deadline)
     }
@@ -189,9 +189,9 @@ impl QueueOps {
         let mut items = self.items.clone();
         let mut takes = self.takes.iter();
         for (by, _, number) in gone {
-            let &(call, place) = takes.next().filter(|&&(call, _)| call < by)?;
+            let &(call, index) = takes.next().filter(|&&(call, _)| call < by)?;
             let item = &mut items[number];
-            item.dequeue = Some(place);
+            item.dequeue = Some(index);
             item.leave = [call.max(item.enter[0]), NEVER - 1];
         }
         Some(items)
@@ -207,7 +207,7 @@ impl QueueOps {
 }
 
 fn explain(spans: &[Span<QueueOp>], narrator: Narrator<'_>, conflict: &Conflict) -> Anomaly {
-    let describe = |place: Place| narrator.describe(spans[place].id);
+    let describe = |index: SpanIndex| narrator.describe(spans[index].id);
     let value = |item: &Item| match spans[item.enqueue].op {
         QueueOp::Enqueue(value) => narrator.value(value),
         QueueOp::Dequeue(_) | QueueOp::Empty | QueueOp::Take => String::new(),
@@ -267,6 +267,6 @@ fn explain(spans: &[Span<QueueOp>], narrator: Narrator<'_>, conflict: &Conflict)
         }
         Conflict::Undecided => (AnomalyKind::NotLinearizable, Vec::new(), String::new()),
     };
-    let ids: Vec<OperationId> = ops.iter().map(|&place| spans[place].id).collect();
+    let ids: Vec<OperationId> = ops.iter().map(|&index| spans[index].id).collect();
     narrator.anomaly(Proof { kind, ops: &ids }, sentence)
 }

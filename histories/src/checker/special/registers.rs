@@ -33,7 +33,7 @@ use cluster::{Cluster, Link};
 pub(in crate::checker) use cluster::ClusterTable;
 
 /// The index of an operation among the spans.
-type Place = usize;
+type SpanIndex = usize;
 
 /// A chain of clusters, with its zone.
 #[derive(Debug, Clone, Copy)]
@@ -53,19 +53,19 @@ struct Block {
 #[derive(Debug, Clone, Copy)]
 enum Conflict {
     /// An operation saw or replaced a value that was never written.
-    NeverWritten(Place),
+    NeverWritten(SpanIndex),
     /// The first operation saw a value that only the second can have led to, and the second replaced a value that was never written.
-    Unsupported(Place, Place),
+    Unsupported(SpanIndex, SpanIndex),
     /// A failed compare-and-set saw the value it expected.
-    Contradiction(Place),
+    Contradiction(SpanIndex),
     /// Two compare-and-sets replaced the same value.
-    Forked(Place, Place),
+    Forked(SpanIndex, SpanIndex),
     /// Compare-and-sets that each need the previous one, in a cycle.
-    Ring(Place),
+    Ring(SpanIndex),
     /// `later` comes after `earlier` in the chain but returned before it was called.
-    Backwards { later: Place, earlier: Place },
+    Backwards { later: SpanIndex, earlier: SpanIndex },
     /// A compare-and-set failed while the register held the value it expected.
-    Refused { first: Option<Place>, last: Place, refused: Place },
+    Refused { first: Option<SpanIndex>, last: SpanIndex, refused: SpanIndex },
     /// Two forward zones overlap.
     Overlap(Block, Block),
     /// The second block took effect inside the forward zone of the first.
@@ -122,12 +122,12 @@ impl<'a> Clusters<'a> {
             refusals: 0,
         };
         clusters.add(Cluster { effective: true, ..Cluster::new(initial, Link::NONE) })?;
-        for (place, span) in deadline.limit(spans.iter().enumerate()) {
+        for (index, span) in deadline.limit(spans.iter().enumerate()) {
             match span.op {
                 RegisterOp::Write(value) | RegisterOp::Cas { to: value, .. } => {
                     clusters.add(Cluster {
                         effective: span.necessity == Necessity::Must,
-                        ..Cluster::new(value, Link::to(place))
+                        ..Cluster::new(value, Link::to(index))
                     })?;
                 }
                 RegisterOp::Read(_) | RegisterOp::Differs(_) | RegisterOp::Contradiction => {}
@@ -167,7 +167,7 @@ impl<'a> Clusters<'a> {
     /// Inside a cluster the reads are in the order of their calls.
     fn order(&self, blocks: &[Block], deadline: &Deadline<'_>) -> Option<Vec<OperationId>> {
         let mut order: Vec<u32> = Vec::with_capacity(self.spans.len());
-        let number = |place: Place| u32::try_from(place).expect("events are limited to EVENTS_MAX");
+        let number = |index: SpanIndex| u32::try_from(index).expect("events are limited to EVENTS_MAX");
         for block in deadline.limit(blocks) {
             for cluster in self.chain(block.root as usize) {
                 order.extend(self.all[cluster].writer.get().map(number));
@@ -181,18 +181,18 @@ impl<'a> Clusters<'a> {
         if self.refusals > 0 && !deadline.check() {
             order = self.with_refusals(&order)?;
         }
-        Some(order.into_iter().map(|place| self.spans[place as usize].id).collect())
+        Some(order.into_iter().map(|index| self.spans[index as usize].id).collect())
     }
 
     /// Adds each read to its cluster, and determines which writers with an unknown outcome took effect.
     fn take_observations(&mut self, deadline: &Deadline<'_>) -> Result<(), Conflict> {
         self.read_before = vec![Link::NONE; self.spans.len()];
-        for (place, span) in deadline.limit(self.spans.iter().enumerate()) {
+        for (index, span) in deadline.limit(self.spans.iter().enumerate()) {
             match span.op {
-                RegisterOp::Contradiction => return Err(Conflict::Contradiction(place)),
-                RegisterOp::Read(value) => self.take_read(value, place, span.ret)?,
+                RegisterOp::Contradiction => return Err(Conflict::Contradiction(index)),
+                RegisterOp::Read(value) => self.take_read(value, index, span.ret)?,
                 RegisterOp::Cas { from, .. } if span.necessity == Necessity::Must => {
-                    self.mark_effective(from, place)?;
+                    self.mark_effective(from, index)?;
                 }
                 RegisterOp::Differs(_) => self.refusals += 1,
                 RegisterOp::Cas { .. } | RegisterOp::Write(_) => {}
@@ -201,34 +201,34 @@ impl<'a> Clusters<'a> {
         Ok(())
     }
 
-    fn take_read(&mut self, value: Symbol, place: Place, ret: u32) -> Result<(), Conflict> {
-        let cluster = self.mark_effective(value, place)?;
+    fn take_read(&mut self, value: Symbol, index: SpanIndex, ret: u32) -> Result<(), Conflict> {
+        let cluster = self.mark_effective(value, index)?;
         let cluster = &mut self.all[cluster];
-        self.read_before[place] = cluster.last_read;
-        cluster.last_read = Link::to(place);
+        self.read_before[index] = cluster.last_read;
+        cluster.last_read = Link::to(index);
         cluster.reads += 1;
         match cluster.first_read.get() {
             Some(first) if self.spans[first].ret < ret => {}
-            Some(_) | None => cluster.first_read = Link::to(place),
+            Some(_) | None => cluster.first_read = Link::to(index),
         }
         Ok(())
     }
 
     /// The reads of a cluster, the latest call first.
-    fn reads(&self, cluster: usize) -> impl Iterator<Item = Place> {
+    fn reads(&self, cluster: usize) -> impl Iterator<Item = SpanIndex> {
         let last = self.all[cluster].last_read.get();
         std::iter::successors(last, |&read| self.read_before[read].get())
     }
 
     /// The operation of a cluster that returned first.
-    fn first_return(&self, cluster: usize) -> Option<Place> {
+    fn first_return(&self, cluster: usize) -> Option<SpanIndex> {
         let Cluster { writer, first_read, .. } = &self.all[cluster];
         let both = [writer.get(), first_read.get()];
-        both.into_iter().flatten().min_by_key(|&place| self.spans[place].ret)
+        both.into_iter().flatten().min_by_key(|&index| self.spans[index].ret)
     }
 
     /// The cluster of a value that was seen. Its writer took effect, and so did those it depends on.
-    fn mark_effective(&mut self, value: Symbol, by: Place) -> Result<usize, Conflict> {
+    fn mark_effective(&mut self, value: Symbol, by: SpanIndex) -> Result<usize, Conflict> {
         let found = self.of(value).ok_or(Conflict::NeverWritten(by))?;
         let mut cluster = found;
         while !self.all[cluster].effective {
@@ -291,8 +291,8 @@ impl<'a> Clusters<'a> {
     /// The zone of a block, if its operations are in order; none if it has no operations.
     fn block(&self, root: usize) -> Result<Option<Block>, Conflict> {
         // The latest call in the groups before. Operations of one group may take effect in any order.
-        let mut last_call: Option<Place> = None;
-        let mut first_return: Option<Place> = None;
+        let mut last_call: Option<SpanIndex> = None;
+        let mut first_return: Option<SpanIndex> = None;
         for cluster in self.chain(root) {
             let Cluster { writer, first_read, last_read, .. } = self.all[cluster];
             for (first, last) in [(writer, writer), (first_read, last_read)] {
@@ -365,6 +365,6 @@ fn disjoint(blocks: &mut [Block]) -> Result<(), Conflict> {
 }
 
 /// Whether the first operation returned before the second was called.
-fn precedes(spans: &[Span<RegisterOp>], first: Place, second: Place) -> bool {
+fn precedes(spans: &[Span<RegisterOp>], first: SpanIndex, second: SpanIndex) -> bool {
     spans[first].ret != FOREVER && spans[first].ret < spans[second].call
 }

@@ -38,8 +38,8 @@ impl<'a> Growth<'a> {
         for read in deadline.limit(reads) {
             let mut more = self.new_additions(smaller, read)?;
             more.sort_unstable();
-            for place in more {
-                sweep.pass(Step::Add(appends.adds[place])).map_err(|pair| appends.out_of_order(pair))?;
+            for index in more {
+                sweep.pass(Step::Add(appends.adds[index])).map_err(|pair| appends.out_of_order(pair))?;
             }
             sweep.pass(Step::Read(read)).map_err(|pair| appends.out_of_order(pair))?;
             smaller = Some(read);
@@ -56,17 +56,17 @@ impl<'a> Growth<'a> {
     fn new_additions(&mut self, smaller: Option<Read<'a>>, read: Read<'a>) -> Result<Vec<usize>, Anomaly> {
         let mut more = Vec::new();
         for &value in read.tokens {
-            let place = self.appends.token(value).add;
-            let is_new = |place: usize, last_in: &mut [Option<OperationId>]| {
-                last_in[place].replace(read.id) != Some(read.id)
+            let index = self.appends.token(value).add;
+            let is_new = |index: usize, last_in: &mut [Option<OperationId>]| {
+                last_in[index].replace(read.id) != Some(read.id)
             };
-            let Some(place) = place.filter(|&place| is_new(place, &mut self.last_in)) else {
+            let Some(index) = index.filter(|&index| is_new(index, &mut self.last_in)) else {
                 let defect = self.appends.first_defect(read);
                 return Err(defect.expect("a value is there twice, or was not added"));
             };
-            if !self.seen[place] {
-                self.seen[place] = true;
-                more.push(place);
+            if !self.seen[index] {
+                self.seen[index] = true;
+                more.push(index);
             }
         }
         match smaller {

@@ -41,7 +41,7 @@ struct Strings<'a> {
     history: &'a History,
     deadline: &'a Deadline<'a>,
     spans: Vec<Span<Access<'a>>>,
-    /// The place of the operation that wrote each text.
+    /// The index of the operation that wrote each text.
     writers: HashMap<&'a [u8], usize, FxBuildHasher>,
     /// The lengths of the written texts, without repetition.
     lengths: Vec<usize>,
@@ -80,12 +80,12 @@ impl<'a> Strings<'a> {
 
     /// `None` if a text is empty, was written twice, or ends with another one.
     fn find_writers(&mut self) -> Option<()> {
-        for (place, span) in self.spans.iter().enumerate() {
+        for (index, span) in self.spans.iter().enumerate() {
             let Access { f, text, .. } = span.op;
             if f == Function::Get {
                 continue;
             }
-            if text.is_empty() || self.writers.insert(text, place).is_some() {
+            if text.is_empty() || self.writers.insert(text, index).is_some() {
                 return None;
             }
             if !self.lengths.contains(&text.len()) {
@@ -95,7 +95,7 @@ impl<'a> Strings<'a> {
         self.writers.keys().all(|text| self.last_writer(&text[1..]).is_none()).then_some(())
     }
 
-    /// The place of the operation that wrote the end of `string`.
+    /// The index of the operation that wrote the end of `string`.
     fn last_writer(&self, string: &[u8]) -> Option<usize> {
         let ends = self.lengths.iter().filter_map(|&length| string.len().checked_sub(length));
         ends.filter_map(|start| self.writers.get(&string[start..])).copied().next()
@@ -128,7 +128,7 @@ impl<'a> Strings<'a> {
     fn as_register(&self, initial: Symbol, end: u32) -> Result<Vec<Span<RegisterOp>>, Impossible> {
         let before = self.strings_before(end)?;
         let value =
-            |string: &[u8]| self.last_writer(string).map_or(initial, |place| self.spans[place].op.symbol);
+            |string: &[u8]| self.last_writer(string).map_or(initial, |index| self.spans[index].op.symbol);
         let mut spans = Vec::with_capacity(self.spans.len());
         for (span, before) in self.deadline.limit(self.spans.iter().zip(before)) {
             let has_returned = span.ret <= end;

@@ -14,7 +14,7 @@ pub(in crate::checker) enum Divergence {
     /// One read contains the token where the other one continues without it.
     Hole {
         token: Symbol,
-        /// The token in its place.
+        /// The token in its index.
         instead: Symbol,
         lacking: Lacking,
     },

@@ -77,7 +77,7 @@ impl<'a> AppendIndex<'a> {
                     .zip(position(read, add.token))
                     .is_some_and(|(other, own)| other < own)
             };
-            let read = self.reference.map(|place| self.first_read(self.reads[place], is_reordered).id);
+            let read = self.reference.map(|index| self.first_read(self.reads[index], is_reordered).id);
             let ops = [Some(add.id), Some(other.id), read];
             let sentence = format!("{began}, yet {other_token} comes before {token}");
             return self.anomaly(AnomalyKind::Reordered, &ops, sentence);

@@ -59,7 +59,7 @@ impl<T> Packed<'_, T> {
     ) -> Result<T, HistoryError> {
         let failed = |error: io::Error| self.refuse(&reason(&error));
         let mut names: Vec<String> = Vec::new();
-        let mut places: BTreeMap<String, usize> = BTreeMap::new();
+        let mut indexes: BTreeMap<String, usize> = BTreeMap::new();
         file.rewind().map_err(failed)?;
         let mut archive = Archive::new(unpack(&mut file));
         for entry in archive.entries().map_err(failed)? {
@@ -67,7 +67,7 @@ impl<T> Packed<'_, T> {
             let name = plain(&String::from_utf8_lossy(&entry.path_bytes()));
             self.admit(names.len() + 1, &name)?;
             // Of several members with one name, tar decompresses the last.
-            if let Some(replaced) = places.insert(name.clone(), names.len()) {
+            if let Some(replaced) = indexes.insert(name.clone(), names.len()) {
                 names[replaced].clear();
             }
             let kind = entry.header().entry_type();
@@ -76,10 +76,10 @@ impl<T> Packed<'_, T> {
         }
         // Damage shows only in the checksum at the end.
         io::copy(&mut archive.into_inner(), &mut io::sink()).map_err(failed)?;
-        let (place, selected) = self.select(&names)?;
+        let (index, selected) = self.select(&names)?;
         file.rewind().map_err(failed)?;
         let mut archive = Archive::new(unpack(&mut file));
-        let entry = archive.entries().map_err(failed)?.nth(place);
+        let entry = archive.entries().map_err(failed)?.nth(index);
         let text = entry.ok_or_else(|| self.refuse("the archive has changed"))?.map_err(failed)?;
         if text.header().entry_type().is_gnu_sparse() {
             return self.read_member(Unpacked { text, archive: self.count.clone(), bytes: 0 }, &selected);
@@ -116,19 +116,19 @@ impl<T> Packed<'_, T> {
         let names = archive.file_names().map(|name| name.map(|name| plain(&name)));
         let names = names.collect::<Result<Vec<_>, _>>().map_err(failed)?;
         names.iter().try_for_each(|name| self.admit(names.len(), name))?;
-        let (place, selected) = self.select(&names)?;
-        if archive.by_index_raw(place).map_err(failed)?.encrypted() {
+        let (index, selected) = self.select(&names)?;
+        if archive.by_index_raw(index).map_err(failed)?.encrypted() {
             return Err(self.refuse("the archive is encrypted; extract it first"));
         }
-        let text = archive.by_index(place).map_err(failed)?;
+        let text = archive.by_index(index).map_err(failed)?;
         self.read_member(Unpacked { text, archive: self.count.clone(), bytes: 0 }, &selected)
     }
 
-    /// The place of the history among the files of an archive.
+    /// The index of the history among the files of an archive.
     fn select(&self, names: &[String]) -> Result<(usize, Selected), HistoryError> {
         let member = self.member.unwrap_or_default();
-        if let Some(place) = names.iter().rposition(|name| !name.is_empty() && name == member) {
-            return Ok((place, Selected { name: member.to_owned(), reason: None }));
+        if let Some(index) = names.iter().rposition(|name| !name.is_empty() && name == member) {
+            return Ok((index, Selected { name: member.to_owned(), reason: None }));
         }
         let folder = if member.is_empty() { String::new() } else { format!("{member}/") };
         let inner: Vec<String> =
@@ -142,7 +142,7 @@ impl<T> Packed<'_, T> {
         let files = names.iter().filter(|name| !name.is_empty() && !name.ends_with('/')).count();
         let reason = reason.or_else(|| (files > 1).then(|| format!("read, of {files} files in the archive")));
         match names.iter().rposition(|other| *other == name) {
-            Some(place) => Ok((place, Selected { name, reason })),
+            Some(index) => Ok((index, Selected { name, reason })),
             None => Err(self.refuse("the archive has changed")),
         }
     }

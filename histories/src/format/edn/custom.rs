@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use super::event::{FIELDS, Place};
+use super::event::{FIELDS, Position};
 use super::form::Form;
 use crate::history::builder::ClientEvent;
 use crate::history::builder::pairs::Named;
@@ -25,34 +25,34 @@ pub(super) struct CustomEvent<'a> {
 }
 
 impl CustomEvent<'_> {
-    pub(super) fn record(self, builder: &mut Builder, place: Place) -> Result<(), Defect> {
+    pub(super) fn record(self, builder: &mut Builder, position: Position) -> Result<(), Defect> {
         let value = json(self.value);
         let fields = self.added_fields();
         match self.edge {
             Edge::Invoke => {
                 let process = self.process;
-                self.record_with(&value, builder, place)?;
+                self.record_with(&value, builder, position)?;
                 builder.annotate(process, fields, None);
                 Ok(())
             }
             Edge::Ok => {
                 let answer = self.answer(value, builder);
                 builder.annotate(self.process, fields, None);
-                self.record_with(&answer, builder, place)
+                self.record_with(&answer, builder, position)
             }
             Edge::Fail | Edge::Info => {
                 let is_new = !value.is_null() && builder.open_argument(self.process).as_ref() != Some(&value);
                 builder.annotate(self.process, fields, is_new.then_some(value));
-                self.record_with(&Value::Null, builder, place)
+                self.record_with(&Value::Null, builder, position)
             }
         }
     }
 
-    fn record_with(self, value: &Value, builder: &mut Builder, place: Place) -> Result<(), Defect> {
+    fn record_with(self, value: &Value, builder: &mut Builder, position: Position) -> Result<(), Defect> {
         let event = ClientEvent {
-            index: Index(place.index),
-            t: Time(place.time),
-            line: place.line,
+            index: Index(position.index),
+            t: Time(position.time),
+            line: position.line,
             process: self.process,
             edge: self.edge,
             f: Function::Txn,

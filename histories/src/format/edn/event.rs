@@ -54,7 +54,7 @@ enum Call {
 
 /// The number, time and line of an event.
 #[derive(Debug, Clone, Copy)]
-pub(in crate::format) struct Place {
+pub(in crate::format) struct Position {
     pub(in crate::format) index: u64,
     pub(in crate::format) time: u64,
     pub(in crate::format) line: u64,
@@ -140,11 +140,11 @@ impl<'a> Raw<'a> {
         self,
         builder: &mut Builder,
         clients: &mut Clients,
-        place: Place,
+        position: Position,
     ) -> Result<(), Defect> {
         let Some(process) = self.client(builder, clients)? else {
             let f = self.f.ok_or(Defect::MissingField("f"))?.text();
-            return builder.nemesis(Index(place.index), Time(place.time), self.nemesis(&f));
+            return builder.nemesis(Index(position.index), Time(position.time), self.nemesis(&f));
         };
         let edge = self.edge()?;
         // The mark may be on either event, and the operation is open only between them.
@@ -152,9 +152,9 @@ impl<'a> Raw<'a> {
             builder.mark_final(process);
         }
         if builder.is_custom() {
-            self.enter_custom(builder, process, edge, place)?;
+            self.enter_custom(builder, process, edge, position)?;
         } else {
-            self.enter_function(builder, process, edge, place)?;
+            self.enter_function(builder, process, edge, position)?;
         }
         if self.is_final {
             builder.mark_final(process);
@@ -167,12 +167,12 @@ impl<'a> Raw<'a> {
         builder: &mut Builder,
         process: Process,
         edge: Edge,
-        place: Place,
+        position: Position,
     ) -> Result<(), Defect> {
         let f = self.f.ok_or(Defect::MissingField("f"))?.text();
         let value = self.value.unwrap_or(&Form::Nil);
         CustomEvent { process, edge, name: name(&f), value, error: self.reason(), fields: self.fields }
-            .record(builder, place)
+            .record(builder, position)
     }
 
     fn enter_function(
@@ -180,12 +180,12 @@ impl<'a> Raw<'a> {
         builder: &mut Builder,
         process: Process,
         edge: Edge,
-        place: Place,
+        position: Position,
     ) -> Result<(), Defect> {
         let open = if edge == Edge::Invoke { None } else { builder.open_f(process) };
         let (f, variant) = self.function(builder, open)?;
         if edge != Edge::Invoke && open.is_none() {
-            let mut call = self.event(builder, (process, Edge::Invoke, f, variant), place, Call::Missing);
+            let mut call = self.event(builder, (process, Edge::Invoke, f, variant), position, Call::Missing);
             if f.takes_no_argument() {
                 call.value = Item::NULL;
             }
@@ -194,7 +194,7 @@ impl<'a> Raw<'a> {
                 builder.mark_final(process);
             }
         }
-        let event = self.event(builder, (process, edge, f, variant), place, Call::Recorded);
+        let event = self.event(builder, (process, edge, f, variant), position, Call::Recorded);
         builder.record(event)
     }
 
@@ -314,7 +314,7 @@ impl<'a> Raw<'a> {
         &self,
         builder: &mut Builder,
         (process, edge, f, variant): (Process, Edge, Function, Variant),
-        place: Place,
+        position: Position,
         call: Call,
     ) -> ClientEvent {
         let value = self.value.unwrap_or(&Form::Nil);
@@ -337,9 +337,9 @@ impl<'a> Raw<'a> {
             _ => Named::Apart,
         };
         ClientEvent {
-            index: Index(place.index),
-            t: Time(place.time),
-            line: place.line,
+            index: Index(position.index),
+            t: Time(position.time),
+            line: position.line,
             process,
             edge,
             f,

@@ -4,7 +4,7 @@
 //! wrote, events of the same time are concurrent, as in the journals that they came from.
 
 use super::clients::Clients;
-use super::event::{Place, Raw};
+use super::event::{Position, Raw};
 use super::form::Form;
 use super::line::is_our_first_line;
 use super::names::{Names, Treatment};
@@ -37,7 +37,7 @@ pub(in crate::format) struct Events {
     is_irregular: bool,
 }
 
-/// What the file says about the place of an event.
+/// What the file says about the position of an event.
 #[derive(Debug, Clone, Copy)]
 struct Stamp {
     index: Option<u64>,
@@ -86,8 +86,8 @@ impl Events {
         };
         let mut raw = Raw::of(fields)?;
         let Raw { index, time, is_timeless, .. } = raw;
-        let place =
-            self.place(Stamp { index, time, is_timeless, is_transaction: raw.is_transaction() }, line)?;
+        let position =
+            self.position(Stamp { index, time, is_timeless, is_transaction: raw.is_transaction() }, line)?;
         let builder = self.builder.as_mut().expect("it is there from the first event on");
         let treatment = raw.operation_name().and_then(|name| self.names.treat(name, line));
         let new_name;
@@ -108,7 +108,7 @@ impl Events {
         if begins_custom {
             builder.become_custom();
         }
-        raw.enter(builder, &mut self.clients, place)
+        raw.enter(builder, &mut self.clients, position)
     }
 
     /// Whether an event that the fast parser has read needs the general one after all: it completes no open invocation, or its name
@@ -134,19 +134,19 @@ impl Events {
     ) -> Result<(), Defect> {
         let is_transaction = event.client.f == Function::Txn;
         let stamp = Stamp { index: event.index, time: event.time, is_timeless: false, is_transaction };
-        let Place { index, time, .. } = self.place(stamp, line)?;
+        let Position { index, time, .. } = self.position(stamp, line)?;
         let builder = self.builder.as_mut().expect("it is there from the first event on");
         let numbers = numbers.get_or_insert_with(|| builder.add_tables(tables));
         builder.add_jepsen_event((Index(index), Time(time), line), event, numbers)
     }
 
-    /// The place of the next event.
+    /// The position of the next event.
     #[inline]
-    fn place(
+    fn position(
         &mut self,
         Stamp { index, time, is_timeless, is_transaction }: Stamp,
         line: u64,
-    ) -> Result<Place, Defect> {
+    ) -> Result<Position, Defect> {
         let clock = if time.is_some() { Clock::Nanoseconds } else { Clock::Ranks };
         let builder = self.builder.get_or_insert_with(|| Builder::for_jepsen(clock));
         let recorded_time = if is_timeless { None } else { time };
@@ -169,9 +169,9 @@ impl Events {
             }
         };
         self.time = Some((time, recorded_time));
-        let place = Place { index: index.unwrap_or(self.count), time, line };
+        let position = Position { index: index.unwrap_or(self.count), time, line };
         self.count += 1;
-        Ok(place)
+        Ok(position)
     }
 
     /// Notes that the run did not reach its end.

@@ -139,16 +139,16 @@ pub(in crate::format) fn put_json(line: &mut String, value: &Value) {
         Value::String(text) => put_text(line, text),
         Value::Array(items) => {
             line.push('[');
-            for (place, item) in items.iter().enumerate() {
-                line.push_str(if place == 0 { "" } else { " " });
+            for (index, item) in items.iter().enumerate() {
+                line.push_str(if index == 0 { "" } else { " " });
                 put_json(line, item);
             }
             line.push(']');
         }
         Value::Object(fields) => {
             line.push('{');
-            for (place, (name, field)) in fields.iter().enumerate() {
-                line.push_str(if place == 0 { "" } else { ", " });
+            for (index, (name, field)) in fields.iter().enumerate() {
+                line.push_str(if index == 0 { "" } else { ", " });
                 put_name(line, name, name);
                 line.push(' ');
                 put_json(line, field);

@@ -7,7 +7,7 @@ use super::event::FIELDS;
 use crate::cursor::Cursor;
 use crate::journal::Edge;
 use crate::op::{Function, Process};
-use crate::parts::{Client, JepsenEvent, KeyPlace, Tables};
+use crate::parts::{Client, JepsenEvent, KeyLocation, Tables};
 use crate::values::{Item, Symbol, Values};
 
 /// The fields so far.
@@ -18,7 +18,7 @@ struct Fields {
     index: u64,
     time: u64,
     client: Client,
-    key_place: KeyPlace,
+    key_location: KeyLocation,
 }
 
 const INDEX: u32 = 1;
@@ -56,7 +56,7 @@ pub(super) fn scan<'a>(
         index: 0,
         time: 0,
         client: Client::NOTHING,
-        key_place: KeyPlace::Nowhere,
+        key_location: KeyLocation::Nowhere,
     };
     loop {
         skip_separators(&mut cursor);
@@ -110,7 +110,7 @@ impl Fields {
             TYPE => client.edge = edge(cursor)?,
             F => {
                 let f = Function::of(atom(cursor)?.name()?)?;
-                if self.client.value.is_list() || self.key_place != KeyPlace::Nowhere {
+                if self.client.value.is_list() || self.key_location != KeyLocation::Nowhere {
                     // The value was read for the function that `function_after` found.
                     return (f == self.client.f).then_some(());
                 }
@@ -150,7 +150,7 @@ impl Fields {
         if let Some(key) = key {
             let (word, spelling) = key.word(&mut tables.words)??;
             self.client.key = Some(word);
-            self.key_place = KeyPlace::Before(spelling);
+            self.key_location = KeyLocation::Before(spelling);
         }
         Some(())
     }
@@ -160,19 +160,19 @@ impl Fields {
     fn event(mut self, line: u32) -> Option<JepsenEvent> {
         let has = |field: u32| self.seen & field != 0;
         if has(KEY) {
-            if self.key_place != KeyPlace::Nowhere {
+            if self.key_location != KeyLocation::Nowhere {
                 return None;
             }
-            self.key_place = KeyPlace::Field;
+            self.key_location = KeyLocation::Field;
         }
         let is_event = self.seen & NEEDED == NEEDED && self.seen.count_ones() == self.count;
-        let Self { index, time, client, key_place, .. } = self;
+        let Self { index, time, client, key_location, .. } = self;
         is_event.then_some(JepsenEvent {
             index: has(INDEX).then_some(index),
             time: has(TIME).then_some(time),
             line,
             client,
-            key_place,
+            key_location,
         })
     }
 }
@@ -255,8 +255,8 @@ fn vector<'a>(cursor: &mut Cursor<'a>, f: Function, tables: &mut Tables) -> Opti
 #[inline(never)]
 fn function_after(mut cursor: Cursor<'_>) -> Option<Function> {
     let end = loop {
-        let place = cursor.position_of_either(b'f', b'\n')?;
-        let (before, rest) = cursor.rest.split_at(place);
+        let index = cursor.position_of_either(b'f', b'\n')?;
+        let (before, rest) = cursor.rest.split_at(index);
         match (before.last(), rest) {
             (_, [b'\n', ..]) => return None,
             (Some(b':'), [_, b' ', end @ ..]) | (Some(b'"'), [_, b'"', b':', end @ ..]) => break end,

@@ -12,7 +12,7 @@ const EDGES: [&[u8]; 4] = [b":invoke", b":ok", b":fail", b":info"];
 const LEVELS: [&[u8]; 6] = [b"TRACE", b"DEBUG", b"INFO", b"WARN", b"ERROR", b"FATAL"];
 
 /// A level stands among the first words of a message, behind the time.
-const LEVEL_PLACE_MAX: usize = 4;
+const LEVEL_POSITION_MAX: usize = 4;
 
 /// The kind of a line.
 #[derive(Debug, PartialEq)]
@@ -61,7 +61,7 @@ impl<'a> Line<'a> {
         if let Some(event) = after_other_logger(line) {
             return Self::Event(event, Dialect::Jepsen);
         }
-        let is_message = words(line).take(LEVEL_PLACE_MAX).any(|word| LEVELS.contains(&word));
+        let is_message = words(line).take(LEVEL_POSITION_MAX).any(|word| LEVELS.contains(&word));
         if is_message { Self::Message } else { Self::Other }
     }
 

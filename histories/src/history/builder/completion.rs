@@ -21,7 +21,7 @@ pub(super) struct Completion<'a> {
     pub(super) rows: &'a mut [Row],
     pub(super) tables: &'a mut Tables,
     pub(super) values: &'a mut Values,
-    /// The values that came with unknown outcomes, by the places of their operations.
+    /// The values that came with unknown outcomes, by the indexes of their operations.
     pub(super) info_values: HashMap<usize, Item, FxBuildHasher>,
     /// What the caller says that the answers are.
     pub(super) wanted: Answers,
@@ -51,13 +51,13 @@ impl Completion<'_> {
         let by_amount = counts && choice.are_values;
         let writes_null = self.deletes || self.writes_null(&said);
         let mut replaced = 0;
-        for (place, said) in said.into_iter().enumerate() {
-            let Row { f, value, .. } = self.rows[place];
+        for (row_index, said) in said.into_iter().enumerate() {
+            let Row { f, value, .. } = self.rows[row_index];
             let is_count = counts && matches!(f, Function::Inc | Function::Add);
             let completes = match said {
                 None => false,
                 Some(_) if is_count => value == Item::NULL && by_amount,
-                Some(said) if value == Item::NULL => self.is_value(place, said, &seen),
+                Some(said) if value == Item::NULL => self.is_value(row_index, said, &seen),
                 Some(_) if f == Function::Cas => self.wanted != Answers::Replies,
                 Some(_) => f != Function::Txn && choice.are_values,
             };
@@ -66,9 +66,12 @@ impl Completion<'_> {
             {
                 replaced +=
                     usize::from(value != Item::NULL && self.values.datum(value) != self.values.datum(said));
-                self.rows[place].value = said;
-            } else if value == Item::NULL && self.is_lost(place) && (by_amount || !is_count && !writes_null) {
-                self.rows[place].value = Item::UNKNOWN;
+                self.rows[row_index].value = said;
+            } else if value == Item::NULL
+                && self.is_lost(row_index)
+                && (by_amount || !is_count && !writes_null)
+            {
+                self.rows[row_index].value = Item::UNKNOWN;
             }
         }
         let mut assumptions = Vec::new();
@@ -87,17 +90,17 @@ impl Completion<'_> {
     /// An array that is written, or read from a register, is one value.
     fn join_arrays(&mut self) {
         let is_register = self.rows.iter().any(|row| matches!(row.f, Function::Write | Function::Cas));
-        for place in 0..self.rows.len() {
-            let Row { f, value, .. } = self.rows[place];
+        for row_index in 0..self.rows.len() {
+            let Row { f, value, .. } = self.rows[row_index];
             if f.takes_value() {
-                self.rows[place].value = self.values.joined(value);
+                self.rows[row_index].value = self.values.joined(value);
             }
             let is_whole =
                 matches!(f, Function::Dequeue | Function::Pop) || f == Function::Read && is_register;
-            if let (true, StoredOutcome::Ok(answer)) = (is_whole, self.rows[place].outcome()) {
+            if let (true, StoredOutcome::Ok(answer)) = (is_whole, self.rows[row_index].outcome()) {
                 let answer = StoredOutcome::Ok(self.values.joined(answer));
-                let end = self.rows[place].end;
-                self.rows[place].complete(end, answer);
+                let end = self.rows[row_index].end;
+                self.rows[row_index].complete(end, answer);
             }
         }
         if is_register {
@@ -110,14 +113,14 @@ impl Completion<'_> {
     /// For each operation the argument that its answer names.
     fn said(&mut self) -> Vec<Option<Item>> {
         let mut said = Vec::with_capacity(self.rows.len());
-        for place in 0..self.rows.len() {
-            let answer = match self.rows[place].outcome() {
+        for row_index in 0..self.rows.len() {
+            let answer = match self.rows[row_index].outcome() {
                 StoredOutcome::Ok(answer) => Some(answer),
-                StoredOutcome::Info(_) => self.info_values.get(&place).copied(),
+                StoredOutcome::Info(_) => self.info_values.get(&row_index).copied(),
                 StoredOutcome::Fail(_) | StoredOutcome::Unfinished => None,
             };
-            let answer = answer.filter(|&answer| !self.is_custom_reply(&self.rows[place], answer));
-            said.push(answer.and_then(|answer| self.argument_in(self.rows[place].f, answer)));
+            let answer = answer.filter(|&answer| !self.is_custom_reply(&self.rows[row_index], answer));
+            said.push(answer.and_then(|answer| self.argument_in(self.rows[row_index].f, answer)));
         }
         said
     }
@@ -249,9 +252,9 @@ impl Completion<'_> {
     }
 
     /// Whether `said` is the value of a call without one. With an unknown outcome a keyword may also be the reason.
-    fn is_value(&self, place: usize, said: Item, seen: &Symbols) -> bool {
+    fn is_value(&self, row_index: usize, said: Item, seen: &Symbols) -> bool {
         match self.values.datum(said) {
-            Datum::One(value) if matches!(self.rows[place].outcome(), StoredOutcome::Info(_)) => {
+            Datum::One(value) if matches!(self.rows[row_index].outcome(), StoredOutcome::Info(_)) => {
                 seen.contains(&value) || !self.values.text(value).is_some_and(|text| text.starts_with(':'))
             }
             _ => true,
@@ -267,8 +270,8 @@ impl Completion<'_> {
     }
 
     /// Whether the client may have chosen an unknown value.
-    fn is_lost(&self, place: usize) -> bool {
-        let row = &self.rows[place];
+    fn is_lost(&self, row_index: usize) -> bool {
+        let row = &self.rows[row_index];
         let takes = row.f.takes_value() && row.f != Function::Contains
             || matches!(row.f, Function::Cas | Function::Txn);
         takes && matches!(row.outcome(), StoredOutcome::Info(_) | StoredOutcome::Unfinished)

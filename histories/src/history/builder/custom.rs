@@ -56,6 +56,6 @@ impl Builder {
     }
 
     fn open_row(&self, process: Process) -> Option<Row> {
-        self.open.get(&process).map(|open| self.rows[open.place])
+        self.open.get(&process).map(|open| self.rows[open.row_index])
     }
 }

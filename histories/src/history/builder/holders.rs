@@ -33,15 +33,15 @@ impl Builder {
                 of_process.insert(row.process, holder);
             }
         }
-        for place in 0..self.rows.len() {
-            let row = self.rows[place];
+        for row_index in 0..self.rows.len() {
+            let row = self.rows[row_index];
             let known = || of_process.get(&row.process).or(of_thread.get(&thread(row.process))).cloned();
             let holder = self.named_holder(&row).or_else(known);
             let holder = holder.unwrap_or_else(|| Value::from(format!("thread {}", thread(row.process))));
             let holder = self.values.intern(&holder).into();
-            self.rows[place].value = holder;
+            self.rows[row_index].value = holder;
             if row.outcome() == StoredOutcome::Ok(row.value) {
-                self.rows[place].complete(row.end, StoredOutcome::Ok(holder));
+                self.rows[row_index].complete(row.end, StoredOutcome::Ok(holder));
             }
         }
         self.assume(Assumption::RequestIds);

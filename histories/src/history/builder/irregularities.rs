@@ -18,7 +18,7 @@ const BAD_TRANSACTION: Defect = Defect::BadField {
 /// The irregularities seen so far.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Irregularities {
-    /// The places of the operations without an invocation, and the line and process of the first one.
+    /// The indexes of the operations without an invocation, and the line and process of the first one.
     pub(super) uncalled: Vec<usize>,
     first_uncalled: Option<(u64, Process)>,
     pub(super) has_deletions: bool,
@@ -114,7 +114,8 @@ impl Builder {
                 Err(BAD_TRANSACTION)
             };
         }
-        let called = self.open.get(&event.process).map(|open| self.values.datum(self.rows[open.place].value));
+        let called =
+            self.open.get(&event.process).map(|open| self.values.datum(self.rows[open.row_index].value));
         let is_read =
             |access: &_| MicroOp::of(&self.values, *access).is_some_and(|access| access.kind == Kind::Read);
         match called {
@@ -125,10 +126,10 @@ impl Builder {
         }
     }
 
-    /// Whether `value` has the accesses of the transaction at `place`, perhaps with values that its client chose after the call.
-    pub(super) fn completes_accesses(&self, place: usize, value: Item) -> bool {
+    /// Whether `value` has the accesses of the transaction at `row_index`, perhaps with values that its client chose after the call.
+    pub(super) fn completes_accesses(&self, row_index: usize, value: Item) -> bool {
         let completed = self.values.datum(value);
-        let has_all = match (self.values.datum(self.rows[place].value), completed) {
+        let has_all = match (self.values.datum(self.rows[row_index].value), completed) {
             (Datum::Many(called), Datum::Many(completed)) => {
                 called != completed && called.len() <= completed.len()
             }

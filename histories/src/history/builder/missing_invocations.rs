@@ -8,31 +8,31 @@ use crate::history::row::Row;
 use crate::history::{FOREVER, Time};
 use crate::op::Process;
 
-/// Moves the calls of the rows at the places `uncalled`, and sorts and numbers all events anew.
+/// Moves the calls of the rows at the indexes `uncalled`, and sorts and numbers all events anew.
 pub(super) fn call_early(rows: &mut [Row], uncalled: &[usize]) {
     let mut previous: HashMap<Process, (u32, Time), FxBuildHasher> = HashMap::default();
     let mut uncalled = uncalled.iter().peekable();
     // Twice the rank leaves room for the calls that are moved behind an event.
     let mut events: Vec<(u64, usize, Side)> = Vec::with_capacity(2 * rows.len());
-    for (place, row) in rows.iter_mut().enumerate() {
+    for (row_index, row) in rows.iter_mut().enumerate() {
         let position = |rank: u32| 2 * u64::from(rank) + 1;
         let last = if row.order.ret == FOREVER { row.order.call } else { row.order.ret };
         let before = previous.insert(row.process, (last, row.end));
         let mut call = position(row.order.call);
-        if uncalled.next_if_eq(&&place).is_some() {
+        if uncalled.next_if_eq(&&row_index).is_some() {
             call = before.map_or(0, |(rank, _)| call.min(position(rank) + 1));
             row.call = before.map_or(Time(0), |(_, end)| row.end.min(Time(end.0.saturating_add(1))));
         }
-        events.push((call, place, Side::Call));
+        events.push((call, row_index, Side::Call));
         if row.order.ret != FOREVER {
-            events.push((position(row.order.ret), place, Side::Return));
+            events.push((position(row.order.ret), row_index, Side::Return));
         }
     }
     events.sort_unstable();
-    for (rank, (_, place, side)) in (0..).zip(events) {
+    for (rank, (_, row_index, side)) in (0..).zip(events) {
         match side {
-            Side::Call => rows[place].order.call = rank,
-            Side::Return => rows[place].order.ret = rank,
+            Side::Call => rows[row_index].order.call = rank,
+            Side::Return => rows[row_index].order.ret = rank,
         }
     }
     rows.sort_unstable_by_key(|row| row.order.call);

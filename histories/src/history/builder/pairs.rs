@@ -78,9 +78,9 @@ impl Evidence {
                 self.asks_key |=
                     f.takes_no_argument() || f == Function::Txn || value == Item::NULL && !has_value;
                 if self.needs_form(key) {
-                    let place = key as usize;
-                    self.forms.resize(place + 1, Symbol::UNKNOWN);
-                    self.forms[place] = form;
+                    let row_index = key as usize;
+                    self.forms.resize(row_index + 1, Symbol::UNKNOWN);
+                    self.forms[row_index] = form;
                 }
             }
             Named::Said => self.is_said = true,
@@ -153,11 +153,11 @@ impl Builder {
 
     /// Takes the keys that only the answers have from there.
     fn split_answers(&mut self) {
-        for place in 0..self.rows.len() {
-            let Row { f, key, value, end, .. } = self.rows[place];
-            let said = match self.rows[place].outcome() {
+        for row_index in 0..self.rows.len() {
+            let Row { f, key, value, end, .. } = self.rows[row_index];
+            let said = match self.rows[row_index].outcome() {
                 StoredOutcome::Ok(answer) => Some(answer),
-                _ => self.info_values.get(&place).copied(),
+                _ => self.info_values.get(&row_index).copied(),
             };
             let Some(said) = said else { continue };
             if key != NO_KEY || value != Item::NULL || f == Function::Txn {
@@ -170,10 +170,10 @@ impl Builder {
             self.tables.keyless -= 1;
             let key = self.tables.key(Some(&key));
             self.tables.count(key);
-            self.rows[place].key = key;
-            match self.info_values.get_mut(&place) {
+            self.rows[row_index].key = key;
+            match self.info_values.get_mut(&row_index) {
                 Some(info_values) => *info_values = rest,
-                None => self.rows[place].complete(end, StoredOutcome::Ok(rest)),
+                None => self.rows[row_index].complete(end, StoredOutcome::Ok(rest)),
             }
         }
     }

@@ -5,7 +5,7 @@ use super::{Builder, NumberedEvent};
 use crate::history::row::{NO_KEY, NO_NODE, Tables, node};
 use crate::history::{Defect, Time};
 use crate::journal::{Edge, Index};
-use crate::parts::{self, Client, JepsenEvent, KeyPlace, Recorded, Spelling, Word, Words};
+use crate::parts::{self, Client, JepsenEvent, KeyLocation, Recorded, Spelling, Word, Words};
 use crate::values::{Merged, Symbol};
 
 /// The numbers that the names and values of a part have in the builder. Names get a number when an event needs it.
@@ -57,20 +57,20 @@ impl Builder {
         source: &JepsenEvent,
         numbers: &mut Numbers<'_>,
     ) -> Result<(), Defect> {
-        let JepsenEvent { client, key_place, .. } = source;
+        let JepsenEvent { client, key_location, .. } = source;
         if client.edge != Edge::Invoke {
             let event = self.jepsen_completion(source, numbers);
             return self.numbered((index, t, line), event);
         }
         let event = self.number(client, numbers);
         self.numbered((index, t, line), event)?;
-        let named = match (*key_place, client.key) {
-            (KeyPlace::Nowhere, _) => Named::Apart,
-            (KeyPlace::Before(spelling), Some(key)) if self.pairs.needs_form(event.key) => {
+        let named = match (*key_location, client.key) {
+            (KeyLocation::Nowhere, _) => Named::Apart,
+            (KeyLocation::Before(spelling), Some(key)) if self.pairs.needs_form(event.key) => {
                 Named::Before(self.form(numbers.words.get(key), spelling))
             }
-            (KeyPlace::Before(_), _) => Named::Before(Symbol::UNKNOWN),
-            (KeyPlace::Field, _) => Named::Said,
+            (KeyLocation::Before(_), _) => Named::Before(Symbol::UNKNOWN),
+            (KeyLocation::Field, _) => Named::Said,
         };
         self.note_call(client.process, named, line);
         Ok(())
@@ -78,14 +78,14 @@ impl Builder {
 
     /// An answer. The call shows whether its value begins with the key.
     fn jepsen_completion(&mut self, source: &JepsenEvent, numbers: &mut Numbers<'_>) -> NumberedEvent {
-        let JepsenEvent { client, key_place, .. } = source;
-        if *key_place == KeyPlace::Field {
+        let JepsenEvent { client, key_location, .. } = source;
+        if *key_location == KeyLocation::Field {
             return self.number(client, numbers);
         }
         let key = self.paired_key_number(client.process);
         let event = self.number(&Client { key: None, ..*client }, numbers);
-        let value = match (*key_place, client.key) {
-            (KeyPlace::Before(spelling), Some(word)) if !self.is_key(key, word, numbers) => {
+        let value = match (*key_location, client.key) {
+            (KeyLocation::Before(spelling), Some(word)) if !self.is_key(key, word, numbers) => {
                 let first = self.form(numbers.words.get(word), spelling);
                 self.values.pair(first, event.value)
             }
@@ -98,7 +98,7 @@ impl Builder {
     fn is_key(&self, key: Option<u32>, word: Word, numbers: &Numbers<'_>) -> bool {
         key.is_some_and(|key| {
             let name = || self.key(key).map_or("", |key| &key.0);
-            numbers.keys[word.place()] == key || numbers.words.get(word) == name()
+            numbers.keys[word.index()] == key || numbers.words.get(word) == name()
         })
     }
 
@@ -134,7 +134,7 @@ impl Builder {
 /// The number of `word`, which is computed the first time.
 #[inline]
 fn number(words: &Words, word: Word, numbers: &mut [u32], of: impl FnOnce(&str) -> u32) -> u32 {
-    let known = &mut numbers[word.place()];
+    let known = &mut numbers[word.index()];
     if *known == NONE {
         *known = of(words.get(word));
     }

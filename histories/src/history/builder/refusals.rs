@@ -21,8 +21,8 @@ impl Builder {
     pub(super) fn settle_refusals(&mut self) {
         let mut refused = 0;
         let mut doubtful = 0;
-        for place in 0..self.rows.len() {
-            let row @ Row { f, value, end, .. } = self.rows[place];
+        for row_index in 0..self.rows.len() {
+            let row @ Row { f, value, end, .. } = self.rows[row_index];
             let StoredOutcome::Ok(answer) = row.outcome() else { continue };
             if answer == value || answer == Item::NULL {
                 continue;
@@ -33,12 +33,12 @@ impl Builder {
                         Some(false) => {
                             let reason = self.tables.reasons.number(PRECONDITION_FAILED);
                             let failure = self.tables.failure(reason, None);
-                            self.rows[place].complete(end, StoredOutcome::Fail(failure));
+                            self.rows[row_index].complete(end, StoredOutcome::Fail(failure));
                             refused += 1;
                         }
                         // Otherwise `[key true]` would be taken for the old and the new value.
                         Some(true) if answer.is_list() => {
-                            self.rows[place].complete(end, StoredOutcome::Ok(value))
+                            self.rows[row_index].complete(end, StoredOutcome::Ok(value))
                         }
                         Some(true) | None => {}
                     }
@@ -47,8 +47,8 @@ impl Builder {
                     if value != Item::NULL && self.is_false(answer) =>
                 {
                     let reason = self.tables.reasons.number(ANSWERED_FALSE);
-                    self.rows[place].complete(end, StoredOutcome::Info(reason));
-                    self.rows[place].order.ret = FOREVER;
+                    self.rows[row_index].complete(end, StoredOutcome::Info(reason));
+                    self.rows[row_index].order.ret = FOREVER;
                     doubtful += 1;
                 }
                 _ => {}

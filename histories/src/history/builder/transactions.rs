@@ -82,8 +82,8 @@ impl Builder {
     /// Turns each transaction into its only access.
     fn split_transactions(&mut self) {
         let earlier = self.tables.take_keys();
-        for place in 0..self.rows.len() {
-            let mut row = self.rows[place];
+        for row_index in 0..self.rows.len() {
+            let mut row = self.rows[row_index];
             let key = match self.single_access(&row) {
                 Some([called, answered]) if row.f == Function::Txn => {
                     row.f = match called.kind {
@@ -102,7 +102,7 @@ impl Builder {
             };
             row.key = self.tables.key(key.as_ref());
             self.tables.count(row.key);
-            self.rows[place] = row;
+            self.rows[row_index] = row;
         }
         self.is_incomplete = true;
         self.has_transactions = false;

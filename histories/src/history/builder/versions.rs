@@ -33,8 +33,8 @@ impl Builder {
         let is_keyless = self.tables.keys.len() == 1 && self.tables.keys.find(NIL_KEY).is_some();
         let layout = if is_keyless { Layout::Keyless } else { Layout::Keyed };
         let mut plain = Vec::new();
-        for place in 0..self.rows.len() {
-            let Some(operation) = self.without_version(self.rows[place], layout) else { return };
+        for row_index in 0..self.rows.len() {
+            let Some(operation) = self.without_version(self.rows[row_index], layout) else { return };
             plain.push(operation);
         }
         // Reads that are called with nil may as well return pairs that an earlier test has written.

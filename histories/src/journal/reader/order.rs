@@ -28,8 +28,8 @@ impl Order {
 
     /// The same, and advances to this event.
     pub(super) fn advance(&mut self, stamp: Stamp) -> Result<(Index, Time), Defect> {
-        let place = self.check(stamp)?;
-        self.0 = Some(place);
-        Ok(place)
+        let index = self.check(stamp)?;
+        self.0 = Some(index);
+        Ok(index)
     }
 }

@@ -98,10 +98,10 @@ fn unusual_lines_are_left_to_the_slow_parser() {
 #[test]
 fn the_parsers_agree_on_damaged_lines() {
     let mut counts = [0; 2];
-    for place in 0..LINE.len() - 1 {
+    for index in 0..LINE.len() - 1 {
         for byte in b"{}[]\":,0-1.e \t\\ntx" {
             let mut line = LINE.as_bytes().to_vec();
-            line[place] = *byte;
+            line[index] = *byte;
             let accepted = str::from_utf8(&line).map_or([false; 2], accepted);
             counts.iter_mut().zip(accepted).for_each(|(count, accepted)| *count += u32::from(accepted));
         }

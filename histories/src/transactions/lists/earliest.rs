@@ -34,7 +34,7 @@ pub(super) fn anchor(history: &History, longest: Longest<'_>, findings: &mut [Fi
             found.map_or(last_reader, |prefix| prefix.reader.min(last_reader))
         };
         if *phenomenon == Phenomenon::IncompatibleOrder && *other == Some(last_reader) {
-            // An element that is only in another place must not look lost, nor a lost one concurrent.
+            // An element that is only in another position must not look lost, nor a lost one concurrent.
             let Some(differs) = first_difference(history, *reader, *key, list) else { continue };
             let position = positions.next().unwrap_or(differs).max(differs);
             let is_after = |txn: TxnId| {

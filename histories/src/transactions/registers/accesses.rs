@@ -49,7 +49,7 @@ impl<T> Table<T> {
 struct Seen {
     txn: u32,
     wrote: Version,
-    /// The place of that write among all that others can see.
+    /// The index of that write among all that others can see.
     position: usize,
     read: Option<Version>,
 }

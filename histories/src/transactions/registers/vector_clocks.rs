@@ -115,7 +115,7 @@ impl Block<'_> {
     }
 }
 
-/// The writes of each key, by session and place.
+/// The writes of each key, by session and position.
 struct Writes {
     items: Vec<SessionPosition>,
     from: Vec<u32>,
@@ -145,7 +145,7 @@ impl Writes {
         Self { items, from }
     }
 
-    /// The place of the last write of `session` up to `known`; 0 if there is none.
+    /// The position of the last write of `session` up to `known`; 0 if there is none.
     fn last(&self, key: Key, session: u32, known: u32) -> u32 {
         let items = &self.items[self.from[key.0 as usize] as usize..self.from[key.0 as usize + 1] as usize];
         let bound = SessionPosition { session, position: known };

@@ -89,7 +89,7 @@ impl Marks {
 /// Up to this many reads or writes are searched linearly.
 const SHORT: usize = 8;
 
-/// For each writer that the current transaction read from, the place of its first such read.
+/// For each writer that the current transaction read from, the position of its first such read.
 struct FirstReads(Vec<usize>);
 
 impl FirstReads {

@@ -138,7 +138,7 @@ fn after(parts: &[Part], act: Act, bag: &[Symbol]) -> Vec<Vec<Symbol>> {
         bag.sort_unstable();
         bag
     };
-    let without = |place: usize| [&bag[..place], &bag[place + 1..]].concat();
+    let without = |index: usize| [&bag[..index], &bag[index + 1..]].concat();
     match act {
         Act::Put(value) => vec![with(value)],
         Act::PutAny => {

@@ -28,7 +28,8 @@ pub(crate) fn filter() -> Vec<sock_filter> {
 fn of_64() -> Vec<sock_filter> {
     let clocks: Vec<u32> = WALL_CLOCKS.into_iter().chain(MONOTONIC_CLOCKS).map(i32::cast_unsigned).collect();
     let realtime = [libc::CLOCK_REALTIME.cast_unsigned()];
-    let timed = TIMED_CALLS.iter().flat_map(|(number, place)| only_if(&call(*number), hold_if_timed(*place)));
+    let timed =
+        TIMED_CALLS.iter().flat_map(|(number, location)| only_if(&call(*number), hold_if_timed(*location)));
     [
         vec![load(NUMBER)],
         only_if(&call(libc::SYS_futex), timed_futex()),
@@ -49,11 +50,11 @@ fn of_64() -> Vec<sock_filter> {
 fn timed_futex() -> Vec<sock_filter> {
     let operation = [load(ARGUMENTS + 8), and(libc::FUTEX_CMD_MASK.cast_unsigned())];
     let operations = TIMED_FUTEX_OPERATIONS.map(i32::cast_unsigned);
-    [operation.to_vec(), only_if(&operations, hold_if_timed(FUTEX_PLACE)), pass()].concat()
+    [operation.to_vec(), only_if(&operations, hold_if_timed(FUTEX_LOCATION)), pass()].concat()
 }
 
 /// Blocks a call of the program, unless its arguments show that it waits forever or not at all.
-fn hold_if_timed(Place { argument, format }: Place) -> Vec<sock_filter> {
+fn hold_if_timed(Location { argument, format }: Location) -> Vec<sock_filter> {
     let low = ARGUMENTS + 8 * argument as u32;
     let pass_if_untimed = match format {
         Format::Milliseconds => only_if(&[0, (-1_i32).cast_unsigned()], pass()),

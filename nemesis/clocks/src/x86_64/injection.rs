@@ -31,7 +31,7 @@ pub(crate) struct Injection {
 /// The `AT_SYSINFO_EHDR` entry of the auxiliary vector.
 #[derive(Debug, Clone, Copy)]
 struct Entry {
-    place: u64,
+    pointer: u64,
     address: u64,
 }
 
@@ -46,10 +46,10 @@ impl Injection {
             return Err(io::ErrorKind::Unsupported.into());
         }
         let vdso = find_vdso(tracee, registers.rsp)?;
-        let places = places(registers.rip);
-        let replaced = places.map(|(place, _)| tracee.read(place)).collect::<io::Result<_>>()?;
-        for (place, word) in self::places(registers.rip) {
-            tracee.write(place, word)?;
+        let loader_words = loader_words(registers.rip);
+        let replaced = loader_words.map(|(pointer, _)| tracee.read(pointer)).collect::<io::Result<_>>()?;
+        for (pointer, word) in self::loader_words(registers.rip) {
+            tracee.write(pointer, word)?;
         }
         let blocked = tracee.replace_signal_mask(u64::MAX)?;
         tracee.resume(0)?;
@@ -69,22 +69,23 @@ impl Injection {
     fn install(&self, vdso: &Vdso) -> io::Result<()> {
         let mapped = self.tracee.registers()?;
         self.tracee.replace_signal_mask(self.blocked)?;
-        for ((place, _), word) in places(self.registers.rip).zip(&self.replaced) {
-            self.tracee.write(place, *word)?;
+        for ((pointer, _), word) in loader_words(self.registers.rip).zip(&self.replaced) {
+            self.tracee.write(pointer, *word)?;
         }
         self.tracee.set_registers(&user_regs_struct { rax: 0, orig_rax: u64::MAX, ..self.registers })?;
         if (mapped.r12, mapped.r13) != (CLOCK as u64, IMAGE as u64) {
             return Err(io::ErrorKind::AddrInUse.into());
         }
-        for (place, function) in (TABLE as u64..).step_by(WORD as usize).zip(vdso.table(self.vdso.address)) {
-            self.tracee.write(place, function)?;
+        for (pointer, function) in (TABLE as u64..).step_by(WORD as usize).zip(vdso.table(self.vdso.address))
+        {
+            self.tracee.write(pointer, function)?;
         }
-        self.tracee.write(self.vdso.place, IMAGE as u64)
+        self.tracee.write(self.vdso.pointer, IMAGE as u64)
     }
 }
 
 /// The words of the loader, and where they are written.
-fn places(first: u64) -> impl Iterator<Item = (u64, u64)> {
+fn loader_words(first: u64) -> impl Iterator<Item = (u64, u64)> {
     let word = |bytes: &[u8]| {
         let mut word = [0xcc; WORD as usize];
         word[..bytes.len()].copy_from_slice(bytes);
@@ -96,18 +97,18 @@ fn places(first: u64) -> impl Iterator<Item = (u64, u64)> {
 /// Finds the vDSO in the auxiliary vector. The initial stack holds `argc`, the null-terminated `argv` and `envp`, and then pairs of a type
 /// and a value.
 fn find_vdso(tracee: Tracee, stack: u64) -> io::Result<Entry> {
-    let mut place = stack + WORD * (tracee.read(stack)? + 2);
-    while tracee.read(place)? != 0 {
-        place += WORD;
+    let mut pointer = stack + WORD * (tracee.read(stack)? + 2);
+    while tracee.read(pointer)? != 0 {
+        pointer += WORD;
     }
-    place += WORD;
+    pointer += WORD;
     loop {
-        match tracee.read(place)? {
+        match tracee.read(pointer)? {
             libc::AT_SYSINFO_EHDR => {
-                return Ok(Entry { place: place + WORD, address: tracee.read(place + WORD)? });
+                return Ok(Entry { pointer: pointer + WORD, address: tracee.read(pointer + WORD)? });
             }
             libc::AT_NULL => return Err(io::ErrorKind::NotFound.into()),
-            _ => place += 2 * WORD,
+            _ => pointer += 2 * WORD,
         }
     }
 }

@@ -11,9 +11,9 @@ const WORD_BYTES: usize = size_of::<i64>();
 pub(crate) fn read(thread: i32, address: u64, count: usize) -> Result<Vec<i64>, Errno> {
     let mut words = vec![[0; WORD_BYTES]; count];
     let bytes = words.as_flattened_mut();
-    let place = RemoteIoVec { base: address as usize, len: bytes.len() };
-    let read = process_vm_readv(Pid::from_raw(thread), &mut [IoSliceMut::new(bytes)], &[place])?;
-    if read < place.len {
+    let remote = RemoteIoVec { base: address as usize, len: bytes.len() };
+    let read = process_vm_readv(Pid::from_raw(thread), &mut [IoSliceMut::new(bytes)], &[remote])?;
+    if read < remote.len {
         return Err(Errno::EFAULT);
     }
     Ok(words.into_iter().map(i64::from_le_bytes).collect())
@@ -25,7 +25,7 @@ pub(crate) fn write(thread: i32, address: u64, words: &[i64]) -> Result<(), Errn
         return Ok(());
     }
     let bytes: Vec<u8> = words.iter().flat_map(|word| word.to_le_bytes()).collect();
-    let place = RemoteIoVec { base: address as usize, len: bytes.len() };
-    process_vm_writev(Pid::from_raw(thread), &[IoSlice::new(&bytes)], &[place])?;
+    let remote = RemoteIoVec { base: address as usize, len: bytes.len() };
+    process_vm_writev(Pid::from_raw(thread), &[IoSlice::new(&bytes)], &[remote])?;
     Ok(())
 }

@@ -12,24 +12,24 @@ use crate::x86_64::memory;
 const SYS_FUTEX_WAIT: c_long = 455;
 
 /// Every such call, except futex(2), where it depends on the operation.
-pub(crate) const TIMED_CALLS: [(c_long, Place); 17] = [
-    (libc::SYS_epoll_wait, Place::new(3, Format::Milliseconds)),
-    (libc::SYS_epoll_pwait, Place::new(3, Format::Milliseconds)),
-    (libc::SYS_epoll_pwait2, Place::new(3, Format::Timespec)),
-    (libc::SYS_poll, Place::new(2, Format::Milliseconds)),
-    (libc::SYS_ppoll, Place::new(2, Format::Timespec)),
-    (libc::SYS_select, Place::new(4, Format::Timeval)),
-    (libc::SYS_pselect6, Place::new(4, Format::Timespec)),
-    (libc::SYS_nanosleep, Place::new(0, Format::Timespec)),
-    (libc::SYS_clock_nanosleep, Place::new(2, Format::Timespec)),
-    (libc::SYS_futex_waitv, Place::new(3, Format::Timespec)),
-    (SYS_FUTEX_WAIT, Place::new(4, Format::Timespec)),
-    (libc::SYS_rt_sigtimedwait, Place::new(2, Format::Timespec)),
-    (libc::SYS_semtimedop, Place::new(3, Format::Timespec)),
-    (libc::SYS_mq_timedsend, Place::new(4, Format::Timespec)),
-    (libc::SYS_mq_timedreceive, Place::new(4, Format::Timespec)),
-    (libc::SYS_timerfd_settime, Place::new(2, Format::Itimerspec)),
-    (libc::SYS_timer_settime, Place::new(2, Format::Itimerspec)),
+pub(crate) const TIMED_CALLS: [(c_long, Location); 17] = [
+    (libc::SYS_epoll_wait, Location::new(3, Format::Milliseconds)),
+    (libc::SYS_epoll_pwait, Location::new(3, Format::Milliseconds)),
+    (libc::SYS_epoll_pwait2, Location::new(3, Format::Timespec)),
+    (libc::SYS_poll, Location::new(2, Format::Milliseconds)),
+    (libc::SYS_ppoll, Location::new(2, Format::Timespec)),
+    (libc::SYS_select, Location::new(4, Format::Timeval)),
+    (libc::SYS_pselect6, Location::new(4, Format::Timespec)),
+    (libc::SYS_nanosleep, Location::new(0, Format::Timespec)),
+    (libc::SYS_clock_nanosleep, Location::new(2, Format::Timespec)),
+    (libc::SYS_futex_waitv, Location::new(3, Format::Timespec)),
+    (SYS_FUTEX_WAIT, Location::new(4, Format::Timespec)),
+    (libc::SYS_rt_sigtimedwait, Location::new(2, Format::Timespec)),
+    (libc::SYS_semtimedop, Location::new(3, Format::Timespec)),
+    (libc::SYS_mq_timedsend, Location::new(4, Format::Timespec)),
+    (libc::SYS_mq_timedreceive, Location::new(4, Format::Timespec)),
+    (libc::SYS_timerfd_settime, Location::new(2, Format::Itimerspec)),
+    (libc::SYS_timer_settime, Location::new(2, Format::Itimerspec)),
 ];
 
 /// The operations of futex(2) that take a timeout, without their flags.
@@ -42,11 +42,11 @@ pub(crate) const TIMED_FUTEX_OPERATIONS: [i32; 5] = [
 ];
 
 /// Where these operations have it.
-pub(crate) const FUTEX_PLACE: Place = Place::new(3, Format::Timespec);
+pub(crate) const FUTEX_LOCATION: Location = Location::new(3, Format::Timespec);
 
 /// Where a call has its timeout.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct Location {
     pub(crate) argument: usize,
     pub(crate) format: Format,
 }
@@ -72,14 +72,14 @@ pub(crate) enum Meaning {
 /// The timeout of one call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Timeout {
-    pub(crate) place: Place,
+    pub(crate) location: Location,
     pub(crate) meaning: Meaning,
     pub(crate) nanos: i128,
     /// The interval of an `itimerspec`.
     interval: [i64; 2],
 }
 
-impl Place {
+impl Location {
     const fn new(argument: usize, format: Format) -> Self {
         Self { argument, format }
     }
@@ -100,11 +100,11 @@ impl Timeout {
     /// The timeout of this call. `None` if it has none, or one that needs no translation: zero, invalid, or on a clock of CPU time.
     pub(crate) fn of(call: Call) -> Option<Self> {
         let known = TIMED_CALLS.iter().find(|(number, _)| *number == c_long::from(call.number));
-        let place = known.map_or(FUTEX_PLACE, |(_, place)| *place);
-        let argument = call.args[place.argument];
+        let location = known.map_or(FUTEX_LOCATION, |(_, location)| *location);
+        let argument = call.args[location.argument];
         let read = |count| memory::read(call.thread, argument, count).ok();
-        let unit = place.format.unit();
-        let (interval, nanos) = match place.format {
+        let unit = location.format.unit();
+        let (interval, nanos) = match location.format {
             Format::Milliseconds => ([0; 2], i128::from(argument as i32) * i128::from(unit)),
             Format::Timespec | Format::Timeval => ([0; 2], nanos(&read(2)?, unit)?),
             Format::Itimerspec => {
@@ -115,17 +115,17 @@ impl Timeout {
         if nanos <= 0 {
             return None;
         }
-        Some(Self { place, meaning: meaning(call)?, nanos, interval })
+        Some(Self { location, meaning: meaning(call)?, nanos, interval })
     }
 
     /// The words that pass another time in its place, rounded up.
     pub(crate) fn encode(&self, nanos: i128) -> Vec<i64> {
-        let unit = i128::from(self.place.format.unit());
+        let unit = i128::from(self.location.format.unit());
         // One nanosecond is over at once, too, but does not disarm a timer.
         let units = (nanos.max(1) + unit - 1) / unit;
         let per_second = i128::from(SECOND) / unit;
         let time = [i64::try_from(units / per_second).unwrap_or(i64::MAX), (units % per_second) as i64];
-        match self.place.format {
+        match self.location.format {
             Format::Milliseconds => vec![i32::try_from(units).unwrap_or(i32::MAX).into()],
             Format::Timespec | Format::Timeval => time.to_vec(),
             Format::Itimerspec => [self.interval, time].concat(),
@@ -194,8 +194,8 @@ mod tests {
     #[test]
     fn a_time_is_rounded_up_to_its_format_and_never_disarms_a_timer() {
         let check = |format, nanos, expected: &[i64]| {
-            let place = Place::new(0, format);
-            let timeout = Timeout { place, meaning: Meaning::Duration, nanos: 1, interval: [7, 8] };
+            let location = Location::new(0, format);
+            let timeout = Timeout { location, meaning: Meaning::Duration, nanos: 1, interval: [7, 8] };
             assert_eq!(timeout.encode(nanos), expected);
         };
         check(Format::Milliseconds, 2_000_001, &[3]);

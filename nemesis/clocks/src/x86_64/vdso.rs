@@ -75,7 +75,7 @@ impl Vdso {
     /// The table for a process whose real vDSO is at `address`.
     pub(crate) fn table(&self, address: u64) -> impl Iterator<Item = u64> {
         let by_system_call = code::functions().system_call as u64;
-        self.functions.iter().enumerate().map(move |(place, function)| match (place, self.reading) {
+        self.functions.iter().enumerate().map(move |(index, function)| match (index, self.reading) {
             (CLOCK_GETTIME, Reading::BySystemCall) => by_system_call,
             _ => address + function,
         })
@@ -114,11 +114,11 @@ fn redirect(image: &mut [u8]) -> Option<Vec<u64>> {
             }
             b"time" => ours.time,
             _ => {
-                let place = *others.entry(value).or_insert_with(|| {
+                let index = *others.entry(value).or_insert_with(|| {
                     functions.push(value);
                     functions.len() - 1
                 });
-                ours.others + place * OTHER_BYTES
+                ours.others + index * OTHER_BYTES
             }
         };
         image[symbol + 8..symbol + 16].copy_from_slice(&(new as u64 - IMAGE as u64).to_le_bytes());

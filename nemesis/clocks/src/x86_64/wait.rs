@@ -125,8 +125,8 @@ impl Wait {
         let stack = (registers.rsp - RED_ZONE - WORD * frame.len() as u64) & !15;
         if memory::write(thread.0, stack, &frame).is_err() {
             // Only ptrace extends the stack.
-            for (place, word) in (stack..).step_by(WORD as usize).zip(&frame) {
-                thread.write(place, word.cast_unsigned())?;
+            for (address, word) in (stack..).step_by(WORD as usize).zip(&frame) {
+                thread.write(address, word.cast_unsigned())?;
             }
         }
         let mut changed = user_regs_struct {
@@ -137,13 +137,13 @@ impl Wait {
             orig_rax: u64::MAX,
             ..registers
         };
-        let argument = match self.timeout.place.format {
+        let argument = match self.timeout.location.format {
             Format::Milliseconds => time[0].cast_unsigned(),
             Format::Timespec | Format::Timeval | Format::Itimerspec => {
                 stack + WORD * (saved.len() + remaining.len()) as u64
             }
         };
-        match self.timeout.place.argument {
+        match self.timeout.location.argument {
             0 => changed.rdi = argument,
             2 => changed.rdx = argument,
             3 => changed.r10 = argument,
@@ -167,7 +167,7 @@ impl Wait {
             (libc::SYS_nanosleep, _) => self.call.args[1],
             (libc::SYS_clock_nanosleep, Meaning::Duration) => self.call.args[3],
             (libc::SYS_select | libc::SYS_pselect6 | libc::SYS_ppoll, _) => {
-                self.call.args[self.timeout.place.argument]
+                self.call.args[self.timeout.location.argument]
             }
             _ => 0,
         }
@@ -207,7 +207,7 @@ fn is_translated(instruction: u64) -> bool {
 
 /// The registers of a thread that waits in the injected code, as they were when the program made the call.
 fn before(thread: Tracee, registers: user_regs_struct) -> io::Result<user_regs_struct> {
-    let word = |place| thread.read(registers.rsp + WORD * place);
+    let word = |index| thread.read(registers.rsp + WORD * index);
     Ok(user_regs_struct {
         rip: word(0)?,
         rsp: word(1)?,

@@ -46,9 +46,9 @@ impl Slot {
 }
 
 impl Volume {
-    /// The entry at `place`, now and after it names `file`.
-    pub(super) fn slot(&self, place: DirEntry<'_>, file: Option<FileId>) -> Slot {
-        Slot { folder: place.folder, name: place.name.to_owned(), before: self.find(place).ok(), file }
+    /// The entry at `entry`, now and after it names `file`.
+    pub(super) fn slot(&self, entry: DirEntry<'_>, file: Option<FileId>) -> Slot {
+        Slot { folder: entry.folder, name: entry.name.to_owned(), before: self.find(entry).ok(), file }
     }
 
     /// Applies a change that is not durable yet.
@@ -67,19 +67,19 @@ impl Volume {
 
     /// Drops a file that is deleted before its creation became durable. Otherwise a program with many short-lived files would exhaust the
     /// memory. Returns whether it was dropped.
-    pub(super) fn undo_creation(&mut self, place: DirEntry<'_>, file: FileId) -> bool {
+    pub(super) fn undo_creation(&mut self, entry: DirEntry<'_>, file: FileId) -> bool {
         let concerns = |change: &Arc<Change>| {
             change.concerned().any(|other| other == file)
                 || change.slots.iter().any(|slot| slot.folder == file)
         };
         let Some(index) = self.pending.iter().rposition(concerns) else { return false };
         let last = &self.pending[index];
-        if last.kind != NameChange::Create || last.slots[0].entry() != place {
+        if last.kind != NameChange::Create || last.slots[0].entry() != entry {
             return false;
         }
         self.op_count += 1;
         let made = self.pending.remove(index);
-        self.enter(place, None);
+        self.enter(entry, None);
         self.forget(&made);
         true
     }
@@ -173,31 +173,31 @@ impl Volume {
     }
 
     /// Changes a current entry.
-    fn enter(&mut self, place: DirEntry<'_>, id: Option<FileId>) {
+    fn enter(&mut self, entry: DirEntry<'_>, id: Option<FileId>) {
         if let Some(id) = id
             && let Ok(file) = self.file_mut(id)
         {
             file.references += 1;
             file.names += 1;
-            place.name.clone_into(&mut file.name);
-            file.parent = Some(place.folder);
+            entry.name.clone_into(&mut file.name);
+            file.parent = Some(entry.folder);
         }
         let is_directory = |file: Option<FileId>| file.is_some_and(|file| self.folder(file).is_ok());
         let added = u32::from(is_directory(id));
-        let removed = u32::from(is_directory(self.find(place).ok()));
-        let Ok(directory) = self.folder_mut(place.folder) else { return };
+        let removed = u32::from(is_directory(self.find(entry).ok()));
+        let Ok(directory) = self.folder_mut(entry.folder) else { return };
         directory.subdirectories = directory.subdirectories + added - removed;
-        let before = directory.set(place.name, id);
+        let before = directory.set(entry.name, id);
         if let Some(before) = before {
-            self.drop_name(before, place);
+            self.drop_name(before, entry);
         }
     }
 
-    fn drop_name(&mut self, id: FileId, place: DirEntry<'_>) {
+    fn drop_name(&mut self, id: FileId, entry: DirEntry<'_>) {
         let Ok(file) = self.file_mut(id) else { return };
         file.names -= 1;
         let needs_another_name =
-            0 < file.names && file.parent == Some(place.folder) && file.name == place.name;
+            0 < file.names && file.parent == Some(entry.folder) && file.name == entry.name;
         if needs_another_name
             && let Some((folder, name)) = self.any_entry_of(id)
             && let Ok(file) = self.file_mut(id)

@@ -12,8 +12,8 @@ const SPARSE_BYTES: u64 = 1 << 36;
 
 #[test]
 fn links_holes_modes_and_times_survive() {
-    let place = tempfile::tempdir().unwrap();
-    let [original, copy] = ["original", "copy"].map(|name| place.path().join(name));
+    let scratch = tempfile::tempdir().unwrap();
+    let [original, copy] = ["original", "copy"].map(|name| scratch.path().join(name));
     fs::create_dir_all(original.join("sub")).unwrap();
     let sparse = File::create(original.join("sparse")).unwrap();
     sparse.write_all_at(b"middle", SPARSE_BYTES / 2).unwrap();

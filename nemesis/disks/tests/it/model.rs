@@ -32,12 +32,12 @@ impl Machine {
         Self { volume, folders: [ROOT, folder] }
     }
 
-    fn place(&self, entry: Entry) -> DirEntry<'static> {
+    fn entry(&self, entry: Entry) -> DirEntry<'static> {
         DirEntry { folder: self.folders[entry.folder], name: OsStr::new(entry.name) }
     }
 
     fn file(&self, entry: Entry) -> FileId {
-        self.volume.find(self.place(entry)).expect("the specification has it")
+        self.volume.find(self.entry(entry)).expect("the specification has it")
     }
 
     fn step(&mut self, step: Step, number: u8) {
@@ -46,7 +46,7 @@ impl Machine {
         let done = match step {
             Step::Create(entry) => self
                 .volume
-                .make(self.place(entry), NewFile::File, Attributes::new(0o644, owner, now))
+                .make(self.entry(entry), NewFile::File, Attributes::new(0o644, owner, now))
                 .map(drop),
             Step::Append(entry, way) => {
                 let file = self.file(entry);
@@ -59,16 +59,16 @@ impl Machine {
             Step::Mark(entry) => self.volume.attributes_to_change(self.file(entry)).map(|attributes| {
                 attributes.extended.insert("user.mark".into(), Vec::new());
             }),
-            Step::Link(from, to) => self.volume.link(self.file(from), self.place(to)),
+            Step::Link(from, to) => self.volume.link(self.file(from), self.entry(to)),
             Step::Rename(from, to) => {
-                self.volume.rename(self.place(from), self.place(to), RenameMode::Replace)
+                self.volume.rename(self.entry(from), self.entry(to), RenameMode::Replace)
             }
-            Step::Unlink(entry) => self.volume.unlink(self.place(entry)),
+            Step::Unlink(entry) => self.volume.unlink(self.entry(entry)),
             Step::Sync(entry) => self.volume.sync(self.file(entry), Sync::Everything),
             Step::SyncData(entry) => self.volume.sync(self.file(entry), Sync::Data),
             Step::SyncFolder(folder) => self.volume.sync(self.folders[folder], Sync::Everything),
             Step::MoveFolder => {
-                let [from, to] = FOLDERS.map(|entry| self.place(entry));
+                let [from, to] = FOLDERS.map(|entry| self.entry(entry));
                 let is_moved = self.volume.find(from).is_err();
                 let (from, to) = if is_moved { (to, from) } else { (from, to) };
                 self.volume.rename(from, to, RenameMode::Replace)
@@ -79,7 +79,7 @@ impl Machine {
 
     fn tree(&self) -> Tree {
         let read = |entry: Entry| {
-            let file = self.volume.find(self.place(entry)).ok()?;
+            let file = self.volume.find(self.entry(entry)).ok()?;
             Some((entry, content(&self.volume, file)))
         };
         ENTRIES.into_iter().chain(FOLDERS).filter_map(read).collect()

@@ -93,7 +93,7 @@ struct Labelled<'a> {
 #[derive(Debug, Default)]
 struct Names<'a> {
     names: Vec<&'a str>,
-    places: BTreeMap<&'a str, u64>,
+    indexes: BTreeMap<&'a str, u64>,
 }
 
 /// A value in a few words.
@@ -138,10 +138,10 @@ impl<'a> Data<'a> {
         let mut errors = BTreeMap::new();
         let mut event = 0;
         let mut at = 0;
-        for (place, &id) in shown.iter().enumerate() {
+        for (position, &id) in shown.iter().enumerate() {
             let operation = run.history.operation(id);
-            operations.key.push(keys.place(operation.key.map(|key| &*key.0)));
-            operations.node.push(servers.place(operation.node));
+            operations.key.push(keys.number(operation.key.map(|key| &*key.0)));
+            operations.node.push(servers.number(operation.node));
             let index = operation.index.0;
             let call = operation.call.0 / 1_000;
             operations.event.push(index.saturating_sub(event));
@@ -149,7 +149,7 @@ impl<'a> Data<'a> {
             operations.push(&run.history, &operation);
             (event, at) = (index, call);
             if let Ending::Fail { error, .. } | Ending::Info { error } = operation.ending {
-                errors.insert(place, error);
+                errors.insert(position, error);
             }
         }
         let faults = run.results.applied_faults().map(|fault| Labelled { label: fault.label(), fault });
@@ -174,9 +174,9 @@ impl<'a> Data<'a> {
 
 impl<'a> Names<'a> {
     /// One more than the index of `name`, or 0 without one.
-    fn place(&mut self, name: Option<&'a str>) -> u64 {
+    fn number(&mut self, name: Option<&'a str>) -> u64 {
         let Some(name) = name else { return 0 };
-        *self.places.entry(name).or_insert_with(|| {
+        *self.indexes.entry(name).or_insert_with(|| {
             self.names.push(name);
             self.names.len() as u64
         })
@@ -276,7 +276,7 @@ fn sample(run: &Run) -> Vec<OperationId> {
 /// How far the answers about the first keys with findings can be explained. The keys that the story is about come first.
 fn explanations<'a>(run: &'a Run, story: &Story, shown: &[OperationId]) -> BTreeMap<&'a str, Explained> {
     let Some(model) = ModelName::of(&run.history) else { return BTreeMap::new() };
-    let place = |id: &OperationId| shown.binary_search(id).ok();
+    let index = |id: &OperationId| shown.binary_search(id).ok();
     let steps = AtomicU64::new(0);
     let should_continue =
         || steps.fetch_add(1, Ordering::Relaxed) < EXPLANATION_STEPS_MAX && !run.is_interrupted();
@@ -293,8 +293,8 @@ fn explanations<'a>(run: &'a Run, story: &Story, shown: &[OperationId]) -> BTree
         if is_new
             && let Some(Explanation { order, stuck }) = Explanation::of(&run.history, model, key, &limits)
         {
-            let order = order.iter().filter_map(place).collect();
-            explanations.insert(key, Explained { order, stuck: stuck.as_ref().and_then(place) });
+            let order = order.iter().filter_map(index).collect();
+            explanations.insert(key, Explained { order, stuck: stuck.as_ref().and_then(index) });
         }
     }
     explanations

@@ -106,8 +106,8 @@ fn drawing(scene: &Scene) -> String {
 
 /// The bar of a row, in percent of the width.
 fn track(scene: &Scene, span: &Span) -> String {
-    let place = |place: usize| place as f64 * 100.0 / scene.places.saturating_sub(1).max(1) as f64;
-    let from = place(span.from);
-    let to = span.to.map_or(100.0, place);
+    let percent = |column: usize| column as f64 * 100.0 / scene.places.saturating_sub(1).max(1) as f64;
+    let from = percent(span.from);
+    let to = span.to.map_or(100.0, percent);
     format!("<td><i style=\"left: {from:.1}%; width: {:.1}%\"></i></td>", to - from)
 }

@@ -73,8 +73,8 @@ impl Part {
 
 impl Content {
     fn take(&mut self, value: Symbol) -> bool {
-        if let Ok(place) = self.inside.binary_search(&value) {
-            self.inside.remove(place);
+        if let Ok(index) = self.inside.binary_search(&value) {
+            self.inside.remove(index);
             return true;
         }
         let left = self.unknown_in.checked_sub(1);
@@ -106,8 +106,8 @@ impl Model for Parts {
     fn step(&self, content: &mut Content, part: &Part, _: Option<&()>) -> bool {
         match *part {
             Part::Put(value) => {
-                let place = content.inside.partition_point(|other| *other < value);
-                content.inside.insert(place, value);
+                let index = content.inside.partition_point(|other| *other < value);
+                content.inside.insert(index, value);
             }
             Part::PutAny => content.unknown_in += 1,
             Part::Take(value) => return content.take(value),

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use super::{EmptyInstants, Instant, Place};
+use super::{EmptyInstants, Instant, SpanIndex};
 use crate::checker::deadline::Deadline;
 use crate::checker::span::Span;
 use crate::checker::timeline::{Edge, Timeline};
@@ -18,7 +18,7 @@ use crate::values::Symbol;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Conflict {
     /// This operation returned a value that was not in the queue.
-    Missing { by: Place, value: Symbol, guessed: Vec<Guess> },
+    Missing { by: SpanIndex, value: Symbol, guessed: Vec<Guess> },
     /// The queue was not empty at one of the instants.
     Full,
 }
@@ -26,7 +26,7 @@ pub(super) enum Conflict {
 /// An enqueue whose value is unknown must have been this one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Guess {
-    pub(super) by: Place,
+    pub(super) by: SpanIndex,
     pub(super) value: Symbol,
 }
 
@@ -49,26 +49,26 @@ pub(super) struct Arrangement<'a> {
     wanted: BTreeMap<Symbol, Wanted>,
     reserved: BTreeSet<Reserved>,
     /// Operations that must still find the queue empty.
-    waiting: BTreeSet<Place>,
+    waiting: BTreeSet<SpanIndex>,
     /// Enqueues of unknown outcome whose value is unknown.
-    unnamed: VecDeque<Place>,
+    unnamed: VecDeque<SpanIndex>,
     guessed: Vec<Guess>,
     /// Dequeues of unknown outcome.
-    takers: VecDeque<Place>,
+    takers: VecDeque<SpanIndex>,
     /// A drain of unknown outcome, and whether it has removed anything.
-    drain: Option<Place>,
+    drain: Option<SpanIndex>,
     is_drained: bool,
     /// How many operations took effect.
     effects: usize,
     /// These operations; `None` for one that is not known yet. The search does without them.
-    order: Option<Vec<Option<Place>>>,
+    order: Option<Vec<Option<SpanIndex>>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Stored {
     value: Symbol,
     returned: Instant,
-    by: Place,
+    by: SpanIndex,
 }
 
 /// How many dequeues and drains have not got this value yet, and for how many of them it is reserved.
@@ -83,7 +83,7 @@ struct Wanted {
 struct Reserved {
     value: Symbol,
     at: Instant,
-    /// The place of that operation in the order.
+    /// The index of that operation in the order.
     slot: usize,
 }
 
@@ -97,16 +97,16 @@ pub(super) fn arrange(
     let mut arrangement =
         Arrangement { order: Some(Vec::with_capacity(spans.len())), ..Arrangement::new(spans) };
     let mut empties = vacancies.in_order().into_iter().peekable();
-    for (edge, place) in deadline.limit(Timeline::of(spans)) {
-        let place = place as usize;
-        let event = if edge == Edge::Call { spans[place].call } else { spans[place].ret };
+    for (edge, index) in deadline.limit(Timeline::of(spans)) {
+        let index = index as usize;
+        let event = if edge == Edge::Call { spans[index].call } else { spans[index].ret };
         while let Some((at, by)) = empties.next_if(|&(at, _)| at < Instant::of(event)) {
             arrangement.vacate(at, by)?;
         }
-        arrangement.pass(edge, place)?;
+        arrangement.pass(edge, index)?;
     }
     let order = arrangement.order.into_iter().flatten().flatten();
-    Ok(Arranged { order: order.map(|place| spans[place].id).collect(), guessed: arrangement.guessed })
+    Ok(Arranged { order: order.map(|index| spans[index].id).collect(), guessed: arrangement.guessed })
 }
 
 impl<'a> Arrangement<'a> {
@@ -130,7 +130,7 @@ impl<'a> Arrangement<'a> {
     }
 
     /// Passes the call or the return of the operation `by`.
-    pub(super) fn pass(&mut self, edge: Edge, by: Place) -> Result<(), Conflict> {
+    pub(super) fn pass(&mut self, edge: Edge, by: SpanIndex) -> Result<(), Conflict> {
         let span = &self.spans[by];
         match edge {
             Edge::Call => {
@@ -146,7 +146,7 @@ impl<'a> Arrangement<'a> {
     }
 
     /// The operation `by` finds the queue empty, so everything that was in it must be gone.
-    pub(super) fn vacate(&mut self, at: Instant, by: Place) -> Result<(), Conflict> {
+    pub(super) fn vacate(&mut self, at: Instant, by: SpanIndex) -> Result<(), Conflict> {
         self.now = at;
         self.waiting.remove(&by);
         self.fulfil(by)?;
@@ -160,12 +160,12 @@ impl<'a> Arrangement<'a> {
     }
 
     /// Operations that were called and must still find the queue empty.
-    pub(super) const fn waiting(&self) -> &BTreeSet<Place> {
+    pub(super) const fn waiting(&self) -> &BTreeSet<SpanIndex> {
         &self.waiting
     }
 
     /// Whether the operation only needs the queue to be empty.
-    pub(super) fn wants_nothing(&self, by: Place) -> bool {
+    pub(super) fn wants_nothing(&self, by: SpanIndex) -> bool {
         self.spans[by].op.dequeued().is_empty()
     }
 
@@ -196,7 +196,7 @@ impl<'a> Arrangement<'a> {
         (size_of::<Self>() + (2 * ordered + queued) * size_of::<Stored>()) as u64
     }
 
-    fn call(&mut self, by: Place) {
+    fn call(&mut self, by: SpanIndex) {
         let span = &self.spans[by];
         for &value in span.op.dequeued() {
             self.wanted.entry(value).or_default().open += 1;
@@ -215,7 +215,7 @@ impl<'a> Arrangement<'a> {
         }
     }
 
-    fn end(&mut self, by: Place) -> Result<(), Conflict> {
+    fn end(&mut self, by: SpanIndex) -> Result<(), Conflict> {
         match self.spans[by].op {
             BagOp::Enqueue(value) => {
                 let stored = self.stored(by, value);
@@ -237,7 +237,7 @@ impl<'a> Arrangement<'a> {
     }
 
     /// Gives the operation the values that it returned.
-    fn fulfil(&mut self, by: Place) -> Result<(), Conflict> {
+    fn fulfil(&mut self, by: SpanIndex) -> Result<(), Conflict> {
         let Span { op, call, .. } = &self.spans[by];
         for &value in op.dequeued() {
             let slot = self.take_reserved(value, Instant::of(*call));
@@ -272,7 +272,7 @@ impl<'a> Arrangement<'a> {
         first.map(|first| first.slot)
     }
 
-    fn supply(&mut self, by: Place, value: Symbol) -> Result<(), Conflict> {
+    fn supply(&mut self, by: SpanIndex, value: Symbol) -> Result<(), Conflict> {
         let from = Stored { value, returned: Instant::default(), by: 0 };
         let first = self.stored.range(from..).next().filter(|first| first.value == value).copied();
         if let Some(stored) = first {
@@ -308,16 +308,16 @@ impl<'a> Arrangement<'a> {
         Ok(())
     }
 
-    fn take_effect(&mut self, by: Place) {
+    fn take_effect(&mut self, by: SpanIndex) {
         self.note(Some(by));
     }
 
-    fn note(&mut self, by: Option<Place>) {
+    fn note(&mut self, by: Option<SpanIndex>) {
         self.effects += 1;
         self.order.iter_mut().for_each(|order| order.push(by));
     }
 
-    fn stored(&self, by: Place, value: Symbol) -> Stored {
+    fn stored(&self, by: SpanIndex, value: Symbol) -> Stored {
         Stored { value, returned: Instant::of(self.spans[by].ret), by }
     }
 }

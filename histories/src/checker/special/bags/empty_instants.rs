@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::Place;
+use super::SpanIndex;
 use super::required_contents::RequiredContents;
 use crate::checker::deadline::Deadline;
 use crate::checker::span::Span;
@@ -15,7 +15,7 @@ pub(super) struct Instant(u64);
 
 /// The instant at which each operation that found the queue empty did so.
 #[derive(Debug, Clone, Default)]
-pub(super) struct EmptyInstants(BTreeMap<Place, Instant>);
+pub(super) struct EmptyInstants(BTreeMap<SpanIndex, Instant>);
 
 impl Instant {
     /// The event with this number.
@@ -38,7 +38,7 @@ impl Instant {
 
 impl EmptyInstants {
     /// The last possible instant for each operation. If there is none for some, the first of these operations.
-    pub(super) fn latest(spans: &[Span<BagOp<'_>>], deadline: &Deadline<'_>) -> Result<Self, Place> {
+    pub(super) fn latest(spans: &[Span<BagOp<'_>>], deadline: &Deadline<'_>) -> Result<Self, SpanIndex> {
         let possible = last_possible(RequiredContents::new(spans, |_| true), spans, deadline);
         match possible.iter().filter(|(_, at)| at.is_none()).map(|&(by, _)| by).min() {
             Some(full) => Err(full),
@@ -46,19 +46,19 @@ impl EmptyInstants {
         }
     }
 
-    pub(super) fn at(&self, by: Place) -> Option<Instant> {
+    pub(super) fn at(&self, by: SpanIndex) -> Option<Instant> {
         self.0.get(&by).copied()
     }
 
-    pub(super) fn in_order(&self) -> Vec<(Instant, Place)> {
-        let mut all: Vec<(Instant, Place)> = self.0.iter().map(|(&by, &at)| (at, by)).collect();
+    pub(super) fn in_order(&self) -> Vec<(Instant, SpanIndex)> {
+        let mut all: Vec<(Instant, SpanIndex)> = self.0.iter().map(|(&by, &at)| (at, by)).collect();
         all.sort_unstable();
         all
     }
 }
 
-impl FromIterator<(Place, Instant)> for EmptyInstants {
-    fn from_iter<T: IntoIterator<Item = (Place, Instant)>>(all: T) -> Self {
+impl FromIterator<(SpanIndex, Instant)> for EmptyInstants {
+    fn from_iter<T: IntoIterator<Item = (SpanIndex, Instant)>>(all: T) -> Self {
         Self(all.into_iter().collect())
     }
 }
@@ -68,17 +68,17 @@ pub(super) fn last_possible(
     mut stock: RequiredContents,
     spans: &[Span<BagOp<'_>>],
     deadline: &Deadline<'_>,
-) -> Vec<(Place, Option<Instant>)> {
+) -> Vec<(SpanIndex, Option<Instant>)> {
     let mut last = Instant::default();
     let mut found = Vec::new();
-    for (edge, place) in deadline.limit(Timeline::of(spans)) {
-        let place = place as usize;
-        let span = &spans[place];
+    for (edge, index) in deadline.limit(Timeline::of(spans)) {
+        let index = index as usize;
+        let span = &spans[index];
         if stock.can_be_empty() {
             last = Instant::before(if edge == Edge::Call { span.call } else { span.ret });
         }
         if edge == Edge::Return && span.op.found_empty() {
-            found.push((place, Some(last).filter(|&last| stock.earliest(span) <= last)));
+            found.push((index, Some(last).filter(|&last| stock.earliest(span) <= last)));
         }
         stock.pass(edge, span);
     }

@@ -6,7 +6,7 @@ use super::arrangement::Guess;
 use super::empty_instants::last_possible;
 use super::required_contents::RequiredContents;
 use super::value_ops::{ValueOps, lost_before, ops_by_value, times};
-use super::{Instant, Place};
+use super::{Instant, SpanIndex};
 use crate::checker::deadline::Deadline;
 use crate::checker::narrator::{Narrator, Proof};
 use crate::checker::span::Span;
@@ -30,7 +30,7 @@ const VALUES_SHOWN_MAX: usize = 5;
 
 impl Evidence<'_> {
     /// An operation returned a value that was not in the queue.
-    pub(super) fn missing(self, by: Place, value: Symbol, guessed: &[Guess]) -> Anomaly {
+    pub(super) fn missing(self, by: SpanIndex, value: Symbol, guessed: &[Guess]) -> Anomaly {
         let until = self.spans[by].ret;
         let values: BTreeSet<Symbol> = guessed.iter().map(|guess| guess.value).chain([value]).collect();
         let ops_by_value = ops_by_value(self.spans, &values, |span| match span.op {
@@ -52,11 +52,11 @@ impl Evidence<'_> {
         };
         let returned = self.narrator.describe(self.spans[by].id);
         let sentence = format!("{returned} returned {}, which {why}{unnamed}", self.narrator.value(value));
-        self.anomaly(kind, ops_by_value.into_values().flat_map(ValueOps::into_places).collect(), sentence)
+        self.anomaly(kind, ops_by_value.into_values().flat_map(ValueOps::into_indexes).collect(), sentence)
     }
 
     /// The operation `by` found the queue empty, although it cannot have been.
-    pub(super) fn not_empty(self, by: Place, deadline: &Deadline<'_>) -> Anomaly {
+    pub(super) fn not_empty(self, by: SpanIndex, deadline: &Deadline<'_>) -> Anomaly {
         let ops_by_value = ops_by_value(self.spans, &self.inside(by, deadline), |span| match span.op {
             BagOp::Enqueue(_) => span.ret < self.spans[by].ret,
             _ => true,
@@ -68,8 +68,8 @@ impl Evidence<'_> {
             [value_ops] => self.still_there(by, value_ops),
             _ => self.never_empty(by, &ops_by_value),
         };
-        let places = ops_by_value.into_iter().flat_map(ValueOps::into_places).chain([by]);
-        self.anomaly(AnomalyKind::LostElement, places.collect(), sentence)
+        let indexes = ops_by_value.into_iter().flat_map(ValueOps::into_indexes).chain([by]);
+        self.anomaly(AnomalyKind::LostElement, indexes.collect(), sentence)
     }
 
     /// No order explains these operations.
@@ -87,7 +87,7 @@ impl Evidence<'_> {
     }
 
     /// Values of which some were in the queue at each instant of the operation `by`.
-    fn inside(self, by: Place, deadline: &Deadline<'_>) -> BTreeSet<Symbol> {
+    fn inside(self, by: SpanIndex, deadline: &Deadline<'_>) -> BTreeSet<Symbol> {
         let mut named = BTreeSet::new();
         for _ in 0..STEPS_MAX {
             let possible = last_possible(
@@ -109,8 +109,8 @@ impl Evidence<'_> {
     /// What was in the queue at an instant.
     fn stock(self, at: Instant) -> RequiredContents {
         let mut stock = RequiredContents::new(self.spans, |_| true);
-        for (edge, place) in Timeline::of(self.spans) {
-            let span = &self.spans[place as usize];
+        for (edge, index) in Timeline::of(self.spans) {
+            let span = &self.spans[index as usize];
             if at < Instant::of(if edge == Edge::Call { span.call } else { span.ret }) {
                 break;
             }
@@ -120,7 +120,7 @@ impl Evidence<'_> {
     }
 
     /// The sentence for a value that was never dequeued.
-    fn lost(self, by: Place, first: &ValueOps) -> String {
+    fn lost(self, by: SpanIndex, first: &ValueOps) -> String {
         let enqueue = self.spans[first.enqueues[0]].id;
         let found = &self.spans[by];
         let [acknowledged, called] = self.narrator.returned_called(enqueue, found.id);
@@ -144,7 +144,7 @@ impl Evidence<'_> {
     }
 
     /// How many values are lost, and how many dequeues of unknown outcome can have taken one.
-    fn how_many(self, by: Place) -> String {
+    fn how_many(self, by: SpanIndex) -> String {
         let Span { call, ret, .. } = self.spans[by];
         let takers = self.spans.iter().filter(|span| span.op == BagOp::TakeOne && span.call < ret).count();
         match (lost_before(self.spans, call), takers) {
@@ -156,7 +156,7 @@ impl Evidence<'_> {
         }
     }
 
-    fn still_there(self, by: Place, ValueOps { value, .. }: &ValueOps) -> String {
+    fn still_there(self, by: SpanIndex, ValueOps { value, .. }: &ValueOps) -> String {
         let found = self.narrator.describe(self.spans[by].id);
         let value = self.narrator.value(*value);
         match self.spans[by].op {
@@ -165,7 +165,7 @@ impl Evidence<'_> {
         }
     }
 
-    fn never_empty(self, by: Place, ops_by_value: &[ValueOps]) -> String {
+    fn never_empty(self, by: SpanIndex, ops_by_value: &[ValueOps]) -> String {
         let shown =
             ops_by_value.iter().take(VALUES_SHOWN_MAX).map(|value_ops| self.narrator.value(value_ops.value));
         let more = if VALUES_SHOWN_MAX < ops_by_value.len() { ", .." } else { "" };
@@ -176,8 +176,8 @@ impl Evidence<'_> {
         )
     }
 
-    fn anomaly(self, kind: AnomalyKind, places: Vec<Place>, sentence: String) -> Anomaly {
-        let ops: Vec<OperationId> = places.into_iter().map(|place| self.spans[place].id).collect();
+    fn anomaly(self, kind: AnomalyKind, indexes: Vec<SpanIndex>, sentence: String) -> Anomaly {
+        let ops: Vec<OperationId> = indexes.into_iter().map(|index| self.spans[index].id).collect();
         self.narrator.anomaly(Proof { kind, ops: &ops }, sentence)
     }
 }

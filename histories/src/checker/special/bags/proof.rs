@@ -1,7 +1,7 @@
 //! Finds the few operations on a queue that no order explains. Operations that do not matter are *relaxed*, so that they may take effect at
 //! any time after their call, or never.
 
-use super::{BagChecker, Obstacle, Place};
+use super::{BagChecker, Obstacle, SpanIndex};
 use crate::checker::span::{Necessity, Span};
 use crate::history::{FOREVER, OperationId};
 use crate::model::bag::BagOp;
@@ -10,7 +10,7 @@ use crate::model::bag::BagOp;
 const JUDGED_MAX: usize = 400_000;
 
 /// The operations that cannot be relaxed. The search got no further than to the return of the operation `stuck`.
-pub(super) fn shrink(judge: BagChecker<'_>, spans: &[Span<BagOp<'_>>], stuck: Place) -> Vec<OperationId> {
+pub(super) fn shrink(judge: BagChecker<'_>, spans: &[Span<BagOp<'_>>], stuck: SpanIndex) -> Vec<OperationId> {
     let until = spans[stuck].ret;
     let called = spans.iter().filter(|span| span.call < until);
     let mut kept: Vec<Span<BagOp<'_>>> =

@@ -9,7 +9,7 @@ use rustc_hash::FxBuildHasher;
 
 use super::arrangement::{Arrangement, Conflict};
 use super::required_contents::RequiredContents;
-use super::{EmptyInstants, Instant, Place};
+use super::{EmptyInstants, Instant, SpanIndex};
 use crate::checker::deadline::Deadline;
 use crate::checker::search::GaveUp;
 use crate::checker::span::Span;
@@ -19,14 +19,14 @@ use crate::model::bag::BagOp;
 pub(super) enum Found {
     EmptyInstants(EmptyInstants),
     /// There are no such instants, and no choice got past the return of this operation.
-    Refuted(Place),
+    Refuted(SpanIndex),
     GaveUp(GaveUp),
 }
 
 /// A branch that was not tried: the operation `by` finds the queue empty before the event at `position`.
 struct Choice<'a> {
     position: usize,
-    by: Place,
+    by: SpanIndex,
     arrangement: Arrangement<'a>,
     /// The number of instants that were chosen before.
     chosen: usize,
@@ -38,7 +38,7 @@ struct Search<'a> {
     /// The last possible instants.
     latest: &'a EmptyInstants,
     choices: Vec<Choice<'a>>,
-    chosen: Vec<(Place, Instant)>,
+    chosen: Vec<(SpanIndex, Instant)>,
     /// Positions with the state there.
     tried: HashSet<(usize, Vec<u64>), FxBuildHasher>,
     /// Approximate size of `choices` and `tried`.
@@ -49,7 +49,7 @@ struct Search<'a> {
 
 struct Event {
     edge: Edge,
-    by: Place,
+    by: SpanIndex,
     at: Instant,
     can_be_empty: bool,
 }
@@ -88,9 +88,9 @@ pub(super) fn search(
 impl<'a> Search<'a> {
     fn new(spans: &[Span<BagOp<'_>>], latest: &'a EmptyInstants, bytes_max: u64) -> Self {
         let mut stock = RequiredContents::new(spans, |_| true);
-        let event = |(edge, place): (Edge, u32)| {
-            let by = place as usize;
-            let span = &spans[place as usize];
+        let event = |(edge, index): (Edge, u32)| {
+            let by = index as usize;
+            let span = &spans[index as usize];
             let at = Instant::before(if edge == Edge::Call { span.call } else { span.ret });
             let can_be_empty = stock.can_be_empty();
             stock.pass(edge, span);
@@ -144,10 +144,10 @@ impl<'a> Search<'a> {
     }
 
     /// An operation that must find the queue empty now, or can do so at no cost.
-    fn due(&self, at: Instant, arrangement: &Arrangement<'_>) -> Option<Place> {
+    fn due(&self, at: Instant, arrangement: &Arrangement<'_>) -> Option<SpanIndex> {
         let is_vacant = arrangement.is_vacant();
         let is_due =
-            |&by: &Place| self.latest.at(by) == Some(at) || is_vacant && arrangement.wants_nothing(by);
+            |&by: &SpanIndex| self.latest.at(by) == Some(at) || is_vacant && arrangement.wants_nothing(by);
         arrangement.waiting().iter().copied().find(is_due)
     }
 
@@ -160,7 +160,7 @@ impl<'a> Search<'a> {
         }
         self.bytes += bytes;
         // If the queue is empty, it is so for all operations that want nothing else.
-        let (empties, drains): (Vec<Place>, Vec<Place>) =
+        let (empties, drains): (Vec<SpanIndex>, Vec<SpanIndex>) =
             arrangement.waiting().iter().partition(|&&by| arrangement.wants_nothing(by));
         for by in drains.into_iter().chain(empties.into_iter().take(1)) {
             let bytes = arrangement.bytes();

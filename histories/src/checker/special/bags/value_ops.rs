@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 
-use super::Place;
+use super::SpanIndex;
 use crate::checker::span::Span;
 use crate::model::bag::BagOp;
 use crate::values::Symbol;
@@ -11,9 +11,9 @@ use crate::values::Symbol;
 /// The operations on the copies of one value.
 pub(super) struct ValueOps {
     pub(super) value: Symbol,
-    pub(super) enqueues: Vec<Place>,
+    pub(super) enqueues: Vec<SpanIndex>,
     /// An operation appears once for each copy that it dequeued.
-    pub(super) dequeues: Vec<Place>,
+    pub(super) dequeues: Vec<SpanIndex>,
 }
 
 impl ValueOps {
@@ -21,7 +21,7 @@ impl ValueOps {
         self.dequeues.len() < self.enqueues.len()
     }
 
-    pub(super) fn into_places(self) -> impl Iterator<Item = Place> {
+    pub(super) fn into_indexes(self) -> impl Iterator<Item = SpanIndex> {
         self.enqueues.into_iter().chain(self.dequeues)
     }
 }
@@ -34,15 +34,15 @@ pub(super) fn ops_by_value(
 ) -> BTreeMap<Symbol, ValueOps> {
     let value_ops = |&value: &Symbol| (value, ValueOps { value, enqueues: Vec::new(), dequeues: Vec::new() });
     let mut ops_by_value: BTreeMap<Symbol, ValueOps> = values.iter().map(value_ops).collect();
-    for (place, span) in spans.iter().enumerate().filter(|(_, span)| counts(span)) {
+    for (index, span) in spans.iter().enumerate().filter(|(_, span)| counts(span)) {
         if let BagOp::Enqueue(value) = span.op
             && let Some(value_ops) = ops_by_value.get_mut(&value)
         {
-            value_ops.enqueues.push(place);
+            value_ops.enqueues.push(index);
         }
         for value in span.op.dequeued() {
             if let Some(value_ops) = ops_by_value.get_mut(value) {
-                value_ops.dequeues.push(place);
+                value_ops.dequeues.push(index);
             }
         }
     }

@@ -4,7 +4,7 @@
 //! That too many operations of one kind succeeded may take hundreds of operations to prove, because any client may have released the lock.
 //! Nobody can compare this many. Then the evidence is the few operations that contradict each other if clients release only what they acquired.
 
-use super::{Holder, LockOps, Place};
+use super::{Holder, LockOps, SpanIndex};
 use crate::checker::deadline::Deadline;
 use crate::checker::narrator::{Narrator, Proof};
 use crate::checker::proof::CORE_NAMED_MAX;
@@ -19,7 +19,7 @@ use crate::verdict::{Anomaly, AnomalyKind};
 pub(super) fn decide(spans: &[Span<LockOp>], narrator: Narrator<'_>, deadline: &Deadline<'_>) -> Special {
     match alternate(spans, deadline) {
         Ok(order) => Special::Order(order),
-        Err(place) => match overfull_interval(spans, narrator, place) {
+        Err(index) => match overfull_interval(spans, narrator, index) {
             Some(crowd) if crowd.ops.len() <= CORE_NAMED_MAX => Special::Broken(crowd),
             Some(crowd) => Special::Broken(by_process(spans, narrator, deadline, crowd)),
             None => Special::NotApplicable,
@@ -46,17 +46,17 @@ fn by_process(
 }
 
 /// The order of acquires and releases without named holders, or an operation that cannot have returned.
-fn alternate(spans: &[Span<LockOp>], deadline: &Deadline<'_>) -> Result<Vec<OperationId>, Place> {
+fn alternate(spans: &[Span<LockOp>], deadline: &Deadline<'_>) -> Result<Vec<OperationId>, SpanIndex> {
     let mut steps = Earliest::new(spans);
-    for (edge, place) in deadline.limit(Timeline::of(spans)) {
-        let place = place as Place;
+    for (edge, index) in deadline.limit(Timeline::of(spans)) {
+        let index = index as SpanIndex;
         match edge {
-            Edge::Call => steps.call(kind(&spans[place]), place),
+            Edge::Call => steps.call(kind(&spans[index]), index),
             Edge::Return => {
-                while !steps.is_done(place) {
+                while !steps.is_done(index) {
                     let turn = steps.order.len() % 2;
                     if !steps.next(turn) {
-                        return Err(place);
+                        return Err(index);
                     }
                 }
             }
@@ -72,7 +72,7 @@ const fn kind(span: &Span<LockOp>) -> usize {
 
 /// The shortest time up to the return of `stuck` in which too many operations of its kind succeeded: two more than operations of the other
 /// kind can have taken effect meanwhile.
-fn overfull_interval(spans: &[Span<LockOp>], narrator: Narrator<'_>, stuck: Place) -> Option<Anomaly> {
+fn overfull_interval(spans: &[Span<LockOp>], narrator: Narrator<'_>, stuck: SpanIndex) -> Option<Anomaly> {
     let until = spans[stuck].ret;
     let crowd = kind(&spans[stuck]);
     let called = || spans.iter().enumerate().filter(|(_, span)| span.call < until);
@@ -80,8 +80,8 @@ fn overfull_interval(spans: &[Span<LockOp>], narrator: Narrator<'_>, stuck: Plac
         called().filter(|(_, span)| kind(span) != crowd).map(|(_, span)| span.ret).collect();
     others.sort_unstable();
     let mut inside = Vec::new();
-    for (place, span) in called().filter(|(_, span)| kind(span) == crowd && span.ret <= until).rev() {
-        inside.push(spans[place].id);
+    for (index, span) in called().filter(|(_, span)| kind(span) == crowd && span.ret <= until).rev() {
+        inside.push(spans[index].id);
         let possible = others.len() - others.partition_point(|&ret| ret < span.call);
         // Before its first acquire the lock is free.
         let is_from_start = crowd == 1 && possible == others.len();

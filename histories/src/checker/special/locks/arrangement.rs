@@ -5,7 +5,7 @@
 //! lock was free in between whatever the order.
 
 use super::conflict::Conflict;
-use super::{CriticalSection, LockOps, Place};
+use super::{CriticalSection, LockOps, SpanIndex};
 use crate::checker::span::Span;
 use crate::history::{FOREVER, OperationId};
 use crate::model::lock::LockOp;
@@ -32,7 +32,7 @@ struct Placed {
     instant: u32,
     section: usize,
     rank: Rank,
-    place: Place,
+    index: SpanIndex,
 }
 
 impl LockOps {
@@ -51,13 +51,13 @@ impl LockOps {
                 instant: held.from,
                 section: number,
                 rank: Rank::Acquire,
-                place: hold.acquire,
+                index: hold.acquire,
             });
             steps.extend(hold.release.map(|release| Placed {
                 instant: held.until,
                 section: number,
                 rank: Rank::Release,
-                place: release,
+                index: release,
             }));
         }
         let free_from = times.last().map_or(0, |last| last.until);
@@ -67,34 +67,34 @@ impl LockOps {
         {
             let from = free_from.max(spans[acquire].call);
             times.push(Held { from, until: FOREVER });
-            steps.push(Placed { instant: from, section: holds.len(), rank: Rank::Acquire, place: acquire });
+            steps.push(Placed { instant: from, section: holds.len(), rank: Rank::Acquire, index: acquire });
         }
-        for &place in &self.refused_acquires {
-            let span = &spans[place];
+        for &index in &self.refused_acquires {
+            let span = &spans[index];
             let next = times.partition_point(|held| held.until < span.call);
             match times.get(next).filter(|held| held.from < span.ret) {
                 Some(held) => steps.push(Placed {
                     instant: held.from.max(span.call),
                     section: next,
                     rank: Rank::Refused,
-                    place,
+                    index,
                 }),
                 None => {
                     let before = next.checked_sub(1).and_then(|before| holds.get(before));
                     let after = holds.get(next).copied();
-                    return Err(Conflict::Free { before: before.copied(), refused: place, after });
+                    return Err(Conflict::Free { before: before.copied(), refused: index, after });
                 }
             }
         }
-        for &place in &self.refused_releases {
-            let call = spans[place].call;
+        for &index in &self.refused_releases {
+            let call = spans[index].call;
             let next = times.partition_point(|held| held.until < call);
             let is_held = times.get(next).is_some_and(|held| held.from < call);
             let rank = if is_held { Rank::Refused } else { Rank::Before };
-            steps.push(Placed { instant: call, section: next, rank, place });
+            steps.push(Placed { instant: call, section: next, rank, index });
         }
         steps.sort_unstable();
-        Ok(steps.into_iter().map(|step| spans[step.place].id).collect())
+        Ok(steps.into_iter().map(|step| spans[step.index].id).collect())
     }
 }
 

@@ -1,6 +1,6 @@
 //! Contradictions to the rule that a lock has one holder at a time, and the sentences about them.
 
-use super::{CriticalSection, Place};
+use super::{CriticalSection, SpanIndex};
 use crate::checker::narrator::{Narrator, Proof};
 use crate::checker::span::Span;
 use crate::history::OperationId;
@@ -10,33 +10,33 @@ use crate::verdict::{Anomaly, AnomalyKind};
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Conflict {
     /// Two acquires of one holder without a release in between.
-    Twice(Place, Place),
+    Twice(SpanIndex, SpanIndex),
     /// A release by a client that did not have the lock; its release before, if there is one.
-    NotHeld(Option<Place>, Place),
+    NotHeld(Option<SpanIndex>, SpanIndex),
     /// An acquire, and a refused release of the same holder.
-    Lost(Place, Place),
+    Lost(SpanIndex, SpanIndex),
     /// An acquire, that of another holder after it, and then a refused release of the first one.
-    Taken { held: Place, taken: Place, refused: Place },
+    Taken { held: SpanIndex, taken: SpanIndex, refused: SpanIndex },
     /// Two holders at the same time.
     Both(CriticalSection, CriticalSection),
     /// The fence of the second is not greater than that of the first.
     Fence(CriticalSection, CriticalSection),
     /// An acquire was refused between two holds, though the lock was free. The second one shows that no acquire of unknown outcome explains
     /// it.
-    Free { before: Option<CriticalSection>, refused: Place, after: Option<CriticalSection> },
+    Free { before: Option<CriticalSection>, refused: SpanIndex, after: Option<CriticalSection> },
     /// A holder has more than one operation open.
     NotApplicable,
 }
 
 impl CriticalSection {
-    fn ops(self) -> impl Iterator<Item = Place> {
+    fn ops(self) -> impl Iterator<Item = SpanIndex> {
         std::iter::once(self.acquire).chain(self.release)
     }
 }
 
 impl Conflict {
     pub(super) fn explain(self, spans: &[Span<LockOp>], narrator: Narrator<'_>) -> Anomaly {
-        let ids: Vec<OperationId> = self.ops().into_iter().map(|place| spans[place].id).collect();
+        let ids: Vec<OperationId> = self.ops().into_iter().map(|index| spans[index].id).collect();
         narrator.anomaly(Proof { kind: self.kind(), ops: &ids }, self.sentence(spans, narrator))
     }
 
@@ -54,7 +54,7 @@ impl Conflict {
     }
 
     /// The operations that prove it.
-    pub(super) fn ops(self) -> Vec<Place> {
+    pub(super) fn ops(self) -> Vec<SpanIndex> {
         match self {
             Self::Twice(first, second) | Self::Lost(first, second) => vec![first, second],
             Self::Taken { held, taken, refused } => vec![held, taken, refused],
@@ -70,7 +70,7 @@ impl Conflict {
     }
 
     fn sentence(self, spans: &[Span<LockOp>], narrator: Narrator<'_>) -> String {
-        let describe = |place: Place| narrator.describe(spans[place].id);
+        let describe = |index: SpanIndex| narrator.describe(spans[index].id);
         match self {
             Self::Twice(first, second) => {
                 format!(

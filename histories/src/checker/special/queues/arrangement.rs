@@ -1,6 +1,6 @@
 //! Puts the values of a queue into an order in which they can have passed through it.
 
-use super::{Conflict, EmptyDequeue, Item, Place};
+use super::{Conflict, EmptyDequeue, Item, SpanIndex};
 use crate::checker::deadline::Deadline;
 
 /// A point in time: an even number for each edge of an operation, odd ones between them.
@@ -13,7 +13,7 @@ pub(super) fn arrange(
     items: &[Item],
     nothings: &[EmptyDequeue],
     deadline: &Deadline<'_>,
-) -> Result<Vec<Place>, Conflict> {
+) -> Result<Vec<SpanIndex>, Conflict> {
     let in_time = || {
         if deadline.check() { Err(Conflict::Undecided) } else { Ok(()) }
     };
@@ -49,7 +49,7 @@ fn overtaking(items: &[Item]) -> Result<(), Conflict> {
 }
 
 /// For each dequeue of an empty queue, an instant at which no value was definitely in the queue, in time order.
-fn empties(items: &[Item], nothings: &[EmptyDequeue]) -> Result<Vec<(Instant, Place)>, Conflict> {
+fn empties(items: &[Item], nothings: &[EmptyDequeue]) -> Result<Vec<(Instant, SpanIndex)>, Conflict> {
     if nothings.is_empty() {
         return Ok(Vec::new());
     }
@@ -64,9 +64,9 @@ fn empties(items: &[Item], nothings: &[EmptyDequeue]) -> Result<Vec<(Instant, Pl
             at = until.saturating_add(1);
         }
         if at > nothing.ret {
-            return Err(Conflict::NotEmpty(nothing.place, inside(items, nothing)));
+            return Err(Conflict::NotEmpty(nothing.index, inside(items, nothing)));
         }
-        empties.push((at, nothing.place));
+        empties.push((at, nothing.index));
     }
     empties.sort_unstable();
     Ok(empties)
@@ -104,7 +104,7 @@ fn inside(items: &[Item], nothing: &EmptyDequeue) -> Vec<Item> {
 }
 
 /// Keeps each value on its side of every instant at which the queue was empty.
-fn clipped(items: &[Item], empties: &[(Instant, Place)]) -> Vec<Item> {
+fn clipped(items: &[Item], empties: &[(Instant, SpanIndex)]) -> Vec<Item> {
     let clip = |item: &Item| {
         let later = empties.partition_point(|&(at, _)| at < item.enter[1]);
         let from = later.checked_sub(1).map_or(0, |before| empties[before].0);
@@ -177,7 +177,7 @@ impl Frontier {
 }
 
 /// Gives each enqueue and dequeue the earliest instant that the order of the values allows.
-fn merged(items: &[Item], order: &[usize], empties: &[(Instant, Place)]) -> Vec<Place> {
+fn merged(items: &[Item], order: &[usize], empties: &[(Instant, SpanIndex)]) -> Vec<SpanIndex> {
     let mut entered = 0;
     let mut left = 0;
     let mut points = Vec::with_capacity(items.len() * 2 + empties.len());
@@ -190,9 +190,9 @@ fn merged(items: &[Item], order: &[usize], empties: &[(Instant, Place)]) -> Vec<
             points.push((left, TieBreak::Leave, dequeue));
         }
     }
-    points.extend(empties.iter().map(|&(at, place)| (at, TieBreak::EmptyDequeue, place)));
+    points.extend(empties.iter().map(|&(at, index)| (at, TieBreak::EmptyDequeue, index)));
     points.sort_by_key(|&(at, turn, _)| (at, turn));
-    points.into_iter().map(|(_, _, place)| place).collect()
+    points.into_iter().map(|(_, _, index)| index).collect()
 }
 
 /// What comes first at the same instant.

@@ -39,15 +39,15 @@ impl Cluster {
     }
 }
 
-/// A place or none, in four bytes.
+/// An index or none, in four bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Link(u32);
 
 impl Link {
     pub(super) const NONE: Self = Self(u32::MAX);
 
-    pub(super) fn to(place: usize) -> Self {
-        Self(u32::try_from(place).expect("events are limited to EVENTS_MAX"))
+    pub(super) fn to(index: usize) -> Self {
+        Self(u32::try_from(index).expect("events are limited to EVENTS_MAX"))
     }
 
     pub(super) fn get(self) -> Option<usize> {
@@ -78,10 +78,10 @@ impl ClusterTable {
         self.slots[self.slot(value)].1.get()
     }
 
-    /// Stores the place of a cluster, and returns the previous one of this value.
-    pub(super) fn set(&mut self, value: Symbol, place: usize) -> Option<usize> {
+    /// Stores the index of a cluster, and returns the previous one of this value.
+    pub(super) fn set(&mut self, value: Symbol, index: usize) -> Option<usize> {
         let slot = self.slot(value);
-        std::mem::replace(&mut self.slots[slot], (value, Link::to(place))).1.get()
+        std::mem::replace(&mut self.slots[slot], (value, Link::to(index))).1.get()
     }
 
     /// The slot of `value`, or the empty one where it belongs.

@@ -1,6 +1,6 @@
 //! The sentence for each conflict, and the few operations that prove it.
 
-use super::{Block, Clusters, Conflict, Place, precedes};
+use super::{Block, Clusters, Conflict, SpanIndex, precedes};
 use crate::checker::narrator::{Narrator, Proof};
 use crate::history::OperationId;
 use crate::model::register::RegisterOp;
@@ -26,7 +26,7 @@ impl Evidence<'_> {
         }
     }
 
-    fn never_written(&self, by: Place) -> Anomaly {
+    fn never_written(&self, by: SpanIndex) -> Anomaly {
         let sentence = format!(
             "{} found {}, which was never written",
             self.describe(by),
@@ -35,7 +35,7 @@ impl Evidence<'_> {
         self.anomaly(AnomalyKind::Phantom, &[by], sentence)
     }
 
-    fn unsupported(&self, by: Place, cas: Place) -> Anomaly {
+    fn unsupported(&self, by: SpanIndex, cas: SpanIndex) -> Anomaly {
         let sentence = format!(
             "{} found {}, which can only follow from {}, but {} was never written",
             self.describe(by),
@@ -46,16 +46,16 @@ impl Evidence<'_> {
         self.anomaly(AnomalyKind::Phantom, &[by, cas], sentence)
     }
 
-    fn contradiction(&self, cas: Place) -> Anomaly {
+    fn contradiction(&self, cas: SpanIndex) -> Anomaly {
         let sentence = format!("{} did not match, although it saw the expected value", self.describe(cas));
         self.anomaly(AnomalyKind::NotLinearizable, &[cas], sentence)
     }
 
-    fn forked(&self, one: Place, other: Place) -> Anomaly {
-        let took = |place| {
+    fn forked(&self, one: SpanIndex, other: SpanIndex) -> Anomaly {
+        let took = |index| {
             let how =
-                if self.is_indeterminate(place) { "took effect, for it was seen," } else { "succeeded" };
-            format!("{} {how}", self.describe(place))
+                if self.is_indeterminate(index) { "took effect, for it was seen," } else { "succeeded" };
+            format!("{} {how}", self.describe(index))
         };
         let sentence = format!(
             "{} and {}, but {} was written only once: one update was lost",
@@ -69,7 +69,7 @@ impl Evidence<'_> {
 
     /// The register held the expected value from before the compare-and-set was called until after it had
     /// returned.
-    fn refused(&self, first: Option<Place>, last: Place, refused: Place) -> Anomaly {
+    fn refused(&self, first: Option<SpanIndex>, last: SpanIndex, refused: SpanIndex) -> Anomaly {
         let value = self.narrator.value(self.found(refused));
         let since = first.map_or_else(
             || "from the start".to_owned(),
@@ -88,13 +88,13 @@ impl Evidence<'_> {
         self.anomaly(AnomalyKind::NotLinearizable, &ops, sentence)
     }
 
-    fn cas_cycle(&self, cas: Place) -> Anomaly {
+    fn cas_cycle(&self, cas: SpanIndex) -> Anomaly {
         let clusters = self.clusters;
         let start =
             clusters.of(self.value_after(cas)).expect("a compare-and-set that took effect has a cluster");
         let ring =
             clusters.chain(start).enumerate().take_while(|&(step, cluster)| step == 0 || cluster != start);
-        let writers: Vec<Place> =
+        let writers: Vec<SpanIndex> =
             ring.filter_map(|(_, cluster)| clusters.all[cluster].writer.get()).collect();
         let ops = [writers.clone(), self.witnesses(&writers)].concat();
         let sentence = format!(
@@ -106,8 +106,8 @@ impl Evidence<'_> {
     }
 
     /// The operations that prove that writers of unknown outcome took effect.
-    fn witnesses(&self, writers: &[Place]) -> Vec<Place> {
-        let cluster = |&writer: &Place| self.clusters.of(self.value_after(writer));
+    fn witnesses(&self, writers: &[SpanIndex]) -> Vec<SpanIndex> {
+        let cluster = |&writer: &SpanIndex| self.clusters.of(self.value_after(writer));
         writers
             .iter()
             .filter_map(cluster)
@@ -116,7 +116,7 @@ impl Evidence<'_> {
     }
 
     /// `later` returned before `earlier`, which comes first in the chain, was called.
-    fn backwards(&self, later: Place, earlier: Place) -> Anomaly {
+    fn backwards(&self, later: SpanIndex, earlier: SpanIndex) -> Anomaly {
         let [returned, called] = self.narrator.returned_called(self.id(later), self.id(earlier));
         let at_first = self.narrator.value(self.value_after(earlier));
         if self.is_observation(earlier) {
@@ -154,7 +154,7 @@ impl Evidence<'_> {
     }
 
     /// The first read that returned a value of `held` after `middle` had seen a later one.
-    fn stale(&self, held: Block, middle: Place) -> Option<Anomaly> {
+    fn stale(&self, held: Block, middle: SpanIndex) -> Option<Anomaly> {
         let clusters = self.clusters;
         let reads = clusters.chain(held.root as usize).flat_map(|cluster| clusters.reads(cluster));
         let after = reads.filter(|&read| precedes(clusters.spans, middle, read));
@@ -173,7 +173,7 @@ impl Evidence<'_> {
     }
 
     /// The general case: no single read shows the violation.
-    fn torn(&self, held: Block, other: Block, middle: Place) -> Anomaly {
+    fn torn(&self, held: Block, other: Block, middle: SpanIndex) -> Anomaly {
         let again = held.last_call.get().expect("a block has an operation that was called last");
         let [returned, _] = self.narrator.returned_called(self.id(middle), self.id(again));
         let since = held.first_return.get().map_or_else(
@@ -202,7 +202,7 @@ impl Evidence<'_> {
     }
 
     /// Operations that prove that the value of `again` was written before the value of `middle`; `None` if the order is open.
-    fn known_before(&self, again: Place, middle: Place) -> Option<Vec<Place>> {
+    fn known_before(&self, again: SpanIndex, middle: SpanIndex) -> Option<Vec<SpanIndex>> {
         let spans = self.clusters.spans;
         let cluster = self.clusters.of(self.value_after(again))?;
         let Some(writer) = self.clusters.all[cluster].writer.get() else {
@@ -213,13 +213,13 @@ impl Evidence<'_> {
         precedes(spans, first, replaced_by).then(|| vec![writer, first])
     }
 
-    fn is_observation(&self, place: Place) -> bool {
-        matches!(self.clusters.spans[place].op, RegisterOp::Read(_))
+    fn is_observation(&self, index: SpanIndex) -> bool {
+        matches!(self.clusters.spans[index].op, RegisterOp::Read(_))
     }
 
     /// The value that the operation saw.
-    fn found(&self, place: Place) -> Symbol {
-        match self.clusters.spans[place].op {
+    fn found(&self, index: SpanIndex) -> Symbol {
+        match self.clusters.spans[index].op {
             RegisterOp::Read(value) | RegisterOp::Write(value) | RegisterOp::Differs(value) => value,
             RegisterOp::Cas { from, .. } => from,
             RegisterOp::Contradiction => Symbol::NULL,
@@ -227,8 +227,8 @@ impl Evidence<'_> {
     }
 
     /// The value that the register held after the operation.
-    fn value_after(&self, place: Place) -> Symbol {
-        match self.clusters.spans[place].op {
+    fn value_after(&self, index: SpanIndex) -> Symbol {
+        match self.clusters.spans[index].op {
             RegisterOp::Read(value) | RegisterOp::Write(value) | RegisterOp::Differs(value) => value,
             RegisterOp::Cas { to, .. } => to,
             RegisterOp::Contradiction => Symbol::NULL,
@@ -236,57 +236,57 @@ impl Evidence<'_> {
     }
 
     /// The writer of that value.
-    fn writer(&self, place: Place) -> Option<Place> {
-        let cluster = self.clusters.of(self.value_after(place))?;
+    fn writer(&self, index: SpanIndex) -> Option<SpanIndex> {
+        let cluster = self.clusters.of(self.value_after(index))?;
         self.clusters.all[cluster].writer.get()
     }
 
     /// `read returned 5`, or `cas [3, 4] found 5`.
-    fn saw(&self, place: Place) -> String {
-        let value = self.narrator.value(self.value_after(place));
-        let verb = if matches!(self.function(place), "read" | "get") { "returned" } else { "found" };
-        format!("{} {verb} {value}", self.describe_call(place))
+    fn saw(&self, index: SpanIndex) -> String {
+        let value = self.narrator.value(self.value_after(index));
+        let verb = if matches!(self.function(index), "read" | "get") { "returned" } else { "found" };
+        format!("{} {verb} {value}", self.describe_call(index))
     }
 
-    /// Why the register is known to have held the value when `place` returned.
-    fn reason_for_value(&self, place: Place) -> String {
-        match self.clusters.spans[place].op {
+    /// Why the register is known to have held the value when `index` returned.
+    fn reason_for_value(&self, index: SpanIndex) -> String {
+        match self.clusters.spans[index].op {
             RegisterOp::Write(_) | RegisterOp::Cas { .. } => {
-                format!("{} was acknowledged", self.describe_call(place))
+                format!("{} was acknowledged", self.describe_call(index))
             }
             RegisterOp::Read(value) | RegisterOp::Differs(value) => {
                 format!("{} was read", self.narrator.value(value))
             }
-            RegisterOp::Contradiction => format!("{} ended", self.describe_call(place)),
+            RegisterOp::Contradiction => format!("{} ended", self.describe_call(index)),
         }
     }
 
-    fn is_indeterminate(&self, place: Place) -> bool {
-        self.narrator.operation(self.id(place)).is_indeterminate()
+    fn is_indeterminate(&self, index: SpanIndex) -> bool {
+        self.narrator.operation(self.id(index)).is_indeterminate()
     }
 
-    fn function(&self, place: Place) -> &'static str {
-        self.narrator.operation(self.id(place)).f.name()
+    fn function(&self, index: SpanIndex) -> &'static str {
+        self.narrator.operation(self.id(index)).f.name()
     }
 
-    fn id(&self, place: Place) -> OperationId {
-        self.clusters.spans[place].id
+    fn id(&self, index: SpanIndex) -> OperationId {
+        self.clusters.spans[index].id
     }
 
-    fn describe_call(&self, place: Place) -> String {
-        self.narrator.describe_call(self.id(place))
+    fn describe_call(&self, index: SpanIndex) -> String {
+        self.narrator.describe_call(self.id(index))
     }
 
-    fn describe(&self, place: Place) -> String {
-        self.narrator.describe(self.id(place))
+    fn describe(&self, index: SpanIndex) -> String {
+        self.narrator.describe(self.id(index))
     }
 
-    fn anomaly(&self, kind: AnomalyKind, ops: &[Place], sentence: String) -> Anomaly {
-        let ids: Vec<OperationId> = ops.iter().map(|&place| self.id(place)).collect();
+    fn anomaly(&self, kind: AnomalyKind, ops: &[SpanIndex], sentence: String) -> Anomaly {
+        let ids: Vec<OperationId> = ops.iter().map(|&index| self.id(index)).collect();
         self.narrator.anomaly(Proof { kind, ops: &ids }, sentence)
     }
 }
 
-fn some<const N: usize>(places: [Option<Place>; N]) -> Vec<Place> {
-    places.into_iter().flatten().collect()
+fn some<const N: usize>(indexes: [Option<SpanIndex>; N]) -> Vec<SpanIndex> {
+    indexes.into_iter().flatten().collect()
 }

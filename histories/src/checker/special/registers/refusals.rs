@@ -1,6 +1,6 @@
 //! Inserts failed compare-and-sets that do not report what they saw into an order of all other operations.
 
-use super::{Clusters, Conflict, INITIAL, Place};
+use super::{Clusters, Conflict, INITIAL, SpanIndex};
 use crate::checker::span::Span;
 use crate::model::register::RegisterOp;
 use crate::values::Symbol;
@@ -10,7 +10,7 @@ use crate::values::Symbol;
 struct Insertion {
     before: usize,
     call: u32,
-    refusal: Place,
+    refusal: SpanIndex,
 }
 
 impl Clusters<'_> {
@@ -34,7 +34,7 @@ impl Clusters<'_> {
                 .get()
                 .into_iter()
                 .chain(replaced)
-                .max_by_key(|&place| self.spans[place].call);
+                .max_by_key(|&index| self.spans[index].call);
             let is_there = match first {
                 _ if cluster == INITIAL => true,
                 Some(first) => self.spans[first].ret < span.call,
@@ -51,9 +51,9 @@ impl Clusters<'_> {
         Ok(())
     }
 
-    fn refused(&self) -> impl Iterator<Item = (Place, &Span<RegisterOp>, Symbol)> {
-        self.spans.iter().enumerate().filter_map(|(place, span)| match span.op {
-            RegisterOp::Differs(value) => Some((place, span, value)),
+    fn refused(&self) -> impl Iterator<Item = (SpanIndex, &Span<RegisterOp>, Symbol)> {
+        self.spans.iter().enumerate().filter_map(|(index, span)| match span.op {
+            RegisterOp::Differs(value) => Some((index, span, value)),
             RegisterOp::Read(_)
             | RegisterOp::Write(_)
             | RegisterOp::Cas { .. }
@@ -63,31 +63,31 @@ impl Clusters<'_> {
 
     /// The order with the failed compare-and-sets in it; `None` if one of them does not fit. It may still fit into another order.
     pub(super) fn with_refusals(&self, order: &[u32]) -> Option<Vec<u32>> {
-        let order: Vec<(Place, usize)> =
-            order.iter().map(|&place| (place as Place, self.cluster_of(place as Place))).collect();
+        let order: Vec<(SpanIndex, usize)> =
+            order.iter().map(|&index| (index as SpanIndex, self.cluster_of(index as SpanIndex))).collect();
         let points = self.points(&order);
         let mut refusals: Vec<Insertion> = Vec::new();
-        for (place, span, value) in self.refused() {
-            let before = self.place_for(&order, &points, span, value)?;
-            refusals.push(Insertion { before, call: span.call, refusal: place });
+        for (index, span, value) in self.refused() {
+            let before = self.slot_for(&order, &points, span, value)?;
+            refusals.push(Insertion { before, call: span.call, refusal: index });
         }
         refusals.sort_unstable();
         let mut all = Vec::with_capacity(self.spans.len());
-        let number = |place: Place| u32::try_from(place).expect("events are limited to EVENTS_MAX");
+        let number = |index: SpanIndex| u32::try_from(index).expect("events are limited to EVENTS_MAX");
         let mut refusals = refusals.into_iter().peekable();
-        for (at, (place, _)) in order.into_iter().enumerate() {
+        for (at, (index, _)) in order.into_iter().enumerate() {
             while let Some(Insertion { refusal, .. }) = refusals.next_if(|insertion| insertion.before == at) {
                 all.push(number(refusal));
             }
-            all.push(number(place));
+            all.push(number(index));
         }
         all.extend(refusals.map(|insertion| number(insertion.refusal)));
         self.is_in_time(&all).then_some(all)
     }
 
     /// The cluster of an operation in the order.
-    fn cluster_of(&self, place: Place) -> usize {
-        match self.spans[place].op {
+    fn cluster_of(&self, index: SpanIndex) -> usize {
+        match self.spans[index].op {
             RegisterOp::Read(value) | RegisterOp::Write(value) | RegisterOp::Cas { to: value, .. } => {
                 self.of(value).expect("every operation in the order has a cluster")
             }
@@ -96,10 +96,10 @@ impl Clusters<'_> {
     }
 
     /// The earliest instant that the order leaves to each operation.
-    fn points(&self, order: &[(Place, usize)]) -> Vec<u32> {
+    fn points(&self, order: &[(SpanIndex, usize)]) -> Vec<u32> {
         let mut latest_call = 0;
-        let point = |&(place, _): &(Place, usize)| {
-            latest_call = self.spans[place].call.max(latest_call);
+        let point = |&(index, _): &(SpanIndex, usize)| {
+            latest_call = self.spans[index].call.max(latest_call);
             latest_call
         };
         order.iter().map(point).collect()
@@ -108,9 +108,9 @@ impl Clusters<'_> {
     /// The position in the order at which the register can have held another value than `value`: where the compare-and-set was called;
     /// otherwise after the next write, if that can precede its return; otherwise before the write of `value`, if all operations since then
     /// can wait.
-    fn place_for(
+    fn slot_for(
         &self,
-        order: &[(Place, usize)],
+        order: &[(SpanIndex, usize)],
         points: &[u32],
         span: &Span<RegisterOp>,
         value: Symbol,
@@ -130,15 +130,15 @@ impl Clusters<'_> {
             return Some(next + 1);
         }
         let first = order[..called].iter().rposition(|&(_, other)| other != cluster)? + 1;
-        let can_wait = |&(place, _): &(Place, usize)| self.spans[place].ret > span.call;
+        let can_wait = |&(index, _): &(SpanIndex, usize)| self.spans[index].ret > span.call;
         order[first..called].iter().all(can_wait).then_some(first)
     }
 
     /// Whether no operation returned before an earlier one in the order was called.
     fn is_in_time(&self, order: &[u32]) -> bool {
         let mut latest_call = 0;
-        order.iter().all(|&place| {
-            let span = &self.spans[place as usize];
+        order.iter().all(|&index| {
+            let span = &self.spans[index as usize];
             latest_call = span.call.max(latest_call);
             latest_call <= span.ret
         })
