@@ -56,7 +56,7 @@ impl Cluster for EmptyWorld {
         &self.roster
     }
 
-    fn standing(&mut self) -> nemesis::ClusterState {
+    fn cluster_state(&mut self) -> nemesis::ClusterState {
         nemesis::ClusterState::default()
     }
 
@@ -94,7 +94,7 @@ impl World for EmptyWorld {
         self
     }
 
-    fn departures(&mut self) -> Vec<UnexpectedExit> {
+    fn unexpected_exits(&mut self) -> Vec<UnexpectedExit> {
         Vec::new()
     }
 

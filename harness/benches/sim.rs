@@ -29,12 +29,12 @@ fn main() {
     measure(Workload::Append, 500.0, Some(Randomized::ALL));
 }
 
-fn measure(workload: Workload, rate: f64, free: Option<Randomized>) {
+fn measure(workload: Workload, rate: f64, randomized: Option<Randomized>) {
     let test = Test::new("pb".parse().expect("pb is a system"), workload, WorldKind::Sim);
     let test = Test { concurrency: Count::new(5), rate: Rate::new(rate), time_limit: TIME_LIMIT, ..test };
     let families = trials::config::test::families(&*test.system);
     let nemeses = Selection::within("all", &families).expect("all is a selection");
-    let template = CaseTemplate { test, nemeses, free, schedule: None };
+    let template = CaseTemplate { test, nemeses, randomized, schedule: None };
     let options = SimRunOptions::recording(Recording::Nothing);
     let begin = Instant::now();
     let mut runs = 0_u32;
@@ -43,7 +43,7 @@ fn measure(workload: Workload, rate: f64, free: Option<Randomized>) {
     while begin.elapsed() < RUN_FOR {
         let run =
             template.run(u64::from(runs), &options, &mut NoProgress).expect("the template makes a case");
-        let results = run.trial.judgement.results;
+        let results = run.run.analysis.results;
         runs += 1;
         operations += results.ops.invoked;
         simulated_s += results.duration().as_secs_f64();
@@ -52,7 +52,8 @@ fn measure(workload: Workload, rate: f64, free: Option<Randomized>) {
     println!(
         "{:<9} {}  {:>6.0} runs a minute  {:>6.0} simulated seconds a second  {:>8.0} operations a second",
         workload.name(),
-        free.map_or_else(|| format!("{rate:>4} ops/s, 5 clients"), |_| "swarm                ".to_owned()),
+        randomized
+            .map_or_else(|| format!("{rate:>4} ops/s, 5 clients"), |_| "swarm                ".to_owned()),
         f64::from(runs) * 60.0 / took_s,
         simulated_s / took_s,
         operations as f64 / took_s,

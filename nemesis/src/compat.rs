@@ -2,6 +2,10 @@
 
 /// Re-exported by `nemesis::lab`.
 pub(crate) mod in_lab {
+    #[doc(hidden)]
+    #[deprecated(note = "use `nemesis::lab::probe_all`")]
+    pub use crate::lab::probe_all as examine;
+
     /// The former name of [`crate::lab::NodeFileEvent`].
     #[doc(hidden)]
     #[deprecated(note = "use `nemesis::lab::NodeFileEvent`")]
@@ -32,5 +36,13 @@ pub(crate) mod in_lab {
     #[deprecated(note = "use `nemesis::lab::safe_open`")]
     pub mod plain {
         pub use crate::lab::safe_open::{open_with, read_begin, read_end};
+    }
+}
+
+impl crate::lab::Lab {
+    #[doc(hidden)]
+    #[deprecated(note = "use `file_events`")]
+    pub fn file_notices(&self) -> Vec<crate::lab::NodeFileEvent> {
+        self.file_events()
     }
 }

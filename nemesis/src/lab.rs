@@ -60,7 +60,7 @@ pub use ::disks::Evidence;
 pub use doctor::feature::{Feature, FeatureUse};
 pub use doctor::missing::MissingFeature;
 pub use doctor::{
-    Outcome, Probe, check, check_clocks, check_disks, check_namespaces, check_tcp_waits, examine,
+    Outcome, Probe, check, check_clocks, check_disks, check_namespaces, check_tcp_waits, probe_all,
 };
 pub use error::LabError;
 pub use nemesis_policy::NodeState;
@@ -291,7 +291,7 @@ impl Lab {
 
     /// The file events since the last call.
     #[must_use]
-    pub fn file_notices(&self) -> Vec<NodeFileEvent> {
+    pub fn file_events(&self) -> Vec<NodeFileEvent> {
         self.disks.iter().flat_map(|(node, disk)| disk.file_events(*node)).collect()
     }
 

@@ -95,9 +95,9 @@ pub struct Config {
     /// All nodes in the order of their turns, the same at every node; at least one.
     pub members: Vec<NodeId>,
     /// Minimum time that a follower waits for its leader.
-    pub patience: Duration,
+    pub election_timeout: Duration,
     /// Maximum time after many rounds without a leader.
-    pub patience_max: Duration,
+    pub election_timeout_max: Duration,
     /// How often a leader sends a heartbeat; well below the timeout.
     pub beat_interval: Duration,
     /// How long to wait before the first repetition of a request.
@@ -132,8 +132,8 @@ impl Config {
     pub fn new(members: Vec<NodeId>) -> Self {
         Self {
             members,
-            patience: ELECTION_TIMEOUT,
-            patience_max: ELECTION_TIMEOUT_MAX,
+            election_timeout: ELECTION_TIMEOUT,
+            election_timeout_max: ELECTION_TIMEOUT_MAX,
             beat_interval: BEAT_INTERVAL,
             resend_after: RESEND_AFTER,
             turn: None,
@@ -154,17 +154,17 @@ impl Config {
 
     /// For how long after a message of its leader a node ignores other candidates; a little less than the election timeout of any node.
     pub(crate) fn leader_protection(&self) -> Duration {
-        self.patience * 3 / 4
+        self.election_timeout * 3 / 4
     }
 
     /// How long a leader continues without a quorum, or without progress in phase 1.
     pub(crate) fn step_down_timeout(&self) -> Duration {
-        self.patience * 2
+        self.election_timeout * 2
     }
 
     /// After this many heartbeats without a commit, a leader with waiting requests ends its turn: 1 s with the default times.
     pub(crate) fn stall_beats(&self) -> u64 {
-        (self.patience.as_nanos() * 4 / self.beat_interval.as_nanos().max(1)) as u64
+        (self.election_timeout.as_nanos() * 4 / self.beat_interval.as_nanos().max(1)) as u64
     }
 
     /// All nodes but `me`.

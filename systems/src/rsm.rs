@@ -81,7 +81,7 @@ pub struct Config {
     /// All nodes, the same at every node. The first one founds the cluster, and the others join it.
     pub nodes: Vec<NodeId>,
     /// How long a member may be silent.
-    pub patience: Duration,
+    pub failure_timeout: Duration,
     /// How long a member may make no progress.
     pub stall_after: Duration,
     /// How often the primary sends heartbeats; well below the timeout.
@@ -104,7 +104,7 @@ impl Config {
     pub const fn new(nodes: Vec<NodeId>) -> Self {
         Self {
             nodes,
-            patience: FAILURE_TIMEOUT,
+            failure_timeout: FAILURE_TIMEOUT,
             stall_after: STALL_AFTER,
             beat_interval: BEAT_INTERVAL,
             resend_after: RESEND_AFTER,
@@ -118,7 +118,7 @@ impl Config {
     /// A transfer of state that begins now.
     pub(crate) fn fetching(&self) -> Fetching {
         let wait = self.resend_after;
-        let wait_max = self.patience.max(self.resend_after);
+        let wait_max = self.failure_timeout.max(self.resend_after);
         let bytes_max = self.page_bytes_max;
         Fetching::new(Pace { wait, wait_max, bytes: FIRST_PAGE_BYTES.min(bytes_max), bytes_max })
     }

@@ -90,11 +90,11 @@ impl Series {
         let options = SimRunOptions { recording: Recording::Events, interrupted: interrupt::flag()? };
         let progress =
             || ProgressLine::new(self.options.progress.on_terminals(), self.template.test.time_limit);
-        let trial = self.template.run(totals.seed(0), &options, &mut progress())?.trial;
-        let test = &trial.judgement.case.test;
-        let results = &trial.judgement.results;
+        let run = self.template.run(totals.seed(0), &options, &mut progress())?.run;
+        let test = &run.analysis.case.test;
+        let results = &run.analysis.results;
         totals.add(&Outcome::of(results, None));
-        let kept = (results.cause != Some(Cause::Interrupted)).then(|| trial.keep(&self.store));
+        let kept = (results.cause != Some(Cause::Interrupted)).then(|| run.keep(&self.store));
         reporter.report(Event::Ran { test, results, folder: kept.iter().flatten().next() })?;
         let Some(Err(error)) = kept else { return Ok(()) };
         reporter.report(Event::Problem(&totals.lose(test.seed, &error)))

@@ -99,7 +99,7 @@ impl Worker<'_> {
         }
         let before = cpu_s();
         let run = template.run(seed, &SimRunOptions::recording(Recording::Nothing), &mut NoProgress)?;
-        let analyzed = &run.trial.judgement;
+        let analyzed = &run.run.analysis;
         let outcome = Outcome::of(&beyond(&self.known, &analyzed.results), Some(&analyzed.record.history));
         Ok(Outcome { redrawn: run.redrawn, cpu_s: cpu_s() - before, ..outcome })
     }
@@ -147,13 +147,14 @@ impl Worker<'_> {
             let run = trials::run(&template.case(seed, 0)?, &self.store, RunOptions::SILENT)?;
             return Ok(Answer::Kept(run.folder.path().to_owned()));
         }
-        let trial = template.run(seed, &SimRunOptions::recording(Recording::Events), &mut NoProgress)?.trial;
-        if digest.is_some_and(|before| before != digest_of(&trial.judgement.record.history)) {
+        let simulated =
+            template.run(seed, &SimRunOptions::recording(Recording::Events), &mut NoProgress)?.run;
+        if digest.is_some_and(|before| before != digest_of(&simulated.analysis.record.history)) {
             return Err(io::Error::other(format!(
                 "seed {seed} gave two different runs; this is a bug in the simulation, please report it"
             )));
         }
-        Ok(Answer::Kept(trial.keep(&self.store)?.path().to_owned()))
+        Ok(Answer::Kept(simulated.keep(&self.store)?.path().to_owned()))
     }
 
     /// The smallest case that fails like the run in `folder`, with the same signature.

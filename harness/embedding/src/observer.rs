@@ -88,7 +88,7 @@ impl ClusterObserver for Observer {
         (self.leadership == Leadership::Expected).then(|| hint.to_owned())
     }
 
-    fn standing(&self, health: &Health) -> ClusterState {
+    fn cluster_state(&self, health: &Health) -> ClusterState {
         let (candidates, role) = match self.leadership {
             Leadership::Seen => (&self.leaders, "primary"),
             Leadership::None | Leadership::Expected => (&self.members, "a peer in a leaderless cluster"),

@@ -44,7 +44,7 @@ impl<P: Protocol<O>, O: Operation> BuiltinSystem for Embedded<P, O> {
     type Replica = Hosted<P, O>;
     type Session = Retry<LeaderFinder<Operations<P, O>>>;
     type Admin = Administrator<P, O>;
-    type Witness = Observer;
+    type Observer = Observer;
     type Oracle = Decisions;
 
     const CLAIMS: &'static Claims = &Claims {
@@ -137,7 +137,7 @@ impl<P: Protocol<O>, O: Operation> BuiltinSystem for Embedded<P, O> {
         P::CHANGES_MEMBERS.then(|| Administrator::new(roster.all_nodes()))
     }
 
-    fn witness(roster: &Roster) -> Observer {
+    fn observer(roster: &Roster) -> Observer {
         let leadership = if P::HAS_LEADER { Leadership::Expected } else { Leadership::None };
         Observer::new(roster, Self::CLAIMS.spares, leadership)
     }

@@ -130,14 +130,14 @@ impl<'run> Interpreter<'run> {
         let never_began = self.observations.generator_failure.is_some() && self.tally.invoked == 0;
         let was_stopped = self.observations.was_cut_short() || self.observations.has_malformed_reply;
         if !was_stopped && !never_began && self.test.load != Load::Idle {
-            self.observations.aftermath = self.final_phase(load)?;
+            self.observations.final_phase = self.final_phase(load)?;
             self.faults.heal_all(&mut self.context)?;
         }
         if self.observations.stopped_early.is_some() {
             self.context.recorder.note(nanos(self.context.world.now()), STOPPED_EARLY, &Value::Null)?;
         }
         self.observations.recover = self.since(self.observations.load);
-        self.observations.departures.extend(self.context.world.departures());
+        self.observations.unexpected_exits.extend(self.context.world.unexpected_exits());
         self.observations.starvations = self.context.world.starvations();
         self.observations.notes = self.context.world.notes();
         self.observations.drawn = self.faults.take_drawn();
@@ -215,7 +215,11 @@ impl<'run> Interpreter<'run> {
     fn is_interrupted(&mut self) -> bool {
         self.observations.interrupted |= self.context.world.interrupted();
         if let Some(anomalies) = &mut self.anomalies
-            && anomalies.says_stop(self.context.world, &self.observations.departures, self.faults.so_far())
+            && anomalies.says_stop(
+                self.context.world,
+                &self.observations.unexpected_exits,
+                self.faults.so_far(),
+            )
         {
             self.anomalies = None;
             self.observations.stopped_early = Some(self.now());
@@ -313,7 +317,7 @@ impl<'run> Interpreter<'run> {
                 learn(&invocation, &completion);
             }
         }
-        self.observations.departures.append(&mut self.context.world.departures());
+        self.observations.unexpected_exits.append(&mut self.context.world.unexpected_exits());
         Ok(())
     }
 

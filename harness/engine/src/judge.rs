@@ -192,7 +192,7 @@ fn analyze_run(
 fn service(facts: Facts<'_>, results: &mut Results) -> Vec<Check> {
     let Facts { test, history, observations } = facts;
     let mut checks = availability::after_healing(facts, results);
-    checks.extend(availability::level(facts));
+    checks.extend(availability::convergence(facts));
     checks.extend(convergence::agree(observations));
     let outages = availability::Outages::of(history);
     availability::measure(facts, &outages, results);

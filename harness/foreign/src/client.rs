@@ -143,7 +143,7 @@ impl Clients for ExternalClients {
         self.pool.pauses().verify()
     }
 
-    fn rehearse<'a>(&'a self) -> Pin<Box<dyn Future<Output = Result<(), String>> + 'a>> {
+    fn warm_up<'a>(&'a self) -> Pin<Box<dyn Future<Output = Result<(), String>> + 'a>> {
         let processes = (0..self.config.concurrency).map(Process);
         let clients = processes.map(|process| self.client(Purpose::WarmUp, self.node_of(process)));
         Box::pin(warm_up::warm_up(clients.collect(), self.config.object, self.pool.manifest.starts_within.0))

@@ -163,7 +163,7 @@ impl LogChecker for ExternalLogChecker {
         }
     }
 
-    fn examine(&mut self, run_facts: &RunFacts<'_>) -> LogReport {
+    fn check_logs(&mut self, run_facts: &RunFacts<'_>) -> LogReport {
         let anomaly = |(node, alarm): (&NodeId, &Alarm)| {
             let sentence = format!("{node} logged an alarm: {}", alarm.describe());
             let at_ns = alarm.first_ns.checked_sub(run_facts.began_ns);
@@ -195,14 +195,14 @@ mod tests {
 
     use super::*;
 
-    fn examined(manifest: &str) -> LogReport {
+    fn log_report(manifest: &str) -> LogReport {
         let manifest = Manifest::parse("x.toml", manifest).expect("it is whole");
         let mut alarms = ExternalLogChecker::of(&manifest);
         let node = "n1".parse().expect("it is a name");
         alarms.read(node, r#"{"t":1,"wall":1,"node":"n1","incarnation":1,"event":{"version":"server 7"}}"#);
         let history = History::builder().finish();
         let clients = contract::Lifetime::Process;
-        alarms.examine(&RunFacts { history: &history, began_ns: 0, clients, quiet: None, traffic: None })
+        alarms.check_logs(&RunFacts { history: &history, began_ns: 0, clients, quiet: None, traffic: None })
     }
 
     #[test]
@@ -225,10 +225,10 @@ mod tests {
     #[test]
     fn the_version_is_known_without_alarms_but_no_line_counts_as_a_proof() {
         let run = "run = 'server'\nclient = 'client'\n";
-        assert_eq!(examined(run).events, 0);
-        let found = examined(&format!("{run}version = 'server -v'\n"));
+        assert_eq!(log_report(run).events, 0);
+        let found = log_report(&format!("{run}version = 'server -v'\n"));
         assert_eq!((found.version.as_deref(), found.events), (Some("server 7"), 0));
         let watched = format!("{run}version = 'server -v'\nalarms = ['corrupt']\n");
-        assert_eq!(examined(&watched).events, 1);
+        assert_eq!(log_report(&watched).events, 1);
     }
 }

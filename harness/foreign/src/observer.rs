@@ -148,7 +148,7 @@ impl ClusterObserver for ExternalObserver {
         }
     }
 
-    fn standing(&self, health: &Health) -> ClusterState {
+    fn cluster_state(&self, health: &Health) -> ClusterState {
         let (candidates, role) = match self.leadership {
             Leadership::Known | Leadership::Announced => (&self.primaries, "primary"),
             Leadership::Unknown => (&self.replicas, "a peer in a leaderless cluster"),
@@ -242,9 +242,9 @@ mod tests {
     fn only_as_many_nodes_are_expendable_as_the_system_can_spare() {
         let observer = observer(Leadership::Unknown, Durability::Volatile);
         let all = nodes(&[1, 2, 3]);
-        let whole = observer.standing(&Health { running: all.clone(), sound: all.clone() });
+        let whole = observer.cluster_state(&Health { running: all.clone(), sound: all.clone() });
         assert_eq!((whole.expendable, whole.primaries.len()), (all.clone(), 3));
-        let hurt = observer.standing(&Health { running: all, sound: nodes(&[1, 2]) });
+        let hurt = observer.cluster_state(&Health { running: all, sound: nodes(&[1, 2]) });
         assert_eq!(hurt.expendable, nodes(&[3]), "the one that is hurt already");
         assert!(observer.excuse(&nodes(&[1, 2])).is_none());
         assert!(observer.excuse(&nodes(&[1])).is_some());

@@ -101,8 +101,8 @@ impl InstanceArgs {
         let turn = Turn { lasts, commands_max: self.interval.unwrap_or(interval) };
         InstanceConfig {
             log: Config {
-                patience: timeout,
-                patience_max: lasts,
+                election_timeout: timeout,
+                election_timeout_max: lasts,
                 beat_interval: timeout / HEARTBEATS_PER_TIMEOUT,
                 turn: Some(turn),
                 ..Config::new((0..self.ranks).map(name).collect())

@@ -26,7 +26,7 @@ pub trait Cluster {
     fn roster(&self) -> &Roster;
 
     /// The roles of the nodes now.
-    fn standing(&mut self) -> ClusterState;
+    fn cluster_state(&mut self) -> ClusterState;
 
     /// Does `action`, as fault `id`.
     ///
@@ -77,4 +77,10 @@ pub trait Cluster {
     /// # Errors
     /// When it fails, which is a failure of the harness and not of the system.
     fn heal(&mut self, id: FaultId, action: &Action) -> io::Result<()>;
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `cluster_state`")]
+    fn standing(&mut self) -> ClusterState {
+        self.cluster_state()
+    }
 }

@@ -51,7 +51,7 @@ impl Episode {
     pub fn visibility(&self) -> Visibility {
         let Triggers { on, off, .. } = &self.triggers;
         let events = [on, off].into_iter().flatten().map(|trigger| trigger.event.visibility());
-        events.chain([self.fault.visibility()]).max().unwrap_or(Visibility::Outside)
+        events.chain([self.fault.visibility()]).max().unwrap_or(Visibility::BlackBox)
     }
 }
 
@@ -63,7 +63,7 @@ impl Episode {
     pub fn exists_at(&self, visibility: Visibility) -> Result<(), Unsupported> {
         let Triggers { on, off, .. } = &self.triggers;
         let needs_real_run = [on, off].into_iter().flatten().any(|trigger| trigger.event.is_real());
-        if (needs_real_run && visibility == Visibility::Inside) || visibility < self.visibility() {
+        if (needs_real_run && visibility == Visibility::WhiteBox) || visibility < self.visibility() {
             return Err(Unsupported::Trigger);
         }
         self.fault.exists_at(visibility)

@@ -321,7 +321,7 @@ impl Fault {
     #[must_use]
     pub fn visibility(self) -> Visibility {
         let is_inside = matches!(self, Self::Packet(PacketFault::HoldKind));
-        if is_inside { Visibility::Inside } else { Visibility::Outside }
+        if is_inside { Visibility::WhiteBox } else { Visibility::BlackBox }
     }
 
     /// Whether a world with this `visibility` can inject it.

@@ -35,7 +35,7 @@ pub trait Machine {
     /// Names of the message kinds that faults can select.
     fn kinds(&self) -> &'static [&'static str];
 
-    fn demands(&mut self) -> &mut DesiredState;
+    fn desired_state(&mut self) -> &mut DesiredState;
     /// The clock by which faults are timed.
     fn time(&self) -> Duration;
     /// Nodes that have not been killed.

@@ -28,5 +28,12 @@ pub enum Access {
     ReadOnly,
     Writable,
     /// Writable only for the node's first program. A node has at most one such directory.
-    Entrusted,
+    SupervisorOnly,
+}
+
+impl Access {
+    #[doc(hidden)]
+    #[deprecated(note = "use `SupervisorOnly`")]
+    #[expect(non_upper_case_globals, reason = "it was a variant")]
+    pub const Entrusted: Self = Self::SupervisorOnly;
 }

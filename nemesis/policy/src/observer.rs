@@ -28,7 +28,7 @@ pub trait ClusterObserver: std::fmt::Debug {
     }
 
     /// The current primaries, and the nodes that may be killed without breaking the system's claims.
-    fn standing(&self, health: &Health) -> ClusterState;
+    fn cluster_state(&self, health: &Health) -> ClusterState;
 
     /// The current members, if members can change.
     fn group(&self) -> Option<Group> {
@@ -42,6 +42,12 @@ pub trait ClusterObserver: std::fmt::Debug {
 
     /// The reason why the system's own claims allow it to stop answering forever, given the `running` nodes. `None` while it must answer.
     fn excuse(&self, running: &BTreeSet<NodeId>) -> Option<String>;
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `cluster_state`")]
+    fn standing(&self, health: &Health) -> ClusterState {
+        self.cluster_state(health)
+    }
 }
 
 /// The state of the nodes, as far as the active faults determine it.

@@ -62,7 +62,7 @@ pub enum LastCopy {
 pub struct Snapshot {
     /// Since the start of the load.
     pub now: Duration,
-    pub standing: ClusterState,
+    pub cluster_state: ClusterState,
     /// Active faults that the system has not yet executed, such as a membership change.
     pub pending: BTreeSet<FaultId>,
     /// See [`crate::Cluster::uses_datagrams`].

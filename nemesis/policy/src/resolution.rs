@@ -37,7 +37,7 @@ pub fn resolve(
     let mut rng = ChaCha8Rng::seed_from_u64(episode.seed);
     episode
         .fault
-        .plan(&episode.target, &mut ChoiceContext { roster, standing: state, that_node, rng: &mut rng })
+        .plan(&episode.target, &mut ChoiceContext { roster, cluster_state: state, that_node, rng: &mut rng })
         .map_err(ResolveError::Skipped)
 }
 

@@ -88,10 +88,10 @@ impl Schedule {
     pub fn reactive(nemeses: &Selection, roster: &Roster) -> Result<Option<Self>, DrawError> {
         for nemesis in nemeses.nemeses() {
             nemesis
-                .attacks_on(roster, Visibility::Outside)
+                .attacks_on(roster, Visibility::BlackBox)
                 .map_err(|reason| DrawError::new(nemesis, reason))?;
         }
-        let can_react = nemeses.nemeses().iter().all(|nemesis| nemesis.rhythm == Cadence::Apart);
+        let can_react = nemeses.nemeses().iter().all(|nemesis| nemesis.cadence == Cadence::Apart);
         Ok(can_react.then(|| Self { episodes: Vec::new(), reactive: nemeses.clone() }))
     }
 

@@ -7,13 +7,13 @@ use rand_chacha::ChaCha8Rng;
 #[derive(Debug, Clone)]
 pub(crate) struct ShuffleBag<T> {
     cards: Vec<T>,
-    undealt: Vec<T>,
+    remaining: Vec<T>,
 }
 
 impl<T: Clone> ShuffleBag<T> {
     pub(crate) fn new(cards: Vec<T>) -> Self {
         assert!(!cards.is_empty(), "an empty bag has no value to draw");
-        Self { cards, undealt: Vec::new() }
+        Self { cards, remaining: Vec::new() }
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -25,10 +25,10 @@ impl<T: Clone> ShuffleBag<T> {
     }
 
     pub(crate) fn deal(&mut self, rng: &mut ChaCha8Rng) -> T {
-        if self.undealt.is_empty() {
-            self.undealt.clone_from(&self.cards);
-            self.undealt.shuffle(rng);
+        if self.remaining.is_empty() {
+            self.remaining.clone_from(&self.cards);
+            self.remaining.shuffle(rng);
         }
-        self.undealt.pop().expect("the deck was just filled")
+        self.remaining.pop().expect("the deck was just filled")
     }
 }

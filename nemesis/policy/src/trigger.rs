@@ -52,9 +52,9 @@ pub enum Event {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Visibility {
     /// What clients, packets and logs show.
-    Outside,
+    BlackBox,
     /// Also single messages and writes, as in the simulated world.
-    Inside,
+    WhiteBox,
 }
 
 /// A string that is not a trigger.
@@ -175,8 +175,8 @@ impl Event {
             | Self::FileSync
             | Self::FileRename
             | Self::Ready
-            | Self::FirstMessage => Visibility::Outside,
-            Self::BeforeSend | Self::AfterSend | Self::BeforeWrite | Self::AfterWrite => Visibility::Inside,
+            | Self::FirstMessage => Visibility::BlackBox,
+            Self::BeforeSend | Self::AfterSend | Self::BeforeWrite | Self::AfterWrite => Visibility::WhiteBox,
         }
     }
 
@@ -298,6 +298,20 @@ fn place(detail: &str) -> Result<(&str, Spot), TriggerError> {
             .map(|node| (kind, Spot::At(node)))
             .map_err(|_| TriggerError::NotANode(name.to_owned())),
     }
+}
+
+impl Visibility {
+    #[doc(hidden)]
+    #[deprecated(note = "use `WhiteBox`")]
+    #[expect(non_upper_case_globals, reason = "it was a variant")]
+    pub const Inside: Self = Self::WhiteBox;
+}
+
+impl Visibility {
+    #[doc(hidden)]
+    #[deprecated(note = "use `BlackBox`")]
+    #[expect(non_upper_case_globals, reason = "it was a variant")]
+    pub const Outside: Self = Self::BlackBox;
 }
 
 #[cfg(test)]

@@ -43,7 +43,7 @@ pub struct Probe {
 ///
 /// # Errors
 /// When no child can be started to try anything.
-pub fn examine() -> Result<Vec<Probe>, LabError> {
+pub fn probe_all() -> Result<Vec<Probe>, LabError> {
     let entered = run_child(Attempt::Enter)?;
     let probe = |part: Feature| {
         let outcome = match part {

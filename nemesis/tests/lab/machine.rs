@@ -39,7 +39,7 @@ pub(crate) fn missing_parts() {
 }
 
 fn outcome(part: Feature) -> Outcome {
-    lab::examine().unwrap().into_iter().find(|probe| probe.part == part).unwrap().outcome
+    lab::probe_all().unwrap().into_iter().find(|probe| probe.part == part).unwrap().outcome
 }
 
 /// Takes the TUN devices away. Everything about the network is as before.

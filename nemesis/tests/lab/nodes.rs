@@ -165,9 +165,9 @@ pub(crate) fn power_loss_during_a_sync() {
     lab.watch_files(&[Trigger::next(Event::FileSync)]);
     for _ in 0..10 {
         lab.start(n1(), &run("while :; do sync slow/file 2>>sync-errors; done")).unwrap();
-        assert!(await_that(LIMIT, || !lab.file_notices().is_empty()));
+        assert!(await_that(LIMIT, || !lab.file_events().is_empty()));
         lab.lose_power(&BTreeSet::from([n1()]), Loss::Whole).unwrap();
-        drop(lab.file_notices());
+        drop(lab.file_events());
     }
     assert_eq!(fs::read_to_string(scratch().join("sync-errors")).unwrap(), "");
 }

@@ -24,7 +24,7 @@ impl CatchUp {
     pub(super) fn new(config: &Config) -> Self {
         let pace = Pace {
             wait: config.resend_after,
-            wait_max: config.patience_max,
+            wait_max: config.election_timeout_max,
             bytes: FIRST_PAGE_BYTES.min(config.page_bytes_max),
             bytes_max: config.page_bytes_max,
         };

@@ -119,7 +119,7 @@ impl Node {
     /// Records that `from` is alive. If it was silent for long, resets the waiting times that have grown since.
     fn hear(&mut self, now: Time, from: NodeId, out: &mut Outbox<Self>) {
         let before = self.heard.insert(from, now);
-        let was_heard = before.is_some_and(|before| now.since(before) < self.config.patience_max);
+        let was_heard = before.is_some_and(|before| now.since(before) < self.config.election_timeout_max);
         if was_heard || self.hears_leader(now) || !self.rotation.has_longer_timeouts(&self.config) {
             return;
         }

@@ -65,12 +65,12 @@ impl Rotation {
     /// How long to wait.
     pub(super) fn timeout(&mut self, wait: Wait, config: &Config) -> Duration {
         let base = match wait {
-            Wait::FirstSign => config.patience / 2,
-            Wait::NextSign => config.patience,
+            Wait::FirstSign => config.election_timeout / 2,
+            Wait::NextSign => config.election_timeout,
         };
         let turns = if rules::extends_timeouts(config) { self.turns(config) } else { 0 };
         let grown = base.saturating_mul(1 << turns.min(TURNS_COUNTED_MAX));
-        grown.min(config.patience_max).mul_f64(1.0 + self.rng.f64() / 2.0)
+        grown.min(config.election_timeout_max).mul_f64(1.0 + self.rng.f64() / 2.0)
     }
 }
 
@@ -89,11 +89,11 @@ mod tests {
         let mut rotation = Rotation::new(Round(7), 1);
         for round in 8..=100 {
             let before = rotation.timeout(Wait::NextSign, &config);
-            assert!(config.patience <= before && before <= config.patience_max * 3 / 2);
+            assert!(config.election_timeout <= before && before <= config.election_timeout_max * 3 / 2);
             rotation.move_to(Round(round));
         }
-        assert!(config.patience_max <= rotation.timeout(Wait::NextSign, &config));
+        assert!(config.election_timeout_max <= rotation.timeout(Wait::NextSign, &config));
         rotation.reset();
-        assert!(rotation.timeout(Wait::NextSign, &config) <= config.patience * 3 / 2);
+        assert!(rotation.timeout(Wait::NextSign, &config) <= config.election_timeout * 3 / 2);
     }
 }

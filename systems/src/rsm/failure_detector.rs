@@ -72,7 +72,7 @@ mod tests {
     #[test]
     fn a_member_is_gone_when_it_is_silent_and_when_it_does_nothing() {
         let config = Config::new((1..=3).map(NodeId::replica).collect());
-        let timeout = config.patience;
+        let timeout = config.failure_timeout;
         let at = |ms| Time::ZERO + Duration::from_millis(ms);
         let mut failure_detector = FailureDetector::new(Time::ZERO, (2..=3).map(NodeId::replica));
         assert_eq!(failure_detector.suspect(at(100), timeout, &config), None);

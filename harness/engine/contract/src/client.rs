@@ -161,7 +161,7 @@ pub trait Clients: Send {
     }
 
     /// Warms up the clients before the load begins, by trying their operations. The error is one sentence for the user.
-    fn rehearse<'a>(&'a self) -> Pin<Box<dyn Future<Output = Result<(), String>> + 'a>> {
+    fn warm_up<'a>(&'a self) -> Pin<Box<dyn Future<Output = Result<(), String>> + 'a>> {
         Box::pin(std::future::ready(Ok(())))
     }
 }

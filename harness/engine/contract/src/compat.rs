@@ -2,6 +2,11 @@
 
 /// Re-exported by `contract`.
 pub(crate) mod in_root {
+    /// The former name of [`crate::ClusterConfig`].
+    #[doc(hidden)]
+    #[deprecated(note = "use `contract::ClusterConfig`")]
+    pub type Setting = crate::ClusterConfig;
+
     /// The former name of [`crate::ReplicaStates`].
     #[doc(hidden)]
     #[deprecated(note = "use `contract::ReplicaStates`")]

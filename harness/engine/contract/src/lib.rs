@@ -46,7 +46,7 @@ pub use process_system::ProcessSystem;
 pub use record::crash::error_line;
 pub use replica_states::ReplicaStates;
 pub use simulation::{Recording, SimConfig, SimulatedSystem, Simulation};
-pub use system::{Addresses, BuiltinNode, FlawNote, NodeProgram, Setting, System};
+pub use system::{Addresses, BuiltinNode, ClusterConfig, FlawNote, NodeProgram, System};
 pub use world::World;
 
 #[doc(hidden)]

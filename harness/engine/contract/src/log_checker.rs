@@ -21,10 +21,10 @@ pub trait LogChecker: Debug {
     /// Receives the periods in which nodes had a good reason to abort. Called before the first line is read.
     fn allow_aborts(&mut self, _shortages: &[Shortage]) {}
 
-    /// Receives the faults of the run, some of which make a correct node lose data. Called before [`LogChecker::examine`].
+    /// Receives the faults of the run, some of which make a correct node lose data. Called before [`LogChecker::check_logs`].
     fn note_faults(&mut self, _faults: &[FaultRecord]) {}
 
-    /// What [`LogChecker::examine`] has found about each invariant and assertion of a user's system.
+    /// What [`LogChecker::check_logs`] has found about each invariant and assertion of a user's system.
     fn properties(&self) -> Vec<Property> {
         Vec::new()
     }
@@ -48,7 +48,13 @@ pub trait LogChecker: Debug {
     fn read(&mut self, node: NodeId, line: &str);
 
     /// Returns everything that contradicts the protocol.
-    fn examine(&mut self, run_facts: &RunFacts<'_>) -> LogReport;
+    fn check_logs(&mut self, run_facts: &RunFacts<'_>) -> LogReport;
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `check_logs`")]
+    fn examine(&mut self, run_facts: &RunFacts<'_>) -> LogReport {
+        self.check_logs(run_facts)
+    }
 }
 
 /// A time in which a fault denied a node its disk, memory or file descriptors. A correct program may abort then.

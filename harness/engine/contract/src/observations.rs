@@ -115,7 +115,8 @@ pub struct FinalPhase {
     pub silent_nodes: Option<SilentNodes>,
     pub primary_killed: PrimaryKill,
     /// How much of its log each node applied, if the workload waits for all nodes to catch up.
-    pub level: Option<AppliedIndexes>,
+    #[serde(rename = "level")]
+    pub applied_indexes: Option<AppliedIndexes>,
     /// What each replica held by itself, if the system lets clients read that.
     pub copies: Option<ReplicaStates>,
     /// The reason why the system's own claims allow it not to answer.
@@ -152,10 +153,12 @@ pub struct Observations {
     /// A schedule that repeats them, if they were drawn during the run.
     #[serde(skip)]
     pub drawn: Option<nemesis_policy::Schedule>,
-    pub departures: Vec<UnexpectedExit>,
+    #[serde(rename = "departures")]
+    pub unexpected_exits: Vec<UnexpectedExit>,
     /// Times in which the machine was too busy, in their order.
     pub starvations: Vec<Starvation>,
-    pub aftermath: FinalPhase,
+    #[serde(rename = "aftermath")]
+    pub final_phase: FinalPhase,
     /// What else people should know.
     pub notes: Vec<String>,
     /// Whether the run was ended early.

@@ -79,7 +79,7 @@ impl<R: Replica, O: Oracle<R>> LogChecker for LogFileChecker<R, O> {
         }
     }
 
-    fn examine(&mut self, run_facts: &RunFacts<'_>) -> LogReport {
+    fn check_logs(&mut self, run_facts: &RunFacts<'_>) -> LogReport {
         // A stable sort keeps events of one node in order if their times are equal.
         self.lines.sort_by_key(|line| line.t);
         for line in &self.lines {

@@ -91,6 +91,18 @@ pub trait ProcessSystem: System {
     fn client_logs(&self) -> Option<PathBuf> {
         None
     }
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `observer`")]
+    fn witness(&self, roster: &Roster) -> Box<dyn LogObserver> {
+        self.observer(roster)
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `log_checker`")]
+    fn examiner(&self, roster: &Roster) -> Option<Box<dyn LogChecker>> {
+        self.log_checker(roster)
+    }
 }
 
 /// A program to start, with its arguments.

@@ -10,7 +10,7 @@ use histories::checker::progress::Window;
 use replication_core::NodeId;
 
 use crate::log_checker::LogReport;
-use crate::{Conditions, Message, Setting, System, World};
+use crate::{ClusterConfig, Conditions, Message, System, World};
 
 /// A system whose nodes can be values in one thread.
 pub trait SimulatedSystem: System {
@@ -18,7 +18,7 @@ pub trait SimulatedSystem: System {
     ///
     /// # Errors
     /// When the system cannot be simulated with this setting.
-    fn simulate(&self, setting: &Setting, config: SimConfig) -> io::Result<Box<dyn Simulation>>;
+    fn simulate(&self, cluster_config: &ClusterConfig, config: SimConfig) -> io::Result<Box<dyn Simulation>>;
 }
 
 /// A simulated cluster with its clients.
@@ -36,7 +36,13 @@ pub trait Simulation: World {
     fn messages(&self) -> Vec<Message>;
 
     /// What went wrong inside the system, given what the clients saw and the time in which no fault was active.
-    fn examine(&self, history: &History, quiet: Option<Window>) -> LogReport;
+    fn check_logs(&self, history: &History, quiet: Option<Window>) -> LogReport;
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `check_logs`")]
+    fn examine(&self, history: &History, quiet: Option<Window>) -> LogReport {
+        self.check_logs(history, quiet)
+    }
 }
 
 /// How to simulate a cluster.

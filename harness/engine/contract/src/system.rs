@@ -174,7 +174,7 @@ pub trait BuiltinNode: System {
 
 /// The size and options of a cluster.
 #[derive(Debug, Clone)]
-pub struct Setting {
+pub struct ClusterConfig {
     /// Number of replicas.
     pub nodes: usize,
     /// Number of further nodes that run and can become replicas.
@@ -212,7 +212,8 @@ pub struct FlawNote {
     #[serde(skip)]
     pub settings: Option<FlawSettings>,
     /// The same, as options of `tribunal run`.
-    pub trial: Option<&'static str>,
+    #[serde(rename = "trial")]
+    pub options: Option<&'static str>,
     /// Another flaw that is part of this one. Runs find both for the same reason, so they count as one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub variant_of: Option<&'static str>,

@@ -37,7 +37,7 @@ pub trait World {
     fn cluster(&mut self) -> &mut dyn Cluster;
 
     /// Nodes whose process ended since the last call although the nemesis did not kill them.
-    fn departures(&mut self) -> Vec<UnexpectedExit>;
+    fn unexpected_exits(&mut self) -> Vec<UnexpectedExit>;
 
     /// Times since the last call in which a node or the clients waited too long for a CPU; none in a world where computing takes no time.
     fn starvations(&mut self) -> Vec<Starvation> {
@@ -69,4 +69,10 @@ pub trait World {
 
     /// Why the system's own claims allow it to stop answering forever. `None` while it must answer.
     fn excuse(&mut self) -> Option<String>;
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `unexpected_exits`")]
+    fn departures(&mut self) -> Vec<UnexpectedExit> {
+        self.unexpected_exits()
+    }
 }

@@ -34,7 +34,7 @@ pub trait BuiltinSystem: Send + Sync + 'static {
     type Session: WorkloadSession<Replica = Self::Replica>;
     /// Asks for other members. [`NoAdministrator`] if members cannot change.
     type Admin: Session<Replica = Self::Replica, Op = Members, Answer = Configuration> + Send;
-    type Witness: EventObserver<Event = <Self::Replica as Replica>::Event>;
+    type Observer: EventObserver<Event = <Self::Replica as Replica>::Event>;
     type Oracle: Oracle<Self::Replica>;
 
     const CLAIMS: &'static Claims;
@@ -116,7 +116,7 @@ pub trait BuiltinSystem: Send + Sync + 'static {
         None
     }
 
-    fn witness(roster: &Roster) -> Self::Witness;
+    fn observer(roster: &Roster) -> Self::Observer;
 
     fn oracle(config: &Config<Self>) -> Self::Oracle;
 

@@ -34,7 +34,9 @@ use contract::log_checker::{LogReport, RunFacts};
 use contract::observations::UnexpectedExit;
 use contract::oracle::Oracle;
 use contract::rng::{Purpose, stream};
-use contract::{ClientsConfig, ClusterObserver, Lifetime, Message, Setting, SimConfig, Simulation, World};
+use contract::{
+    ClientsConfig, ClusterConfig, ClusterObserver, Lifetime, Message, SimConfig, Simulation, World,
+};
 use hashbrown::HashMap;
 use histories::checker::progress::Window;
 use histories::{Completion, History, Invocation, Outcome, Process};
@@ -80,10 +82,10 @@ pub struct SimWorld<P: BuiltinSystem> {
     admin: Option<SimAdmin<P::Admin>>,
     clients_clock: NodeClock,
     transport: Transport<P::Replica>,
-    demands: DesiredState,
+    desired_state: DesiredState,
     /// The node that is stopped at an event until a fault has begun or ended.
     halted: Option<HostId>,
-    observer: P::Witness,
+    observer: P::Observer,
     oracle: P::Oracle,
     inspector: Option<Box<dyn Inspector<P::Replica>>>,
     /// Whether the inspector is told what the nodes do.
@@ -91,7 +93,7 @@ pub struct SimWorld<P: BuiltinSystem> {
     observed: u64,
     events: Vec<EventLine<<P::Replica as Replica>::Event>>,
     completions: Vec<Completion>,
-    departures: Vec<UnexpectedExit>,
+    unexpected_exits: Vec<UnexpectedExit>,
     instances: u64,
     rng: ChaCha8Rng,
     outbox: Outbox<P::Replica>,
@@ -136,19 +138,19 @@ impl<P: BuiltinSystem> SimWorld<P> {
     /// fault, the load begins anyway and shows whether the cluster answers.
     ///
     /// # Errors
-    /// When an option of `setting` is wrong.
-    pub fn open(roster: Roster, setting: &Setting, config: SimConfig) -> io::Result<Self> {
-        Ok(Self::new(roster, setting, config)?.started())
+    /// When an option of `cluster_config` is wrong.
+    pub fn open(roster: Roster, cluster_config: &ClusterConfig, config: SimConfig) -> io::Result<Self> {
+        Ok(Self::new(roster, cluster_config, config)?.started())
     }
 
     /// The same with what [`BuiltinSystem::instrument`] of `system` adds.
     pub(crate) fn open_instrumented(
         system: &P,
         roster: Roster,
-        setting: &Setting,
+        cluster_config: &ClusterConfig,
         config: SimConfig,
     ) -> io::Result<Self> {
-        let mut world = Self::new(roster, setting, config)?;
+        let mut world = Self::new(roster, cluster_config, config)?;
         world.inspector = system.instrument(&mut world.nodes_config);
         world.notes_activity = world.inspector.as_ref().is_some_and(|inspector| inspector.wants_activity());
         Ok(world.started())
@@ -164,10 +166,10 @@ impl<P: BuiltinSystem> SimWorld<P> {
         self
     }
 
-    fn new(roster: Roster, setting: &Setting, config: SimConfig) -> io::Result<Self> {
+    fn new(roster: Roster, cluster_config: &ClusterConfig, config: SimConfig) -> io::Result<Self> {
         let mut nodes_config = P::config(&roster);
-        P::configure(&mut nodes_config, &setting.options)?;
-        let nodes_config = P::simulated(nodes_config, &setting.options, &config);
+        P::configure(&mut nodes_config, &cluster_config.options)?;
+        let nodes_config = P::simulated(nodes_config, &cluster_config.options, &config);
         let mut chance = stream(config.seed, Purpose::World);
         let mut rng = ChaCha8Rng::seed_from_u64(chance.next_u64());
         Ok(Self {
@@ -181,23 +183,23 @@ impl<P: BuiltinSystem> SimWorld<P> {
             admin: P::admin(&roster, timeouts::of_admin(&config.conditions)).map(SimAdmin::new),
             clients_clock: NodeClock::draw(config.conditions.drift_ppm_max, &mut rng),
             transport: Transport::new(&config, chance.next_u64(), roster.clients),
-            demands: DesiredState::default(),
+            desired_state: DesiredState::default(),
             halted: None,
-            observer: P::witness(&roster),
+            observer: P::observer(&roster),
             oracle: P::oracle(&nodes_config),
             inspector: None,
             notes_activity: false,
             observed: 0,
             events: Vec::new(),
             completions: Vec::new(),
-            departures: Vec::new(),
+            unexpected_exits: Vec::new(),
             instances: 0,
             rng,
             outbox: Outbox::new(),
             session_outbox: SessionOutbox::new(),
             roster,
             nodes_config,
-            clients_config: setting.clients,
+            clients_config: cluster_config.clients,
             config,
         })
     }
@@ -311,7 +313,7 @@ impl<P: BuiltinSystem> World for SimWorld<P> {
     fn wait(&mut self, until: Duration) -> Vec<Completion> {
         let until = self.start + until;
         while self.completions.is_empty()
-            && !self.demands.watch.has_seen()
+            && !self.desired_state.watch.has_seen()
             && !self.interrupted()
             && self.advance(until)
         {}
@@ -329,8 +331,8 @@ impl<P: BuiltinSystem> World for SimWorld<P> {
         self
     }
 
-    fn departures(&mut self) -> Vec<UnexpectedExit> {
-        std::mem::take(&mut self.departures)
+    fn unexpected_exits(&mut self) -> Vec<UnexpectedExit> {
+        std::mem::take(&mut self.unexpected_exits)
     }
 
     fn interrupted(&self) -> bool {
@@ -371,7 +373,7 @@ impl<P: BuiltinSystem> Simulation for SimWorld<P> {
         self.transport.messages.iter().cloned().map(moved).collect()
     }
 
-    fn examine(&self, history: &History, quiet: Option<Window>) -> LogReport {
+    fn check_logs(&self, history: &History, quiet: Option<Window>) -> LogReport {
         let run_facts = RunFacts {
             history,
             began_ns: self.start.0,

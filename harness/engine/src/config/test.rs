@@ -12,7 +12,7 @@ use std::{fmt, io};
 use contract::observations::Observations;
 use contract::user_file::ManifestError;
 use contract::{
-    ClientsConfig, Conditions, Delivery, Locks, NodeOptions, Object, ProcessSystem, Setting, System,
+    ClientsConfig, ClusterConfig, Conditions, Delivery, Locks, NodeOptions, Object, ProcessSystem, System,
 };
 use histories::journal::Header;
 use histories::transactions::Level;
@@ -304,7 +304,7 @@ impl Test {
         let flaws = system.flaws().into_iter().map(|flaw| flaw.name);
         let paths = system.claims().reads;
         let (option, message) = if let Some(flaw) = self.flaw.as_deref()
-            && self.setting().clients.flaw.is_none()
+            && self.cluster_config().clients.flaw.is_none()
         {
             ("flaw", UnknownName::new("flaw", flaw, flaws).to_string())
         } else if let Some(name) =
@@ -408,10 +408,10 @@ impl Test {
 
     /// The cluster and its clients.
     #[must_use]
-    pub fn setting(&self) -> Setting {
+    pub fn cluster_config(&self) -> ClusterConfig {
         let flaws = self.system.flaws();
         let flaw = flaws.iter().map(|flaw| flaw.name).find(|name| self.flaw.as_deref() == Some(*name));
-        Setting {
+        ClusterConfig {
             nodes: self.nodes.size(),
             reserve: self.reserve,
             clients: ClientsConfig {
@@ -496,10 +496,10 @@ impl<S: fmt::Display> Test<S> {
             commit: self.commit.clone(),
             system_commit: self.system_commit.clone(),
             faults: observations.faults.clone(),
-            applied: observations.aftermath.level.clone().unwrap_or_default().applied,
+            applied: observations.final_phase.applied_indexes.clone().unwrap_or_default().applied,
             notes: observations.notes.clone(),
             stopped_early_ns: observations.stopped_early.map(nanos),
-            excuse: observations.aftermath.excuse.clone(),
+            excuse: observations.final_phase.excuse.clone(),
             durations_ms: Durations { load, recover, ..Durations::default() },
             ..Results::default()
         }
@@ -657,9 +657,17 @@ impl WorldKind {
     #[must_use]
     pub const fn visibility(self) -> Visibility {
         match self {
-            Self::Real => Visibility::Outside,
-            Self::Sim => Visibility::Inside,
+            Self::Real => Visibility::BlackBox,
+            Self::Sim => Visibility::WhiteBox,
         }
+    }
+}
+
+impl Test {
+    #[doc(hidden)]
+    #[deprecated(note = "use `cluster_config`")]
+    pub fn setting(&self) -> ClusterConfig {
+        self.cluster_config()
     }
 }
 

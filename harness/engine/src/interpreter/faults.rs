@@ -246,7 +246,7 @@ impl Faults {
     ) -> io::Result<bool> {
         let give_up = context.world.now() + bound;
         loop {
-            let state = context.world.cluster().standing();
+            let state = context.world.cluster().cluster_state();
             let primary = state.primaries.iter().find(|(node, _)| state.expendable.contains(node));
             if let Some((node, role)) = primary {
                 self.last_id.0 += 1;

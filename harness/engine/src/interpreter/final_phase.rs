@@ -47,7 +47,7 @@ impl Interpreter<'_> {
             if healed.unread.is_empty() { self.reach_all(&equal_nodes, &reads)? } else { None };
         self.final_answers = None;
         self.run_final_generator(load, &mut healed)?;
-        let level = (definition.recovered == Recovered::Level).then(|| self.await_convergence());
+        let applied_indexes = (definition.recovered == Recovered::Level).then(|| self.await_convergence());
         let copies = if reads.show_whole_objects() && self.observations.stopped_early.is_none() {
             self.copies(&keys)?
         } else {
@@ -55,7 +55,16 @@ impl Interpreter<'_> {
         };
         let primary_killed = self.kill_primary(reads, load)?;
         let excuse = self.context.world.excuse();
-        Ok(FinalPhase { written, healed, equal_nodes, silent_nodes, primary_killed, level, copies, excuse })
+        Ok(FinalPhase {
+            written,
+            healed,
+            equal_nodes,
+            silent_nodes,
+            primary_killed,
+            applied_indexes,
+            copies,
+            excuse,
+        })
     }
 
     /// The replicas of a system whose manifest does not say how to find a primary. The cluster takes each of them for one.
@@ -65,7 +74,7 @@ impl Interpreter<'_> {
         }
         let cluster = self.context.world.cluster();
         let replicas = cluster.roster().replicas.clone();
-        let primaries = cluster.standing().primaries;
+        let primaries = cluster.cluster_state().primaries;
         if replicas.iter().all(|node| primaries.contains_key(node)) { replicas } else { Vec::new() }
     }
 
@@ -164,9 +173,13 @@ impl Interpreter<'_> {
     fn await_convergence(&mut self) -> AppliedIndexes {
         let begin = self.now();
         loop {
-            let level = AppliedIndexes { applied: self.context.world.applied(), waited: self.since(begin) };
-            if level.converged() || self.test.recovery <= level.waited || self.is_interrupted() {
-                return level;
+            let applied_indexes =
+                AppliedIndexes { applied: self.context.world.applied(), waited: self.since(begin) };
+            if applied_indexes.converged()
+                || self.test.recovery <= applied_indexes.waited
+                || self.is_interrupted()
+            {
+                return applied_indexes;
             }
             self.idle(Duration::MAX);
         }

@@ -29,7 +29,7 @@ impl PrimaryWatch {
             return;
         }
         self.due = Some(now + CHECK_INTERVAL);
-        self.note(world.cluster().standing().primaries.into_keys().collect(), clients);
+        self.note(world.cluster().cluster_state().primaries.into_keys().collect(), clients);
     }
 
     /// Makes the next check due, because a node has just become primary.

@@ -48,7 +48,7 @@ impl Outages {
 /// After the last fault has ended, every key can be read, also after the final kill; and no node exited on its own.
 pub(super) fn after_healing(facts: Facts<'_>, results: &mut Results) -> Vec<Check> {
     let mut killed = None;
-    for exit @ UnexpectedExit { node, status, at } in &facts.observations.departures {
+    for exit @ UnexpectedExit { node, status, at } in &facts.observations.unexpected_exits {
         match status {
             ExitReason::OutOfMemory => killed = killed.or(Some(exit)),
             ExitReason::ByItself(status) => {
@@ -64,7 +64,8 @@ pub(super) fn after_healing(facts: Facts<'_>, results: &mut Results) -> Vec<Chec
 
 /// A node that the OOM killer has ended is missing from then on, so an outage in such a run says nothing about the system.
 pub(super) fn excuse_killed_nodes(observations: &Observations, checks: &mut [Check]) {
-    let Some(killed) = observations.departures.iter().find(|exit| exit.status == ExitReason::OutOfMemory)
+    let Some(killed) =
+        observations.unexpected_exits.iter().find(|exit| exit.status == ExitReason::OutOfMemory)
     else {
         return;
     };
@@ -81,7 +82,7 @@ pub(super) fn excuse_killed_nodes(observations: &Observations, checks: &mut [Che
 }
 
 fn unanswered(Facts { test, observations, .. }: Facts<'_>) -> Vec<Missing> {
-    let final_phase = &observations.aftermath;
+    let final_phase = &observations.final_phase;
     if final_phase.excuse.is_some() || observations.was_cut_short() {
         return Vec::new();
     }
@@ -116,15 +117,15 @@ fn unless_busy(missing: Vec<Missing>, Facts { test, observations, .. }: Facts<'_
 }
 
 /// All nodes have applied the same number of log positions, if the workload waits for that.
-pub(super) fn level(facts: Facts<'_>) -> Option<Check> {
+pub(super) fn convergence(facts: Facts<'_>) -> Option<Check> {
     let observations = facts.observations;
-    let level = observations.aftermath.level.as_ref()?;
-    if level.converged() || observations.was_cut_short() {
+    let applied_indexes = observations.final_phase.applied_indexes.as_ref()?;
+    if applied_indexes.converged() || observations.was_cut_short() {
         return None;
     }
-    let violation = Violation::Lagging { applied: &level.applied, waited: level.waited };
-    let from = observations.aftermath.healed.begin + observations.aftermath.healed.took;
-    let uneven = Missing { anomaly: violation.anomaly(None), waited: from..from + level.waited };
+    let violation = Violation::Lagging { applied: &applied_indexes.applied, waited: applied_indexes.waited };
+    let from = observations.final_phase.healed.begin + observations.final_phase.healed.took;
+    let uneven = Missing { anomaly: violation.anomaly(None), waited: from..from + applied_indexes.waited };
     Some(unless_busy(vec![uneven], facts, Cause::Violation))
 }
 
@@ -193,7 +194,7 @@ pub(super) fn measure(
     let Outages([(_, any), (_, reads), (_, writes)]) = outages;
     let all_writes = || availability::outages(history, |operation| Kind::Write.includes(operation.f));
     let writes =
-        if observations.aftermath.written.is_some() { longest(&all_writes()) } else { longest(writes) };
+        if observations.final_phase.written.is_some() { longest(&all_writes()) } else { longest(writes) };
     results.longest_unavailable_ns = longest(any);
     results.longest_unavailable_of = None;
     // A system that answers only reads seems to be available.
@@ -284,8 +285,8 @@ mod tests {
         for (status, is_excused) in
             [(ExitReason::OutOfMemory, true), (ExitReason::ByItself("signal: 6".to_owned()), false)]
         {
-            let departures = vec![UnexpectedExit { node, status, at }];
-            let observations = Observations { departures, ..Observations::default() };
+            let unexpected_exits = vec![UnexpectedExit { node, status, at }];
+            let observations = Observations { unexpected_exits, ..Observations::default() };
             let mut checks = [
                 found(AnomalyKind::Unavailable, Cause::Unavailable),
                 found(AnomalyKind::StaleRead, Cause::Violation),

@@ -95,7 +95,7 @@ pub(super) fn of_oracles(log: &RunLog, results: &mut Results) -> Option<Check> {
 /// The time from the end of the last fault to the final kill. `None` if processes waited for a CPU for half of it or longer, because late
 /// heartbeats look like a fault to the nodes.
 pub(crate) fn quiet(observations: &Observations) -> Option<Window> {
-    let FinalReads { begin, took, .. } = observations.aftermath.healed;
+    let FinalReads { begin, took, .. } = observations.final_phase.healed;
     let is_quiet = took / 2 <= busy::time_left(&observations.starvations, &(begin..begin + took))
         && !observations.was_cut_short();
     is_quiet.then(|| Window { from: Time(nanos(begin)), to: Time(nanos(begin + took)) })
@@ -114,7 +114,7 @@ mod tests {
             let mut observations =
                 Observations { starvations: vec![starvation(20, waited_ms)], ..Observations::default() };
             let [begin, took] = [20, 10].map(Duration::from_secs);
-            observations.aftermath.healed = FinalReads { begin, took, unread: Vec::new() };
+            observations.final_phase.healed = FinalReads { begin, took, unread: Vec::new() };
             assert_eq!(quiet(&observations).is_some(), is_quiet);
         }
     }

@@ -17,7 +17,7 @@ pub(super) fn agree(observations: &Observations) -> Option<Check> {
     if observations.interrupted {
         return None;
     }
-    let copies = observations.aftermath.copies.as_ref()?;
+    let copies = observations.final_phase.copies.as_ref()?;
     Some(check(judge(copies)))
 }
 

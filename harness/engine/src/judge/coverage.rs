@@ -57,7 +57,7 @@ fn too_few_operations(Facts { test, history, observations }: Facts<'_>) -> Optio
 
 /// The nodes that never executed an operation of some kind, although they were asked and other nodes did.
 fn refusing_nodes(Facts { test, history, observations }: Facts<'_>) -> Vec<Gap> {
-    let equal_nodes = &observations.aftermath.equal_nodes;
+    let equal_nodes = &observations.final_phase.equal_nodes;
     if equal_nodes.len() < 2 {
         return Vec::new();
     }
@@ -94,7 +94,7 @@ fn refusing_nodes(Facts { test, history, observations }: Facts<'_>) -> Vec<Gap> 
 
 /// The nodes that did not answer the last operations of a custom workload.
 fn silent_nodes(Facts { test, observations, .. }: Facts<'_>) -> Option<Gap> {
-    let final_phase = &observations.aftermath;
+    let final_phase = &observations.final_phase;
     let silent = final_phase.silent_nodes.as_ref()?;
     let has_too_few_clients = test.concurrency.get() < test.nodes.get();
     let too_few_clients = has_too_few_clients.then_some(test.concurrency.get());

@@ -75,9 +75,9 @@ impl RunLog {
     ) -> Self {
         let never_interrupted = false.into();
         let stopwatch = Budget::of(test.world, &never_interrupted);
-        let oracles = artifacts.examine(history, quiet(&observations));
-        observations.aftermath.copies =
-            observations.aftermath.copies.as_ref().map(ReplicaStates::only_differing);
+        let oracles = artifacts.check_logs(history, quiet(&observations));
+        observations.final_phase.copies =
+            observations.final_phase.copies.as_ref().map(ReplicaStates::only_differing);
         Self {
             format: FORMAT,
             seed: test.seed,

@@ -45,7 +45,7 @@ impl<'a> FaultyCluster<'a> {
             subject,
             mutation,
             spelling,
-            config: subject.test.setting().clients,
+            config: subject.test.cluster_config().clients,
             roster: subject.test.roster(),
             store: Store::default(),
             stale: Store::default(),
@@ -159,7 +159,7 @@ impl World for FaultyCluster<'_> {
         self
     }
 
-    fn departures(&mut self) -> Vec<UnexpectedExit> {
+    fn unexpected_exits(&mut self) -> Vec<UnexpectedExit> {
         Vec::new()
     }
 
@@ -177,7 +177,7 @@ impl Cluster for FaultyCluster<'_> {
         &self.roster
     }
 
-    fn standing(&mut self) -> ClusterState {
+    fn cluster_state(&mut self) -> ClusterState {
         let primaries = self.roster.replicas.iter().map(|node| (*node, String::new())).collect();
         ClusterState { primaries, ..ClusterState::default() }
     }

@@ -135,7 +135,7 @@ fn small_test(system: SystemUnderTest, workload: Workload) -> Test {
 }
 
 impl NodeArtifacts for NoLogs {
-    fn examine(&self, _: &History, _: Option<Window>) -> Option<LogReport> {
+    fn check_logs(&self, _: &History, _: Option<Window>) -> Option<LogReport> {
         None
     }
 

@@ -14,9 +14,9 @@ use crate::Test;
 /// Both worlds give it to the judge.
 pub trait NodeArtifacts {
     /// What the oracles find, given the time in which no fault was active. `None` if the system has none.
-    fn examine(&self, history: &History, quiet: Option<Window>) -> Option<LogReport>;
+    fn check_logs(&self, history: &History, quiet: Option<Window>) -> Option<LogReport>;
 
-    /// What [`NodeArtifacts::examine`] could not read, although it may show a violation.
+    /// What [`NodeArtifacts::check_logs`] could not read, although it may show a violation.
     fn unread_evidence(&self) -> Vec<String> {
         Vec::new()
     }

@@ -30,7 +30,7 @@ use crate::{Executor, StoredRun};
 /// A simulated run. The same case always gives the same bytes.
 #[derive(Debug)]
 pub struct SimRun {
-    pub judgement: AnalyzedRun,
+    pub analysis: AnalyzedRun,
     /// The event log of each node; empty unless they were recorded.
     pub events: BTreeMap<NodeId, Vec<u8>>,
 }
@@ -57,18 +57,18 @@ impl Executor for Simulator {
 
     fn run(&self, case: &Case, store: &Store) -> io::Result<StoredRun> {
         let run = self.simulate(case, Recording::Events);
-        Ok(StoredRun { folder: run.keep(store)?, results: run.judgement.results })
+        Ok(StoredRun { folder: run.keep(store)?, results: run.analysis.results })
     }
 
     fn run_in(&self, case: &Case, folder: &RunFolder) -> io::Result<Results> {
         let run = self.simulate(case, Recording::Events);
         run.write(folder)?;
         layout::list(folder.path())?;
-        Ok(run.judgement.results)
+        Ok(run.analysis.results)
     }
 
     fn attempt(&self, case: &Case, _: &Store) -> io::Result<Results> {
-        Ok(self.simulate(case, Recording::Nothing).judgement.results)
+        Ok(self.simulate(case, Recording::Nothing).analysis.results)
     }
 }
 
@@ -84,7 +84,7 @@ impl SimRun {
     pub fn run(case: &Case, options: &SimRunOptions, progress: &mut dyn Progress) -> Self {
         let mut record = RunRecord::default();
         Self::attempt(case, options, progress, &mut record).unwrap_or_else(|error| Self {
-            judgement: AnalyzedRun::failed(case, &error, record),
+            analysis: AnalyzedRun::failed(case, &error, record),
             events: BTreeMap::new(),
         })
     }
@@ -107,7 +107,7 @@ impl SimRun {
         let system = test.system.as_simulated();
         let system =
             system.ok_or_else(|| io::Error::other(format!("{} cannot be simulated", test.system)))?;
-        let mut world = system.simulate(&test.setting(), config)?;
+        let mut world = system.simulate(&test.cluster_config(), config)?;
         let header = test.header(world.began_ns());
         let mut run = |recorder: &mut dyn Recorder| {
             let context = FaultContext { world: &mut *world, recorder: &mut SizeLimited::new(recorder) };
@@ -133,7 +133,7 @@ impl SimRun {
         let traces = (recording == Recording::Events).then(|| NodeOutput { logs, ..NodeOutput::default() });
         let mut ended = Ended { world, traces };
         let analyzed = finish(case, observations, std::mem::take(record), &mut ended, &options.interrupted);
-        Ok(Self { judgement: analyzed, events })
+        Ok(Self { analysis: analyzed, events })
     }
 
     /// Writes the run to a new directory in `store`.
@@ -141,7 +141,7 @@ impl SimRun {
     /// # Errors
     /// When a file cannot be written.
     pub fn keep(&self, store: &Store) -> io::Result<RunFolder> {
-        let folder = self.judgement.case.create_in(store)?;
+        let folder = self.analysis.case.create_in(store)?;
         self.write(&folder)?;
         layout::list(folder.path())?;
         Ok(folder)
@@ -152,12 +152,12 @@ impl SimRun {
     /// # Errors
     /// When a file cannot be written.
     pub fn write(&self, folder: &RunFolder) -> io::Result<()> {
-        fs_err::write(folder.journal(), &self.judgement.record.journal)?;
+        fs_err::write(folder.journal(), &self.analysis.record.journal)?;
         for (node, events) in &self.events {
             fs_err::create_dir_all(folder.node(*node))?;
             fs_err::write(folder.events(*node), events)?;
         }
-        self.judgement.write(folder)
+        self.analysis.write(folder)
     }
 
     /// The first file of `folder` that differs from what this run would write.
@@ -165,9 +165,9 @@ impl SimRun {
     /// # Errors
     /// When the results cannot be serialized.
     pub fn first_difference(&self, folder: &RunFolder) -> io::Result<Option<PathBuf>> {
-        let results = files::json(&self.judgement.results)?.into_bytes();
+        let results = files::json(&self.analysis.results)?.into_bytes();
         let events = self.events.iter().map(|(node, events)| (folder.events(*node), events));
-        let journal = (folder.journal(), &self.judgement.record.journal);
+        let journal = (folder.journal(), &self.analysis.record.journal);
         let mut files = [journal, (folder.results(), &results)].into_iter().chain(events);
         // A missing file differs, too.
         let differs = files.find(|(path, expected)| std::fs::read(path).ok().as_ref() != Some(*expected));
@@ -190,8 +190,8 @@ struct Ended {
 }
 
 impl NodeArtifacts for Ended {
-    fn examine(&self, history: &History, quiet: Option<Window>) -> Option<LogReport> {
-        Some(self.world.examine(history, quiet))
+    fn check_logs(&self, history: &History, quiet: Option<Window>) -> Option<LogReport> {
+        Some(self.world.check_logs(history, quiet))
     }
 
     fn traces(&mut self) -> Option<NodeOutput> {

@@ -6,7 +6,11 @@ use record::fault::FaultRecord;
 
 /// Tells the interpreter when to stop.
 pub trait StopCondition {
-    /// Whether the run should stop now, after these `departures` and `faults`.
-    fn says_stop(&mut self, world: &dyn World, departures: &[UnexpectedExit], faults: &[FaultRecord])
-    -> bool;
+    /// Whether the run should stop now, after these `unexpected_exits` and `faults`.
+    fn says_stop(
+        &mut self,
+        world: &dyn World,
+        unexpected_exits: &[UnexpectedExit],
+        faults: &[FaultRecord],
+    ) -> bool;
 }

@@ -13,7 +13,7 @@ const VALUES: &str =
 
 /// Examines a `script` with one step a second. `n1 out TEXT` and `n1 err TEXT` are log lines, `n1 again NUMBER TEXT` is a line of standard
 /// output that is read again, and `n1 kill`, `n1 power`, `n1 full` and `n1 lying` are faults that end with a restart.
-fn examine(invariant: &str, script: &str) -> (ExternalLogChecker, Vec<String>) {
+fn check_logs(invariant: &str, script: &str) -> (ExternalLogChecker, Vec<String>) {
     let manifest = format!("run = 'a'\nclient = 'b'\nvalues = {VALUES}\ninvariants = [{{ {invariant} }}]");
     let manifest = Manifest::parse("x.toml", &manifest).unwrap();
     let mut log_checker = ExternalLogChecker::of(&manifest);
@@ -43,7 +43,8 @@ fn examine(invariant: &str, script: &str) -> (ExternalLogChecker, Vec<String>) {
     log_checker.note_faults(&faults);
     let history = &History::builder().finish();
     let clients = contract::Lifetime::Process;
-    let found = log_checker.examine(&RunFacts { history, began_ns: 0, clients, quiet: None, traffic: None });
+    let found =
+        log_checker.check_logs(&RunFacts { history, began_ns: 0, clients, quiet: None, traffic: None });
     (log_checker, found.anomalies.into_iter().map(|anomaly| anomaly.sentence).collect())
 }
 
@@ -68,14 +69,14 @@ fn fault(name: &str, node: NodeId, t: u64) -> FaultRecord {
 /// `expected` are the violations, without their evidence.
 #[track_caller]
 fn check(invariant: &str, script: &str, expected: &[&str]) {
-    let (_, sentences) = examine(invariant, script);
+    let (_, sentences) = check_logs(invariant, script);
     assert_eq!(Vec::from_iter(sentences.iter().filter_map(|sentence| sentence.split("; ").next())), expected);
 }
 
 #[test]
 fn the_evidence_is_two_lines_with_their_nodes_and_times() {
     let script = "n2 out leader in term 5; n3 out term 5; n1 err now leader in term 5";
-    let (_, sentences) = examine("one-primary-per = 'term', where.role = 'leader'", script);
+    let (_, sentences) = check_logs("one-primary-per = 'term', where.role = 'leader'", script);
     let expected = "n2 and n1 were both primary for term 5; n2 at 1.000 s: `leader in term 5`; n1 at 3.000 s: `now leader in term 5`";
     assert_eq!(sentences, [expected]);
 }
@@ -156,7 +157,7 @@ fn a_kill_may_undo_a_value_that_was_not_stored_yet() {
 
 #[test]
 fn an_invariant_with_nothing_to_compare_is_not_exercised() {
-    let status = |invariant, script| examine(invariant, script).0.properties()[0].status;
+    let status = |invariant, script| check_logs(invariant, script).0.properties()[0].status;
     assert_eq!(status("equal = 'id'", "n1 out term 1"), PropertyStatus::NotExercised);
     assert_eq!(status("equal = 'id'", "n1 out id a; n1 out id a"), PropertyStatus::NotExercised);
     assert_eq!(status("equal = 'id'", "n1 out id a; n2 out id a"), PropertyStatus::Held);
@@ -166,7 +167,7 @@ fn an_invariant_with_nothing_to_compare_is_not_exercised() {
     assert_eq!(status(vote, "n1 out term 1 id a; n1 out term 2 id b"), PropertyStatus::Held);
     assert_eq!(status(vote, "n1 out term 1 id a; n1 kill; n1 out term 1 id b"), PropertyStatus::Violated);
     let (log_checker, _) =
-        examine("never-decreases = 'term', survives = 'nothing'", "n1 out term b; n1 out term a");
+        check_logs("never-decreases = 'term', survives = 'nothing'", "n1 out term b; n1 out term a");
     assert_eq!(log_checker.properties()[0].status, PropertyStatus::NotExercised);
     assert!(log_checker.warnings()[0].ends_with("skips values that are not integers, such as \"b\" of n1"));
 }

@@ -3,7 +3,7 @@
 use anstyle::{AnsiColor, Style};
 use clap::Args;
 use contract::System;
-use nemesis::lab::{Feature, FeatureUse, Outcome, Probe, check, examine};
+use nemesis::lab::{Feature, FeatureUse, Outcome, Probe, check, probe_all};
 use record::exit_code::HARNESS_FAILURE;
 use report::terminal::print;
 
@@ -20,7 +20,7 @@ impl DoctorArgs {
     /// # Errors
     /// If standard output cannot be written.
     pub fn execute(self) -> Result<u8, CliError> {
-        let probes = examine().map_err(CliError::harness)?;
+        let probes = probe_all().map_err(CliError::harness)?;
         let missing = check().is_err();
         print(&probes.iter().map(row).collect::<String>())?;
         print(&tracing_row())?;

@@ -108,11 +108,12 @@ fn flaws(registry: &Registry) -> Vec<Row> {
     let row = |flaw: FlawNote| {
         let system = flaw.system;
         let name = flaw.name;
-        let trial =
-            flaw.trial.map(|options| format!("try: tribunal run --system {system} {options} --flaw {name}"));
+        let hint = flaw
+            .options
+            .map(|options| format!("try: tribunal run --system {system} {options} --flaw {name}"));
         let known = format!("expected: {}; source: {}", flaw.anomaly, flaw.source);
         Row {
-            lines: [flaw.description.to_owned(), known].into_iter().chain(trial).collect(),
+            lines: [flaw.description.to_owned(), known].into_iter().chain(hint).collect(),
             json: json!(flaw),
         }
     };

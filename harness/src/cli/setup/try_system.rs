@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use contract::{BrokenProgram, NodeOptions, Object, ReplicaStates, Setting, World};
+use contract::{BrokenProgram, ClusterConfig, NodeOptions, Object, ReplicaStates, World};
 use nemesis::lab::{self, EngineCommand};
 use record::store::layout;
 use record::text::quantity::Count;
@@ -103,11 +103,12 @@ impl TryInsideArgs {
             if custom.is_some() { vec![(Object::Own, Vec::new())] } else { objects(|f| system.offers(f)) };
         let object = objects.first().map_or(Object::Register, |(object, _)| *object);
         let clients = smoke_test::clients(object, self.nodes);
-        let setting = Setting { nodes: self.nodes, reserve: 0, clients, options: NodeOptions::default() };
-        let disks = Disks::OfTheMachine;
-        let clocks = Clocks::OfTheMachine;
+        let cluster_config =
+            ClusterConfig { nodes: self.nodes, reserve: 0, clients, options: NodeOptions::default() };
+        let disks = Disks::Host;
+        let clocks = Clocks::Host;
         let folder = self.folder.clone();
-        let config = RealConfig { setting, seed: 1, folder, disks, clocks, tcp_rto_max: None };
+        let config = RealConfig { cluster_config, seed: 1, folder, disks, clocks, tcp_rto_max: None };
         let begin = machine_time();
         let refuse = |error: io::Error| {
             let sentence = format!("{error}; logs are in {}", self.folder.display());
@@ -169,7 +170,7 @@ fn row(name: &str, message: &str) -> String {
 }
 
 fn nodes(world: &mut RealWorld) -> String {
-    let primaries = world.cluster().standing().primaries;
+    let primaries = world.cluster().cluster_state().primaries;
     let role = |node| primaries.get(node).map_or("", String::as_str);
     let addresses = world.addresses().0.iter();
     addresses

@@ -141,10 +141,10 @@ impl ReplayArgs {
         let mut last = None;
         let mut difference = None;
         for _ in 0..self.runs.get() {
-            let trial = SimRun::run(case, &SimRunOptions::recording(Recording::Events), &mut NoProgress);
-            endings.count(&trial.judgement.results);
-            difference = difference.or(trial.first_difference(folder)?);
-            last = Some(trial.judgement.results);
+            let run = SimRun::run(case, &SimRunOptions::recording(Recording::Events), &mut NoProgress);
+            endings.count(&run.analysis.results);
+            difference = difference.or(run.first_difference(folder)?);
+            last = Some(run.analysis.results);
         }
         let change = change(folder, case, registry);
         if let (Some(file), None) = (&difference, &change) {

@@ -284,8 +284,9 @@ impl Settings {
         let mut test = self.test(system, &workload, &nemeses)?;
         test.check()?;
         let schedule = self.schedule.as_ref().map(|path| read_schedule(path, &mut test)).transpose()?;
-        let free = (execution == Execution::InProcess && self.draws_settings()).then(|| self.free(&workload));
-        Ok(CaseTemplate { test, nemeses, free, schedule })
+        let randomized =
+            (execution == Execution::InProcess && self.draws_settings()).then(|| self.randomized(&workload));
+        Ok(CaseTemplate { test, nemeses, randomized, schedule })
     }
 
     fn chosen_workload(&self) -> Result<WorkloadChoice, SettingsError> {
@@ -346,7 +347,7 @@ impl Settings {
     }
 
     /// Each seed draws the settings that are not given here.
-    fn free(&self, workload: &WorkloadChoice) -> Randomized {
+    fn randomized(&self, workload: &WorkloadChoice) -> Randomized {
         let unless = |given: bool| if given { Choice::Given } else { Choice::Drawn };
         let schedule_given = self.schedule.is_some();
         // The log workloads define their number of replicas and clients, and their rate.

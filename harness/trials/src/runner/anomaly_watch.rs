@@ -118,10 +118,10 @@ impl StopCondition for AnomalyWatch {
     fn says_stop(
         &mut self,
         world: &dyn World,
-        departures: &[UnexpectedExit],
+        unexpected_exits: &[UnexpectedExit],
         faults: &[FaultRecord],
     ) -> bool {
-        if departures.iter().any(|exit| exit.status != ExitReason::OutOfMemory) {
+        if unexpected_exits.iter().any(|exit| exit.status != ExitReason::OutOfMemory) {
             self.found.insert(AnomalyKind::Departed);
         }
         if let Ok(Checked { found, next_due }) = self.replies.try_recv() {
@@ -172,9 +172,9 @@ impl Worker {
             return Ok(BTreeSet::new());
         };
         let began_ns = self.began_ns;
-        let clients = self.test.setting().clients.lifetime();
+        let clients = self.test.cluster_config().clients.lifetime();
         let facts = RunFacts { history, began_ns, clients, quiet: None, traffic: None };
-        Ok(log_checker.examine(&facts).anomalies.iter().map(|anomaly| anomaly.kind).collect())
+        Ok(log_checker.check_logs(&facts).anomalies.iter().map(|anomaly| anomaly.kind).collect())
     }
 
     fn in_history(&self, history: &History, within: Duration) -> BTreeSet<AnomalyKind> {

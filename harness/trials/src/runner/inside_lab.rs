@@ -98,11 +98,11 @@ fn since(then: Duration) -> f64 {
 
 fn config(Case { test, schedule }: &Case, folder: &RunFolder) -> RealConfig {
     RealConfig {
-        setting: test.setting(),
+        cluster_config: test.cluster_config(),
         seed: test.seed,
         folder: folder.path().to_owned(),
-        disks: if schedule.needs_disks() { Disks::ThatFail } else { Disks::OfTheMachine },
-        clocks: if schedule.needs_clocks() { Clocks::Separate } else { Clocks::OfTheMachine },
+        disks: if schedule.needs_disks() { Disks::Faulty } else { Disks::Host },
+        clocks: if schedule.needs_clocks() { Clocks::Separate } else { Clocks::Host },
         tcp_rto_max: test.tcp_rto_max,
     }
 }

@@ -94,11 +94,12 @@ pub(super) fn write(analyzed: &AnalyzedRun, folder: &RunFolder) -> io::Result<()
 }
 
 impl NodeArtifacts for Artifacts<'_> {
-    fn examine(&self, history: &History, quiet: Option<Window>) -> Option<LogReport> {
+    fn check_logs(&self, history: &History, quiet: Option<Window>) -> Option<LogReport> {
         let mut log_checker = log_checker_of(self.test, &self.traces, &self.ended.shortages, self.faults)?;
         let began_ns = self.ended.began_ns;
-        let clients = self.test.setting().clients.lifetime();
-        let log_report = log_checker.examine(&RunFacts { history, began_ns, clients, quiet, traffic: None });
+        let clients = self.test.cluster_config().clients.lifetime();
+        let log_report =
+            log_checker.check_logs(&RunFacts { history, began_ns, clients, quiet, traffic: None });
         self.log_checker.get_or_init(|| log_checker);
         Some(log_report)
     }

@@ -123,7 +123,7 @@ pub(super) fn serve_clients(directory: &Path, registry: &Registry) -> io::Result
     let roster = test.roster();
     let addresses = client_host::addresses(&roster);
     test.system.processes()?.prepare_clients(&addresses);
-    client_host::serve(test.system.processes()?.clients(&roster, &addresses, test.setting().clients))
+    client_host::serve(test.system.processes()?.clients(&roster, &addresses, test.cluster_config().clients))
 }
 
 fn attempt(
@@ -191,14 +191,10 @@ fn new_world(Case { test, schedule }: &Case) -> io::Result<TracedWorld> {
     // Where the system came from is nothing that a program may see.
     let for_clients = Test { origin: Some(PathBuf::new()), system_commit: None, ..test.clone() };
     let config = TracedConfig {
-        setting: test.setting(),
+        cluster_config: test.cluster_config(),
         seed: test.seed,
         // Only a disk stamps files with the time of their node.
-        disks: if schedule.needs_disks() || schedule.needs_clocks() {
-            Disks::ThatFail
-        } else {
-            Disks::OfTheMachine
-        },
+        disks: if schedule.needs_disks() || schedule.needs_clocks() { Disks::Faulty } else { Disks::Host },
         write_client_files: &|directory| test_file::write(&for_clients, &RunFolder::open(directory)),
         interrupted: interrupted()?,
     };

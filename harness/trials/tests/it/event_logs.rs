@@ -29,14 +29,14 @@ fn case(system: &SystemUnderTest, flaw: Option<&str>, seed: u64) -> Case {
         test,
         nemeses: Selection::within("all", &trials::config::test::families(&**system))
             .expect("all is a selection"),
-        free: Some(Randomized { nodes: Choice::Given, ..Randomized::ALL }),
+        randomized: Some(Randomized { nodes: Choice::Given, ..Randomized::ALL }),
         schedule: None,
     };
     template.case(seed, 0).expect("the template makes a case")
 }
 
 /// The anomalies in the event logs of a run. Checks that the oracles of the simulation found some, too, or none.
-fn examine(system: &str, flaw: Option<&str>, seed: u64) -> Vec<String> {
+fn check_logs(system: &str, flaw: Option<&str>, seed: u64) -> Vec<String> {
     let case = case(&system.parse().expect("it is one of ours"), flaw, seed);
     let run = SimRun::run(&case, &SimRunOptions::recording(Recording::Events), &mut NoProgress);
     let mut log_checker = case
@@ -50,14 +50,14 @@ fn examine(system: &str, flaw: Option<&str>, seed: u64) -> Vec<String> {
         let lines = std::str::from_utf8(log).expect("event logs are text").lines();
         lines.for_each(|line| log_checker.read(*node, line));
     }
-    let log_report = log_checker.examine(&RunFacts {
+    let log_report = log_checker.check_logs(&RunFacts {
         history: &History::builder().finish(),
         began_ns: 0,
         clients: Lifetime::Process,
         quiet: None,
         traffic: None,
     });
-    let judges = &run.judgement.results.checkers;
+    let judges = &run.analysis.results.checkers;
     let oracles = judges.iter().find(|judge| judge.name == "oracles").expect("the oracles judge every run");
     assert_eq!(log_report.events, oracles.checked_keys);
     let found: Vec<String> = log_report.anomalies.iter().map(ToString::to_string).collect();
@@ -69,7 +69,7 @@ fn examine(system: &str, flaw: Option<&str>, seed: u64) -> Vec<String> {
 fn the_logs_of_correct_systems_have_no_anomalies() {
     for system in ["paxos", "vr", "pb"] {
         for seed in 1..=5 {
-            let found = examine(system, None, seed);
+            let found = check_logs(system, None, seed);
             assert!(found.is_empty(), "{system}, seed {seed}: {found:#?}");
         }
     }
@@ -83,7 +83,7 @@ fn the_logs_of_flawed_systems_have_anomalies() {
         ("vr", "vr-quorum-counts-self-twice", "not-replicated"),
         ("vr", "vr-recovery-forgets-view", "forgotten"),
     ] {
-        let found: Vec<String> = (1..=5).flat_map(|seed| examine(system, Some(flaw), seed)).collect();
+        let found: Vec<String> = (1..=5).flat_map(|seed| check_logs(system, Some(flaw), seed)).collect();
         let is_found = found.iter().any(|anomaly| anomaly.starts_with(kind));
         assert!(is_found, "{flaw}: {found:#?}");
     }
@@ -92,6 +92,6 @@ fn the_logs_of_flawed_systems_have_anomalies() {
 #[test]
 fn the_logs_of_primary_backup_show_what_its_simulation_showed() {
     for flaw in ["pb-ack-before-sync", "pb-forward-unordered", "vs-volatile"] {
-        assert!((21..80).any(|seed| !examine("pb", Some(flaw), seed).is_empty()), "{flaw} was not found");
+        assert!((21..80).any(|seed| !check_logs("pb", Some(flaw), seed).is_empty()), "{flaw} was not found");
     }
 }

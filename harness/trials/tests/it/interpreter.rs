@@ -23,7 +23,7 @@ use trials::workload::Workload;
 use trials::{Case, Test};
 
 use crate::mock_world::Call::{Completed, Healed, Injected, Invoked, Retired, Verified};
-use crate::mock_world::{MockWorld, ok, roster, standing, unknown};
+use crate::mock_world::{MockWorld, cluster_state, ok, roster, unknown};
 use crate::script::Script;
 
 /// The recovery limit in these runs.
@@ -46,7 +46,7 @@ impl Ran {
     }
 
     fn final_phase(&self) -> &FinalPhase {
-        &self.observations().aftermath
+        &self.observations().final_phase
     }
 
     fn faults(&self) -> &[FaultRecord] {
@@ -91,7 +91,7 @@ fn under(faults: Vec<Episode>) -> Ran {
 }
 
 fn among(states: impl Fn(Duration) -> ClusterState + 'static, faults: Vec<Episode>) -> Ran {
-    usual(faults, |context| context.standings = Box::new(states))
+    usual(faults, |context| context.cluster_states = Box::new(states))
 }
 
 /// A fault of one node, with its times in milliseconds.
@@ -213,7 +213,7 @@ fn an_impossible_fault_is_recorded_as_skipped() {
     // There is no primary until 50 ms have passed.
     let kill = |id, times| Episode { target: Target::Primaries, ..fault(id, Fault::Kill, times) };
     let ran = among(
-        |now| standing(if now < ms(50) { &[] } else { &[1] }, &[]),
+        |now| cluster_state(if now < ms(50) { &[] } else { &[1] }, &[]),
         vec![kill(1, 20..40), kill(2, 60..80)],
     );
     let [first, second, ..] = ran.faults() else { panic!("two faults were due") };
@@ -298,7 +298,7 @@ fn a_system_without_data_is_asked_for_a_shorter_time_and_its_excuse_is_recorded(
 
 #[test]
 fn the_final_kill_waits_for_a_primary_that_the_system_can_lose() {
-    let ran = among(|now| standing(&[2], if now < ms(2_000) { &[1, 3] } else { &[2] }), Vec::new());
+    let ran = among(|now| cluster_state(&[2], if now < ms(2_000) { &[1, 3] } else { &[2] }), Vec::new());
     let at = ran.world.time_of(&Injected(1)).expect("it was killed");
     assert!((ms(2_000)..ms(2_100)).contains(&at), "{at:?}");
     let kill = &ran.faults()[0];
@@ -309,7 +309,7 @@ fn the_final_kill_waits_for_a_primary_that_the_system_can_lose() {
 
 #[test]
 fn a_primary_that_the_system_cannot_lose_is_never_killed() {
-    let ran = among(|_| standing(&[2], &[1, 3]), Vec::new());
+    let ran = among(|_| cluster_state(&[2], &[1, 3]), Vec::new());
     assert_eq!(ran.final_phase().primary_killed, PrimaryKill::NoneExpendable);
     assert_eq!(ran.world.calls(|call| matches!(call, Injected(_))), []);
     assert!(RECOVERY <= ran.observations().recover, "the interpreter waited for the whole limit");
@@ -344,7 +344,7 @@ fn an_interrupted_run_stops_at_once_heals_and_keeps_its_record() {
 #[test]
 fn after_a_change_of_primary_new_clients_read_from_every_node() {
     let mut context = MockWorld::answering_after(5);
-    context.standings = Box::new(|now| standing(&[if now < ms(500) { 1 } else { 2 }], &[1, 2, 3]));
+    context.cluster_states = Box::new(|now| cluster_state(&[if now < ms(500) { 1 } else { 2 }], &[1, 2, 3]));
     let ran = run(context, Script::steady(10, 1_000), 6, Vec::new());
     let reads = ran.world.calls.iter().filter_map(|(time, call)| match call {
         Invoked(Function::Read, _, process) if *time < ms(900) => Some((*time, process.0)),
@@ -379,7 +379,8 @@ fn nodes_that_exit_by_themselves_are_recorded_at_any_time() {
     };
     let leaving = [(1, 50), (2, 4_000), (3, 9_500)].map(left);
     let ran = usual(Vec::new(), |context| {
-        (context.standings, context.leaving) = (Box::new(|_| standing(&[1], &[])), leaving.to_vec());
+        (context.cluster_states, context.leaving) =
+            (Box::new(|_| cluster_state(&[1], &[])), leaving.to_vec());
     });
-    assert_eq!(ran.observations().departures, leaving);
+    assert_eq!(ran.observations().unexpected_exits, leaving);
 }

@@ -36,7 +36,7 @@ pub(crate) struct MockWorld {
     due: BTreeMap<(Duration, usize), Completion>,
     answers: Answers,
     /// The roles of the nodes at a given time.
-    pub(crate) standings: Box<dyn Fn(Duration) -> ClusterState>,
+    pub(crate) cluster_states: Box<dyn Fn(Duration) -> ClusterState>,
     pub(crate) roster: Roster,
     /// The time from which on the run is interrupted.
     pub(crate) interrupted_from: Option<Duration>,
@@ -60,7 +60,7 @@ impl MockWorld {
             still_looks: 0,
             due: BTreeMap::new(),
             answers: Box::new(answers),
-            standings: Box::new(|_| standing(&[1], &[1, 2, 3])),
+            cluster_states: Box::new(|_| cluster_state(&[1], &[1, 2, 3])),
             roster: roster(3),
             interrupted_from: None,
             unseen: BTreeSet::new(),
@@ -128,7 +128,7 @@ impl World for MockWorld {
         self
     }
 
-    fn departures(&mut self) -> Vec<UnexpectedExit> {
+    fn unexpected_exits(&mut self) -> Vec<UnexpectedExit> {
         self.leaving.extract_if(.., |exit| exit.at <= self.now).collect()
     }
 
@@ -146,8 +146,8 @@ impl Cluster for MockWorld {
         &self.roster
     }
 
-    fn standing(&mut self) -> ClusterState {
-        (self.standings)(self.now)
+    fn cluster_state(&mut self) -> ClusterState {
+        (self.cluster_states)(self.now)
     }
 
     fn inject(&mut self, id: FaultId, _action: &Action) -> io::Result<()> {
@@ -183,7 +183,7 @@ pub(crate) fn roster(replicas: usize) -> Roster {
 }
 
 /// These replicas consider themselves primaries, and the `expendable` ones may be killed.
-pub(crate) fn standing(primaries: &[usize], expendable: &[usize]) -> ClusterState {
+pub(crate) fn cluster_state(primaries: &[usize], expendable: &[usize]) -> ClusterState {
     let words = |number: &usize| (NodeId::replica(*number), "primary of view 7".to_owned());
     ClusterState {
         primaries: primaries.iter().map(words).collect(),

@@ -37,3 +37,23 @@ impl crate::real::RealWorld {
         Self::open_without_warm_up(system, config)
     }
 }
+
+#[cfg(target_os = "linux")]
+#[expect(non_upper_case_globals, reason = "they were variants")]
+impl crate::real::Disks {
+    #[doc(hidden)]
+    #[deprecated(note = "use `Host`")]
+    pub const OfTheMachine: Self = Self::Host;
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `Faulty`")]
+    pub const ThatFail: Self = Self::Faulty;
+}
+
+#[cfg(target_os = "linux")]
+#[expect(non_upper_case_globals, reason = "they were variants")]
+impl crate::real::Clocks {
+    #[doc(hidden)]
+    #[deprecated(note = "use `Host`")]
+    pub const OfTheMachine: Self = Self::Host;
+}

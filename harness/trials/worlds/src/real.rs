@@ -25,7 +25,7 @@ use std::time::{Duration, Instant};
 
 use contract::log_checker::Shortage;
 use contract::observations::{Starvation, UnexpectedExit};
-use contract::{Addresses, Pause, ProcessSystem, ReplicaStates, Setting, World};
+use contract::{Addresses, ClusterConfig, Pause, ProcessSystem, ReplicaStates, World};
 use histories::{Completion, Invocation, Key, Process};
 use nemesis::machine::Machine;
 use nemesis::{Cluster, Verification};
@@ -52,7 +52,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 /// How to start a real cluster.
 #[derive(Debug, Clone)]
 pub struct RealConfig {
-    pub setting: Setting,
+    pub cluster_config: ClusterConfig,
     pub seed: u64,
     /// Every node gets a directory in here, with its own name.
     pub folder: PathBuf,
@@ -66,15 +66,15 @@ pub struct RealConfig {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Disks {
     /// In the directory of the run.
-    OfTheMachine,
+    Host,
     /// On disks that can lose power and fail. They are in memory until the run is over.
-    ThatFail,
+    Faulty,
 }
 
 /// Which wall-clock time the nodes read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Clocks {
-    OfTheMachine,
+    Host,
     /// Each node has its own, which shows the real time until it is set.
     Separate,
 }
@@ -100,7 +100,7 @@ impl RealWorld {
     /// when the user ends the run.
     pub fn open(system: &dyn ProcessSystem, config: &RealConfig) -> io::Result<Self> {
         let world = Self::open_without_warm_up(system, config)?;
-        if let Err(reason) = world.clients.rehearse(|| world.check_running())? {
+        if let Err(reason) = world.clients.warm_up(|| world.check_running())? {
             // A client may fail because its node has just ended.
             world.check_running()?;
             return Err(world.cluster.failed_start(reason));
@@ -124,7 +124,7 @@ impl RealWorld {
         let mut cluster = RealCluster::open(system, config)?;
         system.prepare(&cluster.addresses, &config.folder)?;
         cluster.form(system.forms_within(), &interrupted)?;
-        let clients = system.clients(cluster.roster(), &cluster.addresses, config.setting.clients);
+        let clients = system.clients(cluster.roster(), &cluster.addresses, config.cluster_config.clients);
         let clients = ClientThread::start(clients)?;
         cluster.start_administrator(system)?;
         let processors = StarvationMonitor::start(&cluster);
@@ -185,7 +185,7 @@ impl World for RealWorld {
         self.cluster.limit_logs();
         loop {
             let left = until.saturating_sub(self.now());
-            if !self.cluster.demands.watch.is_active() {
+            if !self.cluster.desired_state.watch.is_active() {
                 return self.clients.wait(left);
             }
             let completions = self.clients.wait(left.min(POLL_INTERVAL));
@@ -219,8 +219,8 @@ impl World for RealWorld {
         &mut self.cluster
     }
 
-    fn departures(&mut self) -> Vec<UnexpectedExit> {
-        self.cluster.departures(self.now())
+    fn unexpected_exits(&mut self) -> Vec<UnexpectedExit> {
+        self.cluster.unexpected_exits(self.now())
     }
 
     fn starvations(&mut self) -> Vec<Starvation> {

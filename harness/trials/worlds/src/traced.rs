@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use contract::log_checker::Shortage;
 use contract::observations::UnexpectedExit;
-use contract::{BrokenProgram, Pause, ProcessSystem, ReplicaStates, Setting, World};
+use contract::{BrokenProgram, ClusterConfig, Pause, ProcessSystem, ReplicaStates, World};
 use histories::{Completion, Invocation, Key, Process};
 use nemesis::machine::Machine;
 use nemesis::{Cluster, Verification};
@@ -45,7 +45,7 @@ const REQUEST_TIME_MAX: Duration = Duration::from_hours(1);
 
 /// How to simulate a cluster of an external system.
 pub struct TracedConfig<'a> {
-    pub setting: Setting,
+    pub cluster_config: ClusterConfig,
     pub seed: u64,
     pub disks: Disks,
     /// Writes to a directory what `tribunal clients` reads there.
@@ -185,7 +185,7 @@ impl TracedWorld {
                 event => self.cluster.handle(event),
             }
         }
-        self.cluster.notice_first_messages();
+        self.cluster.report_first_messages();
         Ok(())
     }
 
@@ -257,7 +257,7 @@ impl World for TracedWorld {
         &mut self.cluster
     }
 
-    fn departures(&mut self) -> Vec<UnexpectedExit> {
+    fn unexpected_exits(&mut self) -> Vec<UnexpectedExit> {
         self.cluster.take_exits(self.now())
     }
 

@@ -64,7 +64,7 @@ impl DiskFault {
     /// Whether the random schedules of its family draw it in a world with this `visibility`. In simulated runs the later faults happen only if
     /// they are named, so that old seeds draw the same faults.
     pub(super) fn is_usual_at(self, visibility: Visibility) -> bool {
-        visibility == Visibility::Outside || self == Self::SlowSync
+        visibility == Visibility::BlackBox || self == Self::SlowSync
     }
 
     pub(super) fn plan(self, target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {

@@ -83,7 +83,7 @@ impl PacketFault {
     /// Whether the random schedules of its family draw it in a world with this `visibility`. In simulated runs the later faults happen only if
     /// they are named, so that old seeds draw the same faults.
     pub(super) fn is_usual_at(self, visibility: Visibility) -> bool {
-        visibility == Visibility::Outside || !matches!(self, Self::Corrupt | Self::Jitter | Self::Flapping)
+        visibility == Visibility::BlackBox || !matches!(self, Self::Corrupt | Self::Jitter | Self::Flapping)
     }
 
     pub(super) fn plan(self, target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
@@ -191,7 +191,7 @@ fn one_kind(fault: PacketFault, now: &mut ChoiceContext<'_>) -> Option<&'static 
     }
     let is_one = now.rng.random_range(0..ONE_KIND_ONE_IN) == 0 || fault == PacketFault::HoldKind;
     // Drawn even if it is not used, so that the later draws of a seed stay the same.
-    let kind = now.standing.kinds.choose(now.rng).copied();
+    let kind = now.cluster_state.kinds.choose(now.rng).copied();
     if is_one { kind } else { None }
 }
 

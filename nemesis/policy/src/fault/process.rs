@@ -129,7 +129,7 @@ pub(super) fn kill_expendable(target: &Target, now: &mut ChoiceContext<'_>) -> R
         }
     };
     let spare: Vec<NodeId> =
-        all.iter().copied().filter(|node| now.standing.expendable.contains(node)).collect();
+        all.iter().copied().filter(|node| now.cluster_state.expendable.contains(node)).collect();
     let nodes = sample(&spare, 1, now.rng);
     let Some(node) = nodes.first() else {
         return Err(format!("the system does not claim to survive the loss of any of {} now", list(&all)));
@@ -141,7 +141,7 @@ pub(super) fn kill_expendable(target: &Target, now: &mut ChoiceContext<'_>) -> R
 /// The node to spare because `nodes` hold all copies of the data: killing them all would lose it permanently, and the rest of the run would
 /// show nothing. Nodes that the schedule names regardless of their roles are never spared.
 fn last_copy(target: &Target, nodes: &[NodeId], now: &mut ChoiceContext<'_>) -> Option<NodeId> {
-    let copies: Vec<NodeId> = now.standing.copies.iter().copied().collect();
+    let copies: Vec<NodeId> = now.cluster_state.copies.iter().copied().collect();
     let is_lost = !copies.is_empty() && copies.iter().all(|copy| nodes.contains(copy));
     (is_lost && !matches!(target, Target::Named(_))).then(|| one_of(&copies, now.rng))
 }

@@ -19,8 +19,8 @@ impl<M: Machine> crate::Cluster for M {
         self.nodes()
     }
 
-    fn standing(&mut self) -> ClusterState {
-        standing(self)
+    fn cluster_state(&mut self) -> ClusterState {
+        cluster_state(self)
     }
 
     fn inject(&mut self, id: FaultId, action: &Action) -> io::Result<()> {
@@ -36,13 +36,13 @@ impl<M: Machine> crate::Cluster for M {
     }
 
     fn watch(&mut self, triggers: Vec<Trigger>) {
-        self.demands().watch.set(triggers);
+        self.desired_state().watch.set(triggers);
         self.on_new_triggers();
     }
 
     fn occurrences(&mut self) -> Vec<Occurrence> {
         self.on_events_taken();
-        self.demands().watch.take()
+        self.desired_state().watch.take()
     }
 
     fn take_damage(&mut self) -> Damage {
@@ -63,27 +63,27 @@ impl<M: Machine> crate::Cluster for M {
 }
 
 /// The current primaries, members and expendable nodes.
-fn standing<M: Machine>(machine: &mut M) -> ClusterState {
+fn cluster_state<M: Machine>(machine: &mut M) -> ClusterState {
     let running = machine.running();
     let now = machine.time();
     let roster = machine.nodes().clone();
-    let faults = &machine.demands().faults;
+    let faults = &machine.desired_state().faults;
     let sound = running.iter().copied().filter(|node| faults.is_sound(*node, now, roster.clients)).collect();
     let health = Health { running, sound };
     let kinds = machine.kinds().to_vec();
-    let state = ClusterState { kinds, ..machine.observer().standing(&health) };
+    let state = ClusterState { kinds, ..machine.observer().cluster_state(&health) };
     if machine.membership().is_none() {
         return state;
     }
-    machine.demands().members.apply_to(state, &roster, &health.sound)
+    machine.desired_state().members.apply_to(state, &roster, &health.sound)
 }
 
 /// Applies `action` as fault `id`.
 fn inject(machine: &mut impl Machine, id: FaultId, action: &Action) -> io::Result<()> {
     let now = machine.time();
-    let demands = machine.demands();
-    demands.faults.add(id, action);
-    demands.members.add(now, id, action);
+    let desired_state = machine.desired_state();
+    desired_state.faults.add(id, action);
+    desired_state.members.add(now, id, action);
     match action {
         Action::Stop(nodes) => return nodes.iter().try_for_each(|&node| machine.stop(node)),
         Action::Disturb(disturbance) => machine.disturb(id, disturbance)?,
@@ -110,16 +110,16 @@ fn can_repair(machine: &impl Machine, action: &Action) -> bool {
 /// Makes the disks of fault `id` work again. A node that has ended stays down until the fault is healed.
 fn repair<M: Machine>(machine: &mut M, id: FaultId, action: &Action) -> io::Result<()> {
     let Action::FailDisk { nodes, .. } = action else { return Ok(()) };
-    machine.demands().faults.repair(id);
+    machine.desired_state().faults.repair(id);
     set(machine, nodes, ActiveFaults::disk_failures, M::set_disk_failures)
 }
 
 /// Ends fault `id`.
 fn heal(machine: &mut impl Machine, id: FaultId, action: &Action) -> io::Result<()> {
     let now = machine.time();
-    let demands = machine.demands();
-    demands.faults.remove(now, id);
-    demands.members.remove(now, id);
+    let desired_state = machine.desired_state();
+    desired_state.faults.remove(now, id);
+    desired_state.members.remove(now, id);
     match action {
         // A node may still be shutting down.
         Action::Stop(nodes) => set(machine, nodes, |_, _| NodeState::Down, Machine::set_node)?,
@@ -170,7 +170,7 @@ fn apply<M: Machine>(machine: &mut M, action: &Action) -> io::Result<()> {
         Action::Disturb(_) => Ok(()),
         Action::Change(_) => {
             let roster = machine.nodes().clone();
-            let members = machine.demands().members.goal(&roster);
+            let members = machine.desired_state().members.goal(&roster);
             if let Some(membership) = machine.membership() {
                 membership.ask_for_members(&members);
             }
@@ -184,15 +184,15 @@ fn resources(machine: &mut impl Machine) -> io::Result<&mut dyn Resources> {
     machine.resources().ok_or_else(|| io::Error::other("this world cannot limit resources"))
 }
 
-/// Gives each of some nodes or links the state that is `demanded` of it.
+/// Gives each of some nodes or links the state that is `desired` of it.
 fn set<M: Machine, Part: Copy, State>(
     machine: &mut M,
     parts: &BTreeSet<Part>,
-    demanded: fn(&ActiveFaults, Part) -> State,
+    desired: fn(&ActiveFaults, Part) -> State,
     change: fn(&mut M, Part, State) -> io::Result<()>,
 ) -> io::Result<()> {
     parts.iter().try_for_each(|&part| {
-        let state = demanded(&machine.demands().faults, part);
+        let state = desired(&machine.desired_state().faults, part);
         change(machine, part, state)
     })
 }
@@ -225,7 +225,7 @@ fn verify(machine: &mut impl Machine, id: FaultId, action: &Action) -> Verificat
         Action::Change(_) => {
             let now = machine.time();
             let group = machine.observer().group().unwrap_or_default();
-            return machine.demands().members.check(now, id, &group);
+            return machine.desired_state().members.check(now, id, &group);
         }
     };
     checked.map_or_else(Verification::DoesNot, |()| Verification::Holds)

@@ -14,7 +14,7 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The changes that active faults demand.
 #[derive(Debug, Default)]
 pub(super) struct MemberChanges {
-    demanded: BTreeMap<FaultId, RequestedChange>,
+    requested: BTreeMap<FaultId, RequestedChange>,
     /// Other active faults.
     others: BTreeSet<FaultId>,
     /// When the last of the others ended.
@@ -34,13 +34,13 @@ impl MemberChanges {
     pub(super) fn add(&mut self, now: Duration, id: FaultId, action: &Action) {
         let Action::Change(change) = action else {
             self.others.insert(id);
-            self.demanded.values_mut().for_each(|demand| demand.disturbed = true);
+            self.requested.values_mut().for_each(|demand| demand.disturbed = true);
             return;
         };
         let recently = self.healed.is_some_and(|healed| now < healed + CHANGE_TIMEOUT);
         let disturbed = recently || !self.others.is_empty();
         let demand = RequestedChange { change: change.clone(), since: now, disturbed };
-        self.demanded.insert(id, demand);
+        self.requested.insert(id, demand);
     }
 
     /// Fault `id` ends at `now`.
@@ -49,12 +49,12 @@ impl MemberChanges {
         if was_other {
             self.healed = Some(now);
         }
-        self.demanded.remove(&id);
+        self.requested.remove(&id);
     }
 
     /// The members that the active faults demand.
     pub(super) fn goal(&self, roster: &Roster) -> BTreeSet<NodeId> {
-        Change::together(self.demanded.values().map(|demand| &demand.change), roster)
+        Change::together(self.requested.values().map(|demand| &demand.change), roster)
     }
 
     /// Sets the members of `state`, and removes from its expendable nodes those that the members cannot do without. Only `sound` members
@@ -77,7 +77,7 @@ impl MemberChanges {
 
     /// Whether `group` has made the change that fault `id` demands, and if not, whether it may take longer.
     pub(super) fn check(&self, now: Duration, id: FaultId, group: &Group) -> Verification {
-        let Some(demand) = self.demanded.get(&id) else {
+        let Some(demand) = self.requested.get(&id) else {
             return Verification::DoesNot("the group was not asked to change".to_owned());
         };
         if group.begun && demand.change.holds_in(&group.members) {

@@ -38,7 +38,7 @@ impl TriggerWatch {
     }
 
     /// Records an event at `node` if a fault waits for it. Returns whether one does.
-    pub fn notice(&mut self, event: Event, detail: &str, node: NodeId) -> bool {
+    pub fn report_event(&mut self, event: Event, detail: &str, node: NodeId) -> bool {
         let is_wanted = self.triggers.iter().any(|trigger| trigger.concerns(event, detail));
         if is_wanted {
             self.seen.push(Occurrence { event, detail: detail.to_owned(), node: Some(node) });

@@ -26,7 +26,7 @@ pub struct Nemesis {
     pub about: &'static str,
     /// The faults and targets to draw from; each once before any comes again.
     pub attacks: Vec<Attack>,
-    pub rhythm: Cadence,
+    pub cadence: Cadence,
 }
 
 /// How the faults of a nemesis follow each other.
@@ -119,7 +119,7 @@ impl Nemesis {
             family,
             about: family.get_documentation().expect("every family has a sentence"),
             attacks: faults.flat_map(attacks).collect(),
-            rhythm: Cadence::Apart,
+            cadence: Cadence::Apart,
         }
     }
 
@@ -130,7 +130,7 @@ impl Nemesis {
             family: fault.family(),
             about: fault.about(),
             attacks,
-            rhythm: Cadence::Apart,
+            cadence: Cadence::Apart,
         }
     }
 
@@ -142,7 +142,7 @@ impl Nemesis {
 
     /// The most faults that it begins in one interval.
     pub(crate) fn faults_per_interval_max(&self) -> usize {
-        match self.rhythm {
+        match self.cadence {
             Cadence::Apart
             | Cadence::Unbroken
             | Cadence::Round
@@ -168,13 +168,14 @@ impl Nemesis {
     /// Whether a simulated run may have its faults although the user named only their family.
     #[must_use]
     pub fn is_usual(&self) -> bool {
-        self.is_survivable() && self.attacks.iter().all(|attack| attack.fault.is_usual_at(Visibility::Inside))
+        self.is_survivable()
+            && self.attacks.iter().all(|attack| attack.fault.is_usual_at(Visibility::WhiteBox))
     }
 
     /// Whether any of its faults can be done to a simulated system of these nodes.
     #[must_use]
     pub fn can_strike(&self, roster: &Roster) -> bool {
-        self.attacks_on(roster, Visibility::Inside).is_ok()
+        self.attacks_on(roster, Visibility::WhiteBox).is_ok()
     }
 
     /// Its faults that a world with this visibility can do to a system of these nodes, each with the targets that exist there.
@@ -215,7 +216,7 @@ fn attacks(fault: Fault) -> impl Iterator<Item = Attack> {
 /// A nemesis with one fault.
 fn single(name: &'static str, about: &'static str, fault: Fault, targets: &'static [Target]) -> Nemesis {
     let attacks = vec![Attack { fault, targets }];
-    Nemesis { name, family: fault.family(), about, attacks, rhythm: Cadence::Apart }
+    Nemesis { name, family: fault.family(), about, attacks, cadence: Cadence::Apart }
 }
 
 fn splits() -> Nemesis {
@@ -225,7 +226,7 @@ fn splits() -> Nemesis {
         family: Family::Partition,
         about: "The members are split as in Jepsen and Maelstrom: one, majority, minority-third or majorities-ring.",
         attacks: shapes.into_iter().map(Fault::Partition).flat_map(attacks).collect(),
-        rhythm: Cadence::Apart,
+        cadence: Cadence::Apart,
     }
 }
 
@@ -233,7 +234,7 @@ fn splits() -> Nemesis {
 fn ordered() -> [Nemesis; 4] {
     [
         Nemesis {
-            rhythm: Cadence::Unbroken,
+            cadence: Cadence::Unbroken,
             ..single(
                 TURNS,
                 "One node after another is cut off from all others, the next before the last one has caught up.",
@@ -242,7 +243,7 @@ fn ordered() -> [Nemesis; 4] {
             )
         },
         Nemesis {
-            rhythm: Cadence::Round,
+            cadence: Cadence::Round,
             ..single(
                 ROUND,
                 "One kind of a node's messages is held while the primary role rotates, until that node is primary again.",
@@ -251,7 +252,7 @@ fn ordered() -> [Nemesis; 4] {
             )
         },
         Nemesis {
-            rhythm: Cadence::LateVotes,
+            cadence: Cadence::LateVotes,
             ..single(
                 LATE_VOTES,
                 "One kind of a node's messages is held while the primary role rotates, until that node begins its second view change.",
@@ -260,7 +261,7 @@ fn ordered() -> [Nemesis; 4] {
             )
         },
         Nemesis {
-            rhythm: Cadence::CommonNode,
+            cadence: Cadence::CommonNode,
             ..single(
                 COMMON_NODE,
                 "Two majorities have one node in common, which is killed between two steps.",
@@ -281,10 +282,10 @@ fn continuous() -> [Nemesis; 2] {
             family: Family::Packet,
             about: "All the time, messages between members are lost, duplicated and reordered, but too little to stop the system.",
             attacks: faults.map(on_all_links).to_vec(),
-            rhythm: Cadence::Layered,
+            cadence: Cadence::Layered,
         },
         Nemesis {
-            rhythm: Cadence::QuickRestarts,
+            cadence: Cadence::QuickRestarts,
             ..single(
                 QUICK_RESTARTS,
                 "One node after another is killed between two effects, and restarted within milliseconds.",

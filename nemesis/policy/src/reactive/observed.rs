@@ -64,7 +64,7 @@ impl Observed {
 
     /// The running nodes that consider themselves primary.
     pub(super) fn primaries(&self) -> Vec<NodeId> {
-        self.snapshot.standing.primaries.keys().copied().collect()
+        self.snapshot.cluster_state.primaries.keys().copied().collect()
     }
 
     /// The share of all operations so far that succeeded.

@@ -56,16 +56,16 @@ impl Recording {
         self.scenario = now;
     }
 
-    /// The episode of a fault that begins `now`, at `cue` if there is one. It has no end yet.
+    /// The episode of a fault that begins `now`, at `start_condition` if there is one. It has no end yet.
     pub(super) fn draft(
         &self,
         fault: Fault,
         target: Target,
         seed: u64,
         now: Mark,
-        cue: Option<&StartCondition>,
+        start_condition: Option<&StartCondition>,
     ) -> Episode {
-        let (from, on) = match cue {
+        let (from, on) = match start_condition {
             None => (now.time, None),
             Some(StartCondition { trigger, since, .. }) => match counted(trigger, self.scenario, now) {
                 Some(trigger) => (self.scenario.time, Some(trigger)),
@@ -83,10 +83,16 @@ impl Recording {
         self.episodes.push(episode);
     }
 
-    /// Ends a fault `now`, at `cue` if there is one. In a replay, its events may come up to `slack` later.
-    pub(super) fn end(&mut self, id: FaultId, now: Mark, cue: Option<&StartCondition>, slack: Duration) {
+    /// Ends a fault `now`, at `start_condition` if there is one. In a replay, its events may come up to `slack` later.
+    pub(super) fn end(
+        &mut self,
+        id: FaultId,
+        now: Mark,
+        start_condition: Option<&StartCondition>,
+        slack: Duration,
+    ) {
         let Some(begun) = self.active.remove(&id) else { return };
-        let off = cue.and_then(|cue| counted(&cue.trigger, begun, now));
+        let off = start_condition.and_then(|start_condition| counted(&start_condition.trigger, begun, now));
         let episode = self.episodes.iter_mut().rfind(|episode| episode.id == id);
         close(episode.expect("an active fault has an episode"), begun.time, now.time, off, slack);
     }
@@ -135,16 +141,18 @@ mod tests {
             time: Duration::from_secs(seconds),
             counts: Counts { new_primaries, ..Counts::default() },
         };
-        let cue = StartCondition {
+        let start_condition = StartCondition {
             trigger: Trigger::next(Event::NewPrimary),
             since: Duration::from_secs(11),
             node: None,
         };
         let mut recording = Recording::default();
         recording.begin_scenario(mark(10, 5));
-        recording
-            .begin(recording.draft(Fault::Kill, Target::ThatNode, 0, mark(12, 7), Some(&cue)), mark(12, 7));
-        recording.end(FaultId(1), mark(13, 8), Some(&cue), Duration::from_secs(2));
+        recording.begin(
+            recording.draft(Fault::Kill, Target::ThatNode, 0, mark(12, 7), Some(&start_condition)),
+            mark(12, 7),
+        );
+        recording.end(FaultId(1), mark(13, 8), Some(&start_condition), Duration::from_secs(2));
         let [Episode { from, until, triggers, .. }] = &recording.episodes(Duration::MAX)[..] else {
             panic!()
         };

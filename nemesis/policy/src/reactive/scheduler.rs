@@ -174,7 +174,7 @@ impl Scheduler {
         let script = &self.script;
         let can_depose = script.can_fail_over() && script.allows_any(REMOVING);
         let has_quorums = 3 <= script.replicas().len();
-        let is_durable = script.observed().snapshot.standing.copies.is_empty();
+        let is_durable = script.observed().snapshot.cluster_state.copies.is_empty();
         let can_delay = script.allows_any(&[Family::Packet, Family::Partition]);
         match scenario {
             Scenario::Single(..) | Scenario::LastCopy => true,

@@ -123,9 +123,10 @@ impl Script {
     /// What `fault` would do to `target` now. `None` if it would do nothing.
     pub(super) fn plan(&self, fault: Fault, target: &Target, seed: u64) -> Option<Plan> {
         let control = self.0.control.borrow();
-        let episode = control.recording.draft(fault, target.clone(), seed, self.mark(), control.cue());
-        let that_node = control.cue().and_then(|cue| cue.node);
-        resolve(&episode, &self.config().roster, &self.observed().snapshot.standing, that_node).ok()
+        let episode =
+            control.recording.draft(fault, target.clone(), seed, self.mark(), control.start_condition());
+        let that_node = control.start_condition().and_then(|start_condition| start_condition.node);
+        resolve(&episode, &self.config().roster, &self.observed().snapshot.cluster_state, that_node).ok()
     }
 
     /// A seed for a fault. It has 32 bits, because people may have to read it and TOML's integers are signed.
@@ -143,9 +144,10 @@ impl Script {
         let Plan { action, nodes, .. } = self.plan(fault, &target, seed)?;
         let id = {
             let mut control = self.0.control.borrow_mut();
-            let episode = control.recording.draft(fault, target, seed, self.mark(), control.cue());
+            let episode =
+                control.recording.draft(fault, target, seed, self.mark(), control.start_condition());
             let id = episode.id;
-            let that_node = control.cue().and_then(|cue| cue.node);
+            let that_node = control.start_condition().and_then(|start_condition| start_condition.node);
             control.recording.begin(episode.clone(), self.mark());
             control.down.extend(restarted_after(action).map(|nodes| (id, nodes)));
             control.command = Some(Command::Begin { episode, that_node });
@@ -184,13 +186,13 @@ impl Script {
     /// Waits for the event of `trigger`. Returns `None` after `timeout`.
     pub(super) async fn event(&self, trigger: Trigger, timeout: Duration) -> Option<StartCondition> {
         self.0.control.borrow_mut().wait = Wait::For { left: trigger.count, trigger, since: self.now() };
-        self.suspend(timeout, Duration::MAX, || self.0.control.borrow().cue().is_some()).await;
+        self.suspend(timeout, Duration::MAX, || self.0.control.borrow().start_condition().is_some()).await;
         let mut control = self.0.control.borrow_mut();
-        let cue = control.cue().cloned();
-        if cue.is_none() {
+        let start_condition = control.start_condition().cloned();
+        if start_condition.is_none() {
             control.wait = Wait::Nothing;
         }
-        cue
+        start_condition
     }
 
     /// Notes the syncs and renames of nodes that can lose power during `wait`. That delays each of them a little, so it is not done always.
@@ -234,8 +236,8 @@ impl Script {
         let slack = self.failover_time().typical() * 2;
         let mut control = self.0.control.borrow_mut();
         control.recording.active().contains(&id).then_some(())?;
-        let cue = control.cue().cloned();
-        control.recording.end(id, self.mark(), cue.as_ref(), slack);
+        let start_condition = control.start_condition().cloned();
+        control.recording.end(id, self.mark(), start_condition.as_ref(), slack);
         self.0.observed.borrow_mut().starting.extend(control.down.remove(&id).unwrap_or_default());
         Some(Command::End(id))
     }
@@ -324,9 +326,9 @@ impl Script {
 }
 
 impl Control {
-    fn cue(&self) -> Option<&StartCondition> {
+    fn start_condition(&self) -> Option<&StartCondition> {
         match &self.wait {
-            Wait::Over(cue) => Some(cue),
+            Wait::Over(start_condition) => Some(start_condition),
             Wait::Nothing | Wait::For { .. } => None,
         }
     }

@@ -39,7 +39,7 @@ pub(super) struct Attacks {
 
 impl Attacks {
     pub(super) fn new(nemesis: &'static Nemesis, script: &Script) -> Result<Self, DrawError> {
-        let attacks = nemesis.attacks_on(&script.config().roster, Visibility::Outside);
+        let attacks = nemesis.attacks_on(&script.config().roster, Visibility::BlackBox);
         let attacks = attacks.map_err(|reason| DrawError::new(nemesis, reason))?;
         // Only disks that can lose power report what programs do to files.
         let file_events = match nemesis.family {
@@ -76,8 +76,9 @@ impl Attacks {
         let (_, first) = self.inject(script, None).await?;
         let reports_elections = 0 < script.observed().counts.view_changes;
         let event = if reports_elections && script.one_in(2) { Event::ViewChange } else { Event::NewPrimary };
-        let cue = script.event(Trigger::next(event), script.failovers(0.2..=2.0)).await;
-        let (_, other) = second.inject(script, cue.and_then(|cue| cue.node)).await?;
+        let start_condition = script.event(Trigger::next(event), script.failovers(0.2..=2.0)).await;
+        let (_, other) =
+            second.inject(script, start_condition.and_then(|start_condition| start_condition.node)).await?;
         script.sleep(second.brief(script)).await;
         await_completion(script, &other).await;
         script.end([other]).await;
@@ -112,11 +113,11 @@ impl Attacks {
             script.writes(script.number(1..=5)).await;
             return None;
         };
-        let cue = script.event(Trigger::next(event), FILE_EVENT_TIMEOUT).await;
-        if cue.is_none() {
+        let start_condition = script.event(Trigger::next(event), FILE_EVENT_TIMEOUT).await;
+        if start_condition.is_none() {
             self.file_events.borrow_mut().retain(|other| *other != event);
         }
-        cue?.node
+        start_condition?.node
     }
 
     fn brief(&self, script: &Script) -> Duration {

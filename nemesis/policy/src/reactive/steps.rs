@@ -55,7 +55,7 @@ impl Script {
 impl Script {
     /// The replicas that are members now.
     pub(super) fn replicas(&self) -> Vec<NodeId> {
-        let members = &self.observed().snapshot.standing.members;
+        let members = &self.observed().snapshot.cluster_state.members;
         if members.is_empty() {
             self.config().roster.replicas.clone()
         } else {
@@ -122,7 +122,7 @@ impl Script {
 
     /// Kills `nodes` or cuts their power, unless they hold all copies of data that is kept in memory.
     pub(super) async fn crash(&self, nodes: &[NodeId]) -> Option<Injected> {
-        let copies = self.observed().snapshot.standing.copies.clone();
+        let copies = self.observed().snapshot.cluster_state.copies.clone();
         if !copies.is_empty() && copies.iter().all(|copy| nodes.contains(copy)) {
             return None;
         }

@@ -78,9 +78,11 @@ impl Model {
                 self.work(&mut reactive);
             }
             if reactive.next_due().is_some_and(|due| due <= now) {
-                while let Some(command) =
-                    reactive.step(Snapshot { now, standing: self.standing(), ..Snapshot::default() })
-                {
+                while let Some(command) = reactive.step(Snapshot {
+                    now,
+                    cluster_state: self.cluster_state(),
+                    ..Snapshot::default()
+                }) {
                     self.obey(command, now, &mut reactive);
                 }
             }
@@ -93,7 +95,7 @@ impl Model {
     fn obey(&mut self, command: Command, now: Duration, reactive: &mut Reactive) {
         match command {
             Command::Begin { episode, that_node } => {
-                let plan = resolve(&episode, &self.config.roster, &self.standing(), that_node);
+                let plan = resolve(&episode, &self.config.roster, &self.cluster_state(), that_node);
                 self.active.insert(episode.id, plan.expect("no fault is skipped").action);
                 self.begun.push(now);
                 if !self.is_durable && self.running().is_empty() {
@@ -156,7 +158,7 @@ impl Model {
         running.contains(&node) && self.config.roster.replicas.len() < 2 * peers.count()
     }
 
-    fn standing(&self) -> ClusterState {
+    fn cluster_state(&self) -> ClusterState {
         let running = self.running();
         let primary = running.contains(&self.primary).then(|| (self.primary, "primary".to_owned()));
         let copies = if self.is_durable { BTreeSet::new() } else { running };

@@ -38,7 +38,7 @@ fn roster(members: usize) -> Roster {
     }
 }
 
-fn standing(primaries: &[&str], expendable: &[&str]) -> ClusterState {
+fn cluster_state(primaries: &[&str], expendable: &[&str]) -> ClusterState {
     let primary = |(view, name): (u64, &&str)| (node(name), format!("primary of view {view}"));
     ClusterState {
         primaries: (3..).zip(primaries).map(primary).collect::<BTreeMap<_, _>>(),
@@ -65,9 +65,9 @@ fn plan(fault: Fault, target: Target, seed: u64, roster: &Roster, state: &Cluste
 #[test]
 fn the_description_names_the_nodes_and_the_reason() {
     let roster = roster(4);
-    let standing = standing(&["n1"], &["n2"]);
+    let cluster_state = cluster_state(&["n1"], &["n2"]);
     let check = |fault: Fault, target: Target, expected: &str| {
-        assert_eq!(plan(fault, target, 1, &roster, &standing).words, expected);
+        assert_eq!(plan(fault, target, 1, &roster, &cluster_state).words, expected);
     };
     let partition = Fault::Partition;
     check(
@@ -128,10 +128,10 @@ fn an_impossible_fault_is_skipped_with_the_reason() {
 #[test]
 fn the_same_episode_and_standing_give_the_same_plan() {
     let roster = roster(7);
-    let standing = standing(&["n1", "n3"], &["n2", "n4", "n5"]);
+    let cluster_state = cluster_state(&["n1", "n3"], &["n2", "n4", "n5"]);
     for fault in Fault::all() {
         for seed in 0..SEEDS {
-            let resolve = || resolve(&episode(fault, fault.target_default(), seed), &roster, &standing);
+            let resolve = || resolve(&episode(fault, fault.target_default(), seed), &roster, &cluster_state);
             assert_eq!(resolve(), resolve());
         }
     }

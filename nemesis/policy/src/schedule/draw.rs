@@ -77,7 +77,7 @@ impl Schedule {
         if nemeses.iter().any(|nemesis| nemesis.name == Family::Kill.name()) {
             risk_the_last_copy(&mut draws, &pace, &mut stream(seed, "kill-all-at-last"));
             // Simulated runs are so many that chance combines these faults.
-            if pace.visibility == Visibility::Outside {
+            if pace.visibility == Visibility::BlackBox {
                 draws.extend(restarts(nemeses, &pace, &mut stream(seed, "restarts")));
             }
         }
@@ -106,7 +106,7 @@ fn overlapping(
     }
     for faults in streams {
         let mut rng = stream(seed, faults.name);
-        draws.extend(match faults.rhythm {
+        draws.extend(match faults.cadence {
             Cadence::Apart | Cadence::Unbroken => faults.all(pace, &mut rng),
             Cadence::Round => round(Release::AsPrimary, pace, roster, &mut rng),
             Cadence::LateVotes => round(Release::AsCandidate, pace, roster, &mut rng),
@@ -213,8 +213,8 @@ struct Draw {
 fn event(visibility: Visibility, rng: &mut ChaCha8Rng) -> Trigger {
     let inside = [Event::BeforeSend, Event::AfterSend, Event::BeforeWrite, Event::AfterWrite];
     let event = match visibility {
-        Visibility::Inside => *inside.choose(rng).expect("there are events"),
-        Visibility::Outside => Event::Acknowledgement,
+        Visibility::WhiteBox => *inside.choose(rng).expect("there are events"),
+        Visibility::BlackBox => Event::Acknowledgement,
     };
     let has_random_kind =
         matches!(event, Event::BeforeSend | Event::AfterSend) && rng.random_range(0..2) == 0;
@@ -270,7 +270,7 @@ impl Draw {
 struct FaultStream {
     name: &'static str,
     family: Family,
-    rhythm: Cadence,
+    cadence: Cadence,
     attacks: ShuffleBag<(Fault, Vec<Target>)>,
     bands: ShuffleBag<Band>,
 }
@@ -282,7 +282,7 @@ impl FaultStream {
         Ok(Self {
             name: nemesis.name,
             family: nemesis.family,
-            rhythm: nemesis.rhythm,
+            cadence: nemesis.cadence,
             attacks: ShuffleBag::new(attacks),
             bands: ShuffleBag::new(vec![Band::Below, Band::Above]),
         })
@@ -293,7 +293,7 @@ impl FaultStream {
         let mut draws = Vec::new();
         let mut from_ms = pace.begin_ms + rng.random_range(0..=pace.tenths(4));
         while let Some(draw) = self.one(from_ms, pace, rng) {
-            from_ms = match self.rhythm {
+            from_ms = match self.cadence {
                 Cadence::Apart => {
                     let gap_ms = rng.random_range(pace.tenths(4)..=pace.tenths(14));
                     from_ms + gap_ms.max(draw.length_ms() * 5 / 4)

@@ -29,7 +29,7 @@ fn profile(nemeses: &str, interval_s: u64, time_limit_s: u64) -> Profile {
         interval,
         time_limit,
         Duration::from_millis(500),
-        Visibility::Inside,
+        Visibility::WhiteBox,
     )
     .unwrap()
 }

@@ -28,7 +28,7 @@ pub(crate) struct Choice {
 /// Everything that decides which nodes a target means now.
 pub(crate) struct ChoiceContext<'a> {
     pub(crate) roster: &'a Roster,
-    pub(crate) standing: &'a ClusterState,
+    pub(crate) cluster_state: &'a ClusterState,
     /// The node of the event at which the fault begins.
     pub(crate) that_node: Option<NodeId>,
     pub(crate) rng: &'a mut ChaCha8Rng,
@@ -59,7 +59,7 @@ impl Target {
             Self::ThatNode => that_node(now),
             Self::Named(nodes) => named(nodes, now.roster),
             Self::Relative { nodes, .. } => {
-                Ok(Choice { words: roles(nodes, now.standing), ..named(nodes, now.roster)? })
+                Ok(Choice { words: roles(nodes, now.cluster_state), ..named(nodes, now.roster)? })
             }
         }
     }
@@ -81,10 +81,10 @@ impl Choice {
 impl ChoiceContext<'_> {
     /// The replicas that are members now.
     pub(crate) fn replicas(&self) -> Vec<NodeId> {
-        if self.standing.members.is_empty() {
+        if self.cluster_state.members.is_empty() {
             self.roster.replicas.clone()
         } else {
-            self.standing.members.iter().copied().collect()
+            self.cluster_state.members.iter().copied().collect()
         }
     }
 
@@ -126,12 +126,12 @@ fn services(now: &ChoiceContext<'_>) -> Result<Choice, String> {
 }
 
 fn primaries(now: &ChoiceContext<'_>) -> Result<Choice, String> {
-    let is_primary = |node: &NodeId| now.standing.primaries.contains_key(node);
+    let is_primary = |node: &NodeId| now.cluster_state.primaries.contains_key(node);
     let primaries: Vec<NodeId> = now.members().into_iter().filter(is_primary).collect();
     if primaries.is_empty() {
         return Err("no node considered itself primary".to_owned());
     }
-    let words = as_primaries(&primaries, now.standing);
+    let words = as_primaries(&primaries, now.cluster_state);
     Ok(Choice { nodes: primaries, words })
 }
 

@@ -45,7 +45,7 @@ pub trait FileView: Sized {
     fn of_arguments(arguments: &[OsString]) -> Option<(Self, &[OsString])>;
 
     /// Whether the first program has a directory that it alone can write to.
-    fn has_entrusted(&self) -> bool;
+    fn has_supervisor_only(&self) -> bool;
 
     /// Checks that every directory of this view is already at its path: the node sees the files of the machine.
     fn check_shared(&self) -> io::Result<()>;
@@ -66,7 +66,7 @@ impl FileView for Files {
             let access = match access {
                 Access::ReadOnly => "ro",
                 Access::Writable => "rw",
-                Access::Entrusted => "first",
+                Access::SupervisorOnly => "first",
             };
             arguments.extend([access.into(), path.into(), source.into()]);
         }
@@ -83,7 +83,7 @@ impl FileView for Files {
         let folder = |words: &[OsString]| Folder {
             access: match words[0].to_str() {
                 Some("rw") => Access::Writable,
-                Some("first") => Access::Entrusted,
+                Some("first") => Access::SupervisorOnly,
                 _ => Access::ReadOnly,
             },
             path: PathBuf::from(&words[1]),
@@ -92,9 +92,9 @@ impl FileView for Files {
         Some((Self::Isolated(folders.chunks_exact(3).map(folder).collect()), rest))
     }
 
-    fn has_entrusted(&self) -> bool {
+    fn has_supervisor_only(&self) -> bool {
         let Self::Isolated(folders) = self else { return false };
-        folders.iter().any(|folder| folder.access == Access::Entrusted)
+        folders.iter().any(|folder| folder.access == Access::SupervisorOnly)
     }
 
     fn check_shared(&self) -> io::Result<()> {
@@ -108,7 +108,7 @@ impl FileView for Files {
 
     fn apply(&self, program: &mut Command) -> io::Result<()> {
         let Self::Isolated(folders) = self else { return Ok(()) };
-        for folder in folders.iter().filter(|folder| folder.access == Access::Entrusted) {
+        for folder in folders.iter().filter(|folder| folder.access == Access::SupervisorOnly) {
             pass_mount_fd(&folder.source, program)?;
         }
         let directory = std::env::current_dir()?;
@@ -199,7 +199,7 @@ fn set_writable(path: &Path, depth: Depth, access: Access) -> io::Result<()> {
     }
     let name = CString::new(path.as_os_str().as_bytes())?;
     let (set, clear) = match access {
-        Access::ReadOnly | Access::Entrusted => (libc::MOUNT_ATTR_RDONLY, 0),
+        Access::ReadOnly | Access::SupervisorOnly => (libc::MOUNT_ATTR_RDONLY, 0),
         Access::Writable => (0, libc::MOUNT_ATTR_RDONLY),
     };
     let attributes = libc::mount_attr { attr_set: set, attr_clr: clear, propagation: 0, userns_fd: 0 };
@@ -252,7 +252,7 @@ mod tests {
     fn a_view_passes_through_arguments() {
         let folder = Folder { path: "/a".into(), source: "/b c".into(), access: Access::Writable };
         let with = |access| Folder { path: "/d".into(), source: "/d".into(), access };
-        let all = vec![folder, with(Access::ReadOnly), with(Access::Entrusted)];
+        let all = vec![folder, with(Access::ReadOnly), with(Access::SupervisorOnly)];
         for files in [Files::Shared, Files::Isolated(Vec::new()), Files::Isolated(all)] {
             let mut arguments = files.to_arguments();
             arguments.push("program".into());

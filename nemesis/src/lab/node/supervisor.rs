@@ -128,7 +128,7 @@ fn start(
         files.check_shared()?;
     }
     let ours = match &clock {
-        _ if files.has_entrusted() => ProcessScope::SameProgram,
+        _ if files.has_supervisor_only() => ProcessScope::SameProgram,
         Some(_) => ProcessScope::Tracer,
         None => ProcessScope::None,
     };

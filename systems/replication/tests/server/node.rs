@@ -113,7 +113,7 @@ impl TestCluster {
 
     /// A client that gives up its first operation after this many milliseconds.
     pub(crate) fn hasty_client(&self, patience_ms: u64) -> Client<ToySession> {
-        let session = ToySession::with_patience(Duration::from_millis(patience_ms));
+        let session = ToySession::with_timeout(Duration::from_millis(patience_ms));
         Client::new(session, ClientId(1), self.peers.clone())
     }
 

@@ -48,7 +48,7 @@ impl<S: Service> Node<S> {
 
     /// The members of the next view, if there should be one: one node less, or one more.
     fn wanted_members(&self, now: Time) -> Option<Vec<NodeId>> {
-        let timeout = self.config.patience;
+        let timeout = self.config.failure_timeout;
         match &self.status {
             Status::Primary(primary) => {
                 let gone = primary.failure_detector.suspect(now, timeout, &self.config);
@@ -78,14 +78,14 @@ impl<S: Service> Node<S> {
             return None;
         };
         let since = *self.undecided_since.get_or_insert(now);
-        let is_old = self.config.patience * UNDECIDED_TIMEOUTS_MAX <= now.since(since);
+        let is_old = self.config.failure_timeout * UNDECIDED_TIMEOUTS_MAX <= now.since(since);
         is_old.then_some(accepted.value.members)
     }
 
     /// Proposes a view with these members, unless an attempt is in progress or the last one has just failed.
     fn attempt(&mut self, now: Time, members: Vec<NodeId>, out: &mut Outbox<Self>) {
         if let Some(began) = self.agreement.attempting() {
-            if self.config.patience <= now.since(began) {
+            if self.config.failure_timeout <= now.since(began) {
                 self.fail_attempt(now);
             }
             return;
@@ -106,7 +106,7 @@ impl<S: Service> Node<S> {
     /// The next attempt begins after a pause of random length, so that two proposers do not disturb each other forever.
     fn fail_attempt(&mut self, now: Time) {
         self.agreement.give_up();
-        self.proposes_after = now + self.config.patience.mul_f64(self.rng.f64() / 2.0);
+        self.proposes_after = now + self.config.failure_timeout.mul_f64(self.rng.f64() / 2.0);
     }
 
     fn promise(&mut self, ballot: Ballot, out: &mut Outbox<Self>) {

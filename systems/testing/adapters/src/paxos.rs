@@ -40,7 +40,7 @@ impl BuiltinSystem for Paxos {
     type Replica = Node;
     type Session = Retry<LeaderFinder<Node>>;
     type Admin = NoAdministrator<Node>;
-    type Witness = PaxosObserver;
+    type Observer = PaxosObserver;
     type Oracle = PaxosOracle;
 
     const CLAIMS: &'static Claims = &claims::PAXOS;
@@ -51,7 +51,7 @@ impl BuiltinSystem for Paxos {
     }
 
     fn flaws() -> Vec<(&'static Description, Option<FlawSettings>)> {
-        Flaw::ALL.into_iter().map(|flaw| (flaw.description(), trial(flaw))).collect()
+        Flaw::ALL.into_iter().map(|flaw| (flaw.description(), real_settings(flaw))).collect()
     }
 
     fn config(roster: &Roster) -> Config {
@@ -68,8 +68,8 @@ impl BuiltinSystem for Paxos {
         let conditions = sim.conditions;
         let transfer_bytes = (conditions.transfer_bytes_max as usize).max(SIMULATED_PIECE_BYTES_MIN);
         Config {
-            patience: conditions.timeout(config.patience),
-            patience_max: conditions.timeout(config.patience_max),
+            election_timeout: conditions.timeout(config.election_timeout),
+            election_timeout_max: conditions.timeout(config.election_timeout_max),
             beat_interval: conditions.timeout(config.beat_interval),
             resend_after: conditions.timeout(config.resend_after),
             page_bytes_max: config.page_bytes_max.min(transfer_bytes),
@@ -86,7 +86,7 @@ impl BuiltinSystem for Paxos {
     }
 
     fn detector(config: &Config) -> Duration {
-        config.patience
+        config.election_timeout
     }
 
     fn session(
@@ -98,7 +98,7 @@ impl BuiltinSystem for Paxos {
         Retry::new(LeaderFinder::new(builtin::replicas_in_turn(roster, process)), timeout)
     }
 
-    fn witness(_: &Roster) -> PaxosObserver {
+    fn observer(_: &Roster) -> PaxosObserver {
         PaxosObserver(Observer::default())
     }
 
@@ -125,7 +125,7 @@ impl ClusterObserver for PaxosObserver {
         !self.0.leaders().is_empty()
     }
 
-    fn standing(&self, health: &Health) -> ClusterState {
+    fn cluster_state(&self, health: &Health) -> ClusterState {
         let leaders = self.0.leaders().iter();
         let alive = leaders.filter(|(node, _)| health.running.contains(node));
         ClusterState {
@@ -146,7 +146,7 @@ impl ClusterObserver for PaxosObserver {
 }
 
 /// Settings with which real processes show `flaw`.
-const fn trial(flaw: Flaw) -> Option<FlawSettings> {
+const fn real_settings(flaw: Flaw) -> Option<FlawSettings> {
     match flaw {
         Flaw::LeaderLocalRead => Some(FlawSettings::of("register").under("primaries")),
         Flaw::AcceptNotDurable => Some(FlawSettings::of("append").under("kill-all")),

@@ -47,7 +47,7 @@ impl BuiltinSystem for Pb {
     type Replica = Node;
     type Session = Retry<PrimaryFinder>;
     type Admin = NoAdministrator<Node>;
-    type Witness = PbObserver;
+    type Observer = PbObserver;
     type Oracle = PbOracle;
 
     const CLAIMS: &'static Claims = &claims::PB;
@@ -58,7 +58,7 @@ impl BuiltinSystem for Pb {
     }
 
     fn flaws() -> Vec<(&'static Description, Option<FlawSettings>)> {
-        Flaw::ALL.into_iter().map(|flaw| (flaw.description(), trial(flaw))).collect()
+        Flaw::ALL.into_iter().map(|flaw| (flaw.description(), real_settings(flaw))).collect()
     }
 
     fn services() -> Vec<NodeId> {
@@ -93,7 +93,7 @@ impl BuiltinSystem for Pb {
         Retry::new(PrimaryFinder::new(Self::service()), timeout)
     }
 
-    fn witness(roster: &Roster) -> PbObserver {
+    fn observer(roster: &Roster) -> PbObserver {
         PbObserver { observer: Observer::new(Self::service()), replicas: roster.replicas.len() }
     }
 
@@ -125,7 +125,7 @@ impl ClusterObserver for PbObserver {
         self.observer.formed() || (self.replicas == 1 && !self.observer.primaries().is_empty())
     }
 
-    fn standing(&self, health: &Health) -> ClusterState {
+    fn cluster_state(&self, health: &Health) -> ClusterState {
         let primaries = self.observer.primaries().iter();
         let alive = primaries.filter(|(node, _)| health.running.contains(node));
         let is_expendable = |node: &NodeId| self.is_expendable(*node, health);
@@ -143,7 +143,7 @@ impl ClusterObserver for PbObserver {
 }
 
 /// Settings with which real processes show `flaw`.
-const fn trial(flaw: Flaw) -> Option<FlawSettings> {
+const fn real_settings(flaw: Flaw) -> Option<FlawSettings> {
     match flaw {
         Flaw::GetLocalRead => Some(FlawSettings::of("register").under("primaries")),
         Flaw::RestartedBackupNotResynced => Some(FlawSettings::of("append").under("kill").every_s(2)),

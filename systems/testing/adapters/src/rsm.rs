@@ -51,7 +51,7 @@ impl BuiltinSystem for Rsm {
     type Replica = Node<KeyValue>;
     type Session = RsmClient;
     type Admin = NoAdministrator<Node<KeyValue>>;
-    type Witness = RsmObserver;
+    type Observer = RsmObserver;
     type Oracle = RsmOracle;
 
     const CLAIMS: &'static Claims = &claims::RSM;
@@ -63,7 +63,7 @@ impl BuiltinSystem for Rsm {
     }
 
     fn flaws() -> Vec<(&'static Description, Option<FlawSettings>)> {
-        Flaw::ALL.into_iter().map(|flaw| (flaw.description(), trial(flaw))).collect()
+        Flaw::ALL.into_iter().map(|flaw| (flaw.description(), real_settings(flaw))).collect()
     }
 
     fn config(roster: &Roster) -> Config {
@@ -80,7 +80,7 @@ impl BuiltinSystem for Rsm {
         let conditions = sim.conditions;
         let transfer_bytes = (conditions.transfer_bytes_max as usize).max(SIMULATED_PIECE_BYTES_MIN);
         Config {
-            patience: conditions.timeout(config.patience),
+            failure_timeout: conditions.timeout(config.failure_timeout),
             stall_after: conditions.timeout(config.stall_after),
             beat_interval: conditions.timeout(config.beat_interval),
             resend_after: conditions.timeout(config.resend_after),
@@ -92,7 +92,7 @@ impl BuiltinSystem for Rsm {
     }
 
     fn detector(config: &Config) -> Duration {
-        config.patience
+        config.failure_timeout
     }
 
     fn session(
@@ -114,7 +114,7 @@ impl BuiltinSystem for Rsm {
         }
     }
 
-    fn witness(roster: &Roster) -> RsmObserver {
+    fn observer(roster: &Roster) -> RsmObserver {
         RsmObserver { observer: Observer::default(), replicas: roster.replicas.len(), accepted: Vec::new() }
     }
 
@@ -149,7 +149,7 @@ impl ClusterObserver for RsmObserver {
         members == self.replicas && !self.observer.serving().is_empty()
     }
 
-    fn standing(&self, health: &Health) -> ClusterState {
+    fn cluster_state(&self, health: &Health) -> ClusterState {
         let running = &health.running;
         let serving = self.observer.serving().iter().filter(|(node, _)| running.contains(node));
         // Without a majority of its members a view has no successor. A node that has left and not joined again does not help.
@@ -182,7 +182,7 @@ fn members_up(view: &View, running: &BTreeSet<NodeId>) -> usize {
 }
 
 /// Settings with which real processes show `flaw`.
-const fn trial(flaw: Flaw) -> Option<FlawSettings> {
+const fn real_settings(flaw: Flaw) -> Option<FlawSettings> {
     match flaw {
         Flaw::PrimaryExecutesFirst | Flaw::PrimaryNotFromPreviousView => {
             Some(FlawSettings::of("append").under("kill-primaries,primaries").for_s(40))

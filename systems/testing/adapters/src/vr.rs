@@ -45,7 +45,7 @@ impl BuiltinSystem for Vr {
     type Replica = Node<KeyValue>;
     type Session = Retry<LeaderFinder<Node<KeyValue>>>;
     type Admin = Retry<LeaderFinder<Reconfiguration<KeyValue>>>;
-    type Witness = VrObserver;
+    type Observer = VrObserver;
     type Oracle = VrOracle;
 
     const CLAIMS: &'static Claims = &claims::VR;
@@ -56,7 +56,7 @@ impl BuiltinSystem for Vr {
     }
 
     fn flaws() -> Vec<(&'static Description, Option<FlawSettings>)> {
-        Flaw::ALL.into_iter().map(|flaw| (flaw.description(), trial(flaw))).collect()
+        Flaw::ALL.into_iter().map(|flaw| (flaw.description(), real_settings(flaw))).collect()
     }
 
     /// Every recovery flaw needs replicas without a disk, and the missing disk is what runs find first.
@@ -114,7 +114,7 @@ impl BuiltinSystem for Vr {
         can_change.then(|| Retry::new(LeaderFinder::new(roster.all_nodes()), timeout))
     }
 
-    fn witness(roster: &Roster) -> VrObserver {
+    fn observer(roster: &Roster) -> VrObserver {
         VrObserver(Observer::new(roster.replicas.iter().copied()))
     }
 
@@ -153,7 +153,7 @@ impl ClusterObserver for VrObserver {
         self.0.formed()
     }
 
-    fn standing(&self, health: &Health) -> ClusterState {
+    fn cluster_state(&self, health: &Health) -> ClusterState {
         let primaries = self.0.primaries().into_iter();
         let alive = primaries.filter(|(node, _)| health.running.contains(node));
         let spare = |node: &NodeId| self.0.can_continue_with(&(&health.sound - &[*node].into()));
@@ -175,7 +175,7 @@ impl ClusterObserver for VrObserver {
 }
 
 /// Settings with which real processes show `flaw`.
-const fn trial(flaw: Flaw) -> Option<FlawSettings> {
+const fn real_settings(flaw: Flaw) -> Option<FlawSettings> {
     match flaw {
         Flaw::ReadWithoutLease | Flaw::LeaseIgnoresNewView => {
             Some(FlawSettings::of("register").under("primaries"))

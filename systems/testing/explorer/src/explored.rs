@@ -106,9 +106,15 @@ impl Explored for paxos::Node {
 
     fn config(replicas: Vec<NodeId>, flaw: Option<paxos::Flaw>) -> paxos::Config {
         let timeout = 2 * SHORT;
-        let patience_max = 8 * SHORT;
+        let election_timeout_max = 8 * SHORT;
         let resend_after = 2 * SHORT;
-        paxos::Config { patience: timeout, patience_max, resend_after, flaw, ..paxos::Config::new(replicas) }
+        paxos::Config {
+            election_timeout: timeout,
+            election_timeout_max,
+            resend_after,
+            flaw,
+            ..paxos::Config::new(replicas)
+        }
     }
 
     fn session(config: &paxos::Config, timeout: ClientTimeouts) -> Self::Session {
@@ -167,7 +173,13 @@ impl Explored for rsm::Node<KeyValue> {
         let timeout = 2 * SHORT;
         let stall_after = 4 * SHORT;
         let resend_after = 2 * SHORT;
-        rsm::Config { patience: timeout, stall_after, resend_after, flaw, ..rsm::Config::new(replicas) }
+        rsm::Config {
+            failure_timeout: timeout,
+            stall_after,
+            resend_after,
+            flaw,
+            ..rsm::Config::new(replicas)
+        }
     }
 
     fn session(config: &rsm::Config, timeout: ClientTimeouts) -> Self::Session {

@@ -19,8 +19,8 @@ impl Scripted for Paxos {
         let nodes = words.key("nodes")?.unwrap_or(3);
         let usual = config(nodes, words.key("flaw")?);
         Ok(Config {
-            patience: words.duration("patience")?.unwrap_or(usual.patience),
-            patience_max: words.duration("patience-max")?.unwrap_or(usual.patience_max),
+            election_timeout: words.duration("patience")?.unwrap_or(usual.election_timeout),
+            election_timeout_max: words.duration("patience-max")?.unwrap_or(usual.election_timeout_max),
             resend_after: words.duration("resend-after")?.unwrap_or(usual.resend_after),
             ..usual
         })

@@ -114,7 +114,7 @@ fn a_dead_node_leaves_and_the_lowest_one_follows_a_dead_primary() {
         world.wait_for_view(&rest);
         assert_eq!(world.primary(), Some(n(rest[0])));
         let took = world.now.since(died);
-        assert!(took <= 3 * world.config.patience, "the view change took {took:?}");
+        assert!(took <= 3 * world.config.failure_timeout, "the view change took {took:?}");
         world.check();
     }
 }

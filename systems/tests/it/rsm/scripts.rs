@@ -20,7 +20,7 @@ impl Scripted for Rsm {
         let nodes = words.key("nodes")?.unwrap_or(3);
         let usual = config(nodes, words.key("flaw")?);
         Ok(Config {
-            patience: words.duration("patience")?.unwrap_or(usual.patience),
+            failure_timeout: words.duration("patience")?.unwrap_or(usual.failure_timeout),
             stall_after: words.duration("stall-after")?.unwrap_or(usual.stall_after),
             resend_after: words.duration("resend-after")?.unwrap_or(usual.resend_after),
             ..usual

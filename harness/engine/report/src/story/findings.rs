@@ -91,8 +91,9 @@ impl Symptom {
     /// It became visible when it happened inside, or when the last of the operations that prove it was answered.
     fn judged(run: &Run, anomaly: &Anomaly) -> Self {
         let at = anomaly.at_ns.map(Moment::after_begin).or_else(|| run.completions(&anomaly.ops).max());
-        let is_departure = anomaly.kind == AnomalyKind::Departed;
-        let exit = run.results.exits.iter().find(|exit| is_departure && anomaly.at_ns == Some(exit.at_ns));
+        let is_unexpected_exit = anomaly.kind == AnomalyKind::Departed;
+        let exit =
+            run.results.exits.iter().find(|exit| is_unexpected_exit && anomaly.at_ns == Some(exit.at_ns));
         Self { anomaly: anomaly.clone(), at, stopped: exit.map(|exit| exit.node.to_string()) }
     }
 

@@ -4,7 +4,7 @@ use std::io;
 use std::time::Duration;
 
 use contract::system::is_key_value_function;
-use contract::{FlawNote, FlawSettings, Setting, SimConfig, Simulation};
+use contract::{ClusterConfig, FlawNote, FlawSettings, SimConfig, Simulation};
 use histories::{Function, Process};
 use nemesis_policy::Roster;
 use replication_core::NodeId;
@@ -23,7 +23,7 @@ pub fn flaws<S: BuiltinSystem>() -> Vec<FlawNote> {
         source: flaw.source,
         anomaly: flaw.anomaly,
         settings,
-        trial: settings.map(FlawSettings::options),
+        options: settings.map(FlawSettings::options),
         variant_of: S::variant_of(flaw.name),
     };
     S::flaws().into_iter().map(note).collect()
@@ -56,14 +56,14 @@ pub fn roster<S: BuiltinSystem>(nodes: usize) -> Roster {
 /// A simulated cluster of `system` with the nodes of `roster`.
 ///
 /// # Errors
-/// When an option of `setting` is wrong, or the cluster does not form.
+/// When an option of `cluster_config` is wrong, or the cluster does not form.
 pub fn simulate<S: BuiltinSystem>(
     system: &S,
     roster: Roster,
-    setting: &Setting,
+    cluster_config: &ClusterConfig,
     config: SimConfig,
 ) -> io::Result<Box<dyn Simulation>> {
-    Ok(Box::new(SimWorld::open_instrumented(system, roster, setting, config)?))
+    Ok(Box::new(SimWorld::open_instrumented(system, roster, cluster_config, config)?))
 }
 
 /// The replicas, in the order in which the client of `process` tries them. Clients start with different replicas.

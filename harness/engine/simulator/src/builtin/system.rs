@@ -4,7 +4,7 @@ use std::fmt::{self, Debug};
 use std::io;
 use std::time::Duration;
 
-use contract::{FlawNote, Setting, SimConfig, SimulatedSystem, Simulation, System};
+use contract::{ClusterConfig, FlawNote, SimConfig, SimulatedSystem, Simulation, System};
 use histories::Function;
 use nemesis_policy::Roster;
 use replication_core::claims::Claims;
@@ -63,11 +63,11 @@ impl<S: BuiltinSystem> System for Simulated<S> {
 }
 
 impl<S: BuiltinSystem> SimulatedSystem for Simulated<S> {
-    fn simulate(&self, setting: &Setting, config: SimConfig) -> io::Result<Box<dyn Simulation>> {
+    fn simulate(&self, cluster_config: &ClusterConfig, config: SimConfig) -> io::Result<Box<dyn Simulation>> {
         description::simulate(
             &self.0,
-            self.roster_with_reserve(setting.nodes, setting.reserve),
-            setting,
+            self.roster_with_reserve(cluster_config.nodes, cluster_config.reserve),
+            cluster_config,
             config,
         )
     }

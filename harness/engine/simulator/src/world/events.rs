@@ -13,8 +13,8 @@ use crate::builtin::BuiltinSystem;
 impl<P: BuiltinSystem> SimWorld<P> {
     /// Reports an event at a node. If a fault waits for it, the node is stopped, and this returns true.
     #[inline]
-    pub(super) fn notice(&mut self, host_id: HostId, event: Event, detail: &str) -> bool {
-        self.demands.watch.is_active() && self.stop_at(host_id, event, detail)
+    pub(super) fn report_event(&mut self, host_id: HostId, event: Event, detail: &str) -> bool {
+        self.desired_state.watch.is_active() && self.stop_at(host_id, event, detail)
     }
 
     fn stop_at(&mut self, host_id: HostId, event: Event, detail: &str) -> bool {
@@ -23,7 +23,7 @@ impl<P: BuiltinSystem> SimWorld<P> {
         if instance.dying == Some(Dying::Unlogged) {
             return false;
         }
-        let is_wanted = self.demands.watch.notice(event, detail, host.node);
+        let is_wanted = self.desired_state.watch.report_event(event, detail, host.node);
         if !is_wanted {
             return false;
         }
@@ -36,10 +36,12 @@ impl<P: BuiltinSystem> SimWorld<P> {
     pub(super) fn stops_before_next(&mut self, host_id: HostId) -> bool {
         let next = self.hosts[host_id.0].instance.as_ref().and_then(|instance| instance.pending.front());
         match next {
-            Some(Effect::Send { message, .. }) => self.notice(host_id, Event::BeforeSend, self.kind(message)),
-            Some(Effect::Reply { .. }) => self.notice(host_id, Event::BeforeSend, RESPONSE),
-            Some(Effect::Persist(record)) if self.demands.watch.wants(Event::BeforeWrite) => {
-                self.notice(host_id, Event::BeforeWrite, &variant(record))
+            Some(Effect::Send { message, .. }) => {
+                self.report_event(host_id, Event::BeforeSend, self.kind(message))
+            }
+            Some(Effect::Reply { .. }) => self.report_event(host_id, Event::BeforeSend, RESPONSE),
+            Some(Effect::Persist(record)) if self.desired_state.watch.wants(Event::BeforeWrite) => {
+                self.report_event(host_id, Event::BeforeWrite, &variant(record))
             }
             Some(_) | None => false,
         }

@@ -34,8 +34,8 @@ impl<P: BuiltinSystem> Machine for SimWorld<P> {
         P::simulated_kinds(&self.nodes_config)
     }
 
-    fn demands(&mut self) -> &mut DesiredState {
-        &mut self.demands
+    fn desired_state(&mut self) -> &mut DesiredState {
+        &mut self.desired_state
     }
 
     fn time(&self) -> Duration {
@@ -126,7 +126,7 @@ impl<P: BuiltinSystem> Machine for SimWorld<P> {
     }
 
     fn check_clock(&mut self, node: NodeId) -> Result<(), String> {
-        let shift = self.demands.faults.clock(node);
+        let shift = self.desired_state.faults.clock(node);
         self.check_host(node, shift, |host| host.time_of_day.shift == shift)
     }
 

@@ -132,7 +132,7 @@ impl<P: BuiltinSystem> SimWorld<P> {
     #[inline]
     fn begin_effects(&mut self, host_id: HostId, mut effects: Drain<'_, Effect<P::Replica>>) {
         let crashes = self.hosts[host_id.0].instance.as_ref().is_some_and(|it| it.dying.is_some());
-        let may_stop = crashes || self.halted.is_some() || self.demands.watch.is_active();
+        let may_stop = crashes || self.halted.is_some() || self.desired_state.watch.is_active();
         if !may_stop {
             while effects.as_slice().first().is_some_and(|effect| !is_write(effect)) {
                 let effect = effects.next().expect("there is a first effect");
@@ -151,7 +151,7 @@ impl<P: BuiltinSystem> SimWorld<P> {
         while let Some(instance) = &mut self.hosts[host_id.0].instance {
             if !instance.is_runnable()
                 || self.halted == Some(host_id)
-                || (self.demands.watch.is_active() && self.stops_before_next(host_id))
+                || (self.desired_state.watch.is_active() && self.stops_before_next(host_id))
             {
                 return;
             }
@@ -201,12 +201,12 @@ impl<P: BuiltinSystem> SimWorld<P> {
             Effect::Send { to, message } => {
                 let kind = self.kind(&message);
                 self.sender().message(node, to, kind, message);
-                self.notice(host_id, Event::AfterSend, kind);
+                self.report_event(host_id, Event::AfterSend, kind);
             }
             Effect::Reply { to, response } => {
                 self.oracle.answer(self.now.0, node, to, &response);
                 self.sender().response(node, Process(to.0), Some(response));
-                self.notice(host_id, Event::AfterSend, RESPONSE);
+                self.report_event(host_id, Event::AfterSend, RESPONSE);
             }
             Effect::Arm { timer, after } => {
                 let at = self.now + instance.clock.virtual_duration(after);
@@ -233,7 +233,7 @@ impl<P: BuiltinSystem> SimWorld<P> {
         let full = self.draw_sync_time() + self.hosts[host_id.0].sync_delay();
         let host = &mut self.hosts[host_id.0];
         let Some(instance) = &mut host.instance else { return };
-        let watch = &self.demands.watch;
+        let watch = &self.desired_state.watch;
         instance.writing = Some(match &first {
             Write::Append(record) if watch.wants(Event::AfterWrite) => variant(record),
             Write::Append(_) | Write::Replace(_) => String::new(),
@@ -265,10 +265,10 @@ impl<P: BuiltinSystem> SimWorld<P> {
     fn observe(&mut self, host_id: HostId, line: EventLine<<P::Replica as Replica>::Event>) {
         self.observed += 1;
         if let Some(milestone) = self.observer.observe(line.node, &line.event) {
-            self.notice(host_id, milestone, "");
+            self.report_event(host_id, milestone, "");
         }
-        if self.demands.watch.wants(Event::Log) {
-            self.notice(host_id, Event::Log, &serde_json::to_string(&line.event).unwrap_or_default());
+        if self.desired_state.watch.wants(Event::Log) {
+            self.report_event(host_id, Event::Log, &serde_json::to_string(&line.event).unwrap_or_default());
         }
         self.oracle.note(&line);
         if self.config.recording == Recording::Events {
@@ -281,7 +281,7 @@ impl<P: BuiltinSystem> SimWorld<P> {
         host.disk.sync();
         let written = host.instance.as_mut().and_then(|instance| instance.writing.take());
         if let Some(kind) = written.filter(|kind| !kind.is_empty()) {
-            self.notice(host_id, Event::AfterWrite, &kind);
+            self.report_event(host_id, Event::AfterWrite, &kind);
         }
         self.run_node(host_id);
     }
@@ -291,7 +291,7 @@ impl<P: BuiltinSystem> SimWorld<P> {
         self.outbox = Outbox::new();
         let node = self.hosts[host_id.0].node;
         let at = self.now.since(self.start);
-        self.departures.push(UnexpectedExit { node, status: ExitReason::ByItself(status), at });
+        self.unexpected_exits.push(UnexpectedExit { node, status: ExitReason::ByItself(status), at });
         self.crash(host_id);
     }
 }

@@ -35,7 +35,7 @@ impl Execution {
 
     /// How much of the system's internals a nemesis can observe.
     pub(crate) const fn visibility(self) -> Visibility {
-        if self.has_processes() { Visibility::Outside } else { Visibility::Inside }
+        if self.has_processes() { Visibility::BlackBox } else { Visibility::WhiteBox }
     }
 
     /// The families of faults that can be injected into `system`.

@@ -23,7 +23,7 @@ impl Faults {
         that_node: Option<NodeId>,
         context: &mut FaultContext<'_>,
     ) -> io::Result<()> {
-        let state = context.world.cluster().standing();
+        let state = context.world.cluster().cluster_state();
         let needs_primary = matches!(episode.target, Target::Primaries | Target::Backups);
         // Recorded simulations depend on such a fault being skipped.
         if needs_primary && state.primaries.is_empty() && self.execution.has_processes() {

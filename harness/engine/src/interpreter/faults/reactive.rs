@@ -23,7 +23,7 @@ impl Faults {
         // The nemesis takes a repaired fault for ended, so it must not go on before that is true.
         while self.repaired.is_empty() {
             let snapshot = self.snapshot(context);
-            let state = snapshot.standing.clone();
+            let state = snapshot.cluster_state.clone();
             match self.reactive.as_mut().and_then(|reactive| reactive.step(snapshot)) {
                 Some(Command::Begin { episode, that_node }) => {
                     self.last_id = episode.id;
@@ -47,7 +47,7 @@ impl Faults {
         };
         let pending = self.active.iter().filter(is_pending).map(|(id, _)| *id).collect();
         Snapshot {
-            standing: cluster.standing(),
+            cluster_state: cluster.cluster_state(),
             pending,
             uses_datagrams: cluster.uses_datagrams(),
             now: context.world.now(),

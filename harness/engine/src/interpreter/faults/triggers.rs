@@ -14,7 +14,7 @@ impl Faults {
         episode: Episode,
         context: &mut FaultContext<'_>,
     ) {
-        let trigger = trigger.decided(&context.world.cluster().standing().kinds, episode.seed);
+        let trigger = trigger.decided(&context.world.cluster().cluster_state().kinds, episode.seed);
         let left = trigger.count;
         self.waiting.push(Waiting { episode, phase, trigger, left });
         self.watch(context);

@@ -89,7 +89,7 @@ fn of_values(values: &BTreeMap<NodeId, BTreeMap<String, String>>, missing: &[&st
 fn of_properties(log_checker: &mut dyn LogChecker, began: Duration) -> String {
     let history = &History::builder().finish();
     let clients = Lifetime::Process;
-    let found = log_checker.examine(&RunFacts {
+    let found = log_checker.check_logs(&RunFacts {
         history,
         began_ns: nanos(began),
         clients,

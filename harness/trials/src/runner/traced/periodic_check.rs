@@ -41,7 +41,12 @@ impl<'a> PeriodicCheck<'a> {
 }
 
 impl StopCondition for PeriodicCheck<'_> {
-    fn says_stop(&mut self, world: &dyn World, departures: &[UnexpectedExit], _: &[FaultRecord]) -> bool {
+    fn says_stop(
+        &mut self,
+        world: &dyn World,
+        unexpected_exits: &[UnexpectedExit],
+        _: &[FaultRecord],
+    ) -> bool {
         let now = world.now();
         if now < self.due {
             return false;
@@ -52,7 +57,7 @@ impl StopCondition for PeriodicCheck<'_> {
         let steps = AtomicU64::new(0);
         let mut found =
             anomalies_in(self.test, &history, &|| steps.fetch_add(1, Ordering::Relaxed) < STEPS_MAX);
-        found.extend(departures.first().map(|_| AnomalyKind::Departed));
+        found.extend(unexpected_exits.first().map(|_| AnomalyKind::Departed));
         self.test.fail_fast.stops_at(&found)
     }
 }

@@ -8,8 +8,8 @@ use contract::log_checker::LogChecker;
 use contract::message::HELLO;
 use contract::oracle::LogFileChecker;
 use contract::{
-    Addresses, Administration, Clients, ClientsConfig, FlawNote, Framed, LogObserver, NodeConfig,
-    NodeProgram, ProcessSystem, Setting, SimConfig, SimulatedSystem, Simulation, System,
+    Addresses, Administration, Clients, ClientsConfig, ClusterConfig, FlawNote, Framed, LogObserver,
+    NodeConfig, NodeProgram, ProcessSystem, SimConfig, SimulatedSystem, Simulation, System,
 };
 use histories::Function;
 use nemesis::Roster;
@@ -76,11 +76,11 @@ impl<S: BuiltinSystem> System for Builtin<S> {
 }
 
 impl<S: BuiltinSystem> SimulatedSystem for Builtin<S> {
-    fn simulate(&self, setting: &Setting, config: SimConfig) -> io::Result<Box<dyn Simulation>> {
+    fn simulate(&self, cluster_config: &ClusterConfig, config: SimConfig) -> io::Result<Box<dyn Simulation>> {
         description::simulate(
             &self.0,
-            self.roster_with_reserve(setting.nodes, setting.reserve),
-            setting,
+            self.roster_with_reserve(cluster_config.nodes, cluster_config.reserve),
+            cluster_config,
             config,
         )
     }
@@ -101,7 +101,7 @@ impl<S: BuiltinSystem> ProcessSystem for Builtin<S> {
     }
 
     fn observer(&self, roster: &Roster) -> Box<dyn LogObserver> {
-        Box::new(S::witness(roster))
+        Box::new(S::observer(roster))
     }
 
     fn log_checker(&self, roster: &Roster) -> Option<Box<dyn LogChecker>> {

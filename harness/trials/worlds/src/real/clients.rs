@@ -33,7 +33,7 @@ pub(crate) enum ClientCommand {
     Retire(Process),
     Pause(Pause),
     VerifyPause(oneshot::Sender<Result<(), String>>),
-    Rehearse(oneshot::Sender<Result<(), String>>),
+    WarmUp(oneshot::Sender<Result<(), String>>),
     ReadCopies { nodes: Vec<NodeId>, keys: Vec<Key>, done: oneshot::Sender<Option<ReplicaStates>> },
 }
 
@@ -67,11 +67,11 @@ impl ClientThread {
     }
 
     /// Lets the clients try their operations, as long as `should_continue` has no error. The inner error says how a client failed.
-    pub(super) fn rehearse(
+    pub(super) fn warm_up(
         &self,
         should_continue: impl Fn() -> io::Result<()>,
     ) -> io::Result<Result<(), String>> {
-        self.ask(ClientCommand::Rehearse, should_continue)
+        self.ask(ClientCommand::WarmUp, should_continue)
     }
 
     /// Reads `keys` from each of `nodes` separately. `None` if the system does not allow that, or the user ends the run.
@@ -139,7 +139,7 @@ pub(crate) async fn dispatch(
                 clients.pause(pause);
             }
             ClientCommand::VerifyPause(done) => drop(done.send(clients.verify_pause())),
-            ClientCommand::Rehearse(done) => reply(clients.rehearse(), done).await,
+            ClientCommand::WarmUp(done) => reply(clients.warm_up(), done).await,
             ClientCommand::ReadCopies { nodes, keys, done } => {
                 reply(read_copies(&*clients, &nodes, &keys), done).await
             }

@@ -64,7 +64,7 @@ pub(super) struct RealCluster {
     roster: Roster,
     pub(super) addresses: Addresses,
     commands: BTreeMap<NodeId, NodeCommand>,
-    pub(super) demands: DesiredState,
+    pub(super) desired_state: DesiredState,
     logs: BTreeMap<NodeId, EventLog>,
     /// What the nodes print. Read only while a fault waits for a line of it.
     outputs: Vec<(NodeId, EventLog)>,
@@ -93,7 +93,7 @@ pub(super) struct RealCluster {
 impl RealCluster {
     /// A network for the nodes of `system`, none of which runs yet.
     pub(super) fn open(system: &dyn ProcessSystem, config: &RealConfig) -> io::Result<Self> {
-        let roster = system.roster_with_reserve(config.setting.nodes, config.setting.reserve);
+        let roster = system.roster_with_reserve(config.cluster_config.nodes, config.cluster_config.reserve);
         let nodes = roster.all_nodes();
         let seed = stream(config.seed, Purpose::Packets).next_u64();
         let clients = roster.clients;
@@ -102,14 +102,14 @@ impl RealCluster {
         let mut lab = Lab::open(&lab).map_err(io::Error::other)?;
         let addresses = addresses(&lab, &nodes)?;
         let commands = commands(system, config, &roster, &addresses)?;
-        if config.disks == Disks::ThatFail {
+        if config.disks == Disks::Faulty {
             nodes.iter().try_for_each(|node| add_disk(&mut lab, *node, &commands[node]))?;
         }
         if config.clocks == Clocks::Separate {
             lab.separate_clocks().map_err(io::Error::other)?;
         }
         let mut notes = Vec::new();
-        if config.clocks == Clocks::Separate && config.disks == Disks::OfTheMachine && system.is_external() {
+        if config.clocks == Clocks::Separate && config.disks == Disks::Host && system.is_external() {
             // Only a disk of the lab can stamp files with the time of their node.
             let added = nodes.iter().try_for_each(|node| add_disk(&mut lab, *node, &commands[node]));
             notes.extend(
@@ -130,7 +130,7 @@ impl RealCluster {
             is_external: system.is_external(),
             limited: BTreeMap::new(),
             exits: Vec::new(),
-            demands: DesiredState::default(),
+            desired_state: DesiredState::default(),
             outputs: Vec::new(),
             logs: nodes.iter().map(log).collect(),
             observer: system.observer(&roster),
@@ -224,7 +224,7 @@ impl RealCluster {
     }
 
     /// Nodes whose process ended since the last call although the nemesis did not kill them. A program may end when its disk fails.
-    pub(super) fn departures(&mut self, at: Duration) -> Vec<UnexpectedExit> {
+    pub(super) fn unexpected_exits(&mut self, at: Duration) -> Vec<UnexpectedExit> {
         self.collect_exits();
         let exits = std::mem::take(&mut self.exits);
         if exits.is_empty() {
@@ -262,7 +262,7 @@ impl RealCluster {
     fn restart_limited(&mut self, exit: NodeExit, until: Duration) {
         self.note_death(exit.node);
         self.without_resources.prolong(exit.node, machine_time());
-        let wanted = self.demands.faults.node_state(exit.node);
+        let wanted = self.desired_state.faults.node_state(exit.node);
         if until != Duration::MAX && self.set_node(exit.node, wanted).is_err() {
             self.exits.push(exit);
         }
@@ -285,46 +285,47 @@ impl RealCluster {
             // An unreadable log reports nothing new. Every wait for a report has a timeout.
             for line in log.fresh_lines().unwrap_or_default() {
                 if let Some(milestone) = self.observer.note(*node, &line) {
-                    self.demands.watch.notice(milestone, "", *node);
+                    self.desired_state.watch.report_event(milestone, "", *node);
                 }
                 for name in self.observer.take_changed_values() {
-                    self.demands.watch.notice(Event::Change, &name, *node);
+                    self.desired_state.watch.report_event(Event::Change, &name, *node);
                 }
                 if self.starts.is_ready_by_line(*node) {
-                    self.demands.watch.notice(Event::Ready, "", *node);
+                    self.desired_state.watch.report_event(Event::Ready, "", *node);
                 }
-                self.demands.watch.notice(Event::Log, &line, *node);
+                self.desired_state.watch.report_event(Event::Log, &line, *node);
             }
         }
         for node in self.starts.take_first_messages(&self.lab) {
-            self.demands.watch.notice(Event::FirstMessage, "", node);
+            self.desired_state.watch.report_event(Event::FirstMessage, "", node);
         }
-        for notice in self.lab.file_notices() {
-            self.demands.watch.notice(notice.event, &notice.name, notice.node);
-            self.held.push(notice);
+        for file_event in self.lab.file_events() {
+            self.desired_state.watch.report_event(file_event.event, &file_event.name, file_event.node);
+            self.held.push(file_event);
         }
         for (node, output) in &mut self.outputs {
             for line in output.fresh_lines().unwrap_or_default() {
-                self.demands.watch.notice(Event::Log, &line, *node);
+                self.desired_state.watch.report_event(Event::Log, &line, *node);
             }
         }
     }
 
     /// Unblocks the file operations that were reported to the nemesis. The faults that waited for them have begun.
     pub(super) fn pass_reported_files(&mut self) {
-        for notice in self.reported.drain(..) {
-            self.lab.pass_file(&notice);
+        for file_event in self.reported.drain(..) {
+            self.lab.pass_file(&file_event);
         }
     }
 
     /// Whether an event has happened for which a fault waits.
     pub(super) fn has_seen_event(&mut self) -> bool {
         self.read_logs();
-        self.demands.watch.has_seen()
+        self.desired_state.watch.has_seen()
     }
 
     fn set_impairments(&self, links: &BTreeSet<Link>) -> io::Result<()> {
-        let set = |link: &Link| self.lab.set_impairment(*link, &impairment(&self.demands.faults, *link));
+        let set =
+            |link: &Link| self.lab.set_impairment(*link, &impairment(&self.desired_state.faults, *link));
         links.iter().try_for_each(set).map_err(io::Error::other)
     }
 }
@@ -370,7 +371,7 @@ fn commands(
             data,
             events: directory.join(EVENT_LOG),
             seed: seeds.next_u64(),
-            options: config.setting.options.clone(),
+            options: config.cluster_config.options.clone(),
         };
         let NodeProgram { program, args, files } = system.node_program(node, &place)?;
         let stdout = directory.join("stdout.log");
@@ -389,8 +390,8 @@ impl Machine for RealCluster {
         &[]
     }
 
-    fn demands(&mut self) -> &mut DesiredState {
-        &mut self.demands
+    fn desired_state(&mut self) -> &mut DesiredState {
+        &mut self.desired_state
     }
 
     fn time(&self) -> Duration {
@@ -458,7 +459,7 @@ impl Machine for RealCluster {
     }
 
     fn set_disk_failures(&mut self, node: NodeId, failures: Vec<Failure>) -> io::Result<()> {
-        if self.demands.faults.may_lack_disk(node) {
+        if self.desired_state.faults.may_lack_disk(node) {
             self.without_disk.begin(node, machine_time());
         } else {
             self.without_disk.end(node, machine_time());
@@ -506,7 +507,7 @@ impl Machine for RealCluster {
     fn check_disturbed(&mut self, _: FaultId, disturbance: &Disturbance) -> Result<(), String> {
         disturbance.links.iter().try_for_each(|&link| {
             let seen = self.lab.impairment(link).map_err(|error| error.to_string())?;
-            let holds = seen == impairment(&self.demands.faults, link) && seen != Impairment::NONE;
+            let holds = seen == impairment(&self.desired_state.faults, link) && seen != Impairment::NONE;
             if holds {
                 Ok(())
             } else {
@@ -530,8 +531,8 @@ impl Machine for RealCluster {
     }
 
     fn on_new_triggers(&mut self) {
-        self.lab.watch_files(self.demands.watch.triggers());
-        if !self.demands.watch.wants(Event::Log) {
+        self.lab.watch_files(self.desired_state.watch.triggers());
+        if !self.desired_state.watch.wants(Event::Log) {
             self.outputs.clear();
         } else if self.outputs.is_empty() {
             let outputs = self.commands.iter().flat_map(|(node, command)| {

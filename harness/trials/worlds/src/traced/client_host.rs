@@ -50,7 +50,7 @@ fn command(request: Request) -> ClientCommand {
         Request::Retire(process) => ClientCommand::Retire(process),
         Request::Pause(clients) => ClientCommand::Pause(clients.map_or(Pause::Nobody, Pause::EverySecondOf)),
         Request::VerifyPause => ClientCommand::VerifyPause(replying(Reply::Checked)),
-        Request::WarmUp => ClientCommand::Rehearse(replying(Reply::Checked)),
+        Request::WarmUp => ClientCommand::WarmUp(replying(Reply::Checked)),
         Request::ReadReplicas { nodes, keys } => {
             ClientCommand::ReadCopies { nodes, keys, done: replying(Reply::Replicas) }
         }

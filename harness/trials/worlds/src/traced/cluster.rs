@@ -53,7 +53,7 @@ pub(super) struct TracedCluster {
 
 impl TracedCluster {
     pub(super) fn new(system: &dyn ProcessSystem, config: &TracedConfig<'_>) -> io::Result<Self> {
-        let roster = system.roster_with_reserve(config.setting.nodes, config.setting.reserve);
+        let roster = system.roster_with_reserve(config.cluster_config.nodes, config.cluster_config.reserve);
         let mut simulation = Simulation::new(&procsim::Config {
             seed: config.seed,
             hosts: hosts::configs(system, &roster),
@@ -66,7 +66,7 @@ impl TracedCluster {
             let home = hosts.home(&simulation, id);
             simulation.watch_writes(id, append_to(&home.join(EVENT_LOG))?)?;
             event_logs.insert(node, EventLog::new(home.join(EVENT_LOG)));
-            if config.disks == Disks::ThatFail {
+            if config.disks == Disks::Faulty {
                 simulation.add_disk(
                     id,
                     DATA.map(|name| home.join(name)).into_iter().filter(|path| path.is_dir()).collect(),
@@ -112,7 +112,7 @@ impl TracedCluster {
         match event {
             procsim::Event::Wrote { host } => self.read_logs(self.hosts.name(host)),
             procsim::Event::AboutTo { host, operation, name } => {
-                self.desired.watch.notice(FileTriggers::event(operation), &name, self.hosts.name(host));
+                self.desired.watch.report_event(FileTriggers::event(operation), &name, self.hosts.name(host));
             }
             procsim::Event::Exited { host, status } => {
                 let node = self.hosts.name(host);
@@ -125,11 +125,11 @@ impl TracedCluster {
         }
     }
 
-    pub(super) fn notice_first_messages(&mut self) {
+    pub(super) fn report_first_messages(&mut self) {
         let silent = std::mem::take(&mut self.silent);
         for (node, before) in silent {
             if before < self.packets_to_nodes(node) {
-                self.desired.watch.notice(Event::FirstMessage, "", node);
+                self.desired.watch.report_event(Event::FirstMessage, "", node);
             } else {
                 self.silent.insert(node, before);
             }
@@ -185,16 +185,16 @@ impl TracedCluster {
         for line in self.event_logs.get_mut(&node).and_then(|log| log.fresh_lines().ok()).unwrap_or_default()
         {
             if let Some(milestone) = self.observer.note(node, &line) {
-                watch.notice(milestone, "", node);
+                watch.report_event(milestone, "", node);
             }
             for name in self.observer.take_changed_values() {
-                watch.notice(Event::Change, &name, node);
+                watch.report_event(Event::Change, &name, node);
             }
-            watch.notice(Event::Log, &line, node);
+            watch.report_event(Event::Log, &line, node);
         }
         for (_, output) in self.outputs.iter_mut().filter(|(printer, _)| *printer == node) {
             for line in output.fresh_lines().unwrap_or_default() {
-                watch.notice(Event::Log, &line, node);
+                watch.report_event(Event::Log, &line, node);
             }
         }
     }
@@ -233,7 +233,7 @@ impl Machine for TracedCluster {
         &[]
     }
 
-    fn demands(&mut self) -> &mut DesiredState {
+    fn desired_state(&mut self) -> &mut DesiredState {
         &mut self.desired
     }
 

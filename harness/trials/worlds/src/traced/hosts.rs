@@ -96,7 +96,7 @@ impl Hosts {
                 data: home.join(DATA[0]),
                 events: home.join(EVENT_LOG),
                 seed: seeds.next_u64(),
-                options: config.setting.options.clone(),
+                options: config.cluster_config.options.clone(),
             };
             let paths = Paths { storage: &storage, system: original.as_deref() };
             hosts.programs.push(paths.translate(system.node_program(node, &node_config)?));

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use replication_core::NodeId;
 
-use super::{SEEDS, episode, node, nodes, plan, resolve, standing};
+use super::{SEEDS, cluster_state, episode, node, nodes, plan, resolve};
 use crate::action::{Action, Plan};
 use crate::change::{Change, MEMBERS_MIN};
 use crate::cluster_state::ClusterState;
@@ -25,7 +25,7 @@ fn roster(replicas: usize) -> Roster {
 
 /// A group with these members, the first of which is primary.
 fn group(members: &[&str]) -> ClusterState {
-    ClusterState { members: nodes(members), ..standing(&members[..1], members) }
+    ClusterState { members: nodes(members), ..cluster_state(&members[..1], members) }
 }
 
 fn change(

@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 
 use strum::VariantArray;
 
-use super::{SEEDS, node, plan, roster, standing};
+use super::{SEEDS, cluster_state, node, plan, roster};
 use crate::action::Action;
 use crate::cluster_state::ClusterState;
 use crate::disturbance::{Disturbance, Fate};
@@ -23,11 +23,11 @@ fn touches(link: &Link, name: &str) -> bool {
 
 #[test]
 fn a_disturbance_affects_only_links_of_its_target_and_sometimes_one_kind_of_message() {
-    let standing = ClusterState { kinds: vec!["Ping", "Forward"], ..standing(&["n2"], &[]) };
+    let cluster_state = ClusterState { kinds: vec!["Ping", "Forward"], ..cluster_state(&["n2"], &[]) };
     let mut kinds = BTreeSet::new();
     for fault in PacketFault::VARIANTS.iter().copied() {
         for seed in 0..SEEDS {
-            let disturbance = disturbance(fault, Target::Primaries, seed, &standing);
+            let disturbance = disturbance(fault, Target::Primaries, seed, &cluster_state);
             assert!(!disturbance.links.is_empty(), "{fault:?}");
             assert!(disturbance.links.iter().all(|link| touches(link, "n2")));
             kinds.extend(disturbance.kinds);

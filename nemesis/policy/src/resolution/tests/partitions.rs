@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use replication_core::NodeId;
 use strum::VariantArray;
 
-use super::{SEEDS, SIZES, episode, node, nodes, plan, resolve, roster, standing};
+use super::{SEEDS, SIZES, cluster_state, episode, node, nodes, plan, resolve, roster};
 use crate::action::{Action, Plan};
 use crate::cluster_state::ClusterState;
 use crate::fault::{Fault, Shape};
@@ -58,11 +58,11 @@ fn one_cuts_a_random_member_or_service_off_from_all_others() {
 
 #[test]
 fn with_the_target_backups_one_backup_is_cut_off_and_never_the_primary_or_a_service() {
-    let standing = standing(&["n1"], &[]);
+    let cluster_state = cluster_state(&["n1"], &[]);
     let around_one = [Shape::One, Shape::OneWayIn, Shape::OneWayOut, Shape::ClientToNode, Shape::Bridge];
     let mut met = BTreeSet::new();
     for shape in around_one {
-        each_cut(shape, &Target::Backups, &standing, |_, cut| {
+        each_cut(shape, &Target::Backups, &cluster_state, |_, cut| {
             assert_eq!(cut.nodes.len(), 1, "{shape:?} hit {:?}", cut.nodes);
             met.extend(cut.nodes.iter().copied());
         });
@@ -116,7 +116,7 @@ fn in_a_ring_every_member_hears_a_majority_and_no_two_the_same() {
 #[test]
 fn over_a_bridge_one_member_hears_both_sides() {
     for target in [Target::One, Target::Primaries] {
-        each_cut(Shape::Bridge, &target, &standing(&["n1", "n2"], &[]), |roster, cut| {
+        each_cut(Shape::Bridge, &target, &cluster_state(&["n1", "n2"], &[]), |roster, cut| {
             let members = roster.members();
             let heard_all = |node: &NodeId| cut.hears(*node, &members).len() == members.len();
             let hear_all: BTreeSet<_> = members.iter().copied().filter(heard_all).collect();
@@ -141,7 +141,7 @@ fn one_way_is_really_one_way() {
 #[test]
 fn a_single_link_is_one_direction_and_a_primary_may_be_at_either_end() {
     let mut as_sender = BTreeSet::new();
-    each_cut(Shape::SingleLink, &Target::Primaries, &standing(&["n1"], &[]), |_, cut| {
+    each_cut(Shape::SingleLink, &Target::Primaries, &cluster_state(&["n1"], &[]), |_, cut| {
         assert_eq!(cut.links.len(), 1);
         let link = cut.links.first().unwrap();
         assert!([link.from, link.to].contains(&node("n1")));
@@ -156,7 +156,7 @@ fn a_single_link_is_one_direction_and_a_primary_may_be_at_either_end() {
 
 #[test]
 fn client_to_node_cuts_that_node_from_the_clients_and_nothing_else() {
-    each_cut(Shape::ClientToNode, &Target::Primaries, &standing(&["n2"], &[]), |roster, cut| {
+    each_cut(Shape::ClientToNode, &Target::Primaries, &cluster_state(&["n2"], &[]), |roster, cut| {
         let primary = node("n2");
         let clients = roster.clients;
         let both_ways = [Link { from: primary, to: clients }, Link { from: clients, to: primary }];
@@ -166,7 +166,7 @@ fn client_to_node_cuts_that_node_from_the_clients_and_nothing_else() {
 
 #[test]
 fn primary_from_service_cuts_exactly_those_links_both_ways() {
-    each_cut(Shape::PrimaryFromService, &Target::Primaries, &standing(&["n2"], &[]), |_, cut| {
+    each_cut(Shape::PrimaryFromService, &Target::Primaries, &cluster_state(&["n2"], &[]), |_, cut| {
         let primary = node("n2");
         let service = node("vs");
         let both_ways = [Link { from: primary, to: service }, Link { from: service, to: primary }];
@@ -176,7 +176,7 @@ fn primary_from_service_cuts_exactly_those_links_both_ways() {
 
 #[test]
 fn primaries_are_each_alone() {
-    each_cut(Shape::Primaries, &Target::Primaries, &standing(&["n1", "n2"], &[]), |roster, cut| {
+    each_cut(Shape::Primaries, &Target::Primaries, &cluster_state(&["n1", "n2"], &[]), |roster, cut| {
         let members = roster.members();
         assert_eq!(cut.nodes, nodes(&["n1", "n2"]));
         for primary in &cut.nodes {
@@ -187,13 +187,13 @@ fn primaries_are_each_alone() {
 
 #[test]
 fn only_client_partitions_affect_the_clients() {
-    let standing = standing(&["n1"], &[]);
+    let cluster_state = cluster_state(&["n1"], &[]);
     for shape in Shape::VARIANTS.iter().copied().filter(|shape| *shape != Shape::ClientToNode) {
         let fault = Fault::Partition(shape);
         let roster = roster(5);
         for seed in 0..SEEDS {
             let Plan { action: Action::Cut(links), nodes, .. } =
-                plan(fault, fault.target_default(), seed, &roster, &standing)
+                plan(fault, fault.target_default(), seed, &roster, &cluster_state)
             else {
                 panic!("a partition cuts");
             };

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use replication_core::NodeId;
 
-use super::{SEEDS, SIZES, episode, node, nodes, plan, resolve, roster, standing};
+use super::{SEEDS, SIZES, cluster_state, episode, node, nodes, plan, resolve, roster};
 use crate::action::{Action, Plan};
 use crate::cluster_state::ClusterState;
 use crate::fault::Fault;
@@ -22,12 +22,12 @@ fn killed(target: &Target, seed: u64, roster: &Roster, state: &ClusterState) -> 
 #[test]
 fn a_kill_hits_its_whole_target_if_data_is_on_disk() {
     let roster = roster(6);
-    let standing = standing(&["n1"], &[]);
-    let count = |target: Target| killed(&target, 1, &roster, &standing).len();
+    let cluster_state = cluster_state(&["n1"], &[]);
+    let count = |target: Target| killed(&target, 1, &roster, &cluster_state).len();
     assert_eq!([Target::One, Target::Minority, Target::Majority, Target::All].map(count), [1, 2, 3, 5]);
-    assert_eq!(killed(&Target::Primaries, 1, &roster, &standing), nodes(&["n1"]));
-    assert_eq!(killed(&Target::Backups, 1, &roster, &standing), nodes(&["n2", "n3", "n4", "n5"]));
-    assert_eq!(killed(&Target::Services, 1, &roster, &standing), nodes(&["vs"]));
+    assert_eq!(killed(&Target::Primaries, 1, &roster, &cluster_state), nodes(&["n1"]));
+    assert_eq!(killed(&Target::Backups, 1, &roster, &cluster_state), nodes(&["n2", "n3", "n4", "n5"]));
+    assert_eq!(killed(&Target::Services, 1, &roster, &cluster_state), nodes(&["vs"]));
     let nobody = resolve(&episode(Fault::Kill, Target::Backups, 1), &roster, &ClusterState::default());
     assert_eq!(nobody, Err("no node considered itself primary".to_owned()));
 }
@@ -36,15 +36,15 @@ fn a_kill_hits_its_whole_target_if_data_is_on_disk() {
 fn a_kill_leaves_one_copy_of_data_that_is_only_in_memory() {
     let targets = [Target::One, Target::Minority, Target::Majority, Target::Primaries, Target::All];
     for copies in [&["n1"][..], &["n1", "n3"]] {
-        let standing = ClusterState { copies: nodes(copies), ..standing(&["n1"], &[]) };
+        let cluster_state = ClusterState { copies: nodes(copies), ..cluster_state(&["n1"], &[]) };
         for (target, size) in targets.iter().flat_map(|target| SIZES.map(|size| (target, size))) {
             for seed in 0..SEEDS {
-                let killed = killed(target, seed, &roster(size), &standing);
-                assert!(!killed.is_superset(&standing.copies), "{target} killed {killed:?}");
+                let killed = killed(target, seed, &roster(size), &cluster_state);
+                assert!(!killed.is_superset(&cluster_state.copies), "{target} killed {killed:?}");
             }
         }
     }
-    let alone = ClusterState { copies: nodes(&["n1"]), ..standing(&["n1"], &[]) };
+    let alone = ClusterState { copies: nodes(&["n1"]), ..cluster_state(&["n1"], &[]) };
     assert_eq!(
         resolve(&episode(Fault::Kill, Target::Primaries, 1), &roster(4), &alone),
         Err("n1 was primary of view 3; n1 holds the only copy of the data".to_owned())
@@ -56,7 +56,7 @@ fn only_the_fault_kill_spares_the_last_copy_and_only_if_no_nodes_are_named() {
     let named = Target::Named(vec![node("n1"), node("vs")]);
     let state = ClusterState { copies: nodes(&["n1"]), ..ClusterState::default() };
     assert_eq!(killed(&named, 1, &roster(4), &state), nodes(&["n1", "vs"]));
-    let primary = ClusterState { copies: nodes(&["n1"]), ..super::standing(&["n1"], &[]) };
+    let primary = ClusterState { copies: nodes(&["n1"]), ..super::cluster_state(&["n1"], &[]) };
     let last = plan(Fault::KillLastCopy, Target::Primaries, 1, &roster(4), &primary);
     assert_eq!(last.action, Action::Kill(nodes(&["n1"])));
     let all = plan(Fault::KillAll, Target::All, 1, &roster(4), &state);
@@ -66,8 +66,8 @@ fn only_the_fault_kill_spares_the_last_copy_and_only_if_no_nodes_are_named() {
 #[test]
 fn a_pause_stops_its_whole_target() {
     let roster = roster(6);
-    let standing = standing(&["n1", "n2"], &[]);
-    let count = |target: Target| match plan(Fault::Pause, target, 1, &roster, &standing).action {
+    let cluster_state = cluster_state(&["n1", "n2"], &[]);
+    let count = |target: Target| match plan(Fault::Pause, target, 1, &roster, &cluster_state).action {
         Action::Pause(nodes) => nodes.len(),
         other => panic!("a pause pauses: {other:?}"),
     };
@@ -87,23 +87,23 @@ fn a_pause_stops_its_whole_target() {
 #[test]
 fn one_node_of_any_target_is_killed_or_paused() {
     let roster = roster(6);
-    let standing = standing(&["n1"], &[]);
+    let cluster_state = cluster_state(&["n1"], &[]);
     let mut met = BTreeSet::new();
     for seed in 0..SEEDS {
         for fault in [Fault::KillOne, Fault::PauseOne] {
-            let one = plan(fault, Target::Backups, seed, &roster, &standing).nodes;
+            let one = plan(fault, Target::Backups, seed, &roster, &cluster_state).nodes;
             assert_eq!(one.len(), 1, "{fault} hit {one:?}");
             met.extend(one);
         }
     }
     assert_eq!(met, nodes(&["n2", "n3", "n4", "n5"]));
     let named = Target::Named(vec![node("n1"), node("n3")]);
-    assert_eq!(plan(Fault::KillOne, named, 1, &roster, &standing).nodes.len(), 1);
+    assert_eq!(plan(Fault::KillOne, named, 1, &roster, &cluster_state).nodes.len(), 1);
 }
 
 #[test]
 fn a_kill_of_one_node_spares_the_last_copy() {
-    let alone = ClusterState { copies: nodes(&["n1"]), ..standing(&["n1"], &[]) };
+    let alone = ClusterState { copies: nodes(&["n1"]), ..cluster_state(&["n1"], &[]) };
     assert_eq!(
         resolve(&episode(Fault::KillOne, Target::Primaries, 1), &roster(4), &alone),
         Err("n1 was primary of view 3; n1 holds the only copy of the data".to_owned())
@@ -112,21 +112,21 @@ fn a_kill_of_one_node_spares_the_last_copy() {
 
 #[test]
 fn an_expendable_node_is_one_without_which_the_system_goes_on() {
-    let standing = standing(&["n1"], &["n2", "n3"]);
+    let cluster_state = cluster_state(&["n1"], &["n2", "n3"]);
     for target in [Target::One, Target::Minority, Target::Majority, Target::All, Target::Backups] {
         for seed in 0..SEEDS {
-            let killed = plan(Fault::KillExpendable, target.clone(), seed, &roster(6), &standing).nodes;
+            let killed = plan(Fault::KillExpendable, target.clone(), seed, &roster(6), &cluster_state).nodes;
             assert!(
-                killed.len() == 1 && killed.is_subset(&standing.expendable),
+                killed.len() == 1 && killed.is_subset(&cluster_state.expendable),
                 "{target} killed {killed:?}"
             );
         }
     }
     assert_eq!(
-        resolve(&episode(Fault::KillExpendable, Target::Primaries, 1), &roster(6), &standing),
+        resolve(&episode(Fault::KillExpendable, Target::Primaries, 1), &roster(6), &cluster_state),
         Err("the system does not claim to survive the loss of any of n1 now".to_owned())
     );
-    let named = plan(Fault::KillExpendable, Target::Named(vec![node("n1")]), 1, &roster(6), &standing);
+    let named = plan(Fault::KillExpendable, Target::Named(vec![node("n1")]), 1, &roster(6), &cluster_state);
     assert_eq!(named.nodes, nodes(&["n1"]));
 }
 

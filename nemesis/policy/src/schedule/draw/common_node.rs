@@ -59,7 +59,7 @@ pub(super) fn common_node(pace: &Pace, roster: &Roster, rng: &mut ChaCha8Rng) ->
 /// A step of the node: in the simulated world a single message or write.
 fn step(visibility: Visibility, rng: &mut ChaCha8Rng) -> Trigger {
     match visibility {
-        Visibility::Inside => event(visibility, rng),
-        Visibility::Outside => Trigger::next(Event::ViewChange),
+        Visibility::WhiteBox => event(visibility, rng),
+        Visibility::BlackBox => Trigger::next(Event::ViewChange),
     }
 }

@@ -89,8 +89,8 @@ pub(super) fn quick_restarts(pace: &Pace, rng: &mut ChaCha8Rng) -> Vec<Draw> {
 impl Series {
     fn draw(pace: &Pace, rng: &mut ChaCha8Rng) -> Self {
         let event = match pace.visibility {
-            Visibility::Inside => *EVENTS.choose(rng).expect("there are events"),
-            Visibility::Outside => Event::Acknowledgement,
+            Visibility::WhiteBox => *EVENTS.choose(rng).expect("there are events"),
+            Visibility::BlackBox => Event::Acknowledgement,
         };
         let longest_ms = (pace.detector_ms / DOWN_DETECTOR_DIVISOR).max(1);
         let down_ms_max = *[1, 1, longest_ms].choose(rng).expect("there are times");

@@ -33,7 +33,7 @@ pub(super) fn staged(
     let deposing = all.map(|fault| (fault, Target::Primaries));
     let deposing: Vec<&(Fault, Target)> = deposing.iter().filter(has).collect();
     let mut keeping = all.map(|fault| (fault, Target::One)).to_vec();
-    if pace.visibility == Visibility::Inside {
+    if pace.visibility == Visibility::WhiteBox {
         // Weighted so that messages are held as often as a node is away.
         keeping.extend(
             [Target::One, Target::Primaries, Target::Primaries]

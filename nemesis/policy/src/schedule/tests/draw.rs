@@ -278,7 +278,7 @@ fn some_runs_with_kills_risk_the_last_copy_of_the_data_at_the_end() {
 
 #[test]
 fn some_faults_wait_for_an_event_that_their_world_can_see() {
-    for (visibility, seed) in [Visibility::Inside, Visibility::Outside]
+    for (visibility, seed) in [Visibility::WhiteBox, Visibility::BlackBox]
         .into_iter()
         .flat_map(|visibility| (0..SEEDS / 5).map(move |seed| (visibility, seed)))
     {
@@ -295,8 +295,8 @@ fn some_faults_wait_for_an_event_that_their_world_can_see() {
         let share = waiting.len() * 100 / schedule.episodes().len();
         assert!((5..60).contains(&share), "seed {seed}: {share} %");
         assert!(
-            visibility == Visibility::Inside
-                || waiting.iter().all(|event| event.visibility() == Visibility::Outside),
+            visibility == Visibility::WhiteBox
+                || waiting.iter().all(|event| event.visibility() == Visibility::BlackBox),
             "seed {seed}"
         );
     }
@@ -340,10 +340,10 @@ fn every_real_run_with_kills_restarts_the_backups_and_then_the_primary_fails() {
         backups.filter(is_followed).count()
     };
     for seed in 0..SEEDS {
-        assert_eq!(restarts("partition,pause,kill", 30, Visibility::Outside, seed), 2, "seed {seed}");
-        assert_eq!(restarts("kill", 10, Visibility::Outside, seed), 1, "seed {seed}");
-        assert_eq!(restarts("kill-service,partition", 30, Visibility::Outside, seed), 0, "seed {seed}");
-        assert_eq!(restarts("partition,pause,kill", 30, Visibility::Inside, seed), 0, "seed {seed}");
+        assert_eq!(restarts("partition,pause,kill", 30, Visibility::BlackBox, seed), 2, "seed {seed}");
+        assert_eq!(restarts("kill", 10, Visibility::BlackBox, seed), 1, "seed {seed}");
+        assert_eq!(restarts("kill-service,partition", 30, Visibility::BlackBox, seed), 0, "seed {seed}");
+        assert_eq!(restarts("partition,pause,kill", 30, Visibility::WhiteBox, seed), 0, "seed {seed}");
     }
 }
 
@@ -444,7 +444,7 @@ fn faults_that_need_more_nodes_are_not_drawn_and_refused_when_named() {
         let interval = Duration::from_secs(5);
         let limit = Duration::from_secs(30);
         let profile =
-            Profile::new(name.parse().unwrap(), interval, limit, DETECTOR, Visibility::Outside).unwrap();
+            Profile::new(name.parse().unwrap(), interval, limit, DETECTOR, Visibility::BlackBox).unwrap();
         Schedule::draw(&profile, 1, &roster())
     };
     assert!(
@@ -452,7 +452,7 @@ fn faults_that_need_more_nodes_are_not_drawn_and_refused_when_named() {
             .unwrap()
             .episodes()
             .iter()
-            .all(|episode| episode.visibility() == Visibility::Outside)
+            .all(|episode| episode.visibility() == Visibility::BlackBox)
     );
     assert!(outside("hold").is_ok());
     assert!(outside("round").unwrap_err().to_string().ends_with("exists only in the simulated world"));
@@ -472,7 +472,7 @@ fn a_profile_out_of_bounds_is_refused() {
             ms(interval_ms),
             ms(time_limit_ms),
             ms(detector_ms),
-            Visibility::Inside,
+            Visibility::WhiteBox,
         )
         .unwrap_err()
     };
@@ -494,7 +494,7 @@ fn a_profile_out_of_bounds_is_refused() {
         Duration::ZERO,
         Duration::ZERO,
         Duration::ZERO,
-        Visibility::Outside,
+        Visibility::BlackBox,
     );
     assert!(none.is_ok());
 }
@@ -510,7 +510,7 @@ fn extreme_profiles_give_schedules_within_the_limits() {
             ms(interval_ms),
             ms(time_limit_ms),
             ms(detector_ms),
-            Visibility::Inside,
+            Visibility::WhiteBox,
         )
         .unwrap();
         for seed in 0..20 {
@@ -542,7 +542,7 @@ fn packet_faults_that_came_later_are_drawn_in_real_runs_only_but_can_be_named_in
         let profile = Profile::new(name.parse().unwrap(), interval, limit, DETECTOR, visibility).unwrap();
         Schedule::draw(&profile, seed, &roster()).unwrap().episodes().iter().any(later)
     };
-    assert!((0..20).all(|seed| !drawn("packet", Visibility::Inside, seed)));
-    assert!((0..20).all(|seed| drawn("packet", Visibility::Outside, seed)));
-    assert!(drawn("flapping", Visibility::Inside, 1) && drawn("flapping", Visibility::Outside, 1));
+    assert!((0..20).all(|seed| !drawn("packet", Visibility::WhiteBox, seed)));
+    assert!((0..20).all(|seed| drawn("packet", Visibility::BlackBox, seed)));
+    assert!(drawn("flapping", Visibility::WhiteBox, 1) && drawn("flapping", Visibility::BlackBox, 1));
 }

@@ -135,7 +135,7 @@ impl Pace {
 mod tests {
     use super::*;
 
-    fn lates(impairment: &Impairment) -> Vec<Duration> {
+    fn extra_delays(impairment: &Impairment) -> Vec<Duration> {
         let now = Instant::now();
         let mut pace = Pace { chance: PacketRng::of_link(7, 1), pieces: 0, free_at: now };
         (0..1_000).map(|_| pace.due(Some(impairment), 1_000, now) - now).collect()
@@ -143,16 +143,18 @@ mod tests {
 
     #[test]
     fn a_lost_piece_comes_when_it_was_sent_again() {
-        let lates = lates(&Impairment { loss_ppm: 100_000, ..Impairment::NONE });
-        let count = |times: u32| lates.iter().filter(|late| **late == RETRANSMISSION_DELAY * times).count();
-        assert!((850..950).contains(&count(0)) && (50..130).contains(&count(1)), "{lates:?}");
+        let extra_delays = extra_delays(&Impairment { loss_ppm: 100_000, ..Impairment::NONE });
+        let count =
+            |times: u32| extra_delays.iter().filter(|late| **late == RETRANSMISSION_DELAY * times).count();
+        assert!((850..950).contains(&count(0)) && (50..130).contains(&count(1)), "{extra_delays:?}");
         assert_eq!(count(0) + count(1) + count(3) + count(7) + count(15), 1_000);
     }
 
     #[test]
     fn a_delay_and_a_bandwidth_add_up() {
         let delay = Duration::from_millis(3);
-        let lates = lates(&Impairment { delay, bytes_per_second: 1_000_000, ..Impairment::NONE });
-        assert_eq!((lates[0], lates[9]), (Duration::from_millis(4), Duration::from_millis(13)));
+        let extra_delays =
+            extra_delays(&Impairment { delay, bytes_per_second: 1_000_000, ..Impairment::NONE });
+        assert_eq!((extra_delays[0], extra_delays[9]), (Duration::from_millis(4), Duration::from_millis(13)));
     }
 }

@@ -16,10 +16,10 @@ use crate::workload::custom::file::LogOperations;
 const BATCH_LOGS: usize = 8;
 
 /// How long a client polls in vain for acknowledged messages. It is Maelstrom's limit for the final polls.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The same once a client has given up, because the verdict is then almost certain.
-const SHORT_PATIENCE: Duration = Duration::from_secs(1);
+const SHORT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The pause after a poll that returned nothing, and after a failure.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
@@ -42,7 +42,7 @@ pub(in crate::workload::custom) struct FinalPolls {
     batches: Vec<Vec<String>>,
     clients: u64,
     recovery: Duration,
-    patience: Duration,
+    timeout: Duration,
     /// By client index.
     readers: BTreeMap<u64, Reader>,
 }
@@ -87,7 +87,7 @@ impl FinalPolls {
         logs.retain(|_, log| 0 < log.sends);
         let names: Vec<String> = logs.keys().cloned().collect();
         let batches = names.chunks(BATCH_LOGS).map(<[String]>::to_vec).collect();
-        Self { operations, logs, batches, clients, recovery, patience: PATIENCE, readers: BTreeMap::new() }
+        Self { operations, logs, batches, clients, recovery, timeout: TIMEOUT, readers: BTreeMap::new() }
     }
 
     fn has_finished_reader(&self) -> bool {
@@ -120,9 +120,9 @@ impl FinalPolls {
             (Some(Event::Empty), Some(attempt)) => {
                 let is_at_end =
                     attempt.positions.0.iter().all(|(name, next)| self.logs[name].end < Some(*next));
-                let gives_up = *attempt.empty_since.get_or_insert(now) + self.patience <= now;
+                let gives_up = *attempt.empty_since.get_or_insert(now) + self.timeout <= now;
                 if gives_up {
-                    self.patience = SHORT_PATIENCE;
+                    self.timeout = SHORT_TIMEOUT;
                 }
                 if is_at_end || gives_up {
                     *reader = reader.at_next_batch(now);
